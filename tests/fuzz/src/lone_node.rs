@@ -41,6 +41,7 @@ impl LoneNode {
             naming: naming::Settings::default(),
             config: config::Settings::default(),
             access: access::Settings::default(),
+            shards: Default::default(),
         };
         let now = Now { unix_ms: 1_790_000_000_000, ..Now::START };
         let clock_high_water = HybridTime::from_unix_ms(now.unix_ms);

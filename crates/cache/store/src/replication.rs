@@ -63,7 +63,7 @@ pub enum ReplicationEvent {
     ReplicaTooSlow(String),
     /// A store has returned with writes of the former primary that this primary never received. They are lost.
     Diverged {
-        /// The store.
+        /// The store that has returned.
         replica: StoreName,
         /// Size of these writes in the stream.
         bytes: u64,

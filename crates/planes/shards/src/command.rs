@@ -12,9 +12,9 @@ use std::{collections::BTreeSet, mem, sync::Arc};
 pub enum Command {
     /// Creates a cache, unless one has this name.
     Create {
-        /// Its name.
+        /// Name that its nodes announce.
         cache: Arc<str>,
-        /// Its settings.
+        /// Settings on which its nodes agree.
         policy: Policy,
         /// Its shards, which have all slots together.
         shards: Vec<NewShard>,
@@ -42,11 +42,11 @@ pub enum Command {
     },
     /// Changes one shard.
     Change {
-        /// The shard.
+        /// Number of the shard.
         shard: ShardId,
-        /// Its version.
+        /// The version that the shard must still have.
         expected: LogIndex,
-        /// The change.
+        /// Applied only if the shard stays valid.
         change: ShardChange,
     },
 }

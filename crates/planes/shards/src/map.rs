@@ -100,7 +100,7 @@ pub enum Cause {
 /// The store that may lead a shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Primary {
-    /// The store.
+    /// One of the stores of the shard.
     pub store: StoreName,
     /// Only this run of the store may lead.
     pub run: Run,

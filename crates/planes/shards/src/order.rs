@@ -86,7 +86,7 @@ pub struct Report {
     pub run: Run,
     /// Number of the last order that it has obeyed; 0 if there was none.
     pub order: u64,
-    /// Its keys.
+    /// Where its keys come from.
     pub standing: Standing,
     /// Whether it leads, or receives the stream of its primary.
     pub is_on_duty: bool,

@@ -23,9 +23,9 @@ const SETTLE_TIME: Duration = Duration::from_secs(30);
 /// A change that the planner wants.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Step {
-    /// The change.
+    /// What the leader proposes or requests.
     pub action: Action,
-    /// Why.
+    /// The rule that has applied.
     pub reason: Reason,
 }
 
@@ -34,32 +34,32 @@ pub struct Step {
 pub enum Action {
     /// Create a cache.
     Create {
-        /// Its name.
+        /// Name that its nodes announce.
         cache: Arc<str>,
-        /// Its settings.
+        /// The strictest settings of its nodes.
         policy: Policy,
         /// The stores of each shard, the primary first.
         groups: Vec<Vec<StoreName>>,
     },
     /// Change the settings of a cache.
     SetPolicy {
-        /// Its name.
+        /// Name of the cache.
         cache: Arc<str>,
         /// The new settings.
         policy: Policy,
     },
     /// Change the stores of a shard.
     Place {
-        /// The shard.
+        /// Number of the shard.
         shard: ShardId,
         /// All its stores from now on.
         stores: Vec<StoreName>,
     },
     /// Make a replica the primary.
     HandOver {
-        /// The shard.
+        /// Number of the shard.
         shard: ShardId,
-        /// The replica.
+        /// A replica that is in sync.
         to: StoreName,
     },
 }

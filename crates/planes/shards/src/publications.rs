@@ -13,7 +13,7 @@ pub const PUBLISHED_BYTES_MAX: usize = 8 << 20;
 pub struct Publication {
     /// Name of the channel.
     pub channel: Vec<u8>,
-    /// The content.
+    /// Bytes that the subscribers receive.
     pub message: Vec<u8>,
 }
 

@@ -9,7 +9,7 @@ pub enum Request {
     Plan,
     /// Hand a shard over to a replica that is in sync. No write is lost.
     HandOver {
-        /// The shard.
+        /// Number of the shard.
         shard: ShardId,
         /// `None` if any replica will do.
         to: Option<StoreName>,

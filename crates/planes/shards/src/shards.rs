@@ -168,7 +168,7 @@ impl Shards {
         plane::Applied { outcome: Reply::Applied, rows }
     }
 
-    /// Next output.
+    /// Next output, in order.
     pub fn poll(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }

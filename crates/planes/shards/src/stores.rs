@@ -96,8 +96,10 @@ impl Shards {
         let Report { run, standing, order: obeyed, .. } = report;
         (store.report, store.reported) = (report, now);
         let released: Vec<_> = store.ended.extract_if(.., |(.., order)| *order <= obeyed).collect();
-        let questions = store.questions.extract_if(.., |_, (.., order)| *order <= obeyed);
-        for (node, (shard, round, _)) in questions.collect::<Vec<_>>() {
+        let questions = std::mem::take(&mut store.questions).into_iter();
+        let answered: BTreeMap<_, _>;
+        (answered, store.questions) = questions.partition(|(_, (.., order))| *order <= obeyed);
+        for (node, (shard, round, _)) in answered {
             self.send(node, Body::Answer { shard, round, store: number, run, standing });
         }
         for (shard, epoch, _) in released {

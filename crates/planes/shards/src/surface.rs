@@ -41,7 +41,7 @@ pub enum Input {
         from: ConnectionId,
         /// Unique within the connection.
         id: RequestId,
-        /// The request.
+        /// Its rights are already checked.
         request: Request,
     },
     /// The node stops. [`Effect::Left`] follows.
@@ -88,7 +88,7 @@ pub enum Effect {
     Deliver {
         /// The store that has them already.
         except: Option<u8>,
-        /// The messages.
+        /// In the order of publication.
         publications: Arc<[Publication]>,
     },
     /// Tell the operator.
@@ -102,7 +102,7 @@ pub enum Effect {
 pub enum Notice {
     /// A shard with a store on this node has a new primary.
     Promoted {
-        /// The shard.
+        /// Number of the shard.
         shard: ShardId,
         /// The new epoch.
         epoch: Epoch,
@@ -113,7 +113,7 @@ pub enum Notice {
     },
     /// A shard stays without a primary, because only these stores can have its keys.
     Waiting {
-        /// The shard.
+        /// Number of the shard.
         shard: ShardId,
         /// The stores that are silent or loading.
         stores: Vec<StoreName>,

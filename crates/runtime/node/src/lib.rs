@@ -209,15 +209,9 @@ impl Node {
         let now = self.now;
         match input {
             Input::Opened(connection) => self.opened(connection),
-            Input::Activity(connection) => {
-                self.planes.naming.step(now, naming::Input::Activity(connection))
-            }
-            Input::Moving(connection) => {
-                self.planes.naming.step(now, naming::Input::Moving(connection))
-            }
-            Input::SlowClient(connection) => {
-                self.planes.naming.step(now, naming::Input::SlowClient(connection))
-            }
+            Input::Activity(it) => self.planes.naming.step(now, naming::Input::Activity(it)),
+            Input::Moving(it) => self.planes.naming.step(now, naming::Input::Moving(it)),
+            Input::SlowClient(it) => self.planes.naming.step(now, naming::Input::SlowClient(it)),
             Input::Closed { connection, reason } => self.closed(connection, reason),
             Input::Acknowledged { connection, service, version } => {
                 self.cause = Cause::Connection(connection);

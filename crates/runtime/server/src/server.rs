@@ -148,10 +148,8 @@ impl BoundServer {
         let nacos_console = self.nacos_console()?;
         let Self { settings, dialer, api, grpc, metrics, console, dns, peer, cache, .. } = self;
         metrics::record_start();
-        let clock = Clock::start();
-        let mut rng = Rng::from_seed(random_seed()?);
-        let shutdown_rng = rng.fork();
-        let data = settings.data.as_deref();
+        let (clock, mut rng) = (Clock::start(), Rng::from_seed(random_seed()?));
+        let (shutdown_rng, data) = (rng.fork(), settings.data.as_deref());
         let mode_before = data.and_then(log::accessible_to_others);
         let host_settings = host_settings(&settings, listen_addresses, cluster);
         let StartedHost { host, worker } = Host::begin(host_settings, clock.now(), rng, self.disk)?;
@@ -191,9 +189,8 @@ impl BoundServer {
         let peer_log = Arc::new(PeerLog::default());
         let peers =
             PeerContext::new(host.clone(), clock, dialer, tls, peer_log.clone(), &settings.limits);
-        span.in_scope(|| {
-            server.spawn_peer_tasks(peers.clone(), peer, settings.listen.peer, &phase)
-        });
+        let address = settings.listen.peer;
+        span.in_scope(|| server.spawn_peer_tasks(peers.clone(), peer, address, &phase));
         let permits = ConnectionPermits::new(&settings.limits);
         server.spawn_name_server(dns, &permits, &phase);
         let store_settings =

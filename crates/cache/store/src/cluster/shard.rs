@@ -261,7 +261,7 @@ impl StoreState {
             self.replication.backlog.restart(0);
             self.update_recording();
             // These are keys of another shard.
-            if self.keyspace.len() > 0 {
+            if !self.keyspace.is_empty() {
                 self.run_internally(&[b"flushall", b"async"]);
             }
         }

@@ -85,7 +85,7 @@ impl Files {
         }
         let (read_bytes, cut_bytes) = (recovery.progress().total, recovery.cut_bytes());
         let mark = recovery.mark().and_then(Mark::parse);
-        if mark.is_none() && store.state.shard().is_some() && store.state.keyspace.len() > 0 {
+        if mark.is_none() && store.state.shard().is_some() && !store.state.keyspace.is_empty() {
             return Err(Error::Unmarked);
         }
         // An error here, such as a full disk, is not fatal: the store serves the keys that it has read, and refuses writes.

@@ -93,14 +93,14 @@ pub enum Input<'a> {
     /// A socket has not accepted all output at once, or has accepted more of it since. Until it has accepted all, the
     /// client's commands wait.
     Sent {
-        /// The connection.
+        /// Owner of the socket.
         client: ClientId,
         /// Whether no output is left.
         is_all: bool,
     },
     /// A connection has ended.
     Closed {
-        /// The connection.
+        /// Owner of the socket.
         client: ClientId,
         /// Whether the caller has closed it, because too much output was unread.
         is_too_slow: bool,
@@ -117,7 +117,7 @@ pub enum Input<'a> {
     Account(ClientId, AccountReply),
     /// New users and permissions.
     Access(Arc<access::View>),
-    /// New settings.
+    /// Replaces the settings, after a reload.
     Settings(Settings),
     /// Request of an operator, whose rights are checked. [`Output::Answer`] follows.
     Request(RequestId, CacheRequest),

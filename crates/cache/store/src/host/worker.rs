@@ -165,7 +165,7 @@ impl DiskWorker {
         self.outputs.push_back(DiskOutput::Report(self.report(now.instant)));
     }
 
-    /// Next output.
+    /// Next output, in order.
     pub fn poll(&mut self) -> Option<DiskOutput> {
         self.outputs.pop_front()
     }

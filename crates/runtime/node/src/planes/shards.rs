@@ -5,7 +5,7 @@ use crate::{Node, Notice, Output, PeerPayload};
 use base::{LogIndex, Rng};
 use membership::Role;
 use shards::{Command, Effect, Input, Member, Members, Reply, Shards};
-use std::{mem, sync::Arc};
+use std::sync::Arc;
 
 const _: () = assert!(shards::ANNOUNCEMENT_BYTES_MAX <= membership::ANNOUNCEMENT_BYTES_MAX);
 
@@ -72,9 +72,7 @@ impl Node {
 
     pub(super) fn pass_members_to_shards(&mut self) {
         let view = self.planes.membership.view().clone();
-        if mem::replace(&mut self.shown_members, Some(view.clone()))
-            .is_some_and(|it| Arc::ptr_eq(&it, &view))
-        {
+        if self.shown_members.replace(view.clone()).is_some_and(|it| Arc::ptr_eq(&it, &view)) {
             return;
         }
         let mut members = Members { removed: view.removed.clone(), ..Members::default() };

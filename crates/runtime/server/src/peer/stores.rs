@@ -146,6 +146,7 @@ async fn copy(remote: Stream, mut local: tokio::net::UnixStream) {
     let mut from_remote = BufReader::with_capacity(BUFFER_BYTES, from_remote);
     let mut from_local = BufReader::with_capacity(BUFFER_BYTES, from_local);
     tokio::select! {
+        biased;
         _ = copy_buf(&mut from_remote, &mut to_local) => {}
         _ = copy_buf(&mut from_local, &mut to_remote) => {}
     }

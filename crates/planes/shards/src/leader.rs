@@ -1,7 +1,8 @@
 //! The duties of the consensus leader: it keeps the list of voters current, and carries out the planner's steps.
 
 use crate::{
-    Action, Command, Effect, NewShard, Notice, SILENCE, SLOTS, ShardChange, Shards, Step,
+    Action, Cause, Command, Effect, Map, NewShard, Notice, SILENCE, SLOTS, ShardChange, Shards,
+    Step,
     map::is_majority,
     planner::{self, Cluster, Node},
     primary::PROPOSE_AGAIN,
@@ -45,6 +46,24 @@ impl Shards {
             self.carry_out(step.action.clone());
         }
         self.leading = Some(Leader { steps, ..leader });
+    }
+
+    /// Treats a node that has handed over since the map `before` like one that has just started, unless the planner
+    /// wanted that. Otherwise the next plan would undo the handover of an operator.
+    pub(crate) fn postpone_balancing(&mut self, before: &Map) {
+        for (id, shard) in &self.map.shards {
+            let Some(primary) = shard.primary.filter(|it| it.cause == Cause::Handover) else {
+                continue;
+            };
+            let action = Action::HandOver { shard: *id, to: primary.store };
+            let mut planned = self.leading.iter().flat_map(|leader| &leader.steps);
+            if before.shards.get(id).is_some_and(|old| old.epoch != shard.epoch)
+                && !planned.any(|step| step.action == action)
+                && let Some(peer) = shard.former_primary.and_then(|it| self.peers.get_mut(&it.node))
+            {
+                peer.since = self.now.instant;
+            }
+        }
     }
 
     /// The list changes in two entries. Between them, a primary needs both lists.

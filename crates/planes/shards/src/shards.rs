@@ -38,7 +38,7 @@ pub struct Settings {
 pub(crate) struct Peer {
     pub(crate) generation: Option<HybridTime>,
     pub(crate) is_up: bool,
-    /// Time of its last start or end, as this node has seen it.
+    /// Time of its last start, end or unplanned handover, as this node has seen it.
     pub(crate) since: Instant,
     pub(crate) announcement: Announcement,
     /// Version of the map in its last message.
@@ -222,6 +222,7 @@ impl Shards {
         }
         let before = mem::replace(&mut self.map, Arc::new(map));
         self.view_is_old = true;
+        self.postpone_balancing(&before);
         for (id, shard) in &self.map.shards {
             let is_new = before.shards.get(id).is_some_and(|old| old.epoch != shard.epoch);
             let is_local = shard.stores.iter().any(|store| store.node == self.me);

@@ -4,7 +4,7 @@ export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
         AccessLevel: "none" | "read" | "write";
-        Advice: "check-application" | "check-beats" | "check-answers" | "check-nodes" | "check-registration" | "enable" | "raise-weight" | "correct-registration" | "correct-name" | "compare-nodes" | "correct-write" | "check-callers" | "assign-slots" | "check-stores" | "check-disk" | "free-memory";
+        Advice: "check-application" | "check-beats" | "check-answers" | "check-nodes" | "check-registration" | "enable" | "raise-weight" | "correct-registration" | "correct-name" | "compare-nodes" | "correct-write" | "check-callers" | "assign-slots" | "check-stores" | "check-shards" | "check-disk" | "free-memory";
         Agreement: {
             agree: boolean;
             nodes: components["schemas"]["NodeAgreement"][];
@@ -45,6 +45,35 @@ export interface components {
             missing?: string[];
             next?: number;
             next_store?: string;
+        };
+        CachePlan: {
+            steps: string[];
+        };
+        CachePolicy: {
+            acks: "primary" | "replica";
+            name: string;
+            replace_after_s: number;
+            replicas: number;
+        };
+        CacheShard: {
+            cache: string;
+            epoch: number;
+            id: number;
+            primary?: components["schemas"]["ShardPrimary"];
+            replicas: components["schemas"]["ShardReplica"][];
+            reported_by: string[];
+            slots: [
+                number,
+                number
+            ][];
+            state: components["schemas"]["ShardState"];
+        };
+        CacheShards: {
+            caches: components["schemas"]["CachePolicy"][];
+            shards: components["schemas"]["CacheShard"][];
+            spares: string[];
+            version: number;
+            voters: string[];
         };
         CacheSlots: {
             largest: components["schemas"]["SlotKeys"][];
@@ -751,6 +780,7 @@ export interface components {
             where: string;
             why: string;
         };
+        PromotionCause: "first" | "failover" | "handover" | "loss";
         ProvidedInstance: {
             application?: string;
             cluster: string;
@@ -894,6 +924,23 @@ export interface components {
         Settling: {
             until: string;
         };
+        ShardChange: {
+            epoch: number;
+            shard: number;
+            to?: string;
+        };
+        ShardPrimary: {
+            cause: components["schemas"]["PromotionCause"];
+            former?: string;
+            since: string;
+            store: string;
+        };
+        ShardReplica: {
+            in_sync: boolean;
+            store: string;
+            up: boolean;
+        };
+        ShardState: "ok" | "suspect" | "failed";
         SlotCause: {
             id: "slot-owned";
             values: {
@@ -902,6 +949,7 @@ export interface components {
                 origin: components["schemas"]["SlotOrigin"];
                 previous?: string;
                 seen_by?: string;
+                shard?: number;
                 since: string;
                 store: string;
             };
@@ -950,13 +998,31 @@ export interface components {
         } | {
             id: "writes-paused";
             values: Record<string, never>;
+        } | {
+            id: "shard-missing";
+            values: Record<string, never>;
+        } | {
+            id: "primary-reported";
+            values: {
+                failed: boolean;
+                reported_by: string[];
+                shard: number;
+                voters: number;
+                waits_for: string[];
+            };
+        } | {
+            id: "lease-unconfirmed";
+            values: Record<string, never>;
+        } | {
+            id: "replicas-missing";
+            values: Record<string, never>;
         };
         SlotKeys: {
             keys: number;
             slot: number;
             store: string;
         };
-        SlotOrigin: "start" | "assignment" | "failover" | "manual-failover" | "migration" | "claim";
+        SlotOrigin: "start" | "assignment" | "failover" | "manual-failover" | "migration" | "claim" | "handover" | "loss";
         SlotRange: {
             from: number;
             node?: string;
@@ -990,7 +1056,7 @@ export interface components {
             memory_bytes: number;
             offset: number;
         };
-        StoreRole: "primary" | "replica";
+        StoreRole: "primary" | "replica" | "spare";
         Subscriber: {
             address: string;
             application: string;
@@ -1087,6 +1153,10 @@ export type AnonymousClients = components['schemas']['AnonymousClients'];
 export type BeatResult = components['schemas']['BeatResult'];
 export type CacheKey = components['schemas']['CacheKey'];
 export type CacheKeys = components['schemas']['CacheKeys'];
+export type CachePlan = components['schemas']['CachePlan'];
+export type CachePolicy = components['schemas']['CachePolicy'];
+export type CacheShard = components['schemas']['CacheShard'];
+export type CacheShards = components['schemas']['CacheShards'];
 export type CacheSlots = components['schemas']['CacheSlots'];
 export type CacheStatus = components['schemas']['CacheStatus'];
 export type CacheStore = components['schemas']['CacheStore'];
@@ -1157,6 +1227,7 @@ export type Perspective = components['schemas']['Perspective'];
 export type Perspectives = components['schemas']['Perspectives'];
 export type PlannedMove = components['schemas']['PlannedMove'];
 export type Problem = components['schemas']['Problem'];
+export type PromotionCause = components['schemas']['PromotionCause'];
 export type ProvidedInstance = components['schemas']['ProvidedInstance'];
 export type ProvidedInstances = components['schemas']['ProvidedInstances'];
 export type Raft = components['schemas']['Raft'];
@@ -1180,6 +1251,10 @@ export type ServiceStates = components['schemas']['ServiceStates'];
 export type ServiceSummary = components['schemas']['ServiceSummary'];
 export type ServicesVersion = components['schemas']['ServicesVersion'];
 export type Settling = components['schemas']['Settling'];
+export type ShardChange = components['schemas']['ShardChange'];
+export type ShardPrimary = components['schemas']['ShardPrimary'];
+export type ShardReplica = components['schemas']['ShardReplica'];
+export type ShardState = components['schemas']['ShardState'];
 export type SlotCause = components['schemas']['SlotCause'];
 export type SlotKeys = components['schemas']['SlotKeys'];
 export type SlotOrigin = components['schemas']['SlotOrigin'];

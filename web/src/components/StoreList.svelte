@@ -13,7 +13,7 @@
   const ranges = (store: CacheStore) => store.slots.map(([from, to]) => (from === to ? from : `${from}–${to}`)).join(', ')
 
   function role(store: CacheStore) {
-    if (store.role === 'primary') return t('store.primary')
+    if (store.role !== 'replica') return t(`store.${store.role}`)
     const primary = stores.find(({ id }) => id === store.primary)
     return t('store.replica', { primary: primary?.name ?? '?' })
   }

@@ -14,7 +14,7 @@ impl Warning {
                 "the loss of {} takes the cache down, because it runs only there; a Redis Cluster with replicas survives it",
                 machine(store)
             );
-            let command = "trine server --cache-cluster manual --cache-stores 2";
+            let command = "trine server --cache-cluster auto";
             return vec![Self::of_stores("cache-on-one-node", &[store], text, command)];
         }
         let layout = Layout::of(stores);
@@ -125,7 +125,7 @@ impl<'a> Layout<'a> {
     fn is_spare(&self, store: &CacheStore) -> bool {
         let primary = self.primaries.values().flatten().find(|it| it.id == store.primary);
         match (store.role, primary) {
-            (StoreRole::Primary, _) => store.slots.is_empty(),
+            (StoreRole::Primary | StoreRole::Spare, _) => store.slots.is_empty(),
             (StoreRole::Replica, None) => false,
             (StoreRole::Replica, Some(primary)) => {
                 machine(primary) == machine(store) || self.remote_replicas(primary).count() > 1

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(JsonSchema))]
 pub struct CacheStore {
-    /// Node and number of the store, such as `n1/2`. If `node` is absent, the address of the store.
+    /// Node and number of the store, such as `n1/2`. Outside of the mode `auto`, its address if `node` is absent.
     pub name: String,
     /// Node that runs the store. Absent if the store belongs to no node, or did not answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -52,6 +52,8 @@ pub enum StoreRole {
     Primary,
     /// The store copies the keys of a primary.
     Replica,
+    /// In the mode `auto`: the store belongs to no shard.
+    Spare,
 }
 
 /// Whether a store answers on the cluster bus.

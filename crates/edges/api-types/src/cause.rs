@@ -447,6 +447,8 @@ pub enum Advice {
     AssignSlots,
     /// Stores of the cache are down or do not reach each other.
     CheckStores,
+    /// A shard of the mode `auto` lacks a primary, a replica or its voters.
+    CheckShards,
     /// The disk is full or broken.
     CheckDisk,
     /// The memory of a store is full.
@@ -522,6 +524,7 @@ impl Advice {
             Self::AssignSlots => "assign all slots, with `redis-cli --cluster create` or `fix`",
             Self::CheckStores => "check which stores run and reach each other",
             Self::CheckDisk => "free space on the disk of this node, or repair it",
+            Self::CheckShards => "start the nodes that are down, and check their network",
             Self::FreeMemory => "delete keys, or change `max_memory` or `eviction` in [cache]",
         }
     }

@@ -7,6 +7,7 @@ mod agreement;
 mod anonymous_clients;
 mod cache;
 mod cache_layout;
+mod cache_shards;
 mod cache_stores;
 mod cache_warnings;
 mod cause;
@@ -28,6 +29,7 @@ mod providers;
 mod rebalance;
 mod reload;
 mod services;
+mod shard_warnings;
 mod slot_cause;
 mod status;
 mod subscribers;
@@ -43,6 +45,10 @@ pub use agreement::{Agreement, NodeAgreement, PairAgreement, Span};
 pub use anonymous_clients::{AnonymousClient, AnonymousClients};
 pub use cache::{
     CacheKey, CacheKeys, CacheSlots, CacheStatus, CacheValue, HotKey, HotKeys, SlotKeys, SlotRange,
+};
+pub use cache_shards::{
+    CachePlan, CachePolicy, CacheShard, CacheShards, PromotionCause, ShardChange, ShardFailover,
+    ShardPrimary, ShardPromotion, ShardReplica, ShardState, store_name,
 };
 pub use cache_stores::{CacheStore, StoreHealth, StoreNumbers, StoreRole};
 pub use cause::{

@@ -16,18 +16,22 @@ pub enum SlotCause {
         store: String,
         /// Address of the store for clients.
         address: String,
-        /// Config epoch with which the store claims the slot. Absent outside of a Redis Cluster.
+        /// Shard of the slot, in the mode `auto`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        shard: Option<u16>,
+        /// Config epoch with which the store claims the slot; in the mode `auto`, the log index of the entry that has
+        /// promoted the store. Absent outside of a Redis Cluster.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         epoch: Option<u64>,
         /// Time at which the store became the owner.
         since: Time,
         /// Way in which the store became the owner.
         origin: SlotOrigin,
-        /// Address of the previous owner.
+        /// Address of the previous owner; in the mode `auto`, its name.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         previous: Option<String>,
-        /// Store that supplied this explanation, if it is not the owner. `since` is then the time
-        /// at which the reporting store learned of the new owner.
+        /// Store that supplied this explanation, if it is not the owner. Outside of the mode `auto`,
+        /// `since` is then the time at which the reporting store learned of the new owner.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         seen_by: Option<String>,
     },
@@ -80,6 +84,25 @@ pub enum SlotCause {
     },
     /// Writes wait because of `CLIENT PAUSE`, `MIGRATE` or a planned failover.
     WritesPaused {},
+    /// In the mode `auto`: the cache has not been placed yet, or the shard of the slot has never had a primary.
+    ShardMissing {},
+    /// In the mode `auto`: voters report the owner as failed, or its node is down.
+    PrimaryReported {
+        /// Shard of the slot.
+        shard: u16,
+        /// Voters that report the owner.
+        reported_by: Vec<String>,
+        /// Number of all voters.
+        voters: usize,
+        /// Whether the shard needs a new primary.
+        failed: bool,
+        /// Stores without which no new primary can be chosen safely.
+        waits_for: Vec<String>,
+    },
+    /// In the mode `auto`: reads and writes are refused, because the voters have not confirmed the lease of the owner.
+    LeaseUnconfirmed {},
+    /// In the mode `auto`: writes are refused, because `acks` is `replica`, and no replica is in sync.
+    ReplicasMissing {},
 }
 
 /// Reason why no replica replaces a primary that does not answer.
@@ -114,4 +137,8 @@ pub enum SlotOrigin {
     Migration,
     /// The store has claimed the slot on the cluster bus. The reason is unknown, because bus messages contain none.
     Claim,
+    /// In the mode `auto`: the former primary has handed over, with all its writes.
+    Handover,
+    /// In the mode `auto`: the store was promoted although it may lack acknowledged writes.
+    Loss,
 }

@@ -34,7 +34,9 @@ pub struct Warning {
     /// `member-expected`, `other-engine`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `two-voters`,
     /// `service-unhealthy` or `service-disabled`. Without the parameter `node` also `no-answer`, and for the cache
     /// `cache-silent`, `cache-down`, `cache-loading`, `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
-    /// `lease-missing`, `replica-link-down`, `cache-on-one-node`, `primaries-on-one-node` and `replica-missing`.
+    /// `lease-missing`, `replica-link-down`, `cache-on-one-node`, `primaries-on-one-node` and `replica-missing`. For the
+    /// mode `auto`, with or without `node`: `shard-down`, `shard-read-only`, `replicas-lacking`, `too-few-nodes`,
+    /// `no-failover`, `voters-in-one-zone`, `shard-in-one-zone`, `cache-settings-differ` and `spare-stores`.
     pub kind: String,
     /// Nodes with this condition.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -47,7 +49,7 @@ pub struct Warning {
     /// Command that shows details, or that repairs the layout of the cluster.
     pub command: String,
     /// Further values of the text, for clients that render it in another language: `stores`, `addresses`, `slots`,
-    /// `primaries`, `of`.
+    /// `primaries`, `of`, `shard`, `replicas`, `cache`, `zone`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub values: BTreeMap<String, String>,
 }
@@ -189,8 +191,8 @@ impl Warnings {
         let mut items: Vec<Warning> = Vec::new();
         for item in parts.into_iter().flat_map(|part| part.items) {
             let is_same = |other: &Warning| {
-                (&other.kind, &other.nodes, &other.service)
-                    == (&item.kind, &item.nodes, &item.service)
+                (&other.kind, &other.nodes, &other.service, other.values.get("shard"))
+                    == (&item.kind, &item.nodes, &item.service, item.values.get("shard"))
             };
             if !items.iter().any(is_same) {
                 items.push(item);

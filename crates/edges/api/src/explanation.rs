@@ -6,6 +6,7 @@ mod advice;
 mod config;
 mod instance;
 mod lock;
+mod shard;
 mod slot;
 mod text;
 
@@ -13,6 +14,7 @@ pub(crate) use advice::Arguments;
 pub(crate) use config::explain_config;
 pub(crate) use instance::{InstanceFacts, explain_instance};
 pub(crate) use lock::{explain_lock, explain_past_lock};
+pub(crate) use shard::explain_shard;
 pub(crate) use slot::explain_slot;
 
 use api_types::{EventGap, Finding, Time, moment};

@@ -11,15 +11,16 @@ pub(crate) use find::find;
 
 use crate::op::{self, node::health::Health};
 use api_types::{
-    Acquisition, Agreement, AnonymousClients, BeatResult, CacheKey, CacheKeys, CacheSlots,
-    CacheStatus, CacheValue, Cluster, Config, ConfigHistory, ConfigListeners, ConfigPlan,
-    ConfigSummary, Credentials, Drain, DrainEvent, Explanation, Grant, GrayUpdate, GrayVersion,
-    History, HotKeys, ImportResult, Instance, InstanceUpdate, JoinTokenOptions, Leadership, List,
-    ListenerCounts, Load, Lock, Me, Namespace, NamespaceConsistency, NamespaceUpdate, NewJoinToken,
-    PasswordChange, PastChange, Perspectives, PlannedChange, ProvidedInstances, Rebalance,
-    RebalanceResult, Registration, RegistrationResult, Reload, Renewal, Repair, Role, Rollout,
-    RolloutStart, Service, ServiceList, ServiceUpdate, Status, SubscriberCounts, Subscribers,
-    Token, TopicEvent, User, UserUpdate, Verification, Warnings, WriteResult,
+    Acquisition, Agreement, AnonymousClients, BeatResult, CacheKey, CacheKeys, CachePlan,
+    CacheShards, CacheSlots, CacheStatus, CacheValue, Cluster, Config, ConfigHistory,
+    ConfigListeners, ConfigPlan, ConfigSummary, Credentials, Drain, DrainEvent, Explanation, Grant,
+    GrayUpdate, GrayVersion, History, HotKeys, ImportResult, Instance, InstanceUpdate,
+    JoinTokenOptions, Leadership, List, ListenerCounts, Load, Lock, Me, Namespace,
+    NamespaceConsistency, NamespaceUpdate, NewJoinToken, PasswordChange, PastChange, Perspectives,
+    PlannedChange, ProvidedInstances, Rebalance, RebalanceResult, Registration, RegistrationResult,
+    Reload, Renewal, Repair, Role, Rollout, RolloutStart, Service, ServiceList, ServiceUpdate,
+    ShardChange, ShardFailover, ShardPromotion, Status, SubscriberCounts, Subscribers, Token,
+    TopicEvent, User, UserUpdate, Verification, Warnings, WriteResult,
 };
 use description::{probe, route};
 use http::Method;
@@ -317,6 +318,20 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::GET, "/v1/cache/hot", op::cache::hot::parse)
         .summary("List the keys of the cache that clients use most")
         .returns::<HotKeys>(),
+    route(Method::GET, "/v1/cache/shards", op::cache::shards::list)
+        .summary("Show the shards of the cache in the mode auto")
+        .returns::<CacheShards>(),
+    route(Method::POST, "/v1/cache/shards/{}/failover", op::cache::shards::failover)
+        .summary("Begin to hand a shard over to a replica that is in sync")
+        .body::<ShardFailover>(r#"{"to": "n2/2"}"#)
+        .returns::<ShardChange>(),
+    route(Method::POST, "/v1/cache/shards/{}/promote", op::cache::shards::promote)
+        .summary("Begin to give a failed shard to a store that may lack writes")
+        .body::<ShardPromotion>(r#"{"accept_loss": true}"#)
+        .returns::<ShardChange>(),
+    route(Method::GET, "/v1/cache/plan", op::cache::shards::steps)
+        .summary("List the next steps of the cache's planner")
+        .returns::<CachePlan>(),
     route(Method::GET, "/v1/cache/slots", op::cache::slots::parse)
         .summary("Show the hash slots of the cache")
         .returns::<CacheSlots>(),

@@ -3,6 +3,8 @@
 mod explanation;
 mod fake;
 mod fake_cache;
+mod fake_shards;
 mod limits;
 mod permissions;
 mod scripts;
+mod shard_warnings;

@@ -48,6 +48,7 @@ pub mod host;
 pub mod lock;
 pub mod naming;
 mod node;
+pub mod shards;
 
 pub use node::*;
 

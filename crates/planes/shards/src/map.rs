@@ -36,6 +36,15 @@ impl StoreName {
     pub fn describe<N: fmt::Display>(self, name: impl Fn(NodeId) -> N) -> String {
         format!("{}/{}", name(self.node), self.number)
     }
+
+    /// The id that Redis clients see: the id of the node, zeros, and the number of the store.
+    #[must_use]
+    pub fn id(self) -> [u8; 20] {
+        let mut bytes = [0; 20];
+        bytes[..8].copy_from_slice(&self.node.0.to_be_bytes());
+        bytes[19] = self.number;
+        bytes
+    }
 }
 
 /// The point of a replication stream whose keys a store has. Within a lineage, a greater position is newer.

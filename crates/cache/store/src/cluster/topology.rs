@@ -1,6 +1,5 @@
 //! The map of the mode `auto` in the terms of Redis Cluster, for redirects and `CLUSTER` commands.
 
-use base::NodeId;
 use keyspace::CommandError;
 use shards::{Epoch, ShardId, StoreName, View};
 use slots::{
@@ -9,12 +8,8 @@ use slots::{
 };
 use std::sync::Arc;
 
-/// The id that clients see: the id of the node, zeros, and the number of the store.
-fn store_id(StoreName { node: NodeId(node), number }: StoreName) -> StoreId {
-    let mut bytes = [0; 20];
-    bytes[..8].copy_from_slice(&node.to_be_bytes());
-    bytes[19] = number;
-    StoreId::from_bytes(bytes)
+fn store_id(store: StoreName) -> StoreId {
+    StoreId::from_bytes(store.id())
 }
 
 /// The cache of one store. Spares are not shown to clients, which would send them commands without keys.

@@ -1,6 +1,6 @@
-//! `trine cache info|get|set|scan|hot|slots`.
+//! `trine cache info|get|set|scan|hot|slots|restart`. The commands for shards have their own module.
 
-use super::lock::millis;
+use super::{cache_shards, lock::millis};
 use crate::{
     client::{Call, Client},
     options::duration,
@@ -51,6 +51,26 @@ pub(crate) enum Verb {
     Hot,
     /// Show which store has which hash slots, and the slots with the most keys
     Slots,
+    /// Show the shards of the mode auto with their primaries and replicas, the spares and the voters
+    Shards,
+    /// Show the next steps of the planner in the mode auto, with their reasons
+    Plan,
+    /// Hand a shard over to a replica that is in sync, without a loss; balancing may undo this after 30 s
+    Failover {
+        /// Number of the shard, as shown by `trine cache shards`
+        shard: u16,
+        /// The replica, such as n2/1; default: any that is in sync
+        #[arg(long, value_name = "STORE")]
+        to: Option<String>,
+    },
+    /// Give a shard without a primary to the best store that answers, although it may lack writes
+    Promote {
+        /// Number of the shard, as shown by `trine cache shards`
+        shard: u16,
+        /// Confirm that the writes which only silent stores have are lost for good
+        #[arg(long, required = true)]
+        accept_loss: bool,
+    },
     /// Restart a stuck store of the node that receives the command; it loses the keys that are not on disk
     Restart {
         /// Number of the store on its node, or its name, such as n1/2
@@ -109,6 +129,10 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             }
             output::require_answers(&slots.silent)?;
         }
+        Verb::Shards => cache_shards::list(client, format).await?,
+        Verb::Plan => cache_shards::plan(client, format).await?,
+        Verb::Failover { shard, to } => cache_shards::failover(client, shard, to).await?,
+        Verb::Promote { shard, .. } => cache_shards::promote(client, shard).await?,
         Verb::Restart { store } => restart(client, format, &store).await?,
     }
     Ok(())
@@ -198,6 +222,7 @@ fn store_rows(stores: &[CacheStore]) -> Rows {
         let primary = stores.iter().find(|other| other.id.is_some() && other.id == store.primary);
         let role = match (store.role, primary) {
             (StoreRole::Primary, _) => "primary".to_owned(),
+            (StoreRole::Spare, _) => "spare".to_owned(),
             (StoreRole::Replica, None) => "replica".to_owned(),
             (StoreRole::Replica, Some(primary)) => format!("replica of {}", primary.name),
         };

@@ -1,7 +1,7 @@
 //! `trine cluster members|join-token|rebalance|remove|transfer-leader|verify`. Other commands have
 //! their own modules.
 
-use super::{agreement, load, perspectives, recover, service};
+use super::{agreement, cache_shards, load, perspectives, recover, service};
 use crate::{
     client::{Call, Client},
     options,
@@ -31,7 +31,7 @@ pub(crate) enum Verb {
     /// Create a join token for a new node, and print the command to run there
     #[command(args_conflicts_with_subcommands = true)]
     JoinToken(JoinTokenArgs),
-    /// Remove a node from the cluster permanently; its id can never join again
+    /// Remove a node from the cluster permanently, after handing over its shards; its id can never join again
     Remove {
         /// Name or id of the node, as shown by `trine cluster members`
         node: String,
@@ -127,9 +127,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         }
         Verb::JoinToken(token) => return join_token(client, format, token).await,
         Verb::Remove { node, force } => {
-            let call = Call::new(Method::DELETE, &["v1", "cluster", "members", &node]);
-            let call = call.with("force", force.then_some(true));
-            let written: WriteResult = client.call(call).await?;
+            let written = remove(client, &node, force).await?;
             service::print_write_result(format, &written, "removed", "there was nothing to remove");
         }
         Verb::Agreement { since, at } => {
@@ -372,6 +370,30 @@ fn advice(members: &[Member]) -> Option<String> {
         "Writes need a majority of the voters. Start them again; if they are lost permanently, see `trine cluster recover --help`"
     };
     Some(format!("note: {down_names}. {advice}"))
+}
+
+/// Removes a node. In the mode `auto`, its primaries hand over first, because a failover could lose writes.
+async fn remove(client: &Client, node: &str, force: bool) -> Result<WriteResult, Failure> {
+    let call = Call::new(Method::DELETE, &["v1", "cluster", "members", node]);
+    if force {
+        match cache_shards::hand_over_all(client, node).await {
+            Err(failure) if failure.code() != "not-auto" => {
+                output::message(&format!(
+                    "note: primaries may remain on {node}: {}",
+                    failure.why()
+                ));
+            }
+            Ok(()) | Err(_) => {}
+        }
+        return client.call(call.with("force", Some(true))).await;
+    }
+    match client.call(call.clone()).await {
+        Err(failure) if failure.code() == "has-primaries" => {
+            cache_shards::hand_over_all(client, node).await?;
+            client.call(call).await
+        }
+        result => result,
+    }
 }
 
 /// Role of a member, and whether the member is the leader or runs the cache.

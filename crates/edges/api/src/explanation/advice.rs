@@ -156,6 +156,10 @@ fn slot(cause: &SlotCause) -> Option<Advice> {
         SlotCause::OwnerSilent { .. }
         | SlotCause::ClusterDown { .. }
         | SlotCause::LeaseMissing {} => Some(Advice::CheckStores),
+        SlotCause::ShardMissing {}
+        | SlotCause::PrimaryReported { .. }
+        | SlotCause::LeaseUnconfirmed {}
+        | SlotCause::ReplicasMissing {} => Some(Advice::CheckShards),
         SlotCause::DiskFailing { .. } => Some(Advice::CheckDisk),
         SlotCause::MemoryFull { .. } => Some(Advice::FreeMemory),
         SlotCause::SlotOwned { .. }
@@ -181,6 +185,9 @@ fn commands_for(advice: Advice, Arguments { name, address, scope, .. }: &Argumen
         Advice::CorrectWrite => vec![format!("trine config history {name}{scope}")],
         Advice::CheckCallers => vec![format!("trine service subscribers {name}{scope}")],
         Advice::AssignSlots | Advice::CheckStores => vec!["trine cache slots".to_owned()],
+        Advice::CheckShards => {
+            vec!["trine cache shards".to_owned(), "trine cluster warnings".to_owned()]
+        }
         Advice::FreeMemory => vec!["trine cache info".to_owned()],
         Advice::CorrectName | Advice::Enable | Advice::RaiseWeight | Advice::CheckDisk => {
             Vec::new()

@@ -8,11 +8,7 @@ use journal::{FailoverObstacle, OwnerCause};
 
 /// Explains a slot as the store with the name `store` sees it.
 pub(crate) fn explain_slot(subject: &KeyOrSlot, store: &str, state: &SlotState) -> Explanation {
-    let slot = state.slot;
-    let opening = match subject {
-        KeyOrSlot::Key(key) => format!("key {key} is in slot {slot}, which "),
-        KeyOrSlot::Slot(_) => format!("slot {slot} "),
-    };
+    let opening = opening(subject, state.slot);
     let Some(owner) = &state.owner else {
         let causes = vec![Cause::Slot(SlotCause::SlotUnassigned {})];
         return Explanation { opening, exists: false, causes };
@@ -27,11 +23,19 @@ pub(crate) fn explain_slot(subject: &KeyOrSlot, store: &str, state: &SlotState) 
     Explanation { opening, exists: true, causes: causes.map(Cause::Slot).collect() }
 }
 
+pub(super) fn opening(subject: &KeyOrSlot, slot: u16) -> String {
+    match subject {
+        KeyOrSlot::Key(key) => format!("key {key} is in slot {slot}, which "),
+        KeyOrSlot::Slot(_) => format!("slot {slot} "),
+    }
+}
+
 fn owned(store: &str, owner: &StoreDescription, state: &SlotState) -> SlotCause {
     let change = state.change.as_ref();
     SlotCause::SlotOwned {
         store: if state.is_mine { store.to_owned() } else { owner.address.clone() },
         address: owner.address.clone(),
+        shard: None,
         epoch: owner.id.is_some().then_some(owner.epoch),
         since: Time { unix_ms: change.map_or(state.started_unix_ms, |change| change.unix_ms) },
         origin: change.map_or(SlotOrigin::Start, |change| match change.cause {
@@ -55,7 +59,7 @@ fn no_failover(obstacle: FailoverObstacle) -> NoFailover {
     }
 }
 
-fn obstacle(obstacle: WriteObstacle) -> SlotCause {
+pub(super) fn obstacle(obstacle: WriteObstacle) -> SlotCause {
     match obstacle {
         WriteObstacle::ClusterDown { unassigned, unreachable } => {
             SlotCause::ClusterDown { unassigned, unreachable }
@@ -74,12 +78,13 @@ fn obstacle(obstacle: WriteObstacle) -> SlotCause {
 impl English for SlotCause {
     fn text(&self, now_ms: u64) -> String {
         match self {
-            Self::SlotOwned { store, address, epoch, since, origin, previous, seen_by } => {
+            Self::SlotOwned { store, address, shard, epoch, since, origin, previous, seen_by } => {
                 let address = if store == address { String::new() } else { format!(" at {address}") };
+                let shard = shard.map_or_else(String::new, |shard| format!(", the primary of shard {shard},"));
                 let epoch = epoch.map_or_else(String::new, |epoch| format!(" with epoch {epoch}"));
                 let (since, origin) = (since.text(now_ms), origin_text(*origin, previous.as_deref(), seen_by.as_deref()));
                 let seen_by = seen_by.as_ref().map_or_else(String::new, |it| format!(", according to {it}"));
-                format!("belongs to store {store}{address}{epoch} since {since}, {origin}{seen_by}")
+                format!("belongs to store {store}{address}{shard}{epoch} since {since}, {origin}{seen_by}")
             }
             Self::SlotUnassigned {} => "has no owner, so commands with its keys are refused".to_owned(),
             Self::SlotMigrating { to } => format!("its keys are being moved to {to}"),
@@ -112,7 +117,39 @@ impl English for SlotCause {
             Self::WritesPaused {} => {
                 "writes wait because of `CLIENT PAUSE`, `MIGRATE` or a planned failover".to_owned()
             }
+            Self::ShardMissing {} => "has no primary yet, so commands with its keys are refused".to_owned(),
+            Self::PrimaryReported { shard, reported_by, voters, failed, waits_for } => {
+                reports_text(*shard, reported_by, *voters, failed.then_some(waits_for))
+            }
+            Self::LeaseUnconfirmed {} => "reads and writes are refused, because too few voters confirm the store's lease".to_owned(),
+            Self::ReplicasMissing {} => "writes are refused, because `acks` is `replica`, and no replica is in sync".to_owned(),
         }
+    }
+}
+
+/// `waits_for` is `None` unless the shard needs a new primary.
+fn reports_text(
+    shard: u16,
+    reported_by: &[String],
+    voters: usize,
+    waits_for: Option<&[String]>,
+) -> String {
+    let reports = match reported_by {
+        [] => "this store does not answer, but no voter that is up reports it".to_owned(),
+        _ => format!(
+            "{} of {voters} voters ({}) report this store as failed",
+            reported_by.len(),
+            reported_by.join(", ")
+        ),
+    };
+    match waits_for {
+        None => format!("{reports}; a failover needs more than half of the voters"),
+        Some([]) => format!("{reports}, and no store has replaced it yet"),
+        Some(stores) => format!(
+            "{reports}. The shard waits for {}, which may have its newest keys; \
+             `trine cache promote {shard} --accept-loss` gives those keys up",
+            stores.join(", ")
+        ),
     }
 }
 
@@ -143,5 +180,9 @@ fn origin_text(origin: SlotOrigin, previous: Option<&str>, seen_by: Option<&str>
         }
         SlotOrigin::Migration => format!("when it was migrated{from}"),
         SlotOrigin::Claim => format!("when the store claimed it{from}"),
+        SlotOrigin::Handover => format!("when {primary} handed over"),
+        SlotOrigin::Loss => {
+            format!("when the store replaced {primary}, although it may lack acknowledged writes")
+        }
     }
 }

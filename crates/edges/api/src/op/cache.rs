@@ -2,14 +2,16 @@
 //!
 //! Any node accepts reads. With `cluster = "single"`, it forwards them to the node that runs the
 //! cache. In a Redis Cluster, it forwards them to all nodes. Each node then queries its own stores,
-//! and the node that received the request merges the responses.
+//! and the node that received the request merges the responses. In the mode `auto`, it merges only those of its own cache.
 
 pub(crate) mod explain;
 pub(crate) mod hot;
 pub(crate) mod key;
+pub(crate) mod removal;
 pub(crate) mod restart;
 pub(crate) mod scan;
 pub(crate) mod set;
+pub(crate) mod shards;
 pub(crate) mod slots;
 pub(crate) mod status;
 mod stores;
@@ -96,7 +98,10 @@ impl NodeResponses {
         let Responses { found: mut responses, silent } = all;
         let has_answered = |node: &NodeId| responses.iter().any(|(it, _)| it == node);
         let absent = nodes_with_stores(cx).into_iter().filter(|node| !has_answered(node));
-        let silent: BTreeSet<NodeId> = absent.chain(silent).collect();
+        let mut silent: BTreeSet<NodeId> = absent.chain(silent).collect();
+        let foreign = nodes_of_other_caches(cx);
+        silent.retain(|node| !foreign.contains(node));
+        responses.retain(|(node, _)| !foreign.contains(node));
         responses.retain(|(_, response)| problem_code(response).as_deref() != Some("no-cache"));
         // While one node runs the single cache, the stores of the others stand by, and answer nothing.
         responses.retain(|(node, _)| single_owner(cx).is_none() || runs_stores(cx, *node));
@@ -144,7 +149,20 @@ pub(crate) fn single_owner(cx: &Context<'_>) -> Option<NodeId> {
     cx.views.cluster()?.cache
 }
 
-/// The nodes that run stores by their settings, in either mode. They may be down.
+/// Whether the cache that this node shows has the mode `auto`.
+fn is_auto(cx: &Context<'_>) -> bool {
+    !cx.views.shards().nodes.is_empty()
+}
+
+/// Each cache of the mode `auto` has all slots, so a response covers only one: that of this node, or else the first by name.
+fn nodes_of_other_caches(cx: &Context<'_>) -> BTreeSet<NodeId> {
+    let view = cx.views.shards();
+    let caches = || view.nodes.iter().map(|(id, node)| (*id, &node.stores.cache));
+    let shown = caches().min_by_key(|(id, cache)| (*id != cx.facts.connection.node, *cache));
+    caches().filter(|(_, cache)| shown.is_some_and(|it| it.1 != *cache)).map(|it| it.0).collect()
+}
+
+/// The nodes that run stores by their settings, in any mode. They may be down.
 fn nodes_with_stores(cx: &Context<'_>) -> Vec<NodeId> {
     let view = cx.views.cluster();
     view.iter().flat_map(|view| view.with_stores.iter().chain(&view.cache)).copied().collect()
@@ -163,8 +181,7 @@ fn all_keys() -> Right {
 }
 
 fn no_cache(why: String) -> Problem {
-    let next =
-        "start a node with `--cache-cluster single`, or several with `--cache-cluster manual`";
+    let next = "start a node with `--cache-cluster single`, or several with `--cache-cluster auto`";
     Problem::new(404, "no-cache", "there is no cache", why, next)
 }
 

@@ -32,6 +32,7 @@ const PATH: &[PathParameter] = &[
     path("namespaces", "id", "Id of the namespace", "team"),
     path("roles", "role", "Name of the role", "developer"),
     path("services", "service", "Name of the service, without its group", "web"),
+    path("shards", "shard", "Number of the shard", "0"),
     path("slots", "slot", "Number of the hash slot, from 0 to 16383", "12182"),
     path("stores", "store", "Number of the store on this node, or its name", "1"),
     path("users", "user", "Name of the user", "orders"),

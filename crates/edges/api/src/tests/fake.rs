@@ -31,6 +31,7 @@ pub(super) struct Fake {
     grays: Option<Arc<config::Grays>>,
     pub(super) access: Arc<View>,
     pub(super) cluster: Option<Arc<membership::View>>,
+    pub(super) shards: Arc<shards::View>,
     /// Whether a linearizable read needs a request to the node.
     pub(super) needs_waiting: bool,
     pub(super) remembers: bool,
@@ -70,6 +71,7 @@ impl Fake {
             grays: None,
             access: Arc::new(access),
             cluster: None,
+            shards: Arc::default(),
             needs_waiting: false,
             remembers: false,
             caught_up: true,
@@ -465,7 +467,7 @@ impl Views for Fake {
     }
 
     fn shards(&self) -> Arc<shards::View> {
-        Arc::default()
+        Arc::clone(&self.shards)
     }
 
     fn cluster(&self) -> Option<Arc<membership::View>> {

@@ -9,6 +9,7 @@ use edge::{
     StoreHealth, StoreOverview, WriteObstacle,
 };
 use journal::{FailoverObstacle, OwnerCause};
+use std::sync::Arc;
 
 /// Builds the host's reply from script text such as `cache key, silent`. Each comma-separated item
 /// names the reply of one store.
@@ -20,21 +21,33 @@ pub(super) fn answer(text: &str) -> edge::Reply {
 /// Builds the responses of several nodes from script text such as
 /// `stores n1: status | n2: status then keys | n3`. A node without a colon, like `n3`, does not
 /// answer.
-pub(super) fn answer_of_nodes(read: &NodeRead, text: &str) -> edge::Reply {
+pub(super) fn answer_of_nodes(
+    read: &NodeRead,
+    shards: &Arc<shards::View>,
+    text: &str,
+) -> edge::Reply {
     let (mut responses, mut silent) = (Vec::new(), Vec::new());
     let id = |name: &str| NodeId(name[1..].parse().expect("a node"));
     for part in text.trim_start_matches("stores ").split(" | ") {
         match part.split_once(": ") {
-            Some((node, answers)) => responses.push((id(node), respond(id(node), read, answers))),
+            Some((node, answers)) => {
+                responses.push((id(node), respond(id(node), read, shards, answers)))
+            }
             None => silent.push(id(part)),
         }
     }
     edge::Reply::Responses { responses, silent }
 }
 
-fn respond(node: NodeId, read: &NodeRead, answers: &str) -> NodeResponse {
+fn respond(
+    node: NodeId,
+    read: &NodeRead,
+    shards: &Arc<shards::View>,
+    answers: &str,
+) -> NodeResponse {
     let mut conversation = Conversation::new(Login::Required);
     conversation.session.facts.connection.node = node;
+    conversation.views.shards = Arc::clone(shards);
     conversation.step(Input::NodeRead { call: call_id("1"), read: read.clone() });
     let mut answers = answers.split(" then ");
     loop {

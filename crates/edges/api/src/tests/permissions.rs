@@ -42,7 +42,8 @@ fn success(request: &Request) -> &'static str {
         Request::Cluster(membership::Request::MakeToken { .. }) => "token",
         Request::Cluster(membership::Request::TransferLeader(_)) => "leads",
         Request::Cluster(_) => "removed",
-        Request::Shards(_) => "begun",
+        Request::Shards(shards::Request::Plan) => "shards steps",
+        Request::Shards(_) => "shards begun",
         Request::Lock(lock::Request::Acquire { .. }) => "granted",
         Request::Lock(lock::Request::Renew { .. }) => "renewed",
         Request::Lock(lock::Request::Release { .. }) => "released",
@@ -90,6 +91,7 @@ fn conversation() -> Conversation {
     views.put_grays("a: 2");
     views.put_lock();
     views.cluster = Some(super::fake::three_nodes().into());
+    views.shards = super::fake_shards::view(&["1/1,2/2"]).into();
     let access: &mut View = Arc::make_mut(&mut views.access);
     for (user, action) in [("reader", "r"), ("writer", "rw")] {
         access.users.insert(user.into(), User::new("$2b$10$hash".into()));

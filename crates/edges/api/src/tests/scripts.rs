@@ -390,8 +390,10 @@ impl Conversation {
             }
             text if text.starts_with("cache ") => super::fake_cache::answer(text),
             text if text.starts_with("stores ") => {
-                super::fake_cache::answer_of_nodes(self.last_read.as_ref().expect("a read"), text)
+                let read = self.last_read.as_ref().expect("a read");
+                super::fake_cache::answer_of_nodes(read, &self.views.shards, text)
             }
+            text if text.starts_with("shards ") => super::fake_shards::answer(text),
             "shifted" => edge::Reply::Moved { clients: 15, silent: Vec::new() },
             "shifted but n1" => edge::Reply::Moved { clients: 0, silent: vec![NodeId(1)] },
             "status" => edge::Reply::Status(Box::new(status())),
@@ -449,6 +451,7 @@ impl Subject for Conversation {
                 let view = self.views.cluster.as_mut().map(Arc::make_mut).expect("a cluster");
                 view.with_stores.insert(NodeId(node[1..].parse().expect("a node")));
             }
+            ["shards", words @ ..] => self.views.shards = super::fake_shards::view(words).into(),
             ["behind"] => self.views.caught_up = false,
             ["needs", "waiting"] => self.views.needs_waiting = true,
             ["drain"] => self.step(SessionEvent::Drain),
@@ -642,6 +645,7 @@ testkit::scripts! {
         cache
         cache_cluster
         cache_explain
+        cache_shards
         cluster
         config
         config_archive
@@ -674,6 +678,8 @@ testkit::scripts! {
         reload
         rights
         service_details
+        shard_explain
+        shard_removal
         verify
         warnings
         watch_config

@@ -9,7 +9,7 @@ use super::{
     stores::{SLOTS, add_host},
 };
 use crate::{
-    explanation::{Arguments, explain_slot},
+    explanation::{Arguments, explain_shard, explain_slot},
     operation::{Context, HttpRequest, Next, Plan, json, relay},
     problem::Problem,
 };
@@ -52,7 +52,13 @@ fn plan(request: &HttpRequest, subject: KeyOrSlot) -> Plan {
 }
 
 fn explain(cx: &Context<'_>, subject: &KeyOrSlot, store: &str, state: &SlotState) -> Explanation {
-    let explanation = explain_slot(subject, store, state);
+    let view = cx.views.shards();
+    let explanation = match view.nodes.get(&cx.facts.connection.node) {
+        Some(node) => {
+            explain_shard(subject, (store, state), (&view, &node.stores.cache), &cx.names())
+        }
+        None => explain_slot(subject, store, state),
+    };
     let (cause, also) = explanation.findings(&Arguments::default());
     let subject = format!("slot {}", state.slot);
     Explanation {
@@ -89,8 +95,14 @@ fn authority(explanation: &Explanation) -> Option<(Option<u64>, bool)> {
 
 /// Ranks explanations of equal `authority` by the reason they give for a missing failover. "No
 /// majority" ranks lowest, because the reporting store may itself be cut off. "Replica outdated"
-/// ranks highest, because only that replica can know it.
+/// ranks highest, because only that replica can know it. In the mode `auto`, only the nodes of a shard know which
+/// stores it waits for.
 fn failover_insight(explanation: &Explanation) -> u8 {
+    if causes(explanation).any(|cause| {
+        matches!(cause, Cause::Slot(SlotCause::PrimaryReported { waits_for, .. }) if !waits_for.is_empty())
+    }) {
+        return 2;
+    }
     let reason = causes(explanation).find_map(|cause| match cause {
         Cause::Slot(SlotCause::OwnerSilent { no_failover, .. }) => *no_failover,
         _ => None,

@@ -1,6 +1,6 @@
 //! GET /v1/cache/keys/{key}: a key with its value, from the store that owns it.
 
-use super::{NodeResponses, StoreReplies, no_answer, problem_code};
+use super::{NodeResponses, StoreReplies, is_auto, no_answer, problem_code};
 use crate::{
     operation::{Context, HttpRequest, Next, Plan, json, relay},
     problem::Problem,
@@ -9,14 +9,20 @@ use api_types::CacheKey;
 use edge::{CacheUse, KeyRedirect, NodeResponse, Right, StoreDescription, ask};
 use std::sync::Arc;
 
+const NOT_READ: &str = "the key was not read";
+
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let key: Arc<str> = request.segment(0).into();
     let right = Right::Cache(CacheUse::Read(key.clone()));
     let ask = ask::cache::Key { key: key.clone() };
-    Ok(super::read(request, right, ask, move |_, stores| of_node(&key, stores), merge))
+    Ok(super::read(request, right, ask, move |cx, stores| of_node(cx, &key, stores), merge))
 }
 
-fn of_node(key: &str, replies: StoreReplies<Result<Option<edge::CacheKey>, KeyRedirect>>) -> Next {
+fn of_node(
+    cx: &Context<'_>,
+    key: &str,
+    replies: StoreReplies<Result<Option<edge::CacheKey>, KeyRedirect>>,
+) -> Next {
     match decisive(replies)? {
         (store, Ok(Some(found))) => json(&CacheKey {
             key: key.to_string(),
@@ -32,11 +38,11 @@ fn of_node(key: &str, replies: StoreReplies<Result<Option<edge::CacheKey>, KeyRe
             format!("there is no key {key}"),
             "it may have expired; `trine cache scan` lists keys",
         )),
-        (_, Err(redirect)) => Err(refusal("the key was not read", &redirect)),
+        (_, Err(redirect)) => Err(refusal(cx, NOT_READ, &redirect)),
     }
 }
 
-fn merge(_: &Context<'_>, NodeResponses { responses, .. }: NodeResponses) -> Next {
+fn merge(cx: &Context<'_>, NodeResponses { responses, .. }: NodeResponses) -> Next {
     let rank = |response: &NodeResponse| match problem_code(response).as_deref() {
         None => 0,
         Some("not-found") => 1,
@@ -46,7 +52,18 @@ fn merge(_: &Context<'_>, NodeResponses { responses, .. }: NodeResponses) -> Nex
         Some(_) => 5,
     };
     let responses = responses.into_iter().map(|(_, response)| response);
-    relay(responses.min_by_key(rank).expect("a node has answered"))
+    let best = responses.min_by_key(rank).expect("a node has answered");
+    // All stores of the mode `auto` belong to nodes. So a redirect leads to a store that has not served the key.
+    if is_auto(cx) && problem_code(&best).as_deref() == Some("moved") {
+        return Err(no_primary(NOT_READ));
+    }
+    relay(best)
+}
+
+/// Error of the mode `auto` for a key whose primary is down, or has no lease.
+pub(super) fn no_primary(what: &'static str) -> Problem {
+    let (why, next) = ("its shard has no working primary", "`trine explain key KEY` shows more");
+    Problem::new(503, "cluster-down", what, why, next)
 }
 
 /// Picks the reply of the store that serves the key. If no store serves it, picks the most
@@ -67,7 +84,7 @@ pub(super) fn decisive<T>(
 }
 
 /// Error for a key that no store of this node serves.
-pub(super) fn refusal(what: &'static str, redirect: &KeyRedirect) -> Problem {
+pub(super) fn refusal(cx: &Context<'_>, what: &'static str, redirect: &KeyRedirect) -> Problem {
     let name = |store: &StoreDescription| {
         format!("store {} at {}", store.id.as_deref().unwrap_or_default(), store.address)
     };
@@ -97,6 +114,7 @@ pub(super) fn refusal(what: &'static str, redirect: &KeyRedirect) -> Problem {
             format!("slot {slot} has no owner"),
             explain(slot),
         ),
+        KeyRedirect::ClusterDown(_) if is_auto(cx) => no_primary(what),
         KeyRedirect::ClusterDown(slot) => {
             Problem::new(503, "cluster-down", what, "the Redis Cluster is down", explain(slot))
         }

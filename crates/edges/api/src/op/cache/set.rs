@@ -2,8 +2,8 @@
 //! forward reads but not writes.
 
 use super::{
-    NodeResponses, StoreReplies,
-    key::{decisive, refusal},
+    NodeResponses, StoreReplies, is_auto,
+    key::{decisive, no_primary, refusal},
     single_owner, status,
 };
 use crate::{
@@ -33,7 +33,7 @@ fn set(cx: &Context<'_>, request: ask::cache::Set) -> Next {
         Ok(Ok(())) => written(true),
         Ok(Err(why)) => Err(Problem::conflict(NOT_STORED, why, "correct it and try again")),
         Err(KeyRedirect::Moved(slot, owner)) => name_owner(cx, slot, owner),
-        Err(redirect) => Err(refusal(NOT_STORED, &redirect)),
+        Err(redirect) => Err(refusal(cx, NOT_STORED, &redirect)),
     })
 }
 
@@ -47,7 +47,8 @@ fn name_owner(cx: &Context<'_>, slot: u16, owner: StoreDescription) -> Next {
             Some((node, name)) => {
                 other_node(cx, &node, &format!("runs store {name}, which owns slot {slot}"))
             }
-            None => refusal(NOT_STORED, &KeyRedirect::Moved(slot, owner)),
+            None if is_auto(cx) => no_primary(NOT_STORED),
+            None => refusal(cx, NOT_STORED, &KeyRedirect::Moved(slot, owner)),
         })
     })
 }

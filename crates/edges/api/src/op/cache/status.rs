@@ -1,6 +1,6 @@
 //! GET /v1/cache: statistics of the cache, and its stores.
 
-use super::{NodeResponses, StoreReplies, nodes_with_stores, stores};
+use super::{NodeResponses, StoreReplies, is_auto, nodes_with_stores, stores};
 use crate::{
     all_nodes::Responses,
     operation::{Context, HttpRequest, Plan, json, relay},
@@ -66,7 +66,9 @@ pub(crate) fn add_warnings(cx: &Context<'_>, responses: Responses, warnings: &mu
         Ok(Some(status)) => {
             warnings.items.extend(Warning::of_cache(&status));
             // A store without a node runs outside this cluster, so on another machine.
-            if has_peers || status.stores.iter().any(|store| store.node.is_none()) {
+            let is_spread = has_peers || status.stores.iter().any(|store| store.node.is_none());
+            // The mode `auto` has other rules: see `Warning::of_shards`.
+            if is_spread && !is_auto(cx) {
                 warnings.items.extend(Warning::of_layout(&status.stores));
             }
             warnings.silent.extend(status.silent);

@@ -1,7 +1,7 @@
 //! Merges what several stores know about the members of their Redis Cluster.
 
 use crate::operation::Context;
-use api_types::{CacheStore, StoreHealth, StoreNumbers, StoreRole};
+use api_types::{CacheStore, StoreHealth, StoreNumbers, StoreRole, store_name};
 use edge::{StoreDescription, StoreOverview};
 use std::collections::{BTreeMap, btree_map::Entry};
 
@@ -23,7 +23,25 @@ pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreOverview) -> 
     };
     let node = Some(cx.node_name());
     let myself = CacheStore { name, node, numbers: Some(numbers), ..describe(myself) };
-    std::iter::once(myself).chain(others.into_iter().map(describe)).collect()
+    let mut stores: Vec<_> = [myself].into_iter().chain(others.into_iter().map(describe)).collect();
+    if cx.views.shards().nodes.contains_key(&cx.facts.connection.node) {
+        follow_map(cx, &mut stores);
+    }
+    stores
+}
+
+/// Adds the facts of the mode `auto` that Redis Cluster cannot express: names of other stores, and spares.
+fn follow_map(cx: &Context<'_>, stores: &mut [CacheStore]) {
+    let (view, names) = (cx.views.shards(), cx.names());
+    let hex = |id: [u8; 20]| id.map(|byte| format!("{byte:02x}")).concat();
+    let placed = view.map.shards.values().flat_map(|shard| &shard.stores);
+    let placed: BTreeMap<String, _> = placed.map(|store| (hex(store.id()), *store)).collect();
+    for store in stores {
+        match store.id.as_ref().and_then(|id| placed.get(id)) {
+            Some(name) => store.name = store_name(&names, *name),
+            None => store.role = StoreRole::Spare,
+        }
+    }
 }
 
 /// If the store's address has no host (`:6379`), inserts the host that this node advertises.

@@ -30,6 +30,13 @@ fn check_and_remove(cx: &Context<'_>, name: &str, forced: bool) -> Next {
     if cache::single_owner(cx) == Some(node) {
         return Err(refusal(format!("{name} runs the cache, whose keys would be lost")));
     }
+    let shards = cx.views.shards();
+    cache::removal::check(&shards, node, name)?;
+    // In the mode `auto`, the map names all stores, so they need not answer.
+    let mut placed = shards.map.shards.values().flat_map(|shard| &shard.stores);
+    if shards.nodes.contains_key(&node) || placed.any(|store| store.node == node) {
+        return remove(node, forced);
+    }
     all_nodes::read(cx, cache::status::PATH.into(), move |cx, responses| {
         check_slots(cx, node, responses)?;
         remove(node, forced)

@@ -41,6 +41,7 @@ fn of_node(cx: &Context<'_>, status: &edge::Status) -> Next {
     let (disabled, unhealthy): (Vec<_>, Vec<_>) =
         without_traffic(cx).into_iter().partition(has_healthy);
     let mut warnings = Warnings { items: Warning::of_status(status), silent: Vec::new() };
+    warnings.items.extend(Warning::of_shards(status.node, &cx.views.shards(), &status.cluster));
     warnings.items.extend(unhealthy.iter().map(|view| Warning::unhealthy(view)));
     if disabled.is_empty() {
         return json(&warnings);

@@ -1,0 +1,196 @@
+//! `trine cache shards|plan|failover|promote`: the cache in the mode `auto`.
+
+use crate::{
+    client::{Call, Client},
+    output::{self, Format, Rows},
+    problem::{Exit, Failure},
+};
+use api_types::{
+    CachePlan, CacheShard, CacheShards, Cluster, PromotionCause, ShardChange, ShardFailover,
+    ShardPromotion, ShardReplica, ShardState, rfc3339,
+};
+use http::Method;
+use std::time::Duration;
+
+/// Longest wait for a new primary. A handover gives up after a second, unless its entry is on its way.
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+async fn read(client: &Client) -> Result<CacheShards, Failure> {
+    client.call(Call::get(&["v1", "cache", "shards"])).await
+}
+
+pub(super) async fn list(client: &Client, format: Format) -> Result<(), Failure> {
+    let map = read(client).await?;
+    output::write(format, &map, || shard_rows(&map.shards));
+    if format == Format::Table {
+        output::line("");
+        output::write(format, &map, || map_rows(&map));
+    }
+    if map.shards.is_empty() {
+        output::message("the cache has no shards yet: it waits for its nodes, and for a leader");
+    }
+    Ok(())
+}
+
+pub(super) async fn plan(client: &Client, format: Format) -> Result<(), Failure> {
+    let plan: CachePlan = client.call(Call::get(&["v1", "cache", "plan"])).await?;
+    output::write(format, &plan, || {
+        let mut rows = Rows::new(&["STEP"]);
+        plan.steps.iter().for_each(|step| rows.push([step.clone()]));
+        rows
+    });
+    if plan.steps.is_empty() {
+        output::message(
+            "no step is due; `trine cluster warnings` shows what the planner cannot repair",
+        );
+    }
+    Ok(())
+}
+
+pub(super) async fn failover(client: &Client, id: u16, to: Option<String>) -> Result<(), Failure> {
+    let shard = hand_over(client, id, to).await?;
+    output::result(&shard, &outcome(&shard));
+    Ok(())
+}
+
+pub(super) async fn promote(client: &Client, id: u16) -> Result<(), Failure> {
+    let call = Call::new(Method::POST, &["v1", "cache", "shards", &id.to_string(), "promote"]);
+    let change = client.call(call.json(&ShardPromotion { accept_loss: true })).await?;
+    let why =
+        "no store of the shard has answered, or the log accepts no entries; the node keeps trying";
+    let shard = await_epoch(client, &change, why).await?;
+    output::result(&shard, &outcome(&shard));
+    Ok(())
+}
+
+/// Hands over each working primary of a node that has a successor. `node` is its name or id.
+pub(super) async fn hand_over_all(client: &Client, node: &str) -> Result<(), Failure> {
+    let map = read(client).await?;
+    let cluster: Cluster = client.call(Call::get(&["v1", "cluster", "members"])).await?;
+    let name = cluster.members.iter().find(|it| it.id == node).map_or(node, |it| &it.node);
+    for shard in map.shards {
+        let is_own = shard.primary.is_some_and(|it| it.store.split('/').next() == Some(name));
+        let has_successor = shard.replicas.iter().any(|replica| replica.in_sync && replica.up);
+        if is_own && has_successor && shard.state != ShardState::Failed {
+            output::message(&outcome(&hand_over(client, shard.id, None).await?));
+        }
+    }
+    Ok(())
+}
+
+async fn hand_over(client: &Client, id: u16, to: Option<String>) -> Result<CacheShard, Failure> {
+    let call = Call::new(Method::POST, &["v1", "cache", "shards", &id.to_string(), "failover"]);
+    let change: ShardChange = client.call(call.json(&ShardFailover { to })).await?;
+    let why = "no replica has caught up in time, the primary does not answer, or the log accepts no entries";
+    let shard = await_epoch(client, &change, why).await?;
+    if is_requested_handover(&change, &shard) {
+        return Ok(shard);
+    }
+    let what = "another change of the primary has overtaken the handover";
+    Err(Failure::new(Exit::Conflict, "conflict", what, outcome(&shard), "see `trine cache shards`"))
+}
+
+fn is_requested_handover(change: &ShardChange, shard: &CacheShard) -> bool {
+    shard.primary.as_ref().is_some_and(|primary| {
+        primary.cause == PromotionCause::Handover
+            && change.to.as_ref().is_none_or(|to| *to == primary.store)
+    })
+}
+
+/// Waits until the shard has a later epoch. `why` gives the possible reasons if it gets none.
+async fn await_epoch(
+    client: &Client,
+    change: &ShardChange,
+    why: &str,
+) -> Result<CacheShard, Failure> {
+    let ShardChange { shard: id, epoch, .. } = *change;
+    let changed = async {
+        loop {
+            let mut shards = read(client).await?.shards.into_iter();
+            if let Some(shard) = shards.find(|shard| shard.id == id && shard.epoch > epoch) {
+                return Ok(shard);
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    };
+    tokio::time::timeout(CHANGE_TIMEOUT, changed).await.unwrap_or_else(|_| {
+        let what = format!("shard {id} has no new primary after {} s", CHANGE_TIMEOUT.as_secs());
+        let next = format!(
+            "it can still change: see whether `trine cache shards` shows an epoch after {epoch}"
+        );
+        Err(Failure::new(Exit::TimedOut, "timeout", what, why, next))
+    })
+}
+
+fn outcome(CacheShard { id, epoch, primary, .. }: &CacheShard) -> String {
+    let Some(primary) = primary else { return format!("shard {id} has no primary") };
+    let (store, cause) = (&primary.store, cause_name(primary.cause));
+    format!("shard {id}: {store} is the primary in epoch {epoch} ({cause})")
+}
+
+fn cause_name(cause: PromotionCause) -> &'static str {
+    match cause {
+        PromotionCause::First => "first",
+        PromotionCause::Failover => "failover",
+        PromotionCause::Handover => "handover",
+        PromotionCause::Loss => "loss of writes",
+    }
+}
+
+fn shard_rows(shards: &[CacheShard]) -> Rows {
+    let mut rows = Rows::new(&[
+        "SHARD", "CACHE", "SLOTS", "PRIMARY", "REPLICAS", "EPOCH", "CAUSE", "SINCE", "STATE",
+    ]);
+    for shard in shards {
+        let primary = shard.primary.as_ref();
+        rows.push([
+            shard.id.to_string(),
+            shard.cache.clone(),
+            joined(shard.slots.iter().map(|[first, last]| format!("{first}-{last}"))),
+            joined(primary.map(|primary| primary.store.clone())),
+            joined(shard.replicas.iter().map(replica)),
+            shard.epoch.to_string(),
+            joined(primary.map(|primary| cause_name(primary.cause).to_owned())),
+            joined(primary.map(|primary| rfc3339(primary.since.unix_ms))),
+            state(shard),
+        ]);
+    }
+    rows
+}
+
+fn replica(ShardReplica { store, in_sync, up }: &ShardReplica) -> String {
+    let sync = if *in_sync { "in sync" } else { "not in sync" };
+    format!("{store} ({sync}{})", if *up { "" } else { ", down" })
+}
+
+fn state(shard: &CacheShard) -> String {
+    let state = match shard.state {
+        ShardState::Ok => "ok",
+        ShardState::Suspect => "suspect",
+        ShardState::Failed => "no primary",
+    };
+    if shard.reported_by.is_empty() {
+        return state.to_owned();
+    }
+    format!("{state}, reported by {}", shard.reported_by.join(", "))
+}
+
+fn map_rows(map: &CacheShards) -> Rows {
+    let mut rows = Rows::new(&["FIELD", "VALUE"]);
+    for cache in &map.caches {
+        let (replicas, acks) = (cache.replicas, &cache.acks);
+        let after = output::duration(cache.replace_after_s);
+        let settings = format!("replicas {replicas}, acks {acks}, replace after {after}");
+        rows.push([format!("cache {}", cache.name), settings]);
+    }
+    rows.push(["spares".to_owned(), joined(map.spares.clone())]);
+    rows.push(["voters".to_owned(), joined(map.voters.clone())]);
+    rows
+}
+
+/// The items with commas between them, or `-`.
+fn joined(items: impl IntoIterator<Item = String>) -> String {
+    let items = Vec::from_iter(items);
+    if items.is_empty() { "-".to_owned() } else { items.join(", ") }
+}

@@ -1,0 +1,252 @@
+//! Shards of the cache in the mode `auto`. Stores have names such as `n1/2`.
+
+use super::Time;
+use membership::Names;
+#[cfg(feature = "schema")]
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use shards::{Acks, Cause, Shard, ShardId, StoreName, View};
+
+/// The map of the mode `auto`, as one node knows it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct CacheShards {
+    /// Log index of the last change.
+    pub version: u64,
+    /// The caches. Empty until the first one has been placed.
+    pub caches: Vec<CachePolicy>,
+    /// The shards of all caches.
+    pub shards: Vec<CacheShard>,
+    /// Stores that belong to no shard.
+    pub spares: Vec<String>,
+    /// Nodes that grant leases and report failures.
+    pub voters: Vec<String>,
+}
+
+/// Settings that all nodes of a cache follow.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct CachePolicy {
+    /// Name of the cache.
+    pub name: String,
+    /// Wanted number of replicas of each shard.
+    pub replicas: u8,
+    /// Who must have a write before it is acknowledged: `primary` or `replica`.
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["primary", "replica"])))]
+    pub acks: String,
+    /// Time for which a node that is down keeps its places, in seconds.
+    pub replace_after_s: u64,
+}
+
+/// Slots, and the stores that hold their keys.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct CacheShard {
+    /// Number of the shard, unique among all caches.
+    pub id: u16,
+    /// Name of its cache.
+    pub cache: String,
+    /// First and last slot of each range.
+    pub slots: Vec<[u16; 2]>,
+    /// Whether its primary works.
+    pub state: ShardState,
+    /// Log index of the entry that has named the primary; 0 before the first one.
+    pub epoch: u64,
+    /// Absent while the shard is new.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub primary: Option<ShardPrimary>,
+    /// Its other stores.
+    pub replicas: Vec<ShardReplica>,
+    /// Voters that report the primary as failed.
+    pub reported_by: Vec<String>,
+}
+
+/// Whether the primary of a shard works.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum ShardState {
+    /// Its node is up, and no voter reports it.
+    Ok,
+    /// Its node is down, or some voters report it. A failover needs the reports of a majority.
+    Suspect,
+    /// The shard has no primary yet, or needs a new one.
+    Failed,
+}
+
+/// The primary of a shard, and its promotion.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct ShardPrimary {
+    /// Name of the store.
+    pub store: String,
+    /// Reason for the promotion.
+    pub cause: PromotionCause,
+    /// Time of the promotion.
+    pub since: Time,
+    /// The store that was primary before.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub former: Option<String>,
+}
+
+/// Reason why a store has become the primary of its shard.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum PromotionCause {
+    /// The shard was new.
+    First,
+    /// The former primary had failed or restarted.
+    Failover,
+    /// The former primary has handed over, and the store has all its writes.
+    Handover,
+    /// No store had all keys, so acknowledged writes may be missing.
+    Loss,
+}
+
+/// A replica of a shard.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct ShardReplica {
+    /// Name of the store.
+    pub store: String,
+    /// Whether the map lists it as in sync. Only such a replica may replace the primary.
+    pub in_sync: bool,
+    /// Whether its node is up and does not stop.
+    pub up: bool,
+}
+
+/// The next steps of the planner.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct CachePlan {
+    /// Each step with its reason, in words.
+    pub steps: Vec<String>,
+}
+
+/// Request to make a replica the primary, without a loss.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct ShardFailover {
+    /// Name of the replica. By default, any that is in sync.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub to: Option<String>,
+}
+
+/// Request to give a failed shard to the best store that answers.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct ShardPromotion {
+    /// Must be true: the writes that only silent stores have are lost for good.
+    pub accept_loss: bool,
+}
+
+/// A change of the primary that has begun. It may still fail.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct ShardChange {
+    /// Number of the shard.
+    pub shard: u16,
+    /// Its epoch before the change. The primary has changed once `/v1/cache/shards` shows a later one.
+    pub epoch: u64,
+    /// Name of the requested successor.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub to: Option<String>,
+}
+
+/// Name of a store in the API.
+pub fn store_name(names: &Names, store: StoreName) -> String {
+    store.describe(|node| names.of(node))
+}
+
+impl CacheShards {
+    /// Describes a view.
+    pub fn of(view: &View, names: &Names) -> Self {
+        let policy = |(name, policy): (&std::sync::Arc<str>, &shards::Policy)| CachePolicy {
+            name: name.to_string(),
+            replicas: policy.replicas,
+            acks: acks_name(policy.acks).to_owned(),
+            replace_after_s: policy.replace_after.as_secs(),
+        };
+        let shards = view.map.shards.iter();
+        Self {
+            version: view.map.version.0,
+            caches: view.map.caches.iter().map(policy).collect(),
+            shards: shards.map(|(id, shard)| CacheShard::of(view, names, *id, shard)).collect(),
+            spares: sorted(spares(view).map(|store| store_name(names, store))),
+            voters: sorted(names.of_all(&view.map.voters.current)),
+        }
+    }
+}
+
+impl CacheShard {
+    /// Describes a shard of a view.
+    pub fn of(view: &View, names: &Names, id: ShardId, shard: &Shard) -> Self {
+        let primary = |primary: shards::Primary| ShardPrimary {
+            store: store_name(names, primary.store),
+            cause: match primary.cause {
+                Cause::First => PromotionCause::First,
+                Cause::Failover => PromotionCause::Failover,
+                Cause::Handover => PromotionCause::Handover,
+                Cause::Loss => PromotionCause::Loss,
+            },
+            since: Time { unix_ms: primary.unix_ms },
+            former: shard.former_primary.map(|store| store_name(names, store)),
+        };
+        let replica = |store| ShardReplica {
+            store: store_name(names, store),
+            in_sync: shard.in_sync.contains(&store),
+            up: view.is_available(store),
+        };
+        Self {
+            id,
+            cache: shard.cache.to_string(),
+            slots: shard.slots.iter().copied().map(Into::into).collect(),
+            state: ShardState::of(view, id, shard),
+            epoch: shard.epoch.0,
+            primary: shard.primary.map(primary),
+            replicas: shard.replicas().map(replica).collect(),
+            reported_by: sorted(names.of_all(view.reports.get(&id).into_iter().flatten())),
+        }
+    }
+}
+
+impl ShardState {
+    /// State of a shard of a view.
+    pub fn of(view: &View, id: ShardId, shard: &Shard) -> Self {
+        if view.has_failed(id) || view.waiting.contains_key(&id) {
+            Self::Failed
+        } else if view.reports.contains_key(&id)
+            || shard.primary.is_some_and(|primary| !is_up(view, primary.store))
+        {
+            Self::Suspect
+        } else {
+            Self::Ok
+        }
+    }
+}
+
+pub(super) fn is_up(view: &View, store: StoreName) -> bool {
+    view.nodes.get(&store.node).is_some_and(|node| node.is_up)
+}
+
+pub(super) fn spares(view: &View) -> impl Iterator<Item = StoreName> {
+    let stores = view.nodes.iter().flat_map(|(id, node)| node.stores.names(*id));
+    stores.filter(|store| view.map.shard_of(*store).is_none())
+}
+
+pub(super) fn acks_name(acks: Acks) -> &'static str {
+    match acks {
+        Acks::Primary => "primary",
+        Acks::Replica => "replica",
+    }
+}
+
+/// The map orders nodes by their ids, which are random.
+pub(super) fn sorted(names: impl IntoIterator<Item = String>) -> Vec<String> {
+    let mut names = Vec::from_iter(names);
+    names.sort_unstable();
+    names
+}

@@ -1,0 +1,77 @@
+//! Tests the warnings of the mode `auto`. `fake_shards::view` explains the layouts.
+
+use super::{fake, fake_shards};
+use api_types::{Warning, Warnings};
+use base::NodeId;
+
+const HEALTHY: &str = "1/1,2/2 2/1,3/2 3/1,1/2";
+
+/// The merged warnings of these nodes: kind, nodes and command of each.
+fn seen_by(nodes: &[u64], layout: &str) -> Vec<String> {
+    let view = fake_shards::view(&layout.split(' ').collect::<Vec<_>>());
+    let part = |node: &u64| Warnings {
+        items: Warning::of_shards(NodeId(*node), &view, &fake::three_nodes()),
+        silent: Vec::new(),
+    };
+    let shown = |it: Warning| format!("{} {}: {}", it.kind, it.nodes.join(","), it.command);
+    let all = Warnings::of_parts(nodes.iter().map(part).collect(), Vec::new());
+    all.items.into_iter().map(shown).collect()
+}
+
+fn warnings(layout: &str) -> Vec<String> {
+    seen_by(&[1, 2], layout)
+}
+
+#[test]
+fn healthy_layout_needs_no_attention() {
+    assert_eq!(warnings(HEALTHY), [""; 0]);
+    assert_eq!(warnings(&format!("{HEALTHY} acks=replica east=1 west=2")), [""; 0]);
+}
+
+#[test]
+fn waiting_shard_is_reported_by_its_own_nodes() {
+    let layout = "1/1,2/2 2/1,3/2 3/1,1/2? reported=1,2 waiting=3/1";
+    assert_eq!(seen_by(&[1], layout), ["shard-down n3: trine cache promote 2 --accept-loss"]);
+    assert_eq!(seen_by(&[2], layout), [""; 0]);
+}
+
+#[test]
+fn shard_without_living_nodes_is_reported_by_all() {
+    let layout = "1/1 1/2 2/1 2/2 3/1 replicas=0 down=3 reported=1,2";
+    assert_eq!(warnings(layout), ["shard-down n3: trine cluster members"]);
+}
+
+#[test]
+fn each_shard_with_a_late_replica_is_reported() {
+    let layout = "1/1,2/1? 1/2,2/2? 3/1,4/1 3/2,4/2";
+    assert_eq!(warnings(layout), ["replicas-lacking n2: trine cache shards"; 2]);
+    let refused = warnings(&format!("{layout} acks=replica"));
+    assert_eq!(refused, ["shard-read-only n2: trine cache shards"; 2]);
+}
+
+#[test]
+fn replica_that_is_down_does_not_count_as_in_sync() {
+    assert_eq!(warnings(&format!("{HEALTHY} down=3")), ["replicas-lacking n3: trine cache shards"]);
+}
+
+#[test]
+fn small_cluster_is_told_to_add_nodes() {
+    let add = |kind| format!("{kind}: trine cluster join-token");
+    assert_eq!(warnings("1/1 1/2"), [add("no-failover n1"), add("too-few-nodes n1")]);
+    assert_eq!(warnings("1/1,2/2 2/1,1/2"), [add("no-failover n1,n2")]);
+}
+
+#[test]
+fn zone_with_a_shard_or_half_of_the_voters_is_reported() {
+    let found = warnings("1/1,2/1 1/2,3/1 2/2,4/1 3/2,4/2 east=1,2 west=3");
+    let kinds = ["shard-in-one-zone", "voters-in-one-zone"];
+    assert_eq!(found, kinds.map(|kind| format!("{kind} n1,n2: trine cluster join-token")));
+}
+
+#[test]
+fn other_settings_and_spares_are_reported() {
+    let kinds = ["cache-settings-differ", "spare-stores"];
+    let expected = kinds.map(|kind| format!("{kind} n4: trine cache shards"));
+    assert_eq!(warnings(&format!("{HEALTHY} differs=4")), expected);
+    assert_eq!(warnings(&format!("{HEALTHY} differs=4 sessions=4")), [""; 0]);
+}

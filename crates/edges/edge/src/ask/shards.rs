@@ -1,0 +1,20 @@
+//! Requests about the shards of the cache: see [`shards::Request`].
+
+use super::{Failure, unavailable};
+use crate::Request::Shards as wrap;
+use shards::{Epoch, Refusal, Reply, Request, ShardId, Step, StoreName};
+
+requests! {
+    Plan {} -> Vec<Step> { Reply::Plan(steps) => steps }
+    HandOver { shard: ShardId, to: Option<StoreName> } -> Result<Epoch, Refusal>
+        { Reply::Begun(epoch) => Ok(epoch), Reply::Refused(why) => Err(why) }
+    AcceptLoss { shard: ShardId } [Request::AcceptLoss(shard)] -> Result<Epoch, Refusal>
+        { Reply::Begun(epoch) => Ok(epoch), Reply::Refused(why) => Err(why) }
+}
+
+type Answer<T> = T;
+
+fn read<T>(reply: crate::Reply, answer: fn(Reply) -> T) -> Result<T, Failure> {
+    let crate::Reply::Shards(reply) = reply else { return Err(unavailable(reply)) };
+    Ok(answer(reply))
+}

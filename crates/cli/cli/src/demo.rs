@@ -27,7 +27,7 @@ const START_INTERVAL: Duration = Duration::from_millis(500);
 pub struct Demo(JoinSet<()>);
 
 impl Demo {
-    /// Creates the shop on nodes that need no login. `has_cache` says whether the first one runs a cache.
+    /// Creates the shop on nodes that need no login. `has_cache` says whether one of them runs a cache.
     ///
     /// # Errors
     /// The reason why a node has refused a request.
@@ -60,10 +60,9 @@ impl Demo {
         let grant = first.call(acquisition()).await?;
         self.0.spawn(hold_lock(first, grant));
         if has_cache {
-            // Only the node with the cache accepts writes.
-            let client = Client::without_login(&apis[..1], 0);
-            fill_cache(&client).await?;
-            self.0.spawn(use_cache(client));
+            let nodes: Vec<_> = apis.iter().map(|api| Client::without_login(&[*api], 0)).collect();
+            fill_cache_patiently(&nodes).await?;
+            self.0.spawn(use_cache(nodes));
         }
         Ok(())
     }
@@ -143,21 +142,46 @@ async fn hold_lock(client: Client, mut grant: Grant) {
     }
 }
 
-async fn use_cache(client: Client) {
+async fn use_cache(nodes: Vec<Client>) {
     loop {
         sleep(INTERVAL).await;
-        let _ = fill_cache(&client).await;
+        let _ = fill_cache(&nodes).await;
     }
 }
 
-/// Stores the keys that have expired, or that were lost with their node.
-async fn fill_cache(client: &Client) -> Result<(), Failure> {
+/// A new cache refuses commands until its primaries have their leases.
+async fn fill_cache_patiently(nodes: &[Client]) -> Result<(), Failure> {
+    for _ in 1..START_ATTEMPTS {
+        if fill_cache(nodes).await.is_ok() {
+            return Ok(());
+        }
+        sleep(START_INTERVAL).await;
+    }
+    fill_cache(nodes).await
+}
+
+/// Stores the keys that have expired, or that were lost with their node. `nodes` has a client for each node.
+async fn fill_cache(nodes: &[Client]) -> Result<(), Failure> {
+    let mut result = Ok(());
     for (key, value, ttl_ms) in KEYS {
         let path = ["v1", "cache", "keys", key];
-        if client.download(Call::get(&path)).await.is_err() {
+        if send_to_each(nodes, Call::get(&path)).await.is_err() {
             let body = json!({ "value": value, "ttl_ms": ttl_ms });
-            send_patiently(client, Call::new(Method::PUT, &path).json(&body)).await?;
+            let write = Call::new(Method::PUT, &path).json(&body);
+            result = result.and(send_to_each(nodes, write).await);
         }
     }
-    Ok(())
+    result
+}
+
+/// Tries the nodes until one accepts the call, because only the node with a key's primary accepts a write.
+async fn send_to_each(nodes: &[Client], call: Call) -> Result<(), Failure> {
+    let mut result = Ok(());
+    for node in nodes {
+        result = node.download(call.clone()).await.map(drop);
+        if result.is_ok() {
+            break;
+        }
+    }
+    result
 }

@@ -65,7 +65,7 @@ pub struct Dev {
     /// Number of nodes; several form a cluster in this process, with ports 10 apart
     #[arg(long, value_name = "N", default_value_t = DEV_NODES, value_parser = clap::value_parser!(u16).range(1..=9))]
     nodes: u16,
-    /// Fill the cluster with a small shop: services with live instances, configs, keys and a lock
+    /// Fill the cluster with a small shop: services with live instances, configs, keys in a sharded cache, and a lock
     #[arg(long, conflicts_with = "data")]
     demo: bool,
     #[command(flatten)]
@@ -88,7 +88,9 @@ pub fn dev(dev: Dev) -> ExitCode {
     // Without an explicit `--listen-redis` the cache is optional, so that `trine dev` also starts
     // when a local Redis already uses the default port.
     let cache_is_optional = flags.listen_redis.is_none();
-    let flags = dev::with_defaults(flags);
+    let shows_failover = dev.demo && dev.nodes >= DEV_NODES;
+    let cache = if shows_failover { CacheCluster::Auto } else { CacheCluster::Single };
+    let flags = dev::with_defaults(flags, cache);
     let mut settings = match Settings::resolve(flags, None) {
         Ok(settings) => settings,
         Err(error) => {

@@ -20,12 +20,12 @@ const PORT_DISTANCE: u16 = 10;
 /// Default name of the first node. The others are `n2`, `n3` and so on.
 const FIRST_NAME: &str = "n1";
 
-/// Sets the defaults of `trine dev`. The help of `Dev` describes them.
-pub(super) fn with_defaults(mut flags: Flags) -> Flags {
+/// Sets the defaults of `trine dev`. The help of `Dev` describes them. `cache` is the default mode of the cache.
+pub(super) fn with_defaults(mut flags: Flags, cache: CacheCluster) -> Flags {
     flags.memory.get_or_insert(flags.data.is_none());
     flags.listen_api.get_or_insert_with(|| "127.0.0.1:8848".to_owned());
     flags.listen_peer.get_or_insert_with(|| "127.0.0.1:7848".to_owned());
-    if *flags.cache_cluster.get_or_insert(CacheCluster::Single) != CacheCluster::Off {
+    if *flags.cache_cluster.get_or_insert(cache) != CacheCluster::Off {
         flags.listen_redis.get_or_insert_with(|| "127.0.0.1:6379".to_owned());
     }
     flags.name.get_or_insert_with(|| FIRST_NAME.to_owned());
@@ -63,7 +63,13 @@ fn settings_of_node(base: &Settings, node: u16) -> Result<Settings, String> {
         *address = shift_port(*address, node * PORT_DISTANCE)?;
     }
     if node > 0 {
-        settings.cache.cluster = CacheCluster::Off;
+        let cache = &mut settings.cache;
+        if cache.cluster == CacheCluster::Auto {
+            let distance = PORT_DISTANCE.max(cache.stores);
+            cache.listen = cache.listen.map(|it| shift_port(it, node * distance)).transpose()?;
+        } else {
+            cache.cluster = CacheCluster::Off;
+        }
         let prefix = match base.cluster.name.as_deref() {
             None | Some(FIRST_NAME) => "n".to_owned(),
             Some(name) => format!("{name}-"),
@@ -120,7 +126,7 @@ pub(super) async fn serve(mut settings: Vec<Settings>, has_demo: bool) -> ExitCo
 
 async fn start_demo(nodes: &[&RunningServer]) -> Result<cli::Demo, ExitCode> {
     let apis: Vec<_> = nodes.iter().filter_map(|node| node.api).collect();
-    let demo = cli::Demo::start(&apis, nodes[0].redis().is_some()).await;
+    let demo = cli::Demo::start(&apis, nodes.iter().any(|node| node.redis().is_some())).await;
     demo.map_err(|why| fail(NOT_STARTED, "the demo did not start", &why))
 }
 
@@ -174,7 +180,7 @@ mod tests {
     use std::path::Path;
 
     fn base(flags: Flags) -> Settings {
-        Settings::resolve(with_defaults(flags), None).expect("valid")
+        Settings::resolve(with_defaults(flags, CacheCluster::Single), None).expect("valid")
     }
 
     #[test]
@@ -190,6 +196,18 @@ mod tests {
         let names: Vec<_> = nodes.iter().filter_map(|node| node.cluster.name.as_deref()).collect();
         assert_eq!(names, ["n1", "n2", "n3"]);
         assert_eq!(nodes[2].data.as_deref(), Some(Path::new("d/node-3")));
+    }
+
+    #[test]
+    fn only_the_mode_auto_has_stores_on_every_node() {
+        let ports = |mode| {
+            let base = base(Flags { cache_cluster: Some(mode), ..Flags::default() });
+            let caches = node_settings(&base, 3).expect("valid").into_iter().map(|node| node.cache);
+            let running = caches.filter(|cache| cache.cluster == mode);
+            running.map(|cache| cache.listen.expect("open").port()).collect::<Vec<_>>()
+        };
+        assert_eq!(ports(CacheCluster::Single), [6379]);
+        assert_eq!(ports(CacheCluster::Auto), [6379, 6389, 6399]);
     }
 
     #[test]

@@ -223,8 +223,12 @@ impl Machine {
     /// A port that cannot be reserved stays free. The next start reports if another program has taken it.
     fn reserve_ports(&mut self) {
         let Listen { api, grpc, peer, metrics, console, dns } = self.settings.listen;
-        let addresses = [api, grpc, peer, metrics, console, dns, self.settings.cache.listen];
-        self.reserved = addresses.into_iter().flatten().filter_map(|it| reserve(it).ok()).collect();
+        // Several stores on port 0 take new ports at each start.
+        let first = self.settings.cache.listen.filter(|first| first.port() != 0);
+        let stores = (0..self.settings.cache.stores)
+            .map(|offset| first.map(|first| SocketAddr::new(first.ip(), first.port() + offset)));
+        let addresses = [api, grpc, peer, metrics, console, dns].into_iter().chain(stores);
+        self.reserved = addresses.flatten().filter_map(|it| reserve(it).ok()).collect();
     }
 }
 

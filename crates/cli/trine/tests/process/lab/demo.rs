@@ -19,6 +19,7 @@ fn demo_fills_every_page_and_survives_faults() {
         ("config listeners routes.json", "gateway"),
         ("lock list", "daily-report"),
         ("cache get stock:1001", "37"),
+        ("cache shards", "10922-16383"),
         ("role list", "sally"),
     ] {
         wait_shown(&dev, line, text);
@@ -31,6 +32,7 @@ fn demo_fills_every_page_and_survives_faults() {
     wait_shown(&dev, "instance list orders", "192.0.2.21:8080");
     wait_shown(&dev, "lock list", "daily-report");
     wait_shown(&dev, "cache get stock:1001", "37");
+    wait_shown(&dev, "cache shards", "failover");
     dev.stop();
 }
 

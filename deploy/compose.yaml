@@ -3,13 +3,16 @@
 #   openssl rand -hex 32 > cluster-secret
 #   docker compose up --build
 #
+# The nodes also run a cache with three shards. Clients of Redis Cluster in the network of these containers find it at
+# n1:6379. Its ports are not published, because clients are redirected to the addresses of the containers.
+#
 # In production, run each node on a machine of its own.
 name: trine
 
 x-node: &node
   build: .
   image: trine
-  command: [server, --join, n1, --join, n2, --join, n3, --expect, "3"]
+  command: [server, --join, n1, --join, n2, --join, n3, --expect, "3", --cache-cluster, auto]
   environment:
     TRINE_CLUSTER_SECRET_FILE: /run/secrets/cluster-secret
   secrets: [cluster-secret]

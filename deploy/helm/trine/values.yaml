@@ -17,6 +17,19 @@ secretName: ""
 env: {}
 #  TRINE_LOG_LEVEL: debug
 
+# The cache for Redis clients, in the mode `auto`. Clients need support for Redis Cluster, and must reach the addresses of
+# the pods, which must be IPv4.
+cache:
+  enabled: false
+  # Stores of each node, on the ports from 6379 on. The first start fixes the number of shards.
+  stores: 2
+  # Replicas of each shard.
+  replicas: 1
+  # With `replica`, a write is acknowledged only when the replicas have it.
+  acks: primary
+  # For all stores of a node together. Keep it below half of the memory limit, and of the storage.
+  maxMemory: 384MiB
+
 storage:
   size: 2Gi
   # By default, the default class of the cluster.

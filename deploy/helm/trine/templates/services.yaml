@@ -13,6 +13,10 @@ spec:
   ports:
     - { name: api, port: 8848, targetPort: api }
     - { name: grpc, port: 9848, targetPort: grpc }
+    {{- if .Values.cache.enabled }}
+    # Clients learn the addresses of all stores here, and then connect to the pods.
+    - { name: redis, port: 6379, targetPort: redis-1 }
+    {{- end }}
 ---
 # Host names of the nodes. They must resolve before a node is ready, because the nodes form the cluster first.
 apiVersion: v1

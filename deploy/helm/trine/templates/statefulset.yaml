@@ -51,9 +51,22 @@ spec:
             - --join={{ include "trine.name" $ }}-{{ $index }}.{{ include "trine.domain" $ }}
             {{- end }}
             {{- end }}
+            {{- if .Values.cache.enabled }}
+            - --cache-cluster=auto
+            - --cache-stores={{ .Values.cache.stores }}
+            - --cache-replicas={{ .Values.cache.replicas }}
+            - --cache-acks={{ .Values.cache.acks }}
+            - --cache-max-memory={{ .Values.cache.maxMemory }}
+            # Clients are sent to this address. The name of a new pod can still resolve to that of its predecessor.
+            - --listen-redis=$(POD_IP):6379
+            {{- end }}
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            {{- if .Values.cache.enabled }}
+            - name: POD_IP
+              valueFrom: { fieldRef: { fieldPath: status.podIP } }
+            {{- end }}
             - { name: TRINE_CLUSTER_SECRET_FILE, value: /run/secrets/trine/cluster-secret }
             - { name: TRINE_ADMIN_PASSWORD_FILE, value: /run/secrets/trine/admin-password }
             {{- if .Values.metrics.enabled }}
@@ -66,6 +79,11 @@ spec:
             - { name: api, containerPort: 8848 }
             - { name: grpc, containerPort: 9848 }
             - { name: peer, containerPort: 7848 }
+            {{- if .Values.cache.enabled }}
+            {{- range $index := until (int .Values.cache.stores) }}
+            - { name: redis-{{ add 1 $index }}, containerPort: {{ add 6379 $index }} }
+            {{- end }}
+            {{- end }}
             {{- if .Values.metrics.enabled }}
             - { name: metrics, containerPort: 9090 }
             {{- end }}

@@ -52,6 +52,11 @@ impl Lease {
         Some(times.get(list.len().div_ceil(2).checked_sub(1)?)?.after(LEASE))
     }
 
+    /// Whether more than half of it remains, so the last renewals have succeeded.
+    pub(crate) fn is_fresh(&self, now: Instant) -> bool {
+        self.end.is_some_and(|end| end.since(now) > LEASE / 2)
+    }
+
     pub(crate) fn end(&self) -> Option<Instant> {
         self.end
     }

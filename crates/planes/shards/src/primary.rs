@@ -126,6 +126,8 @@ impl Leadership {
                 complete_replicas(shard, last).collect()
             }
             (Some(_), _) => return None,
+            // A primary that receives no confirmations must not blame its replicas: only a listed one can replace it.
+            (None, _) if !self.lease.is_fresh(now) => return None,
             (None, _) => self.in_sync.wanted(shard),
         };
         // An unchanged list still changes the version, which ends the earlier proposals.

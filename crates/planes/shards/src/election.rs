@@ -81,7 +81,12 @@ impl Election {
             && (stores().any(|store| is_loading(&store))
                 || has_silent && now.instant.since(self.since) < SILENCE);
         self.awaited = stores().filter(|store| is_silent(store) || is_loading(store)).collect();
-        let (best, cause) = match eligible().max() {
+        // Even the run that has failed is better than a restarted store that lacks some of its writes.
+        let best = eligible().max().map(|best| {
+            let has_more = |it: &&Candidate| !best.has_stream && it.position > best.position;
+            eligible().find(has_more).unwrap_or(best)
+        });
+        let (best, cause) = match best {
             Some(_) if may_find_better => return None,
             Some(best) if shard.primary.is_none() => (best, Cause::First),
             Some(best) => (best, Cause::Failover),

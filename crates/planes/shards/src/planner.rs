@@ -206,8 +206,8 @@ impl Cluster<'_> {
         };
         let step = |stores, reason| Step { action: Action::Place { shard: id, stores }, reason };
         let wanted = usize::from(policy.replicas) + 1;
-        let working = shard.stores.iter().filter(|store| !is_gone(store));
-        if working.count() < wanted
+        let working = shard.stores.iter().filter(|store| !is_gone(store)).count();
+        if working < wanted
             && let Some(spare) = spares.take(&shard.stores)
         {
             return Some(step([&shard.stores[..], &[spare]].concat(), Reason::TooFewReplicas));
@@ -224,8 +224,7 @@ impl Cluster<'_> {
             return Some(step(without(gone), Reason::Gone(gone)));
         }
         let surplus = shard.replicas().max_by_key(|store| !shard.in_sync.contains(store))?;
-        (has_enough && shard.stores.len() > wanted)
-            .then(|| step(without(surplus), Reason::TooManyReplicas))
+        (has_enough && working > wanted).then(|| step(without(surplus), Reason::TooManyReplicas))
     }
 
     fn even_out(&self, cache: &str) -> Option<Step> {

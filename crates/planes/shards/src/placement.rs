@@ -36,11 +36,17 @@ impl Spares {
     /// The fullest zone and node give first, so that the last spares are not all in one place. Among equals, nodes that
     /// share few shards pair up, so that the load of a failed node spreads.
     pub(crate) fn take(&mut self, group: &[StoreName]) -> Option<StoreName> {
+        self.take_from_full(group, 1)
+    }
+
+    /// Like [`Self::take`], but only from a node with at least `free_min` spares.
+    fn take_from_full(&mut self, group: &[StoreName], free_min: usize) -> Option<StoreName> {
         let mut free_in_zone: BTreeMap<&str, usize> = BTreeMap::new();
         for (node, free) in &self.free {
             *free_in_zone.entry(&self.zones[node]).or_default() += free.len();
         }
         let others = self.free.iter().filter(|(node, _)| group.iter().all(|it| it.node != **node));
+        let others = others.filter(|(_, free)| free.len() >= free_min);
         let (node, _) = others.min_by_key(|(node, free)| {
             let zone = &self.zones[*node];
             let in_zone = group.iter().filter(|it| self.zones.get(&it.node) == Some(zone)).count();
@@ -53,13 +59,22 @@ impl Spares {
         store
     }
 
+    /// Number of spares that fit into `count` groups, each of which takes at most one store of a node.
+    fn usable(&self, count: usize) -> usize {
+        self.free.values().map(|free| free.len().min(count)).sum()
+    }
+
     /// Forms at most `count_max` groups of `size` stores, or of one store on each node if there are fewer nodes.
     pub(crate) fn form_groups(mut self, size: usize, count_max: usize) -> Vec<Vec<StoreName>> {
         let (size, mut groups) = (size.min(self.free.len()).max(1), Vec::new());
-        while self.free.len() >= size && groups.len() < count_max {
+        let counts = (1..=count_max).take_while(|count| self.usable(*count) >= count * size);
+        for left in (1..=counts.count()).rev() {
             let mut group = Vec::new();
-            for _ in 0..size {
-                group.extend(self.take(&group));
+            // A node with a store for each remaining group wastes one if it sits out. Only the surplus may be wasted.
+            let full = self.free.values().filter(|free| free.len() >= left).count();
+            let needed = full.saturating_sub(self.usable(left) - left * size);
+            for place in 0..size {
+                group.extend(self.take_from_full(&group, if place < needed { left } else { 1 }));
             }
             self.count_pairs(&group);
             groups.push(group);

@@ -66,6 +66,8 @@ pub struct Shards {
     pub(crate) now: Now,
     pub(crate) rng: Rng,
     started: Instant,
+    /// Time of the last `settle`. Deadlines after it are still open, even if a later input has arrived.
+    settled: Instant,
     pub(crate) phase: Phase,
     /// Whether the map is at least as new as that of any earlier run of this node.
     pub(crate) is_caught_up: bool,
@@ -109,6 +111,7 @@ impl Shards {
             now,
             rng,
             started: now.instant,
+            settled: now.instant,
             is_caught_up: false,
             applied: Map::default(),
             map: Arc::default(),
@@ -176,7 +179,7 @@ impl Shards {
     /// Time at which [`Input::Wake`] is due.
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
-        let (now, tick) = (self.now.instant, self.next_tick?);
+        let (now, tick) = (self.settled, self.next_tick?);
         let leaderships = self.stores.values().filter_map(|store| store.leadership.as_ref());
         let handovers = leaderships.map(|leadership| leadership.deadline(now));
         let elections = self.elections.values().map(|election| election.deadline(now));
@@ -265,6 +268,7 @@ impl Shards {
 
     /// Does everything that the present state asks for.
     fn settle(&mut self) {
+        self.settled = self.now.instant;
         self.tick();
         loop {
             self.watch_primaries();

@@ -6,6 +6,7 @@
 
 mod consensus;
 mod list;
+mod shards;
 
 use crate::command::{output, target_directory};
 use std::{
@@ -39,6 +40,8 @@ pub enum Test {
     Sim(&'static str, &'static str),
     /// An exhaustive search of `consensus`: its engine, and its name.
     Search(&'static str, &'static str),
+    /// A test of `shards`: its file in `src/tests/`, and its name.
+    Shards(&'static str, &'static str),
 }
 
 impl Test {
@@ -49,6 +52,7 @@ impl Test {
             Self::Search(engine, name) => {
                 (format!("crates/protocols/consensus/src/tests/search/{engine}.rs"), name)
             }
+            Self::Shards(file, name) => (format!("crates/planes/shards/src/tests/{file}.rs"), name),
         }
     }
 
@@ -57,6 +61,7 @@ impl Test {
         match self {
             Self::Sim(_, name) => name.to_owned(),
             Self::Search(engine, name) => format!("tests::search::{engine}::{name}"),
+            Self::Shards(file, name) => format!("tests::{file}::{name}"),
         }
     }
 
@@ -64,13 +69,14 @@ impl Test {
         match self {
             Self::Sim(file, _) => vec!["-p", "sim", "--test", file],
             Self::Search(..) => vec!["-p", "consensus", "--lib"],
+            Self::Shards(..) => vec!["-p", "shards", "--lib"],
         }
     }
 }
 
 /// All bugs that can be planted.
 pub fn mutations() -> impl Iterator<Item = &'static Mutation> {
-    [list::MUTATIONS, consensus::PAXOS, consensus::ZAB].into_iter().flatten()
+    [list::MUTATIONS, consensus::PAXOS, consensus::ZAB, shards::MUTATIONS].into_iter().flatten()
 }
 
 /// Plants the bugs with these names, or all.

@@ -1,0 +1,119 @@
+//! The invariants of the crate. They are checked against the committed log and the stores, never against a node's opinion.
+
+use super::store::{Store, Write};
+use crate::{Acks, Cause, Command, Epoch, Lineage, Map, Primary, Run, Shard, StoreName};
+use base::{Instant, LogIndex};
+use std::collections::BTreeMap;
+
+type Stores = BTreeMap<StoreName, Store>;
+
+#[derive(Default)]
+pub struct Laws {
+    /// The map after all committed entries.
+    pub map: Map,
+    /// Every version of the map.
+    maps: BTreeMap<LogIndex, Map>,
+    /// The entries that have changed the map.
+    effective: Vec<Command>,
+    /// The primary of every epoch.
+    pub primaries: BTreeMap<Epoch, Primary>,
+    /// The epochs that have had a lease, with their last acknowledged write.
+    pub epochs: BTreeMap<Epoch, Option<Write>>,
+    /// For each shard, the last write that its replicas must have. A store with this write has all earlier ones.
+    promised: BTreeMap<Lineage, Write>,
+    /// For each shard, the last epoch that has begun with a recorded loss.
+    losses: BTreeMap<Lineage, Epoch>,
+}
+
+impl Laws {
+    /// Invariants 3 and 5.
+    pub fn commit(&mut self, index: LogIndex, command: &Command, stores: &Stores) {
+        let before = self.map.clone();
+        if !self.map.apply(index, command.clone()) {
+            return assert_eq!(self.map, before, "a refused entry has changed the map");
+        }
+        assert!(!self.effective.contains(command), "an entry took effect twice: {command:?}");
+        self.effective.push(command.clone());
+        self.maps.insert(index, self.map.clone());
+        for (id, shard) in self.map.shards.iter().filter(|(_, shard)| shard.epoch == index) {
+            let primary = shard.primary.expect("an epoch has a primary");
+            self.primaries.insert(index, primary);
+            if primary.cause == Cause::Loss {
+                self.losses.insert(shard.lineage, index);
+                self.promised.remove(&shard.lineage);
+            } else {
+                check_successor(&before.shards[id], primary);
+            }
+        }
+        self.check_replicas(stores);
+    }
+
+    /// Whether it comes from the log, from rows or from gossip, a map equals the committed one of its version.
+    pub fn check_map(&self, map: &Map) {
+        assert_eq!(Some(map), self.maps.get(&map.version), "a map was never committed");
+    }
+
+    /// Invariant 1. Writes that a crash has taken from the new primary are beyond the promise.
+    pub fn begin_epoch(&mut self, name: StoreName, store: &Store, lineage: Lineage, epoch: Epoch) {
+        let owner: (StoreName, Run) = (self.primaries[&epoch].store, self.primaries[&epoch].run);
+        assert_eq!((name, store.run), owner, "epoch {epoch} is led by another run");
+        if self.promised.get(&lineage).is_some_and(|it| !store.has(*it) && store.has_lost(*it)) {
+            self.promised.remove(&lineage);
+        }
+    }
+
+    /// Invariant 2, after a store has obeyed an order. Only then can a lease begin or grow.
+    pub fn check_lease(&mut self, now: Instant, name: StoreName, stores: &Stores) {
+        let store = &stores[&name];
+        let Some(lease) = store.lease(now) else { return };
+        for (other, _) in stores.iter().filter(|(other, it)| {
+            **other != name && it.lease(now).is_some_and(|it| it.lineage == lease.lineage)
+        }) {
+            panic!("two leases at {now}: {other:?} and {name:?}");
+        }
+        if self.epochs.contains_key(&lease.epoch) {
+            return;
+        }
+        self.epochs.insert(lease.epoch, None);
+        let Primary { cause, position, .. } = self.primaries[&lease.epoch];
+        let former = position.filter(|_| cause == Cause::Handover).map(|it| it.epoch);
+        if let Some(write) = former.and_then(|epoch| *self.epochs.get(&epoch)?) {
+            assert!(store.has(write), "a handover has lost {write:?} at {now}");
+        }
+        let is_excused = self.losses.get(&lease.lineage).is_some_and(|loss| *loss > lease.epoch);
+        if let Some(write) = self.promised.get(&lease.lineage).filter(|_| !is_excused) {
+            assert!(store.has(*write), "the new primary {name:?} lacks {write:?} at {now}");
+        }
+    }
+
+    pub fn acknowledge(&mut self, lineage: Lineage, acks: Acks, write: Write, stores: &Stores) {
+        self.epochs.insert(write.epoch, Some(write));
+        let is_replaced = self.losses.get(&lineage).is_some_and(|loss| *loss > write.epoch);
+        if acks == Acks::Replica && !is_replaced {
+            self.promised.insert(lineage, write);
+            self.check_replicas(stores);
+        }
+    }
+
+    /// Invariant 4.
+    pub fn check_replicas(&self, stores: &Stores) {
+        for shard in self.map.shards.values() {
+            let Some(write) = self.promised.get(&shard.lineage) else { continue };
+            for name in &shard.in_sync {
+                let has_received = stores[name].has(*write) || stores[name].has_lost(*write);
+                assert!(has_received, "a listed replica lacks a write: {name:?}, {write:?}");
+            }
+        }
+    }
+}
+
+/// Does not call [`Shard::is_eligible`], because that is under test.
+fn check_successor(before: &Shard, new: Primary) {
+    let (Some(old), Some(floor)) = (before.primary, before.floor) else { return };
+    let is_listed = old.store == new.store || before.in_sync.contains(&new.store);
+    assert!(is_listed, "promoted although not in sync: {new:?}");
+    let reaches_floor = new.position.is_some_and(|it| {
+        it.lineage == floor.lineage && (it.epoch, it.offset) >= (floor.epoch, floor.offset)
+    });
+    assert!(reaches_floor, "promoted below the floor {floor:?}: {new:?}");
+}

@@ -6,6 +6,7 @@
 
 mod consensus;
 mod list;
+mod moves;
 mod shards;
 
 use crate::command::{output, target_directory};
@@ -76,7 +77,9 @@ impl Test {
 
 /// All bugs that can be planted.
 pub fn mutations() -> impl Iterator<Item = &'static Mutation> {
-    [list::MUTATIONS, consensus::PAXOS, consensus::ZAB, shards::MUTATIONS].into_iter().flatten()
+    [list::MUTATIONS, consensus::PAXOS, consensus::ZAB, shards::MUTATIONS, moves::MUTATIONS]
+        .into_iter()
+        .flatten()
 }
 
 /// Plants the bugs with these names, or all.

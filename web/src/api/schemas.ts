@@ -51,14 +51,17 @@ export interface components {
         };
         CachePolicy: {
             acks: "primary" | "replica";
+            balance: "load" | "memory" | "slots" | "off";
             name: string;
             replace_after_s: number;
             replicas: number;
         };
         CacheShard: {
             cache: string;
+            cpu_percent?: number;
             epoch: number;
             id: number;
+            memory_bytes?: number;
             primary?: components["schemas"]["ShardPrimary"];
             replicas: components["schemas"]["ShardReplica"][];
             reported_by: string[];
@@ -70,6 +73,8 @@ export interface components {
         };
         CacheShards: {
             caches: components["schemas"]["CachePolicy"][];
+            draining: string[];
+            moves: components["schemas"]["SlotMove"][];
             shards: components["schemas"]["CacheShard"][];
             spares: string[];
             version: number;
@@ -1022,6 +1027,18 @@ export interface components {
             slot: number;
             store: string;
         };
+        SlotMove: {
+            cancelled?: string;
+            ended?: string;
+            from: number;
+            index: number;
+            purpose: "fill" | "empty" | "memory" | "load" | "operator";
+            slots: [
+                number,
+                number
+            ][];
+            to: number;
+        };
         SlotOrigin: "start" | "assignment" | "failover" | "manual-failover" | "migration" | "claim" | "handover" | "loss";
         SlotRange: {
             from: number;
@@ -1257,6 +1274,7 @@ export type ShardReplica = components['schemas']['ShardReplica'];
 export type ShardState = components['schemas']['ShardState'];
 export type SlotCause = components['schemas']['SlotCause'];
 export type SlotKeys = components['schemas']['SlotKeys'];
+export type SlotMove = components['schemas']['SlotMove'];
 export type SlotOrigin = components['schemas']['SlotOrigin'];
 export type SlotRange = components['schemas']['SlotRange'];
 export type Span = components['schemas']['Span'];

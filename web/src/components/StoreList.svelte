@@ -13,7 +13,7 @@
   const ranges = (store: CacheStore) => store.slots.map(([from, to]) => (from === to ? from : `${from}–${to}`)).join(', ')
 
   function role(store: CacheStore) {
-    if (store.role !== 'replica') return t(`store.${store.role}`)
+    if (store.role !== 'replica') return t(store.role === 'spare' ? 'store.spare' : 'store.primary')
     const primary = stores.find(({ id }) => id === store.primary)
     return t('store.replica', { primary: primary?.name ?? '?' })
   }

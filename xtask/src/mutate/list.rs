@@ -98,7 +98,7 @@ pub const MUTATIONS: &[Mutation] = &[
             replacement: "",
         }],
         test: FULL_SYNC,
-        finding: "the replicas have caught up",
+        finding: "position:",
     },
     Mutation {
         name: "full-sync-repeats-writes",
@@ -108,7 +108,7 @@ pub const MUTATIONS: &[Mutation] = &[
             replacement: "replica.pending.extend_from_slice(&stream.repeat(2));",
         }],
         test: FULL_SYNC,
-        finding: "the replicas have caught up",
+        finding: "position:",
     },
     Mutation {
         name: "files-not-replaced",

@@ -149,8 +149,8 @@ pub const MUTATIONS: &[Mutation] = &[
         edits: &[Edit {
             file: STORES,
             text: "store.questions.insert(from, (shard, round, store.next_order()));",
-            replacement: "let Report { run, standing, .. } = store.report;
-            return self.send(from, Body::Answer { shard, round, store: number, run, standing });",
+            replacement: "let Report { run, key_state, .. } = store.report;
+            return self.send(from, Body::Answer { shard, round, store: number, run, key_state });",
         }],
         test: Shards("failover", "election_asks_for_fresh_positions"),
         finding: "the election has lost",

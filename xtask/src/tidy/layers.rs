@@ -38,7 +38,7 @@ const TABLE: &[Row] = &[
     row("config", 2),
     row("access", 2),
     row("lock", 2),
-    row("shards", 2),
+    owner("shards", 2, &["slots"]),
     owner("membership", 2, &["gossip"]),
     owner("keyspace", 2, &["rdb", "slots"]),
     owner("aof", 2, &["keyspace", "rdb"]),

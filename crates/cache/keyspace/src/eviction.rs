@@ -152,12 +152,17 @@ impl Keyspace {
     /// Whether the memory is full and the policy can evict no key.
     #[must_use]
     pub fn is_out_of_memory(&self) -> bool {
-        let evictable = match self.eviction {
+        self.heap_size() > self.max_memory && self.evictable() == 0
+    }
+
+    /// Number of keys that the policy may evict.
+    #[must_use]
+    pub fn evictable(&self) -> usize {
+        match self.eviction {
             NoEviction => 0,
             policy if policy.needs_expiry() => self.expiring(),
             _ => self.len(),
-        };
-        self.heap_size() > self.max_memory && evictable == 0
+        }
     }
 
     /// Sets the LRU time or LFU counter of a restored key. LRU policies use `idle`, the seconds since the last access.

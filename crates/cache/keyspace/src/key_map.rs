@@ -13,7 +13,7 @@ use crate::{
     value::Value,
 };
 use base::Rng;
-use slots::SLOTS;
+use slots::{SLOTS, SlotSet};
 use triomphe::Arc;
 
 /// Number of keys that [`KeyMap::touch`] prefetches in one batch.
@@ -44,6 +44,8 @@ pub(crate) struct KeyMap {
     earliest_expiry: Vec<u64>,
     /// No key expires before this time.
     next_expiry: u64,
+    /// Slots whose keys belong to another store. Walks through the keys skip them.
+    pub foreign: SlotSet,
     hasher: KeyHasher,
     len: usize,
     expiring: usize,
@@ -64,6 +66,7 @@ impl KeyMap {
             groups: empty_groups(),
             earliest_expiry: vec![NEVER; SLOTS],
             next_expiry: NEVER,
+            foreign: SlotSet::default(),
             hasher: KeyHasher::new(rng),
             len: 0,
             expiring: 0,
@@ -96,6 +99,29 @@ impl KeyMap {
     /// Number of keys in a slot.
     pub fn slot_len(&self, slot: u16) -> usize {
         self.table(slot).len()
+    }
+
+    pub fn slot_bytes(&self, slot: u16) -> usize {
+        self.table(slot).heap_size()
+    }
+
+    /// Number of keys outside of the foreign slots.
+    pub fn own_len(&self) -> usize {
+        self.len - self.foreign.iter().map(|slot| self.slot_len(slot)).sum::<usize>()
+    }
+
+    pub fn is_foreign(&self, key: &[u8]) -> bool {
+        self.foreign.contains(slots::slot(key))
+    }
+
+    /// Removes all keys of a slot, and returns their table.
+    pub fn take_slot(&mut self, slot: u16) -> Table<Value> {
+        self.update(slot, |table, _| std::mem::take(table))
+    }
+
+    /// Returns a copy-on-write snapshot of the tables of some slots.
+    pub fn slot_tables(&self, slots: &SlotSet) -> Vec<Table<Value>> {
+        slots.iter().map(|slot| self.table(slot).clone()).collect()
     }
 
     pub fn locate(&self, key: &[u8]) -> KeyLocation {

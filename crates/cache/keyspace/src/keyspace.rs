@@ -35,6 +35,10 @@ pub struct Keyspace {
     pub(crate) access: Access,
     /// Number of changes since the start.
     pub(crate) changes: u64,
+    /// Number of calls of [`Self::clear`].
+    pub(crate) flushes: u64,
+    /// See [`Self::dropped_version`].
+    pub(crate) dropped_version: u64,
     pub(crate) observers: Observers,
     pub(crate) waiting: Waiting,
     pub(crate) effects: Effects,
@@ -74,6 +78,8 @@ impl Keyspace {
             now,
             access: Access::default(),
             changes: 0,
+            flushes: 0,
+            dropped_version: 0,
             observers: Observers::default(),
             waiting: Waiting::default(),
             effects: Effects::default(),
@@ -200,7 +206,7 @@ impl Keyspace {
     ) -> Option<Waiter> {
         let (changes, lookups) = (self.changes, self.usage.lookups);
         if !self.is_loading {
-            self.usage.record(command, args, &mut self.rng);
+            self.usage.record(command, args, &self.keys.foreign, &mut self.rng);
         }
         self.access.is_kept = caller.keeps_access;
         if self.access.counts {
@@ -222,7 +228,7 @@ impl Keyspace {
         if self.changes == changes {
             self.effects.discard();
         } else {
-            self.effects.record(args);
+            self.effects.record(command, args);
         }
         let wait = wait?;
         if caller.may_wait {
@@ -394,7 +400,7 @@ impl Keyspace {
     ) {
         match self.keys.set(at, key, content, expires_at, self.access) {
             Some(Some(old)) => self.trash.add_value(old),
-            None if !self.is_loading => {
+            None if !self.is_loading && !self.keys.foreign.contains(at.slot) => {
                 self.observers.publish(&mut self.pubsub, Class::New, "new", key)
             }
             _ => {}
@@ -413,7 +419,7 @@ impl Keyspace {
         self.observers.record(None, true);
         self.trash.bytes += self.keys.heap_size();
         self.keys.clear().for_each(|tables| self.trash.add(tables));
-        self.changes += 1;
+        (self.changes, self.flushes) = (self.changes + 1, self.flushes + 1);
     }
 
     /// Removes a key. The caller reports the change with [`Self::changed`].
@@ -439,7 +445,7 @@ impl Keyspace {
 
     /// Sends notifications about a change of a key. Call it directly only for a change without a command, such as an expiry.
     pub(crate) fn notify(&mut self, key: &[u8], class: Class, event: &'static str) {
-        if !self.observers.is_idle() && !self.is_loading {
+        if !self.observers.is_idle() && !self.is_loading && !self.keys.is_foreign(key) {
             self.observers.touch(key);
             // The expiry of a hash field has the class of hashes, but no command has caused it.
             let is_unasked =

@@ -8,5 +8,5 @@
 mod effects;
 mod reader;
 
-pub(crate) use effects::Effects;
+pub(crate) use effects::{Effects, write_command};
 pub use reader::{LogError, LogReader, command_len};

@@ -2,6 +2,7 @@
 
 use crate::{arguments::Arguments, command::Command};
 use base::Rng;
+use slots::SlotSet;
 use std::collections::{BTreeMap, VecDeque};
 
 /// Average number of commands from one sample to the next.
@@ -41,19 +42,27 @@ pub struct HotKey {
 impl Usage {
     /// Counts a command, and samples the first key of some commands.
     #[inline]
-    pub fn record(&mut self, command: &Command, args: Arguments<'_>, rng: &mut Rng) {
+    pub fn record(
+        &mut self,
+        command: &Command,
+        args: Arguments<'_>,
+        foreign: &SlotSet,
+        rng: &mut Rng,
+    ) {
         if self.countdown > 0 {
             self.countdown -= 1;
         } else {
-            self.sample(command, args, rng);
+            self.sample(command, args, foreign, rng);
         }
     }
 
     #[cold]
-    fn sample(&mut self, command: &Command, args: Arguments<'_>, rng: &mut Rng) {
+    fn sample(&mut self, command: &Command, args: Arguments<'_>, foreign: &SlotSet, rng: &mut Rng) {
         // The interval is random. With a fixed interval, a repeating sequence of commands could always yield the same sample.
         self.countdown = rng.below(2 * SAMPLE_INTERVAL - 1);
-        if let Some(key) = command.first_key(args).filter(|key| key.len() <= KEY_BYTES_MAX) {
+        let counts =
+            |key: &&[u8]| key.len() <= KEY_BYTES_MAX && !foreign.contains(slots::slot(key));
+        if let Some(key) = command.first_key(args).filter(counts) {
             if self.samples.len() == SAMPLES_MAX {
                 self.samples.pop_front();
             }

@@ -8,7 +8,9 @@
 
 mod bus;
 mod bus_host;
+mod load;
 mod member;
+mod moves;
 mod orders;
 mod redirect;
 mod settings;
@@ -23,6 +25,7 @@ pub use orders::Order;
 pub use traffic::LinkTraffic;
 
 pub(crate) use member::{Authority, Barrier, Member, ip};
+pub(crate) use moves::CHECK;
 pub(crate) use redirect::Redirect;
 pub(crate) use settings::{ClusterRow, parse_yes_no, yes_no};
 pub(crate) use shard::Mark;

@@ -244,6 +244,8 @@ impl StoreHost {
             replication: self.store.replication(),
             stream: &self.store.state.replication.id,
             lease: self.store.state.shard().and_then(|shard| shard.lease()),
+            map_version: self.store.state.shard().map(|shard| shard.map_version()),
+            pauses_slots: self.store.state.cluster.as_ref().is_some_and(|it| it.paused.is_some()),
             replaces_files: self.store.replaces_files() || self.files.is_replacing(),
         }
     }
@@ -278,12 +280,16 @@ impl StoreHost {
             self.phase = Phase::Failed;
             return self.outputs.push_back(Output::Failed(error));
         }
+        self.store.sync_import(|| self.files.sync(&mut self.outputs));
         self.full_syncs.begin(&mut self.store, &mut self.outputs);
+        self.store.send_export();
     }
 
     fn confirm(&mut self, now: Instant) {
         self.phase = Phase::Confirmed;
-        self.replies.confirm(&mut self.store, self.files.durability(), now);
+        let disk = self.files.durability();
+        self.store.confirm_import((!disk.has_failed).then_some(disk.durable));
+        self.replies.confirm(&mut self.store, disk, now);
         self.full_syncs.send(&mut self.store, &mut self.replies, &mut self.outputs);
     }
 

@@ -91,6 +91,9 @@ impl Store {
         if self.state.pause.is_some() {
             return Err("writes are paused by `CLIENT PAUSE`, `MIGRATE` or a failover".to_owned());
         }
+        if self.state.cluster.as_ref().is_some_and(|it| it.is_paused(keyspace::slot(&args[1]))) {
+            return Err("the slot is moving to another shard".to_owned());
+        }
         if self.state.cluster.as_ref().is_some_and(|member| member.lacks_replica()) {
             return Err("writes wait for a replica, and none is in sync".to_owned());
         }

@@ -72,7 +72,8 @@ impl Session {
     /// If a pause applies to the request, marks the client as waiting and returns true.
     pub fn begins_pause(&mut self, args: Arguments<'_>, state: &StoreState) -> bool {
         let is_paused = state.pause.is_some_and(|pause| self.is_paused(args, pause, state))
-            || state.scripts.gives_way && self.starts_script(args);
+            || state.scripts.gives_way && self.starts_script(args)
+            || self.is_held_by_move(args, state);
         if is_paused {
             self.waits = Some(Waits::Pause);
         }

@@ -196,6 +196,26 @@ impl Replication {
         }
     }
 
+    /// Closes a connection at once, without sending its remaining output.
+    pub fn abort(&mut self, client: ClientId) {
+        self.dropped.push(client);
+    }
+
+    /// Asks the replicas for their offsets at the end of this turn.
+    pub fn ask_for_offsets(&mut self) {
+        self.wants_offsets = true;
+    }
+
+    /// Connects a primary to the source of a move.
+    pub fn open_import(&mut self, source: StoreName) {
+        self.link_requests.push_back(LinkRequest::ConnectStore(source));
+    }
+
+    /// Closes that connection, unless the store has become a replica, which has closed it.
+    pub fn close_import(&mut self) {
+        self.link_requests.extend(self.link.is_none().then_some(LinkRequest::Close));
+    }
+
     /// Appends bytes to the stream.
     fn feed(&mut self, bytes: &[u8]) {
         self.backlog.push(bytes);
@@ -369,7 +389,10 @@ impl StoreState {
 }
 
 /// Encodes a command as clients send it.
-fn write_command<'a>(output: &mut Vec<u8>, args: impl ExactSizeIterator<Item = &'a [u8]>) {
+pub(crate) fn write_command<'a>(
+    output: &mut Vec<u8>,
+    args: impl ExactSizeIterator<Item = &'a [u8]>,
+) {
     let mut command = keyspace::Reply::new(output, keyspace::Protocol::V2);
     command.array(args.len());
     args.for_each(|arg| command.bulk(arg));

@@ -549,6 +549,7 @@ impl Session {
         self.end_tracking(state);
         state.keyspace.forget_client(client);
         state.forget_replica(client);
+        state.forget_importer(client);
         state.replication.waits.retain(|wait| wait.client != client);
         for kind in [Subscription::Channel, Subscription::Pattern, Subscription::Shard] {
             for name in self.subscriptions.of(kind) {

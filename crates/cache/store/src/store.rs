@@ -171,6 +171,7 @@ impl Store {
             self.begin_store_turn(now);
         }
         self.state.end_overdue_pauses(now.instant);
+        self.state.check_move();
         self.end_anonymous(now.instant);
         self.begin_replication_turn(now.instant);
         self.deliver();
@@ -211,7 +212,8 @@ impl Store {
         }
         let pause = self.state.pauses.values().map(|pause| pause.until).min();
         let login = self.state.logins_due.front().map(|(due, _)| *due);
-        [self.state.keyspace.deadline(), pause, login, self.replication_deadline()]
+        let moves = self.state.move_deadline();
+        [self.state.keyspace.deadline(), pause, login, self.replication_deadline(), moves]
             .into_iter()
             .flatten()
             .min()

@@ -4,6 +4,7 @@
 mod agreement;
 mod backup;
 mod cache;
+mod cache_moves;
 mod cache_shards;
 mod cluster;
 mod completion;

@@ -5,7 +5,7 @@ use membership::Names;
 #[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use shards::{Acks, Cause, Shard, ShardId, StoreName, View};
+use shards::{Acks, Balance, Cause, EndedMove, Move, Purpose, Shard, ShardId, StoreName, View};
 
 /// The map of the mode `auto`, as one node knows it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,6 +21,44 @@ pub struct CacheShards {
     pub spares: Vec<String>,
     /// Nodes that grant leases and report failures.
     pub voters: Vec<String>,
+    /// Nodes whose stores are being taken out of all shards, or are out.
+    pub draining: Vec<String>,
+    /// The most recent moves of slots, oldest first, and then those that are running.
+    pub moves: Vec<SlotMove>,
+}
+
+/// Slots that move, or were to move, from one shard to another.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct SlotMove {
+    /// Log index of the entry that has ended the move; while it runs, of the one that has begun it.
+    pub index: u64,
+    /// Number of the source shard.
+    pub from: u16,
+    /// Number of the target shard.
+    pub to: u16,
+    /// First and last slot of each range.
+    pub slots: Vec<[u16; 2]>,
+    /// Reason for the move.
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["fill", "empty", "memory", "load", "operator"])))]
+    pub purpose: String,
+    /// Absent while it runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ended: Option<Time>,
+    /// Why it was cancelled, in words. Absent unless it was.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cancelled: Option<String>,
+}
+
+/// Request to begin the next move that brings slots to a shard. One move takes up to 1 024 slots of one source.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct SlotMoveStart {
+    /// First and last slot.
+    pub slots: [u16; 2],
+    /// Number of the target shard.
+    pub to: u16,
 }
 
 /// Settings that all nodes of a cache follow.
@@ -36,6 +74,9 @@ pub struct CachePolicy {
     pub acks: String,
     /// Time for which a node that is down keeps its places, in seconds.
     pub replace_after_s: u64,
+    /// What the planner evens out by moving slots.
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["load", "memory", "slots", "off"])))]
+    pub balance: String,
 }
 
 /// Slots, and the stores that hold their keys.
@@ -59,6 +100,12 @@ pub struct CacheShard {
     pub replicas: Vec<ShardReplica>,
     /// Voters that report the primary as failed.
     pub reported_by: Vec<String>,
+    /// Memory of its keys in bytes, up to 10 s old. Only voters know it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub memory_bytes: Option<u64>,
+    /// CPU time of its primary in percent of a core, averaged over about 5 min. Only voters know it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cpu_percent: Option<u64>,
 }
 
 /// Whether the primary of a shard works.
@@ -169,15 +216,40 @@ impl CacheShards {
             replicas: policy.replicas,
             acks: acks_name(policy.acks).to_owned(),
             replace_after_s: policy.replace_after.as_secs(),
+            balance: balance_name(policy.balance).to_owned(),
         };
-        let shards = view.map.shards.iter();
+        let (shards, moves) = (view.map.shards.iter(), &view.map.moves);
+        let open = moves.open.iter().map(|(id, open)| SlotMove::of(id.0, open));
         Self {
             version: view.map.version.0,
             caches: view.map.caches.iter().map(policy).collect(),
             shards: shards.map(|(id, shard)| CacheShard::of(view, names, *id, shard)).collect(),
             spares: sorted(spares(view).map(|store| store_name(names, store))),
             voters: sorted(names.of_all(&view.map.voters.current)),
+            draining: sorted(names.of_all(&view.map.goals.draining)),
+            moves: moves.ended.iter().map(SlotMove::of_ended).chain(open).collect(),
         }
+    }
+}
+
+impl SlotMove {
+    fn of(index: u64, Move { from, to, slots, purpose }: &Move) -> Self {
+        let purpose = match purpose {
+            Purpose::Fill => "fill",
+            Purpose::Empty => "empty",
+            Purpose::Memory => "memory",
+            Purpose::Load => "load",
+            Purpose::Operator => "operator",
+        };
+        let (slots, purpose) =
+            (slots.iter().copied().map(Into::into).collect(), purpose.to_owned());
+        Self { index, from: *from, to: *to, slots, purpose, ended: None, cancelled: None }
+    }
+
+    fn of_ended(EndedMove { index, moved, obstacle, unix_ms }: &EndedMove) -> Self {
+        let (ended, cancelled) =
+            (Some(Time { unix_ms: *unix_ms }), obstacle.map(|it| it.to_string()));
+        Self { ended, cancelled, ..Self::of(index.0, moved) }
     }
 }
 
@@ -209,6 +281,8 @@ impl CacheShard {
             primary: shard.primary.map(primary),
             replicas: shard.replicas().map(replica).collect(),
             reported_by: sorted(names.of_all(view.reports.get(&id).into_iter().flatten())),
+            memory_bytes: None,
+            cpu_percent: None,
         }
     }
 }
@@ -241,6 +315,15 @@ pub(super) fn acks_name(acks: Acks) -> &'static str {
     match acks {
         Acks::Primary => "primary",
         Acks::Replica => "replica",
+    }
+}
+
+pub(super) fn balance_name(balance: Balance) -> &'static str {
+    match balance {
+        Balance::Off => "off",
+        Balance::Slots => "slots",
+        Balance::Memory => "memory",
+        Balance::Load => "load",
     }
 }
 

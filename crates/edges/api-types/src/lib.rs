@@ -48,7 +48,7 @@ pub use cache::{
 };
 pub use cache_shards::{
     CachePlan, CachePolicy, CacheShard, CacheShards, PromotionCause, ShardChange, ShardFailover,
-    ShardPrimary, ShardPromotion, ShardReplica, ShardState, store_name,
+    ShardPrimary, ShardPromotion, ShardReplica, ShardState, SlotMove, SlotMoveStart, store_name,
 };
 pub use cache_stores::{CacheStore, StoreHealth, StoreNumbers, StoreRole};
 pub use cause::{

@@ -2,10 +2,10 @@
 
 use super::{
     ShardState, Warning,
-    cache_shards::{acks_name, is_up, sorted, spares, store_name},
+    cache_shards::{acks_name, balance_name, is_up, sorted, spares, store_name},
 };
 use base::NodeId;
-use shards::{Acks, Policy, Shard, ShardId, StoreName, View};
+use shards::{Acks, HotSlot, Policy, Shard, ShardId, StoreName, View};
 use std::collections::{BTreeMap, BTreeSet};
 
 const SHARDS: &str = "trine cache shards";
@@ -24,6 +24,7 @@ impl Warning {
                 ShardState::Ok | ShardState::Suspect => layout.check_replicas(*id, shard),
             });
             found.extend(layout.check_zones(*id, shard));
+            found.extend(layout.check_heat(*id, shard));
         }
         for (cache, policy) in &view.map.caches {
             found.extend(layout.check_nodes(cache, *policy));
@@ -120,6 +121,16 @@ impl Layout<'_> {
         Some(warning.with("shard", id).with("replicas", count).with("of", wanted))
     }
 
+    fn check_heat(&self, id: ShardId, shard: &Shard) -> Option<Warning> {
+        let HotSlot { slot, .. } = self.view.hot_slots.get(&id)?;
+        let text = format!(
+            "slot {slot} alone takes more CPU time than a mean shard, and no move can help: read its keys from replicas, \
+             cache them in the clients, or spread them over several slots"
+        );
+        let warning = self.of_stores("hot-slot", &[shard.primary?.store], text, "trine cache hot");
+        Some(warning.with("shard", id).with("slot", slot))
+    }
+
     fn check_zones(&self, id: ShardId, shard: &Shard) -> Option<Warning> {
         let [first, _, ..] = shard.stores[..] else { return None };
         let zone = self.zone(first.node)?;
@@ -152,11 +163,12 @@ impl Layout<'_> {
         let nodes = self.node_names(differing.map(|(id, _)| id));
         let text = format!(
             "the settings of {} differ from those that the cache {cache} follows (replicas {}, acks {}, \
-             replace_after {}): give all its nodes the same ones, and restart them",
+             replace_after {}, balance {}): give all its nodes the same ones, and restart them",
             nodes.join(", "),
             policy.replicas,
             acks_name(policy.acks),
             humantime::format_duration(policy.replace_after),
+            balance_name(policy.balance),
         );
         let warning = Warning::new("cache-settings-differ", nodes, text, SHARDS);
         (!warning.nodes.is_empty()).then(|| warning.with("cache", cache))
@@ -164,12 +176,14 @@ impl Layout<'_> {
 
     fn check_spares(&self, cache: &str) -> Option<Warning> {
         let is_idle = |store: &StoreName| {
-            is_up(self.view, *store) && *self.view.nodes[&store.node].stores.cache == *cache
+            is_up(self.view, *store)
+                && *self.view.nodes[&store.node].stores.cache == *cache
+                && !self.view.map.goals.draining.contains(&store.node)
         };
         let idle: Vec<StoreName> = spares(self.view).filter(is_idle).collect();
         let text = format!(
             "the spare stores {} hold no slots, and only replace stores that are gone: to use their memory, \
-             raise `--cache-replicas` on all nodes",
+             add the stores that a further shard needs",
             self.store_names(&idle)
         );
         (!idle.is_empty()).then(|| self.of_stores("spare-stores", &idle, text, SHARDS))

@@ -19,8 +19,8 @@ use api_types::{
     NamespaceConsistency, NamespaceUpdate, NewJoinToken, PasswordChange, PastChange, Perspectives,
     PlannedChange, ProvidedInstances, Rebalance, RebalanceResult, Registration, RegistrationResult,
     Reload, Renewal, Repair, Role, Rollout, RolloutStart, Service, ServiceList, ServiceUpdate,
-    ShardChange, ShardFailover, ShardPromotion, Status, SubscriberCounts, Subscribers, Token,
-    TopicEvent, User, UserUpdate, Verification, Warnings, WriteResult,
+    ShardChange, ShardFailover, ShardPromotion, SlotMoveStart, Status, SubscriberCounts,
+    Subscribers, Token, TopicEvent, User, UserUpdate, Verification, Warnings, WriteResult,
 };
 use description::{probe, route};
 use http::Method;
@@ -329,6 +329,16 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Begin to give a failed shard to a store that may lack writes")
         .body::<ShardPromotion>(r#"{"accept_loss": true}"#)
         .returns::<ShardChange>(),
+    route(Method::POST, "/v1/cache/moves", op::cache::shards::begin_move)
+        .summary("Begin the next move that brings slots to a shard; repeat until the shard has them")
+        .body::<SlotMoveStart>(r#"{"slots": [100, 199], "to": 0}"#)
+        .returns::<CacheShards>(),
+    route(Method::PUT, "/v1/cache/drains/{}", op::cache::shards::begin_drain)
+        .summary("Begin to take the stores of a node out of all shards; repeat until the map shows it")
+        .returns::<CacheShards>(),
+    route(Method::DELETE, "/v1/cache/drains/{}", op::cache::shards::end_drain)
+        .summary("Give the stores of a drained node back to the planner; repeat until the map shows it")
+        .returns::<CacheShards>(),
     route(Method::GET, "/v1/cache/plan", op::cache::shards::steps)
         .summary("List the next steps of the cache's planner")
         .returns::<CachePlan>(),

@@ -19,7 +19,7 @@ mod process;
 mod turn;
 
 pub use directory::{DirectoryFault, SimDirectory};
-pub use laws::load_keys;
+pub use laws::{key_slot, load_keys};
 
 use crate::world::{Endpoint, World, WorldSettings, machine_address, seeded};
 use base::{Duration, Instant};

@@ -111,7 +111,8 @@ mod timeline;
 mod world;
 
 pub use cache::{
-    CacheLayout, CacheTotals, DirectoryFault, NODE_TIMEOUT, SimDirectory, Suspension, load_keys,
+    CacheLayout, CacheTotals, DirectoryFault, NODE_TIMEOUT, SimDirectory, Suspension, key_slot,
+    load_keys,
 };
 pub use check::{Findings, check, violations};
 pub use clients::{

@@ -3,40 +3,13 @@
 //! Unless a test says otherwise, three machines run two stores each, which form three shards. Store `n` is on machine `n % 3`.
 #![allow(missing_docs)]
 
+mod auto;
+
+use auto::{POWER_LOSS, finish, layout, seconds, start};
 use base::Duration;
 use shards::{Acks, Cause, Policy};
-use sim::{CacheLayout, CacheTotals, Endpoint, Fault, Suspension, World};
-use storage::Survivors;
+use sim::{CacheLayout, Endpoint, Fault, Suspension, World};
 use store::Persist;
-
-const POWER_LOSS: Fault = Fault::PowerLoss(Survivors::None);
-
-fn seconds(count: u64) -> Duration {
-    Duration::from_secs(count)
-}
-
-fn layout(acks: Acks) -> CacheLayout {
-    let (auto, persist) = (Some(Policy { acks, ..Policy::default() }), Persist::Everysec);
-    CacheLayout { machines: 3, stores_per_machine: 2, auto, persist, ..CacheLayout::default() }
-}
-
-/// Starts a cache, and waits until it serves. With `TRACE=1`, a failed run prints all its events.
-#[allow(clippy::disallowed_methods)]
-fn start(seed: u64, layout: CacheLayout) -> World {
-    let mut world = World::with_cache(seed, layout, std::env::var("TRACE").is_ok());
-    world.heal_cache();
-    world
-}
-
-#[track_caller]
-fn finish(mut world: World) -> CacheTotals {
-    world.heal_cache();
-    let totals = world.finish_cache();
-    println!("{totals:?}");
-    let (trace, violations) = (world.trace().lines().join("\n"), world.violations());
-    assert!(violations.is_empty(), "{trace}\nviolation: {}", violations[0]);
-    totals
-}
 
 /// The primary and the replica of the shard of store 0.
 fn pair(world: &World) -> (usize, usize) {
@@ -242,7 +215,7 @@ fn laws_hold_under_random_faults() {
             [(3, 2, 1), (5, 1, 1), (3, 3, 2)][seed as usize % 3];
         let acks = [Acks::Replica, Acks::Primary][seed as usize % 2];
         let persist = [Persist::Everysec, Persist::Always][seed as usize / 2 % 2];
-        let auto = Some(Policy { acks, replicas, replace_after: seconds(10) });
+        let auto = Some(Policy { acks, replicas, replace_after: seconds(10), ..Policy::default() });
         let mut world = start(
             seed,
             CacheLayout { machines, stores_per_machine, auto, persist, ..layout(acks) },

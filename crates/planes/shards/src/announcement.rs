@@ -23,6 +23,8 @@ pub struct NodeStores {
     pub hostname: Arc<str>,
     /// The port of each store for clients.
     pub ports: Vec<u16>,
+    /// Memory limit of each store at the start of the node, in MiB.
+    pub memory_mib: u32,
     /// The settings of this node. The map takes them once all nodes of the cache agree.
     pub policy: Policy,
 }
@@ -31,6 +33,10 @@ impl NodeStores {
     /// The names of the stores, if they run on `node`.
     pub fn names(&self, node: NodeId) -> impl Iterator<Item = StoreName> + use<> {
         (1..=self.ports.len() as u8).map(move |number| StoreName { node, number })
+    }
+
+    pub(crate) fn memory_bytes(&self) -> u64 {
+        u64::from(self.memory_mib) << 20
     }
 
     /// The port of the store with this number.
@@ -48,27 +54,46 @@ impl NodeStores {
     }
 }
 
+/// A set of shards, with one bit for each.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ShardBits(Vec<u8>);
+
+impl ShardBits {
+    pub(crate) fn contains(&self, id: ShardId) -> bool {
+        self.0.get(usize::from(id / 8)).is_some_and(|byte| byte & 1 << (id % 8) != 0)
+    }
+}
+
+impl FromIterator<ShardId> for ShardBits {
+    fn from_iter<I: IntoIterator<Item = ShardId>>(ids: I) -> Self {
+        let mut bits = Vec::new();
+        for id in ids {
+            bits.resize(bits.len().max(usize::from(id / 8) + 1), 0);
+            bits[usize::from(id / 8)] |= 1 << (id % 8);
+        }
+        Self(bits)
+    }
+}
+
 /// The failure reports of one voter.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Failures {
     /// Version of the voter's map. The reports are about the epochs in that map.
     version: LogIndex,
-    /// One bit for each shard.
-    bits: Vec<u8>,
+    bits: ShardBits,
 }
 
 impl Failures {
     pub(crate) fn new(version: LogIndex, shards: &BTreeSet<ShardId>) -> Self {
-        let Some(last) = shards.last() else { return Self::default() };
-        let mut bits = vec![0; usize::from(last / 8) + 1];
-        shards.iter().for_each(|id| bits[usize::from(id / 8)] |= 1 << (id % 8));
-        Self { version, bits }
+        if shards.is_empty() {
+            return Self::default();
+        }
+        Self { version, bits: shards.iter().copied().collect() }
     }
 
     /// Whether the voter reports this epoch of the shard, or a later one.
     pub(crate) fn contains(&self, id: ShardId, epoch: LogIndex) -> bool {
-        let byte = self.bits.get(usize::from(id / 8));
-        self.version >= epoch && byte.is_some_and(|byte| byte & 1 << (id % 8) != 0)
+        self.version >= epoch && self.bits.contains(id)
     }
 }
 

@@ -1,7 +1,8 @@
 //! The entries that change the map. An entry that does not fit the map any more changes nothing.
 
 use crate::{
-    Cause, Lineage, Map, Policy, Position, Primary, SHARDS_MAX, Shard, ShardId, StoreName, Voters,
+    Cause, Goals, Lineage, Map, Move, MoveReport, Obstacle, Policy, Position, Primary, Ranges,
+    SHARDS_MAX, Shard, ShardId, StoreName, Voters,
 };
 use base::{LogIndex, NodeId};
 use serde::{Deserialize, Serialize};
@@ -49,6 +50,40 @@ pub enum Command {
         /// Applied only if the shard stays valid.
         change: ShardChange,
     },
+    /// Adds a shard without slots to a cache, which is then resizing.
+    AddShard {
+        /// Name of the cache.
+        cache: Arc<str>,
+        /// Version of the map.
+        expected: LogIndex,
+        /// A random number.
+        lineage: Lineage,
+        /// Spares, the wanted primary first.
+        stores: Vec<StoreName>,
+    },
+    /// Removes a shard without slots. Its stores become spares.
+    RemoveShard {
+        /// Number of the shard.
+        shard: ShardId,
+        /// The version that the shard must still have.
+        expected: LogIndex,
+    },
+    /// Replaces the goals, if they still have the version that these name.
+    SetGoals(Goals),
+    /// Opens a move, unless one of its shards has one.
+    BeginMove {
+        /// Version of the source.
+        expected: LogIndex,
+        /// Slots of the source.
+        moved: Move,
+    },
+    /// Commits or cancels a move, if it is still open.
+    EndMove {
+        /// The word of one of its primaries.
+        report: MoveReport,
+        /// Wall clock of the proposing node, in milliseconds since 1970.
+        unix_ms: u64,
+    },
 }
 
 /// A shard of a new cache.
@@ -90,6 +125,19 @@ impl Map {
             Command::Change { shard, expected, change } => {
                 self.change(index, shard, expected, change)
             }
+            Command::AddShard { cache, expected, lineage, stores } => {
+                let fits = expected == self.version && self.caches.contains_key(&cache);
+                let shard = Shard::new(index, cache.clone(), lineage, Vec::new(), stores);
+                fits.then(|| self.add(shard)).flatten().map(|()| {
+                    self.goals.resizing.insert(cache);
+                    self.goals.version = index;
+                })
+            }
+            Command::RemoveShard { shard, expected } => self.remove(index, shard, expected),
+            Command::SetGoals(goals) => (goals.version == self.goals.version)
+                .then(|| self.goals = Goals { version: index, ..goals }),
+            Command::BeginMove { expected, moved } => self.begin_move(index, expected, moved),
+            Command::EndMove { report, unix_ms } => self.end_move(index, report, unix_ms),
         };
         result.map(|()| self.version = index).is_some()
     }
@@ -102,23 +150,23 @@ impl Map {
         new: Vec<NewShard>,
     ) -> Option<()> {
         let mut next = self.clone();
-        let mut ids = (0..SHARDS_MAX).filter(|id| !self.shards.contains_key(id));
         for NewShard { lineage, slots, stores } in new {
-            let shard = Shard {
-                cache: cache.clone(),
-                lineage,
-                version: index,
-                slots: vec![slots],
-                stores,
-                epoch: LogIndex(0),
-                primary: None,
-                former_primary: None,
-                in_sync: BTreeSet::new(),
-                floor: None,
-            };
-            next.put(ids.next()?, shard)?;
+            next.add(Shard::new(index, cache.clone(), lineage, vec![slots], stores))?;
         }
         next.caches.insert(cache, policy).is_none().then(|| *self = next)
+    }
+
+    fn add(&mut self, shard: Shard) -> Option<()> {
+        self.put((0..SHARDS_MAX).find(|id| !self.shards.contains_key(id))?, shard)
+    }
+
+    fn remove(&mut self, index: LogIndex, id: ShardId, expected: LogIndex) -> Option<()> {
+        let is_idle = |it: &&Arc<Shard>| it.slots.is_empty() && self.moves.of(id).is_none();
+        self.shards.get(&id).filter(|shard| shard.version == expected).filter(is_idle)?;
+        self.shards.remove(&id);
+        self.goals.retiring.remove(&id);
+        self.goals.version = index;
+        Some(())
     }
 
     fn change(
@@ -138,7 +186,13 @@ impl Map {
             ShardChange::SetInSync(in_sync) => shard.in_sync = in_sync,
             ShardChange::Promote(primary) => shard.promote(index, primary)?,
         }
-        self.put(id, shard)
+        let promoted = shard.primary.filter(|_| shard.epoch == index);
+        self.put(id, shard)?;
+        // A new source would serve the slots during the pause, and a new target may lack what its predecessor has imported.
+        if let Some((primary, (open, _))) = promoted.zip(self.moves.of(id)) {
+            self.moves.end(open, (index, primary.unix_ms), Some(Obstacle::Promotion));
+        }
+        Some(())
     }
 
     /// Stores a shard, unless it is malformed or takes a store of another shard.
@@ -162,6 +216,28 @@ impl Voters {
 }
 
 impl Shard {
+    fn new(
+        version: LogIndex,
+        cache: Arc<str>,
+        lineage: Lineage,
+        slots: Ranges,
+        stores: Vec<StoreName>,
+    ) -> Self {
+        let (epoch, primary, former_primary, in_sync, floor) = Default::default();
+        Self {
+            cache,
+            lineage,
+            version,
+            slots,
+            stores,
+            epoch,
+            primary,
+            former_primary,
+            in_sync,
+            floor,
+        }
+    }
+
     fn promote(&mut self, epoch: LogIndex, primary: Primary) -> Option<()> {
         if primary.cause != Cause::Loss && !self.is_eligible(primary.store, primary.position) {
             return None;

@@ -2,7 +2,7 @@
 //!
 //! Several nodes may do so at once. Their entries expect the same version, so only the first has an effect.
 
-use crate::{Cause, Primary, Run, SILENCE, Shard, Standing, StoreName, primary::PROPOSE_AGAIN};
+use crate::{Cause, KeyState, Primary, Run, SILENCE, Shard, StoreName, primary::PROPOSE_AGAIN};
 use base::{Duration, Instant, LogIndex, Now};
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -26,7 +26,7 @@ pub(crate) struct Election {
 struct Round {
     id: u64,
     asked: Instant,
-    answers: BTreeMap<StoreName, (Run, Standing)>,
+    answers: BTreeMap<StoreName, (Run, KeyState)>,
     is_decided: bool,
 }
 
@@ -51,9 +51,9 @@ impl Election {
         Some(self.round.insert(round).id)
     }
 
-    pub(crate) fn answer(&mut self, id: u64, store: StoreName, run: Run, standing: Standing) {
+    pub(crate) fn answer(&mut self, id: u64, store: StoreName, run: Run, key_state: KeyState) {
         if let Some(round) = self.round.as_mut().filter(|round| round.id == id) {
-            round.answers.insert(store, (run, standing));
+            round.answers.insert(store, (run, key_state));
         }
     }
 
@@ -66,9 +66,9 @@ impl Election {
     ) -> Option<Primary> {
         let round = self.round.as_mut().filter(|round| !round.is_decided)?;
         let stores = || shard.stores.iter().copied();
-        let standing = |store| round.answers.get(&store).map(|(_, standing)| *standing);
-        let is_silent = |store: &StoreName| standing(*store).is_none() && !is_gone(*store);
-        let is_loading = |store: &StoreName| standing(*store) == Some(Standing::Loading);
+        let key_state = |store| round.answers.get(&store).map(|(_, key_state)| *key_state);
+        let is_silent = |store: &StoreName| key_state(*store).is_none() && !is_gone(*store);
+        let is_loading = |store: &StoreName| key_state(*store) == Some(KeyState::Loading);
         let has_silent = stores().any(|store| is_silent(&store));
         if has_silent && now.instant.since(round.asked) < ANSWER_TIME {
             return None;
@@ -124,15 +124,15 @@ struct Candidate {
     run: Run,
 }
 
-fn candidates(shard: &Shard, answers: &BTreeMap<StoreName, (Run, Standing)>) -> Vec<Candidate> {
+fn candidates(shard: &Shard, answers: &BTreeMap<StoreName, (Run, KeyState)>) -> Vec<Candidate> {
     let candidate = |(rank, store): (usize, &StoreName)| {
-        let (run, standing) = *answers.get(store).filter(|(_, it)| *it != Standing::Loading)?;
-        let position = standing.position().filter(|position| position.lineage == shard.lineage);
+        let (run, key_state) = *answers.get(store).filter(|(_, it)| *it != KeyState::Loading)?;
+        let position = key_state.position().filter(|position| position.lineage == shard.lineage);
         let has_failed = shard.primary.is_some_and(|it| (it.store, it.run) == (*store, run));
         Some(Candidate {
             is_new: !has_failed && position.is_some(),
             position,
-            has_stream: position.is_some() && matches!(standing, Standing::Running(_)),
+            has_stream: position.is_some() && matches!(key_state, KeyState::Running(_)),
             rank: Reverse(rank),
             store: *store,
             run,

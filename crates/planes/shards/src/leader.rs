@@ -1,8 +1,7 @@
 //! The duties of the consensus leader: it keeps the list of voters current, and carries out the planner's steps.
 
 use crate::{
-    Action, Cause, Command, Effect, Map, NewShard, Notice, SILENCE, SLOTS, ShardChange, Shards,
-    Step,
+    Action, Cause, Command, Effect, Map, Notice, SILENCE, Shards, Step,
     map::is_majority,
     planner::{self, Cluster, Node},
     primary::PROPOSE_AGAIN,
@@ -115,34 +114,17 @@ impl Shards {
                 .filter(|id| self.view.has_failed(*id))
                 .collect(),
             is_complete: is_complete && !self.map.voters.current.is_empty(),
+            statistics: &self.statistics,
+            unix_ms: self.now.unix_ms,
         })
     }
 
     fn carry_out(&mut self, action: Action) {
-        let command = match action {
-            Action::Create { cache, policy, groups } => {
-                let count = groups.len();
-                let start = |number: usize| (number * usize::from(SLOTS) / count) as u16;
-                let shard = |(number, stores)| {
-                    let slots = (start(number), start(number + 1) - 1);
-                    NewShard { lineage: self.rng.next_u64(), slots, stores }
-                };
-                let shards = groups.into_iter().enumerate().map(shard).collect();
-                Command::Create { cache, policy, shards }
-            }
-            Action::SetPolicy { cache, policy } => {
-                Command::SetPolicy { cache, expected: self.map.version, policy }
-            }
-            Action::Place { shard, stores } => {
-                let expected = self.map.shards[&shard].version;
-                Command::Change { shard, expected, change: ShardChange::Place(stores) }
-            }
-            // The next plan tries again if this is refused.
-            Action::HandOver { shard, to } => {
-                let _ = self.request_handover(shard, Some(to));
-                return;
-            }
-        };
-        self.propose(command);
+        // The next plan tries again if this is refused.
+        if let Action::HandOver { shard, to } = action {
+            let _ = self.request_handover(shard, Some(to));
+        } else if let Some(command) = action.command(&self.map, || self.rng.next_u64()) {
+            self.propose(command);
+        }
     }
 }

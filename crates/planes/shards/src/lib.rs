@@ -1,4 +1,4 @@
-//! The cache mode `auto`: places shards on the stores of all nodes, and replaces a primary that fails or stops.
+//! The cache mode `auto`: places shards on the stores of all nodes, replaces a primary that fails or stops, and moves slots.
 //!
 //! **Gossip spreads failure reports and the map. A majority of nodes grants leases, without a leader. The consensus log
 //! only puts the changes of the map in order.**
@@ -6,13 +6,15 @@
 //! | file | runs on | decides |
 //! |---|---|---|
 //! | `map.rs`, `command.rs` | every node | the replicated map: slots → shard, shard → stores |
+//! | `moves.rs` | every node | when slots change their shard |
 //! | `voter.rs` | voters | which epochs are confirmed, when a new primary may start, which primaries have failed |
 //! | `lease.rs` | the node of a primary | until when it may acknowledge writes |
 //! | `in_sync.rs` | the node of a primary | which replicas may replace it |
 //! | `primary.rs` | the node of a primary | the handover to a replica |
 //! | `election.rs` | the nodes of a failed shard | its next primary |
 //! | `stores.rs` | every node with stores | the [`Order`] for each of them |
-//! | `planner.rs`, `placement.rs` | the consensus leader | where the stores of a shard are. No failover depends on it |
+//! | `statistics.rs` | voters | which shards are too full or too busy |
+//! | `planner.rs`, `placement.rs` | the consensus leader | where stores and slots should be. No failover depends on it |
 //!
 //! # A failover
 //!
@@ -41,6 +43,7 @@ mod leader;
 mod lease;
 mod map;
 mod message;
+mod moves;
 mod order;
 mod peers;
 mod placement;
@@ -50,6 +53,7 @@ mod publications;
 mod request;
 mod rows;
 mod shards;
+mod statistics;
 mod stores;
 mod surface;
 #[cfg(test)]
@@ -61,15 +65,17 @@ pub use announcement::{ANNOUNCEMENT_BYTES_MAX, NodeStores, STORES_MAX};
 pub use command::{Command, NewShard, ShardChange};
 pub use lease::LEASE;
 pub use map::{
-    Acks, Cause, Epoch, Lineage, Map, Policy, Position, Primary, Run, SHARDS_MAX, SLOTS, Shard,
-    ShardId, StoreName, Voters,
+    Acks, Balance, Cause, Epoch, Goals, Lineage, Map, Policy, Position, Primary, Ranges, Run,
+    SHARDS_MAX, SLOTS, Shard, ShardId, StoreName, Voters,
 };
 pub use message::Message;
-pub use order::{Duty, Leading, Order, ReplicaReport, Report, Standing};
+pub use moves::{EndedMove, MOVE_SLOTS_MAX, Move, MoveId, MoveReport, Moves, Obstacle, Purpose};
+pub use order::{Duty, KeyState, Leading, Order, ReplicaReport, Report};
 pub use planner::{Action, Reason, Step};
 pub use publications::{PUBLISHED_BYTES_MAX, Publication};
 pub use request::{Refusal, Reply, Request};
 pub use shards::{Settings, Shards};
+pub use statistics::{HOT_KEY_BYTES_MAX, HotSlot, LISTED_SLOTS_MAX, Load, SlotLoad};
 pub use surface::{Effect, Input, Member, Members, Notice, Output};
 pub use view::{NodeView, View};
 pub use voter::SILENCE;

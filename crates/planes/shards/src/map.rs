@@ -1,7 +1,9 @@
 //! The map: which shard has which slots, and which stores hold it.
 
+use crate::Moves;
 use base::{Duration, LogIndex, NodeId};
 use serde::{Deserialize, Serialize};
+use slots::SlotSet;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
@@ -21,6 +23,17 @@ pub type Epoch = LogIndex;
 pub type Lineage = u64;
 /// Random number that a store draws at each start.
 pub type Run = u64;
+/// First and last slot of each range, ascending.
+pub type Ranges = Vec<(u16, u16)>;
+
+pub(crate) fn are_ranges(ranges: &[(u16, u16)]) -> bool {
+    ranges.iter().all(|(first, last)| first <= last && *last < SLOTS)
+        && ranges.is_sorted_by(|earlier, later| earlier.1 < later.0)
+}
+
+pub(crate) fn slot_set(ranges: &[(u16, u16)]) -> SlotSet {
+    ranges.iter().flat_map(|(first, last)| *first..=*last).collect()
+}
 
 /// A store. Its name does not depend on an address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -76,6 +89,20 @@ pub enum Acks {
     Replica,
 }
 
+/// What the planner evens out by moving slots. Each value includes those before it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Balance {
+    /// Nothing: new stores stay spares. Slots move only to free the stores that a shard needs.
+    Off,
+    /// The numbers of slots, whenever the number of shards changes.
+    Slots,
+    /// The memory in use.
+    Memory,
+    /// The CPU time of the primaries.
+    #[default]
+    Load,
+}
+
 /// Settings that are the same for all nodes of a cache.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Policy {
@@ -85,11 +112,14 @@ pub struct Policy {
     pub acks: Acks,
     /// Time for which a node that is down keeps its places.
     pub replace_after: Duration,
+    /// What the planner evens out.
+    pub balance: Balance,
 }
 
 impl Default for Policy {
     fn default() -> Self {
-        Self { replicas: 1, acks: Acks::Primary, replace_after: Duration::from_secs(600) }
+        let (acks, balance) = Default::default();
+        Self { replicas: 1, acks, replace_after: Duration::from_secs(600), balance }
     }
 }
 
@@ -130,8 +160,8 @@ pub struct Shard {
     pub lineage: Lineage,
     /// Log index of its last change.
     pub version: LogIndex,
-    /// First and last slot of each range, ascending.
-    pub slots: Vec<(u16, u16)>,
+    /// Empty while it is new, or about to be removed.
+    pub slots: Ranges,
     /// Its stores, on different nodes. An earlier one wins a tie in an election.
     pub stores: Vec<StoreName>,
     /// Epoch of the primary; 0 before the first one.
@@ -147,6 +177,18 @@ pub struct Shard {
 }
 
 impl Shard {
+    /// Its slots as a set.
+    #[must_use]
+    pub fn slot_set(&self) -> SlotSet {
+        slot_set(&self.slots)
+    }
+
+    /// Number of its slots.
+    #[must_use]
+    pub fn slots_len(&self) -> usize {
+        self.slots.iter().map(|(first, last)| usize::from(last - first) + 1).sum()
+    }
+
     /// Whether a store may become primary without a loss.
     #[must_use]
     pub fn is_eligible(&self, store: StoreName, position: Option<Position>) -> bool {
@@ -169,8 +211,7 @@ impl Shard {
     /// Whether the shard can come from a correct node.
     pub(crate) fn is_valid(&self) -> bool {
         let nodes: BTreeSet<NodeId> = self.stores.iter().map(|store| store.node).collect();
-        self.slots.iter().all(|(first, last)| first <= last && *last < SLOTS)
-            && self.slots.is_sorted_by(|earlier, later| earlier.1 < later.0)
+        are_ranges(&self.slots)
             && !self.stores.is_empty()
             && nodes.len() == self.stores.len()
             && self.primary.is_none_or(|primary| self.stores.contains(&primary.store))
@@ -206,6 +247,19 @@ pub(crate) fn is_majority(list: &BTreeSet<NodeId>, agrees: impl Fn(NodeId) -> bo
     list.iter().filter(|node| agrees(**node)).count() * 2 > list.len()
 }
 
+/// Changes of the layout that take many steps. They are in the map, so that a new leader goes on with them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Goals {
+    /// Log index of the last change.
+    pub version: LogIndex,
+    /// Nodes that an operator wants to be without stores in any shard.
+    pub draining: BTreeSet<NodeId>,
+    /// Shards that give all their slots away, and are then removed.
+    pub retiring: BTreeSet<ShardId>,
+    /// Caches whose number of shards has changed, until each shard has its share of the slots.
+    pub resizing: BTreeSet<Arc<str>>,
+}
+
 /// The replicated state of all caches of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Map {
@@ -217,6 +271,10 @@ pub struct Map {
     pub caches: BTreeMap<Arc<str>, Policy>,
     /// The shards of all caches.
     pub shards: BTreeMap<ShardId, Arc<Shard>>,
+    /// Slots that are moving, or have moved.
+    pub moves: Moves,
+    /// What the planner is working towards.
+    pub goals: Goals,
 }
 
 impl Map {
@@ -231,6 +289,13 @@ impl Map {
     pub fn shards_of(&self, cache: &str) -> impl Iterator<Item = (ShardId, &Shard)> {
         let shards = self.shards.iter().map(|(id, shard)| (*id, &**shard));
         shards.filter(move |(_, shard)| *shard.cache == *cache)
+    }
+
+    /// The shard of a cache that has a slot.
+    #[must_use]
+    pub fn owner(&self, cache: &str, slot: u16) -> Option<(ShardId, &Shard)> {
+        let has_it = |shard: &Shard| shard.slots.iter().any(|it| (it.0..=it.1).contains(&slot));
+        self.shards_of(cache).find(|(_, shard)| has_it(shard))
     }
 
     /// The policy of a shard's cache.
@@ -248,5 +313,7 @@ impl Map {
 
     pub(crate) fn is_valid(&self) -> bool {
         self.shards.iter().all(|(id, shard)| *id < SHARDS_MAX && shard.is_valid())
+            && self.moves.open.values().all(|open| self.is_possible(open))
+            && self.moves.ended.iter().all(|ended| are_ranges(&ended.moved.slots))
     }
 }

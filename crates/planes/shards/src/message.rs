@@ -1,6 +1,8 @@
 //! Messages between the nodes. Any of them may be lost.
 
-use crate::{Epoch, Map, Publication, Run, ShardId, Standing, StoreName};
+use crate::{
+    Epoch, KeyState, Load, Map, Publication, Run, ShardId, StoreName, announcement::ShardBits,
+};
 use base::{Lane, LogIndex};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -19,8 +21,8 @@ pub(crate) enum Body {
     Version,
     /// Asks for the changes of the map after the sender's version.
     Fetch,
-    /// A map, without the shards that have not changed after `since`.
-    Changes { since: LogIndex, map: Map },
+    /// A map, without the shards that have not changed after `since`. `unchanged` has a bit for each of those.
+    Changes { since: LogIndex, map: Box<Map>, unchanged: ShardBits },
     /// Asks a voter to confirm the primaries of the sender. `sent` is the sender's clock in nanoseconds.
     Renew { sent: u64, claims: Vec<Claim> },
     /// Answers `Renew`. `voters` is the version of the voter's list.
@@ -30,13 +32,15 @@ pub(crate) enum Body {
     /// Asks a store for its position.
     Ask { shard: ShardId, round: u64, store: u8 },
     /// Answers `Ask`, from a report that the store has made after the question has arrived.
-    Answer { shard: ShardId, round: u64, store: u8, run: Run, standing: Standing },
+    Answer { shard: ShardId, round: u64, store: u8, run: Run, key_state: KeyState },
     /// Asks the primary of this epoch to hand over.
     HandOver { shard: ShardId, epoch: Epoch, to: Option<StoreName> },
     /// Messages of `PUBLISH`.
     Publish(Arc<[Publication]>),
     /// Confirms a `Publish` of this size.
     Published { bytes: usize },
+    /// Tells a voter the load of a primary.
+    Load { shard: ShardId, load: Load },
 }
 
 /// A primary whose store is responsive.
@@ -66,7 +70,7 @@ impl Message {
     #[must_use]
     pub fn lane(&self) -> Lane {
         match self.body {
-            Body::Changes { .. } | Body::Publish(_) => Lane::Bulk,
+            Body::Changes { .. } | Body::Publish(_) | Body::Load { .. } => Lane::Bulk,
             Body::Version
             | Body::Fetch
             | Body::Renew { .. }

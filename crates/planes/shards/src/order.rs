@@ -1,6 +1,6 @@
 //! What a node and one of its stores tell each other. An order describes the whole wanted state, so only the newest counts.
 
-use crate::{Acks, Epoch, Lineage, Position, Run, StoreName, View};
+use crate::{Acks, Epoch, Lineage, MoveReport, Position, Run, StoreName, View};
 use base::Instant;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -52,11 +52,13 @@ pub struct Leading {
     pub has_replica: bool,
     /// Whether writes must wait, so that a successor can reach the final position.
     pub holds_writes: bool,
+    /// Whether the node knows a consensus leader. Otherwise no entry could end a pause.
+    pub has_leader: bool,
 }
 
 /// The keys of a store, as far as an election depends on them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Standing {
+pub enum KeyState {
     /// It is reading its files.
     #[default]
     Loading,
@@ -68,7 +70,7 @@ pub enum Standing {
     Running(Position),
 }
 
-impl Standing {
+impl KeyState {
     /// The position, if the store has one.
     #[must_use]
     pub fn position(self) -> Option<Position> {
@@ -79,7 +81,7 @@ impl Standing {
     }
 }
 
-/// State of a store. It reports at its start, after each order, and when a handover makes progress.
+/// State of a store. It reports at its start, after each order, and when a handover or a move makes progress.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
     /// The present run of the store.
@@ -87,7 +89,7 @@ pub struct Report {
     /// Number of the last order that it has obeyed; 0 if there was none.
     pub order: u64,
     /// Where its keys come from.
-    pub standing: Standing,
+    pub key_state: KeyState,
     /// Whether it leads, or receives the stream of its primary.
     pub is_on_duty: bool,
     /// Whether it has refused to lead, because it has lost keys since it was chosen.
@@ -96,6 +98,8 @@ pub struct Report {
     pub is_final: bool,
     /// The replicas that receive its stream.
     pub replicas: BTreeMap<StoreName, ReplicaReport>,
+    /// `Some` if its move should end.
+    pub moved: Option<MoveReport>,
 }
 
 /// A replica, as its primary sees it.

@@ -1,7 +1,8 @@
 //! The exchange of messages: leases, elections, and the gossip of the map.
 
 use crate::{
-    Command, Effect, Map, Message, ShardChange, ShardId, Shards, StoreName,
+    Command, Effect, Load, Map, Message, ShardChange, ShardId, Shards, StoreName,
+    announcement::ShardBits,
     election::Election,
     message::{Body, Claim, Grant},
     shards::TICK,
@@ -41,34 +42,51 @@ impl Shards {
     pub(crate) fn handle(&mut self, from: NodeId, version: LogIndex, body: Body) {
         match body {
             Body::Version | Body::Fetch if version < self.map.version => {
-                let map = self.map.changes_since(version);
-                self.send(from, Body::Changes { since: version, map });
+                let map = Box::new(self.map.changes_since(version));
+                let unchanged =
+                    self.map.shards.keys().copied().filter(|id| !map.shards.contains_key(id));
+                self.send(
+                    from,
+                    Body::Changes { since: version, unchanged: unchanged.collect(), map },
+                );
             }
             Body::Version | Body::Fetch => {}
-            Body::Changes { since, map } => self.merge(since, map),
+            Body::Changes { since, map, unchanged } => self.merge(since, *map, &unchanged),
             Body::Renew { sent, claims } => self.confirm(from, sent, claims),
             Body::Confirm { sent, voters, grants } => {
                 self.count((from, voters), Instant::from_nanos(sent), &grants);
             }
             Body::Release { shard, epoch } => self.voter.release(shard, epoch),
             Body::Ask { shard, round, store } => self.ask_store(store, from, shard, round),
-            Body::Answer { shard, round, store, run, standing } => {
+            Body::Answer { shard, round, store, run, key_state } => {
                 if let Some(election) = self.elections.get_mut(&shard) {
-                    election.answer(round, StoreName { node: from, number: store }, run, standing);
+                    election.answer(round, StoreName { node: from, number: store }, run, key_state);
                 }
             }
             Body::HandOver { shard, epoch, to } => self.hand_over(shard, epoch, to),
+            Body::Load { shard, load } => {
+                let (now, capacity) = (self.now.instant, |it: &_| self.view.capacity(it));
+                self.statistics.record(now, &self.map, (shard, load), capacity);
+                self.view_is_old = true;
+            }
             Body::Publish(publications) => self.deliver(from, publications),
             Body::Published { bytes } => self.confirm_publications(from, bytes),
         }
     }
 
-    fn merge(&mut self, since: LogIndex, mut map: Map) {
+    fn merge(&mut self, since: LogIndex, mut map: Map, unchanged: &ShardBits) {
+        for (id, shard) in self.map.shards.iter().filter(|(id, _)| unchanged.contains(**id)) {
+            map.shards.entry(*id).or_insert_with(|| shard.clone());
+        }
         if since <= self.map.version && map.is_valid() {
-            for (id, shard) in &self.map.shards {
-                map.shards.entry(*id).or_insert_with(|| shard.clone());
-            }
             self.adopt(map);
+        }
+    }
+
+    /// Sends the load of a local primary to the voters.
+    pub(crate) fn report_load(&mut self, number: u8, load: Load) {
+        if let Some((shard, _)) = self.map.shard_of(StoreName { node: self.me, number }) {
+            self.send_to_voters(&Body::Load { shard, load });
         }
     }
 

@@ -25,6 +25,18 @@ impl Spares {
         }
     }
 
+    pub(crate) fn all(&self) -> impl Iterator<Item = StoreName> {
+        self.free.values().flatten().copied()
+    }
+
+    pub(crate) fn has_on(&self, node: NodeId) -> bool {
+        self.free.contains_key(&node)
+    }
+
+    pub(crate) fn zone(&self, node: NodeId) -> Option<&str> {
+        self.zones.get(&node).map(|zone| &**zone)
+    }
+
     pub(crate) fn count_pairs(&mut self, group: &[StoreName]) {
         for (one, other) in group.iter().flat_map(|one| group.iter().map(move |it| (one, it))) {
             *self.pairs.entry((one.node, other.node)).or_default() += 1;

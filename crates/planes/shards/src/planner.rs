@@ -3,110 +3,30 @@
 //! For each cache, the first rule that finds something to do wins:
 //!
 //! 1. Create the cache, or follow a change of its settings.
-//! 2. Give each shard its number of replicas, and replace stores that are gone.
-//! 3. Even out the primaries by one handover.
+//! 2. Give each shard its number of replicas, and replace stores that are gone or drained (`replicas.rs`).
+//! 3. Have as many shards as the stores allow (`size.rs`).
+//! 4. Even out the primaries by one handover, and move slots of the other shards (`balance.rs`).
+
+mod balance;
+mod replicas;
+mod size;
+mod step;
+
+pub use step::{Action, Reason, Step};
 
 use crate::{
     Map, NodeStores, Policy, SHARDS_MAX, Shard, ShardId, StoreName,
     placement::{Spares, next_handover},
+    statistics::Statistics,
 };
 use base::{Duration, NodeId};
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fmt,
     sync::Arc,
 };
 
 /// A node receives primaries for the sake of balance only after it has been up for this long.
 const SETTLE_TIME: Duration = Duration::from_secs(30);
-
-/// A change that the planner wants.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Step {
-    /// What the leader proposes or requests.
-    pub action: Action,
-    /// The rule that has applied.
-    pub reason: Reason,
-}
-
-/// What a [`Step`] does.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Action {
-    /// Create a cache.
-    Create {
-        /// Name that its nodes announce.
-        cache: Arc<str>,
-        /// The strictest settings of its nodes.
-        policy: Policy,
-        /// The stores of each shard, the primary first.
-        groups: Vec<Vec<StoreName>>,
-    },
-    /// Change the settings of a cache.
-    SetPolicy {
-        /// Name of the cache.
-        cache: Arc<str>,
-        /// The new settings.
-        policy: Policy,
-    },
-    /// Change the stores of a shard.
-    Place {
-        /// Number of the shard.
-        shard: ShardId,
-        /// All its stores from now on.
-        stores: Vec<StoreName>,
-    },
-    /// Make a replica the primary.
-    HandOver {
-        /// Number of the shard.
-        shard: ShardId,
-        /// A replica that is in sync.
-        to: StoreName,
-    },
-}
-
-/// Reason for a [`Step`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reason {
-    /// Nodes have stores for a cache that does not exist yet.
-    NewCache,
-    /// All nodes of the cache have these settings.
-    Settings,
-    /// The shard has fewer working stores than it should.
-    TooFewReplicas,
-    /// The shard has more stores than it should.
-    TooManyReplicas,
-    /// This store does not exist any more, or has been down for longer than `replace_after`.
-    Gone(StoreName),
-    /// The numbers of primaries on two nodes differ by more than one.
-    UnevenPrimaries,
-}
-
-impl Step {
-    /// The step and its reason in words. `name` gives the name of a node.
-    pub fn describe<N: fmt::Display>(&self, name: impl Fn(NodeId) -> N) -> String {
-        let store = |store: &StoreName| store.describe(&name);
-        let action = match &self.action {
-            Action::Create { cache, groups, .. } => {
-                format!("create the cache {cache} with {} shards", groups.len())
-            }
-            Action::SetPolicy { cache, .. } => format!("change the settings of the cache {cache}"),
-            Action::Place { shard, stores } => {
-                let stores: Vec<String> = stores.iter().map(store).collect();
-                format!("place shard {shard} on {}", stores.join(", "))
-            }
-            Action::HandOver { shard, to } => format!("hand shard {shard} over to {}", store(to)),
-        };
-        let reason = match &self.reason {
-            Reason::NewCache => "its nodes are there",
-            Reason::Settings => "all its nodes have new ones",
-            Reason::TooFewReplicas => "it has too few replicas",
-            Reason::TooManyReplicas => "it has too many replicas",
-            Reason::Gone(gone) => &format!("{} is gone", store(gone)),
-            Reason::UnevenPrimaries => "the nodes have different numbers of primaries",
-        };
-        format!("{action}, because {reason}")
-    }
-}
 
 /// Everything that the planner knows.
 pub(crate) struct Cluster<'a> {
@@ -117,6 +37,9 @@ pub(crate) struct Cluster<'a> {
     pub(crate) failed: BTreeSet<ShardId>,
     /// Whether no more nodes are expected, so that a new cache can be placed.
     pub(crate) is_complete: bool,
+    pub(crate) statistics: &'a Statistics,
+    /// Wall clock in milliseconds since 1970, to compare with the times in the map.
+    pub(crate) unix_ms: u64,
 }
 
 #[derive(Clone, Copy)]
@@ -130,7 +53,13 @@ pub(crate) struct Node<'a> {
 pub(crate) fn plan(cluster: &Cluster<'_>) -> Vec<Step> {
     let announced = cluster.nodes.values().filter_map(|node| Some(&node.stores?.cache));
     let caches: BTreeSet<&Arc<str>> = announced.chain(cluster.map.caches.keys()).collect();
-    caches.into_iter().flat_map(|cache| cluster.plan_cache(cache)).collect()
+    let removed = cluster.map.goals.draining.intersection(cluster.removed);
+    let forget = |node: &NodeId| Step { action: Action::EndDrain(*node), reason: Reason::Done };
+    caches
+        .into_iter()
+        .flat_map(|cache| cluster.plan_cache(cache))
+        .chain(removed.map(forget))
+        .collect()
 }
 
 impl Cluster<'_> {
@@ -142,9 +71,19 @@ impl Cluster<'_> {
             return vec![step];
         }
         let mut spares = self.spares(cache);
-        let place = |(id, shard)| self.place(id, shard, *policy, &mut spares);
+        let size = self.size(cache, *policy, &spares);
+        let place = |(id, shard)| self.place((id, shard), size.replicas(), &mut spares);
         let steps: Vec<Step> = self.map.shards_of(cache).filter_map(place).collect();
-        if steps.is_empty() { Vec::from_iter(self.even_out(cache)) } else { steps }
+        if !steps.is_empty() {
+            return steps;
+        }
+        let postponed = match self.resize(cache, size, spares) {
+            Some(step) if !matches!(step.action, Action::Postpone(_)) => return vec![step],
+            postponed => postponed,
+        };
+        let handover = self.even_out(cache);
+        let moves = self.balance(cache, handover.as_ref());
+        postponed.into_iter().chain(handover).chain(moves).collect()
     }
 
     /// The nodes that have announced stores for a cache.
@@ -156,7 +95,9 @@ impl Cluster<'_> {
     fn spares(&self, cache: &str) -> Spares {
         let mut spares = Spares::default();
         for (id, node, stores) in self.nodes_of(cache) {
-            let free = stores.names(id).filter(|it| node.is_up && self.map.shard_of(*it).is_none());
+            let is_free =
+                |it: &StoreName| !self.is_draining(*it) && self.map.shard_of(*it).is_none();
+            let free = stores.names(id).filter(|it| node.is_up && is_free(it));
             spares.add_node(id, stores.zone.clone(), free.collect());
         }
         self.map.shards_of(cache).for_each(|(_, shard)| spares.count_pairs(&shard.stores));
@@ -192,51 +133,44 @@ impl Cluster<'_> {
         self.removed.contains(&store.node) || self.nodes.get(&store.node).is_some_and(lacks_it)
     }
 
-    /// Adds a store first, and removes one only when enough others are in sync.
-    fn place(
-        &self,
-        id: ShardId,
-        shard: &Shard,
-        policy: Policy,
-        spares: &mut Spares,
-    ) -> Option<Step> {
-        let is_overdue = |node: &Node<'_>| !node.is_up && node.age >= policy.replace_after;
-        let is_gone = |store: &StoreName| {
-            self.is_abolished(shard, *store) || self.nodes.get(&store.node).is_some_and(is_overdue)
-        };
-        let step = |stores, reason| Step { action: Action::Place { shard: id, stores }, reason };
-        let wanted = usize::from(policy.replicas) + 1;
-        let working = shard.stores.iter().filter(|store| !is_gone(store)).count();
-        if working < wanted
-            && let Some(spare) = spares.take(&shard.stores)
-        {
-            return Some(step([&shard.stores[..], &[spare]].concat(), Reason::TooFewReplicas));
-        }
-        // A store that is gone may be the only one with the keys.
-        if self.failed.contains(&id) {
-            return None;
-        }
-        let without = |surplus| shard.stores.iter().copied().filter(|it| *it != surplus).collect();
-        let synced = shard.in_sync.iter().filter(|store| !is_gone(store)).count();
-        let has_enough = synced >= usize::from(policy.replicas);
-        let may_go = |it: &StoreName| has_enough && is_gone(it) || self.is_abolished(shard, *it);
-        if let Some(gone) = shard.replicas().find(may_go) {
-            return Some(step(without(gone), Reason::Gone(gone)));
-        }
-        let surplus = shard.replicas().max_by_key(|store| !shard.in_sync.contains(store))?;
-        (has_enough && working > wanted).then(|| step(without(surplus), Reason::TooManyReplicas))
+    fn is_draining(&self, store: StoreName) -> bool {
+        self.map.goals.draining.contains(&store.node)
     }
 
+    /// Whether a store must be replaced.
+    fn is_gone(&self, shard: &Shard, store: StoreName) -> bool {
+        let replace_after = self.map.policy(shard).replace_after;
+        let is_overdue = |node: &Node<'_>| !node.is_up && node.age >= replace_after;
+        self.is_abolished(shard, store)
+            || self.is_draining(store)
+            || self.nodes.get(&store.node).is_some_and(is_overdue)
+    }
+
+    /// The stores of a shard that stay.
+    fn working(&self, shard: &Shard) -> impl Iterator<Item = StoreName> {
+        shard.stores.iter().copied().filter(|store| !self.is_gone(shard, *store))
+    }
+
+    fn is_up_for(&self, store: StoreName, time: Duration) -> bool {
+        self.nodes.get(&store.node).is_some_and(|node| node.is_up && node.age >= time)
+    }
+
+    /// A handover would cancel a move, so the shards of a move keep their primaries.
     fn even_out(&self, cache: &str) -> Option<Step> {
-        let is_settled = |store: &StoreName| {
-            self.nodes.get(&store.node).is_some_and(|node| node.is_up && node.age >= SETTLE_TIME)
-        };
         let (mut ids, mut groups) = (Vec::new(), Vec::new());
         for (id, shard) in self.map.shards_of(cache) {
             let primary = shard.primary.filter(|_| !self.failed.contains(&id))?.store;
-            let successors = shard.in_sync.iter().copied().filter(is_settled);
+            let is_free = self.map.moves.of(id).is_none() && !self.map.goals.retiring.contains(&id);
+            let may_lead = |it: &StoreName| {
+                is_free && self.is_up_for(*it, SETTLE_TIME) && !self.is_draining(*it)
+            };
             ids.push(id);
-            groups.push([primary].into_iter().chain(successors).collect());
+            groups.push(
+                [primary]
+                    .into_iter()
+                    .chain(shard.in_sync.iter().copied().filter(may_lead))
+                    .collect(),
+            );
         }
         let (group, place) = next_handover(&groups)?;
         let action = Action::HandOver { shard: ids[group], to: groups[group][place] };

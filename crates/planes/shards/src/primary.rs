@@ -8,8 +8,8 @@
 //!    still be applied, and the writes since would be lost.
 
 use crate::{
-    Cause, Command, Epoch, Leading, Map, Primary, Report, Shard, ShardChange, ShardId, StoreName,
-    in_sync::InSync, lease::Lease,
+    Cause, Command, Epoch, Leading, Map, MoveReport, Primary, Report, Shard, ShardChange, ShardId,
+    StoreName, in_sync::InSync, lease::Lease,
 };
 use base::{Duration, Instant, LogIndex, Now};
 use std::collections::BTreeSet;
@@ -29,6 +29,8 @@ pub(crate) struct Leadership {
     in_sync: InSync,
     handover: Option<Handover>,
     proposals: Proposals,
+    /// The last proposal to end a move, and its time.
+    move_end: Option<(MoveReport, Instant)>,
 }
 
 #[derive(Debug)]
@@ -53,8 +55,8 @@ struct Proposals {
 
 impl Leadership {
     pub(crate) fn new(now: Instant, shard: ShardId, epoch: Epoch) -> Self {
-        let (lease, in_sync, handover, proposals) = Default::default();
-        Self { shard, epoch, since: now, lease, in_sync, handover, proposals }
+        let (lease, in_sync, handover, proposals, move_end) = Default::default();
+        Self { shard, epoch, since: now, lease, in_sync, handover, proposals, move_end }
     }
 
     /// Begins a handover, unless one is running.
@@ -66,7 +68,7 @@ impl Leadership {
 
     /// Takes a report that answers the order `leading`.
     pub(crate) fn observe(&mut self, now: Instant, shard: &Shard, leading: &Leading, it: &Report) {
-        if let Some(position) = it.standing.position().filter(|_| it.is_on_duty) {
+        if let Some(position) = it.key_state.position().filter(|_| it.is_on_duty) {
             self.in_sync.observe(now, shard, (it, position.offset), &leading.awaited);
         }
     }
@@ -99,6 +101,24 @@ impl Leadership {
         Some(Command::Change { shard: self.shard, expected: shard.version, change })
     }
 
+    /// The entry that ends a move as the store has reported, if it is due.
+    pub(crate) fn end_move(
+        &mut self,
+        now: Now,
+        map: &Map,
+        report: Option<MoveReport>,
+    ) -> Option<Command> {
+        let report = report.filter(|report| map.moves.open.contains_key(&report.id))?;
+        if self
+            .move_end
+            .is_some_and(|(last, at)| last == report && now.instant.since(at) < PROPOSE_AGAIN)
+        {
+            return None;
+        }
+        self.move_end = Some((report, now.instant));
+        Some(Command::EndMove { report, unix_ms: now.unix_ms })
+    }
+
     fn successor(
         &self,
         now: Now,
@@ -109,7 +129,7 @@ impl Leadership {
         let (handover, last) = (self.handover.as_ref()?, last?);
         let mut complete = complete_replicas(shard, last).filter(|store| is_available(*store));
         let store = complete.find(|store| handover.to.is_none_or(|to| to == *store))?;
-        let (run, position) = (last.replicas[&store].run, last.standing.position());
+        let (run, position) = (last.replicas[&store].run, last.key_state.position());
         Some(Primary { store, run, position, cause: Cause::Handover, unix_ms: now.unix_ms })
     }
 
@@ -139,7 +159,7 @@ impl Leadership {
     }
 
     /// The terms for the store. `None` until the lease has begun.
-    pub(crate) fn terms(&self, map: &Map, shard: &Shard) -> Option<Leading> {
+    pub(crate) fn terms(&self, map: &Map, shard: &Shard, has_leader: bool) -> Option<Leading> {
         let listed = shard.in_sync.iter().chain(&self.proposals.listed).copied();
         Some(Leading {
             lineage: shard.lineage,
@@ -150,6 +170,7 @@ impl Leadership {
             awaited: listed.chain(self.in_sync.keeping_up()).collect(),
             has_replica: !shard.in_sync.is_empty(),
             holds_writes: self.handover.is_some() || self.proposals.successor.is_some(),
+            has_leader,
         })
     }
 
@@ -166,7 +187,7 @@ impl Leadership {
 
 /// The replicas that are in sync, and have confirmed the final position.
 fn complete_replicas(shard: &Shard, last: &Report) -> impl Iterator<Item = StoreName> {
-    let end = last.standing.position().map_or(u64::MAX, |position| position.offset);
+    let end = last.key_state.position().map_or(u64::MAX, |position| position.offset);
     let is_complete = move |store: &_| last.replicas.get(store).is_some_and(|it| it.offset >= end);
     shard.in_sync.iter().copied().filter(is_complete)
 }

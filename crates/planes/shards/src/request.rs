@@ -1,6 +1,11 @@
 //! Requests of operators. Any node answers them at once; the view then shows the effect.
 
-use crate::{Epoch, ShardId, Shards, Step, StoreName, election::Election, message::Body};
+use crate::{
+    Acks, Action, Command, Epoch, MOVE_SLOTS_MAX, Move, Purpose, ShardId, Shards, SlotLoad, Step,
+    StoreName, election::Election, message::Body,
+};
+use base::NodeId;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A request of an operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,6 +21,22 @@ pub enum Request {
     },
     /// Promote the best store that answers, although only a silent store can have all keys of the failed shard.
     AcceptLoss(ShardId),
+    /// Memory and CPU time of the shards that have reported. Only voters know them.
+    Loads,
+    /// Begin the next move that brings slots to a shard. The caller repeats this until the shard has them all.
+    Move {
+        /// First and last slot.
+        slots: (u16, u16),
+        /// Number of the shard.
+        to: ShardId,
+    },
+    /// Begin or stop taking a node's stores out of all shards. The caller repeats this until the map shows it.
+    Drain {
+        /// A node with stores.
+        node: NodeId,
+        /// False gives its stores back to the planner.
+        is_draining: bool,
+    },
 }
 
 /// Reply to a [`Request`].
@@ -23,7 +44,10 @@ pub enum Request {
 pub enum Reply {
     /// Reply to `Plan`.
     Plan(Vec<Step>),
-    /// The change has begun. It has succeeded once the shard has a later epoch than this one.
+    /// Reply to `Loads`.
+    Loads(BTreeMap<ShardId, SlotLoad>),
+    /// The change has begun. A promotion has succeeded once the shard has a later epoch than this one. For other changes,
+    /// this is the version of the map before them.
     Begun(Epoch),
     /// Nothing has changed.
     Refused(Refusal),
@@ -49,12 +73,33 @@ pub enum Refusal {
     /// Only a failed shard can accept a loss.
     #[error("shard {0} has a working primary")]
     Working(ShardId),
+    /// The slots would have fewer copies in this shard.
+    #[error("shard {0} has no replica that is in sync")]
+    Unreplicated(ShardId),
+    /// This shard is being emptied.
+    #[error("shard {0} is about to be removed")]
+    Retiring(ShardId),
+    /// Without the node, the cache could not accept writes.
+    #[error("too few nodes would be left for the cache")]
+    TooFewNodes,
 }
 
 impl Shards {
     pub(crate) fn answer(&mut self, request: Request) -> Reply {
         let result = match request {
             Request::Plan => return Reply::Plan(self.steps()),
+            Request::Loads => {
+                let reported = self
+                    .map
+                    .shards
+                    .iter()
+                    .filter(|(id, _)| self.statistics.shards.contains_key(id));
+                return Reply::Loads(
+                    reported.map(|(id, it)| (*id, self.statistics.total(it))).collect(),
+                );
+            }
+            Request::Move { slots, to } => self.request_move(slots, to),
+            Request::Drain { node, is_draining } => self.drain(node, is_draining),
             Request::HandOver { shard, to } => self.request_handover(shard, to),
             Request::AcceptLoss(shard) => self.accept_loss(shard),
         };
@@ -76,6 +121,64 @@ impl Shards {
         }
         self.send(primary.store.node, Body::HandOver { shard: id, epoch: shard.epoch, to });
         Ok(shard.epoch)
+    }
+
+    /// Does nothing while either shard has another move.
+    fn request_move(&mut self, (first, last): (u16, u16), to: ShardId) -> Result<Epoch, Refusal> {
+        let map = self.map.clone();
+        let target = map.shards.get(&to).ok_or(Refusal::UnknownShard(to))?;
+        self.leader.ok_or(Refusal::NoLeader)?;
+        let mut ranges =
+            map.shards_of(&target.cache).filter(|(id, _)| *id != to).flat_map(|(id, shard)| {
+                shard
+                    .slots
+                    .iter()
+                    .map(move |range| (id, shard, range.0.max(first), range.1.min(last)))
+            });
+        let Some((from, source, first, last)) = ranges.find(|(.., first, last)| first <= last)
+        else {
+            return Ok(map.version);
+        };
+        if let Some(failed) = [from, to].into_iter().find(|id| self.view.has_failed(*id)) {
+            return Err(Refusal::Failed(failed));
+        }
+        if map.goals.retiring.contains(&to) {
+            return Err(Refusal::Retiring(to));
+        }
+        if !target.may_receive_from(source) {
+            return Err(Refusal::Unreplicated(to));
+        }
+        let slots = vec![(first, last.min(first + MOVE_SLOTS_MAX as u16 - 1))];
+        let action = Action::Move(Move { from, to, slots, purpose: Purpose::Operator });
+        let is_free = map.moves.of(from).or(map.moves.of(to)).is_none();
+        action
+            .command(&map, || 0)
+            .filter(|_| is_free)
+            .into_iter()
+            .for_each(|command| self.propose(command));
+        Ok(map.version)
+    }
+
+    fn drain(&mut self, node: NodeId, is_draining: bool) -> Result<Epoch, Refusal> {
+        self.leader.ok_or(Refusal::NoLeader)?;
+        let mut goals = self.map.goals.clone();
+        goals.draining.retain(|other| *other != node);
+        goals.draining.extend(is_draining.then_some(node));
+        let own =
+            self.map.shards.values().find(|it| it.stores.iter().any(|store| store.node == node));
+        if let Some(shard) = own.filter(|_| is_draining) {
+            let nodes =
+                self.view.nodes.iter().filter(|(_, it)| it.is_up && it.stores.cache == shard.cache);
+            let nodes: BTreeSet<NodeId> = nodes.map(|(id, _)| *id).collect();
+            let needed = if self.map.policy(shard).acks == Acks::Replica { 2 } else { 1 };
+            if nodes.difference(&goals.draining).count() < needed {
+                return Err(Refusal::TooFewNodes);
+            }
+        }
+        if goals != self.map.goals {
+            self.propose(Command::SetGoals(goals));
+        }
+        Ok(self.map.version)
     }
 
     fn accept_loss(&mut self, id: ShardId) -> Result<Epoch, Refusal> {

@@ -24,17 +24,23 @@ fn decode<T: DeserializeOwned>(row: &Row) -> Result<T, String> {
 }
 
 impl Map {
-    /// The rows that the entry at `index` has changed.
-    pub(crate) fn rows_of(&self, index: LogIndex) -> Vec<Row> {
+    /// The rows that the entry at `index` has changed. `removed` is the shard that it has removed, if any.
+    pub(crate) fn rows_of(&self, index: LogIndex, removed: Option<ShardId>) -> Vec<Row> {
         let shards = self.shards.iter().filter(|(_, shard)| shard.version == index);
         let shards = shards.map(|(id, shard)| row(SHARDS, &id.to_be_bytes(), &(id, shard)));
-        let head = row(HEAD, b"map", &(self.version, &self.voters, &self.caches));
-        [head].into_iter().chain(shards).collect()
+        let head = row(
+            HEAD,
+            b"map",
+            &(self.version, &self.voters, &self.caches, &self.moves, &self.goals),
+        );
+        let removed =
+            removed.map(|id| Row { table: SHARDS, key: id.to_be_bytes().to_vec(), value: None });
+        [head].into_iter().chain(shards).chain(removed).collect()
     }
 
     pub(crate) fn restore(&mut self, row: &Row) -> Result<(), String> {
         match row.table {
-            HEAD => (self.version, self.voters, self.caches) = decode(row)?,
+            HEAD => (self.version, self.voters, self.caches, self.moves, self.goals) = decode(row)?,
             SHARDS => {
                 let (id, shard): (ShardId, Arc<Shard>) = decode(row)?;
                 self.shards.insert(id, shard);

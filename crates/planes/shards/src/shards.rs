@@ -7,6 +7,7 @@ use crate::{
     election::Election,
     leader::Leader,
     message::Body,
+    statistics::Statistics,
     stores::LocalStore,
     voter::Voter,
 };
@@ -85,6 +86,7 @@ pub struct Shards {
     /// The stores of this node that have reported, by number.
     pub(crate) stores: BTreeMap<u8, LocalStore>,
     pub(crate) elections: BTreeMap<ShardId, Election>,
+    pub(crate) statistics: Statistics,
     pub(crate) leader: Option<NodeId>,
     /// `None` unless this node is the consensus leader.
     pub(crate) leading: Option<Leader>,
@@ -123,6 +125,7 @@ impl Shards {
             voter: Voter::new(now.instant),
             stores: BTreeMap::new(),
             elections: BTreeMap::new(),
+            statistics: Statistics::default(),
             leader: None,
             leading: None,
             next_tick: None,
@@ -153,6 +156,7 @@ impl Shards {
             Input::Peer(from, message) => self.receive(from, message),
             Input::PeerUp(node) => return self.forget_publications(node),
             Input::Report(store, report) => self.take_report(store, report),
+            Input::Load(store, load) => self.report_load(store, load),
             Input::Publish(store, publications) => return self.publish(store, publications),
             Input::Request { from, id, request } => {
                 let reply = self.answer(request);
@@ -166,8 +170,10 @@ impl Shards {
 
     /// Applies a committed entry. [`Input::Applied`] must follow.
     pub fn apply(&mut self, index: LogIndex, command: Command) -> plane::Applied<Reply> {
+        let removed =
+            if let Command::RemoveShard { shard, .. } = command { Some(shard) } else { None };
         let has_changed = self.applied.apply(index, command);
-        let rows = if has_changed { self.applied.rows_of(index) } else { Vec::new() };
+        let rows = if has_changed { self.applied.rows_of(index, removed) } else { Vec::new() };
         plane::Applied { outcome: Reply::Applied, rows }
     }
 
@@ -205,6 +211,10 @@ impl Shards {
         }
         let stuck = self.elections.iter().filter(|(_, it)| it.is_stuck(self.now.instant));
         view.waiting = stuck.map(|(id, election)| (*id, election.awaited.clone())).collect();
+        let reported =
+            self.statistics.shards.iter().filter(|(id, _)| self.map.shards.contains_key(id));
+        view.hot_slots =
+            reported.filter_map(|(id, it)| Some((*id, it.hot_slot.clone()?))).collect();
         view.is_starting = self.phase == Phase::Starting;
         view
     }
@@ -226,16 +236,32 @@ impl Shards {
         let before = mem::replace(&mut self.map, Arc::new(map));
         self.view_is_old = true;
         self.postpone_balancing(&before);
-        for (id, shard) in &self.map.shards {
-            let is_new = before.shards.get(id).is_some_and(|old| old.epoch != shard.epoch);
-            let is_local = shard.stores.iter().any(|store| store.node == self.me);
-            if let Some(primary) = shard.primary.filter(|_| is_new && is_local && self.is_caught_up)
-            {
-                let (epoch, former) = (shard.epoch, shard.former_primary);
-                let notice = Notice::Promoted { shard: *id, epoch, primary, former };
-                self.outputs.push_back(Output::Effect(Effect::Notice(notice)));
-            }
+        if self.is_caught_up {
+            self.notices(&before)
+                .into_iter()
+                .for_each(|notice| self.effect(Effect::Notice(notice)));
         }
+    }
+
+    /// What has happened to the shards of this node's stores since the map `before`.
+    fn notices(&self, before: &Map) -> Vec<Notice> {
+        let local = |id: &ShardId| {
+            self.map.shards.get(id).filter(|it| it.stores.iter().any(|store| store.node == self.me))
+        };
+        let promotion = |id: &ShardId| {
+            let shard = local(id)
+                .filter(|it| before.shards.get(id).is_some_and(|old| old.epoch != it.epoch))?;
+            let (epoch, former) = (shard.epoch, shard.former_primary);
+            Some(Notice::Promoted { shard: *id, epoch, primary: shard.primary?, former })
+        };
+        let ended = self.map.moves.ended.iter().filter(|it| it.index > before.version);
+        let ended = ended.filter(|it| local(&it.moved.from).or(local(&it.moved.to)).is_some());
+        self.map
+            .shards
+            .keys()
+            .filter_map(promotion)
+            .chain(ended.cloned().map(Notice::Moved))
+            .collect()
     }
 
     fn set_members(&mut self, members: Members) {

@@ -93,14 +93,14 @@ impl Shards {
         {
             leadership.observe(now, shard, leading, &report);
         }
-        let Report { run, standing, order: obeyed, .. } = report;
+        let Report { run, key_state, order: obeyed, .. } = report;
         (store.report, store.reported) = (report, now);
         let released: Vec<_> = store.ended.extract_if(.., |(.., order)| *order <= obeyed).collect();
         let questions = std::mem::take(&mut store.questions).into_iter();
         let answered: BTreeMap<_, _>;
         (answered, store.questions) = questions.partition(|(_, (.., order))| *order <= obeyed);
         for (node, (shard, round, _)) in answered {
-            self.send(node, Body::Answer { shard, round, store: number, run, standing });
+            self.send(node, Body::Answer { shard, round, store: number, run, key_state });
         }
         for (shard, epoch, _) in released {
             self.send_to_voters(&Body::Release { shard, epoch });
@@ -173,7 +173,10 @@ impl Shards {
             if let Some(command) = leadership.propose(now, shard, last, is_available) {
                 self.propose(command);
             }
-            if let Some(leading) = leadership.terms(&map, shard) {
+            if let Some(command) = leadership.end_move(now, &map, store.report.moved) {
+                self.propose(command);
+            }
+            if let Some(leading) = leadership.terms(&map, shard, self.leader.is_some()) {
                 return Duty::Lead(leading);
             }
         }

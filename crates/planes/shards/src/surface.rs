@@ -1,8 +1,8 @@
 //! Inputs and outputs of the plane.
 
 use crate::{
-    Command, Epoch, Message, Order, Primary, Publication, Reply, Report, Request, ShardId, Step,
-    StoreName, View,
+    Command, EndedMove, Epoch, Load, Message, Order, Primary, Publication, Reply, Report, Request,
+    ShardId, Step, StoreName, View,
 };
 use base::{ConnectionId, HybridTime, NodeId, RequestId, Row};
 use std::{
@@ -33,6 +33,8 @@ pub enum Input {
     PeerUp(NodeId),
     /// A report of the store with this number.
     Report(u8, Report),
+    /// The load of the store with this number, which is a primary.
+    Load(u8, Load),
     /// Clients of the store with this number have published these messages.
     Publish(u8, Arc<[Publication]>),
     /// A request of an operator.
@@ -118,6 +120,8 @@ pub enum Notice {
         /// The stores that are silent or loading.
         stores: Vec<StoreName>,
     },
+    /// A move of a shard with a store on this node has ended.
+    Moved(EndedMove),
     /// The planner on this node has begun a step.
     Planned(Step),
     /// Published messages were not sent to this node, because it has not confirmed the earlier ones.

@@ -1,11 +1,14 @@
 //! Tests. Most run the plane of several nodes in a [`world::World`], which checks the [`laws`] at every step.
 
+mod balance;
 mod failover;
 mod formats;
 mod gossip;
 mod laws;
+mod layout;
 mod leases;
 mod malformed;
+mod moves;
 mod node;
 mod planner;
 mod seeds;
@@ -47,6 +50,7 @@ fn node_stores(count: u8, policy: Policy) -> NodeStores {
         ip: None,
         hostname: "".into(),
         ports,
+        memory_mib: 1024,
         policy,
     }
 }

@@ -1,6 +1,6 @@
 //! Published state of the plane.
 
-use crate::{Map, NodeStores, ShardId, StoreName, map::is_majority};
+use crate::{HotSlot, Map, NodeStores, Shard, ShardId, StoreName, map::is_majority};
 use base::NodeId;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -18,6 +18,8 @@ pub struct View {
     pub reports: BTreeMap<ShardId, BTreeSet<NodeId>>,
     /// The shards of this node that stay without a primary, each with the stores that it waits for.
     pub waiting: BTreeMap<ShardId, Vec<StoreName>>,
+    /// The shards with a hot slot. Only voters know them.
+    pub hot_slots: BTreeMap<ShardId, HotSlot>,
     /// True from the start of a node with stores until it can vote and its replicas are in sync. Stopping another node
     /// meanwhile can interrupt the cache.
     pub is_starting: bool,
@@ -43,6 +45,13 @@ impl View {
         };
         self.map.shards.get(&shard).is_some_and(|shard| shard.primary.is_none())
             || self.reports.get(&shard).is_some_and(is_reported)
+    }
+
+    /// Memory limit of a shard in bytes: that of its smallest store whose node has announced one.
+    #[must_use]
+    pub fn capacity(&self, shard: &Shard) -> u64 {
+        let nodes = shard.stores.iter().filter_map(|store| self.nodes.get(&store.node));
+        nodes.map(|node| node.stores.memory_bytes()).min().unwrap_or(0)
     }
 
     /// Whether the node of a store is up and does not stop.

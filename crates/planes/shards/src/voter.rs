@@ -71,6 +71,7 @@ impl Voter {
     /// Gives each new primary of the map its time.
     pub(crate) fn watch(&mut self, now: Instant, map: &Map) {
         self.confirmed.retain(|_, at| now.since(*at) <= SILENCE);
+        self.watches.retain(|id, _| map.shards.contains_key(id));
         for (id, shard) in map.shards.iter().filter(|(_, shard)| shard.primary.is_some()) {
             if self.watches.get(id).is_none_or(|watch| watch.epoch != shard.epoch) {
                 self.watches.insert(*id, Watch { epoch: shard.epoch, asked: now, had_lease: now });

@@ -117,6 +117,7 @@ fn lane(input: &Input) -> Lane {
         | Input::DiskFull(_)
         | Input::IdentityKept
         | Input::StoreReport(..)
+        | Input::StoreLoad(..)
         | Input::Wake => Lane::Vital,
         Input::PeerUp { .. }
         | Input::PeerDown(_)

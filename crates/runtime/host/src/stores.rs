@@ -64,6 +64,7 @@ impl Host {
     pub fn deliver_store_mail(&self, now: Now, store: u8, mail: ToNode) {
         self.push_input(match mail {
             ToNode::Report(report) => Input::StoreReport(store, Box::new(report)),
+            ToNode::Load(load) => Input::StoreLoad(store, Box::new(load)),
             ToNode::Publish(publications) => Input::Published(store, publications),
             ToNode::Request(request) => {
                 let request = edge::Request::Shards(request);

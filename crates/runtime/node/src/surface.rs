@@ -137,6 +137,8 @@ pub enum Input {
     StoreReport(u8, Box<shards::Report>),
     /// Clients of the store with this number have published these messages.
     Published(u8, Arc<[shards::Publication]>),
+    /// Load of the store with this number.
+    StoreLoad(u8, Box<shards::Load>),
     /// Whether the disk is too full for writes.
     DiskFull(bool),
     /// Prepare to stop: hand over the shards of the cache, transfer leadership, hand over the registrations of HTTP clients, and notify the other members.

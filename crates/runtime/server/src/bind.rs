@@ -293,12 +293,14 @@ impl BoundServer {
         let port = |(listener, number): (&CacheListener, _)| {
             bus.of_store(number).announced_port.unwrap_or(listener.address.port())
         };
+        let memory = self.settings.cache_memory.share(self.settings.cache.stores);
         let stores = shards::NodeStores {
             cache: shards.name.clone(),
             zone: shards.zone.clone(),
             ip,
             hostname: bus.announced_hostname.as_str().into(),
             ports: self.cache.iter().zip(StoreNumber::all(u16::MAX)).map(port).collect(),
+            memory_mib: u32::try_from(memory.bytes_max >> 20).unwrap_or(u32::MAX),
             policy: shards.policy,
         };
         let problem = "it is too long: set a shorter announce_hostname in [cache]".to_owned();

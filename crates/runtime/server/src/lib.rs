@@ -64,5 +64,5 @@ pub use settings::{
     cluster::{Advertise, ClusterSettings},
     limit_table::LimitFlags,
     limits::Limits,
-    shards::{CacheAcks, ShardSettings},
+    shards::{CacheAcks, CacheBalance, ShardSettings},
 };

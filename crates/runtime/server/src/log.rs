@@ -158,6 +158,10 @@ fn log_shards(notice: shards::Notice, names: &Names) {
                  `trine cache promote {shard} --accept-loss`"
             );
         }
+        shards::Notice::Moved(shards::EndedMove { index, moved, obstacle, .. }) => match obstacle {
+            None => tracing::info!(%index, %moved, "slots moved"),
+            Some(reason) => tracing::warn!(%index, %moved, %reason, "move of slots cancelled"),
+        },
         shards::Notice::Planned(step) => {
             tracing::info!(step = step.describe(|node| names.of(node)), "cache step begun");
         }

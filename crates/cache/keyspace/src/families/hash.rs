@@ -103,7 +103,7 @@ impl Keyspace {
         if names.is_empty() {
             return;
         }
-        self.effects.record_unasked([b"HDEL", key].into_iter().chain(names.iter().copied()));
+        self.effects.record_unasked(key, [b"HDEL", key].into_iter().chain(names.iter().copied()));
         self.notify(key, Class::Hash, "hexpired");
         if self.keys.find(at, key).is_none() {
             self.notify(key, Class::Generic, "del");

@@ -50,6 +50,9 @@ impl Cursor {
 /// this many segments.
 const SEGMENTS_MAX: usize = 1000;
 
+/// If this many random slots are foreign, the first other one is taken.
+const DRAWS_MAX: usize = 16;
+
 impl Part for Tables {
     fn free(self: Box<Self>, trash: &mut Trash) {
         Arc::try_unwrap(*self).into_iter().flatten().for_each(|table| trash.add(table));
@@ -65,7 +68,9 @@ impl KeyMap {
                 (slot, position) = ((slot / GROUP + 1) * GROUP, 0);
                 continue;
             }
-            if let Some((segment, end)) = self.table(slot as u16).segment_at(position) {
+            if !self.foreign.contains(slot as u16)
+                && let Some((segment, end)) = self.table(slot as u16).segment_at(position)
+            {
                 let next = end.map_or(Cursor::new(slot + 1, 0), |end| Cursor::new(slot, end));
                 return Some((slot as u16, segment, next));
             }
@@ -102,8 +107,8 @@ impl KeyMap {
         entries.filter(move |entry| entry.expires_at > now).map(|entry| entry.key)
     }
 
-    /// Returns a random segment. Segments with more keys are more likely.
-    pub fn random_segment(&self, rng: &mut Rng) -> Option<(u16, &Segment<Value>)> {
+    /// Returns a random slot with keys. Slots with more keys are more likely.
+    fn random_slot(&self, rng: &mut Rng) -> Option<u16> {
         let mut number = if self.len == 0 { return None } else { rng.below(self.len as u64) };
         let mut below = |len: usize| {
             let is_here = number < len as u64;
@@ -112,7 +117,14 @@ impl KeyMap {
         };
         let group = self.groups.iter().position(|group| below(group.len))?;
         let slot = self.groups[group].tables.iter().position(|table| below(table.len()))?;
-        let slot = (group * GROUP + slot) as u16;
+        Some((group * GROUP + slot) as u16)
+    }
+
+    /// Returns a random segment. Segments with more keys are more likely.
+    pub fn random_segment(&self, rng: &mut Rng) -> Option<(u16, &Segment<Value>)> {
+        let drawn = (0..DRAWS_MAX).map_while(|_| self.random_slot(rng));
+        let used = (0..SLOTS as u16).filter(|slot| self.len > 0 && self.slot_len(*slot) > 0);
+        let slot = drawn.chain(used).find(|slot| !self.foreign.contains(*slot))?;
         let (table, position) = (self.table(slot), rng.below(1 << POSITION_BITS));
         // An empty segment can remain if its neighbours are too full to be merged with it.
         let mut segments = table.segments(position).chain(table.segments(0));
@@ -125,7 +137,9 @@ impl KeyMap {
         let first = rng.below(SLOTS as u64) as usize;
         let slots = (first..SLOTS).chain(0..first);
         let slot = slots
-            .filter(|slot| self.earliest_expiry[*slot] != NEVER)
+            .filter(|slot| {
+                self.earliest_expiry[*slot] != NEVER && !self.foreign.contains(*slot as u16)
+            })
             .find(|slot| self.table(*slot as u16).expiring() > 0)?;
         let table = self.table(slot as u16);
         let mut position = rng.below(1 << POSITION_BITS);
@@ -141,8 +155,8 @@ impl KeyMap {
 
     /// Returns the next slot that may contain expired keys. The search begins at slot `first`.
     pub fn slot_to_sweep(&self, first: usize, now: u64) -> Option<usize> {
-        let slots = self.earliest_expiry.iter().skip(first);
-        slots.into_iter().position(|earliest| *earliest <= now).map(|slot| first + slot)
+        let is_due = |slot: &usize| self.earliest_expiry[*slot] <= now;
+        (first..SLOTS).filter(is_due).find(|slot| !self.foreign.contains(*slot as u16))
     }
 
     /// Returns a time before which no key expires.

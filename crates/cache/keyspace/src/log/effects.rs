@@ -6,8 +6,10 @@
 
 use crate::{
     arguments::Arguments,
+    command::Command,
     reply::{Protocol, Reply},
 };
+use slots::SlotSet;
 
 const MULTI: &[u8] = b"*1\r\n$5\r\nMULTI\r\n";
 const EXEC: &[u8] = b"*1\r\n$4\r\nEXEC\r\n";
@@ -26,6 +28,8 @@ pub(crate) struct Effects {
     /// Encoded commands that are logged instead of the running command.
     named: Vec<u8>,
     named_len: usize,
+    /// The slots that move to another store, and a copy of their effects.
+    pub export: Option<Box<(SlotSet, Vec<u8>)>>,
 }
 
 impl Effects {
@@ -35,40 +39,64 @@ impl Effects {
         I: IntoIterator<Item = &'a [u8], IntoIter: Clone>,
     {
         if self.has_reader {
-            write(&mut self.named, args.into_iter());
+            write_command(&mut self.named, args.into_iter());
             self.named_len += 1;
         }
     }
 
     /// Records the effect of a command that has changed something.
-    pub fn record(&mut self, args: Arguments<'_>) {
+    pub fn record(&mut self, command: &Command, args: Arguments<'_>) {
         if !self.has_reader || self.is_suppressed {
             return self.discard();
         }
+        self.begin(self.named_len.max(1));
+        let start = self.log.len();
         if self.named_len == 0 {
-            self.begin(1);
-            return write(&mut self.log, args.iter_from(0));
+            write_command(&mut self.log, args.iter_from(0));
+        } else {
+            self.log.append(&mut self.named);
+            self.named_len = 0;
         }
-        self.begin(self.named_len);
-        self.log.append(&mut self.named);
-        self.named_len = 0;
+        // In a cluster, all keys of a command have the same slot.
+        self.export_since(start, || Some(&args[command.keys_in(args).first()?.0]));
+    }
+
+    /// Copies the end of the log, if the slot of `key` is being exported.
+    fn export_since<'a>(&mut self, start: usize, key: impl FnOnce() -> Option<&'a [u8]>) {
+        if let Some((slots, exported)) = self.export.as_deref_mut()
+            && key().is_some_and(|key| slots.contains(slots::slot(key)))
+        {
+            exported.extend_from_slice(&self.log[start..]);
+        }
     }
 
     /// Records a `DEL` for a key that the store has removed on its own, for example because the key expired. In the log, the
     /// `DEL` precedes the current command.
     pub fn record_removal(&mut self, key: &[u8]) {
-        self.record_unasked([b"DEL", key]);
+        self.record_unasked(key, [b"DEL", key]);
     }
 
-    /// Records a change that no command has requested. In the log, it precedes the current command.
-    pub fn record_unasked<'a, I>(&mut self, args: I)
+    /// Records a change of a key that no command has requested. In the log, it precedes the current command.
+    pub fn record_unasked<'a, I>(&mut self, key: &[u8], args: I)
     where
         I: IntoIterator<Item = &'a [u8], IntoIter: Clone>,
     {
-        if self.has_reader {
-            self.begin(1);
-            write(&mut self.log, args.into_iter());
+        let start = self.record_command(args);
+        self.export_since(start, || Some(key));
+    }
+
+    /// Appends a command to the log, and returns its start.
+    pub fn record_command<'a, I>(&mut self, args: I) -> usize
+    where
+        I: IntoIterator<Item = &'a [u8], IntoIter: Clone>,
+    {
+        if !self.has_reader {
+            return self.log.len();
         }
+        self.begin(1);
+        let start = self.log.len();
+        write_command(&mut self.log, args.into_iter());
+        start
     }
 
     /// Discards the replacements for the current command, for example because the command has changed nothing.
@@ -114,7 +142,7 @@ impl Effects {
 }
 
 /// Encodes a command as clients send it.
-fn write<'a>(log: &mut Vec<u8>, args: impl Iterator<Item = &'a [u8]> + Clone) {
+pub(crate) fn write_command<'a>(log: &mut Vec<u8>, args: impl Iterator<Item = &'a [u8]> + Clone) {
     let mut command = Reply::new(log, Protocol::V2);
     command.array(args.clone().count());
     args.for_each(|arg| command.bulk(arg));

@@ -5,6 +5,7 @@ use crate::{
     client::{Caller, ClientId},
     command,
     keyspace::Keyspace,
+    moves::DROP_SLOTS,
     pubsub::Subscription,
     request::{self, Parsed, Progress, RequestLimits},
     rights::Rights,
@@ -168,6 +169,9 @@ impl LogReader {
         }
         if self.is_stream && self.accept_message(keyspace, args) {
             return Ok(());
+        }
+        if args[0] == *DROP_SLOTS {
+            return keyspace.drop_logged_slots(args).ok_or(LogError::Malformed);
         }
         let refused = |error: &[u8]| LogError::Refused {
             command: describe(args),

@@ -250,10 +250,10 @@ impl<V: Object> Dictionary<V> {
 
     /// Passes elements to `accept`, starting at `cursor`, and advances the cursor. Stops and returns true when `accept`
     /// returns true. Returns false after the last element. A packed dictionary is always read to its end.
-    pub fn read_from(
-        &self,
+    pub fn read_from<'a>(
+        &'a self,
         cursor: &mut ReadCursor,
-        mut accept: impl FnMut(Element<'_>) -> bool,
+        mut accept: impl FnMut(Element<'a>) -> bool,
     ) -> bool {
         match self {
             Self::Packed(packed) => {

@@ -14,7 +14,7 @@ use triomphe::Arc;
 /// `write_part` stops after it has written this many bytes. The last element can exceed the limit.
 const PART_BYTES: usize = 64 * 1024;
 
-impl Stored<'_, Value> {
+impl<'a> Stored<'a, Value> {
     pub fn form(&self, dialect: Dialect) -> Form {
         match self {
             Self::Bytes(_) | Self::Object(Value::Text(_)) => Form::Plain(Kind::String),
@@ -47,17 +47,25 @@ impl Stored<'_, Value> {
     /// Writes elements, beginning at a cursor. Returns true if another call must write more elements.
     pub fn write_part(&self, form: Form, cursor: &mut ReadCursor, output: &mut Vec<u8>) -> bool {
         let end = output.len() + PART_BYTES;
-        let mut write = |element: rdb::Element<'_>| {
+        self.visit(cursor, |element| {
             form.write(output, element);
             output.len() >= end
-        };
-        match self {
+        })
+    }
+
+    /// Passes elements to `write`, beginning at a cursor, until it returns true. Returns true if there may be more.
+    pub fn visit(
+        &self,
+        cursor: &mut ReadCursor,
+        mut write: impl FnMut(rdb::Element<'a>) -> bool,
+    ) -> bool {
+        match *self {
             Self::Bytes(text) => {
                 write(rdb::Element::Text(text));
                 false
             }
             Self::Object(Value::Text(text)) => {
-                write(rdb::Element::Text(text.as_bytes().unwrap_or_default()));
+                write(rdb::Element::Text(text.bytes()));
                 false
             }
             Self::Object(Value::List(list)) => {

@@ -28,6 +28,10 @@ impl Text {
         }
     }
 
+    pub fn bytes(&self) -> &[u8] {
+        &self.0
+    }
+
     /// Returns the bytes, to change them in place. Copies them first if a snapshot still refers to them.
     pub fn bytes_mut(&mut self) -> &mut Vec<u8> {
         Arc::make_mut(&mut self.0)

@@ -1,6 +1,6 @@
 //! State that a store keeps as a member of a cluster.
 
-use super::{ClusterBus, ClusterView, shard::ShardMember};
+use super::{ClusterBus, ClusterView, moves::SlotPause, shard::ShardMember};
 use crate::{Store, state::StoreState};
 use base::{Instant, Now};
 use keyspace::{ClientId, CommandError, KeyLocation, command::Command};
@@ -84,6 +84,8 @@ pub(crate) struct Member {
     pub primary: Option<slots::StoreId>,
     /// Slots that this store has lost. Their keys must be deleted.
     pub lost_slots: SlotSet,
+    /// The slots that no client may use, because their owner is about to change.
+    pub paused: Option<Box<SlotPause>>,
     /// Clients whose replies in this turn confirm a write. These replies are sent only if the write lease is still valid.
     writers: Vec<ClientId>,
 }
@@ -103,6 +105,18 @@ impl Member {
             Authority::Bus(_) => None,
             Authority::Node(shard) => Some(shard),
         }
+    }
+
+    pub fn shard_mut(&mut self) -> Option<&mut ShardMember> {
+        match &mut self.authority {
+            Authority::Bus(_) => None,
+            Authority::Node(shard) => Some(shard),
+        }
+    }
+
+    /// Whether the owner of this slot is about to change.
+    pub fn is_paused(&self, slot: u16) -> bool {
+        self.paused.as_ref().is_some_and(|pause| pause.slots.contains(slot))
     }
 
     /// Content of `CLUSTER NODES`.
@@ -150,6 +164,7 @@ impl Member {
     ) -> bool {
         command.has_one_key
             && self.view.map.serves(at.slot)
+            && !self.is_paused(at.slot)
             && if command.is_write {
                 !self.lacks_replica() && self.begin_write(client, now)
             } else {
@@ -269,6 +284,7 @@ impl Store {
             next_role: None,
             primary: None,
             lost_slots: SlotSet::default(),
+            paused: None,
             writers: Vec::new(),
         };
         self.state.cluster = Some(member);
@@ -324,7 +340,8 @@ impl Store {
             }
             Authority::Node(shard) => {
                 let replication = &self.state.replication;
-                Barrier { needed: replication.backlog.end, reached: shard.replicated(replication) }
+                let reached = shard.replicated(replication).unwrap_or(0);
+                Barrier { needed: replication.backlog.end, reached }
             }
         }
     }

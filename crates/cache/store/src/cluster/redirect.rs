@@ -21,6 +21,8 @@ pub(crate) enum Redirect {
     SlotUnassigned,
     ClusterDown,
     TryAgain,
+    /// The owner of the slot is about to change, and commands have waited long enough.
+    Moving,
     NoReplica,
     /// `MOVED` or `ASK`, with the slot and the address of the other store.
     Other(&'static str, u16, String),
@@ -33,6 +35,7 @@ impl From<Redirect> for CommandError {
             Redirect::SlotUnassigned => "CLUSTERDOWN Hash slot not served".into(),
             Redirect::ClusterDown => "CLUSTERDOWN The cluster is down".into(),
             Redirect::TryAgain => "TRYAGAIN Multiple keys request during rehashing of slot".into(),
+            Redirect::Moving => "TRYAGAIN Slot is moving to another shard".into(),
             Redirect::NoReplica => "NOREPLICAS Not enough good replicas to write.".into(),
             Redirect::Other(kind, slot, address) => {
                 Self::Other(format!("{kind} {slot} {address}").into())
@@ -99,7 +102,10 @@ impl Session {
     ) -> Result<Option<u16>, Redirect> {
         let StoreState { cluster: Some(member), keyspace, .. } = state else { return Ok(None) };
         request.access.asking |= self.asking == Asking::Present;
-        request.access.replica_suffices = self.reads_replica || request.has_channels;
+        // The stream of the primary can bring the end of a move sooner than the map.
+        let is_current =
+            member.shard().is_none_or(|it| it.map_version().0 >= keyspace.dropped_version());
+        request.access.replica_suffices = self.reads_replica && is_current || request.has_channels;
         let slot = request.keys.first().map(|first| slots::slot(first));
         if let Some(slot) = slot {
             request.access.slot = slot;
@@ -108,6 +114,10 @@ impl Session {
             if member.view.map.is_mine(slot) && !member.may_read(keyspace.now().instant) {
                 return Err(Redirect::ClusterDown);
             }
+        }
+        let flushes = request.access.writes && member.paused.is_some();
+        if slot.map_or(flushes, |slot| member.is_paused(slot)) {
+            return Err(Redirect::Moving);
         }
         if request.access.writes && member.lacks_replica() {
             return Err(Redirect::NoReplica);

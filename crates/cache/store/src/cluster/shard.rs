@@ -9,7 +9,7 @@
 //!   neither expires nor evicts keys.
 //! * A lease takes effect after the map of the same order, and only while the store leads its epoch.
 
-use super::{Authority, ClusterView, topology::Topology};
+use super::{Authority, ClusterView, load::Measured, moves::Transfer, topology::Topology};
 use crate::{
     Store, ToNode,
     pause::{Pause, PauseSource},
@@ -17,10 +17,10 @@ use crate::{
     state::StoreState,
 };
 use base::{Duration, Instant, LogIndex};
-use keyspace::{CommandError, Subscription};
+use keyspace::{ClientId, CommandError, Subscription};
 use shards::{
-    Acks, Duty, Epoch, Leading, Order, PUBLISHED_BYTES_MAX, Position, Publication, ReplicaReport,
-    Report, Request, Run, Standing, StoreName,
+    Acks, Duty, Epoch, KeyState, Leading, Order, PUBLISHED_BYTES_MAX, Position, Publication,
+    ReplicaReport, Report, Request, Run, StoreName,
 };
 use std::{collections::VecDeque, fmt, mem, sync::Arc};
 
@@ -89,6 +89,8 @@ pub(crate) struct ShardMember {
     /// Published messages of this turn, and their size.
     publications: (VecDeque<Publication>, usize),
     request: Option<Request>,
+    pub(super) transfer: Option<Transfer>,
+    pub(super) measured: Option<Measured>,
 }
 
 impl ShardMember {
@@ -109,11 +111,27 @@ impl ShardMember {
             last_report: Report::default(),
             publications: Default::default(),
             request: None,
+            transfer: None,
+            measured: None,
         }
     }
 
-    fn shard(&self) -> Option<(shards::ShardId, &Arc<shards::Shard>)> {
+    pub(super) fn shard(&self) -> Option<(shards::ShardId, &Arc<shards::Shard>)> {
         self.topology.view.map.shard_of(self.topology.me)
+    }
+
+    /// The shard whose primary this run is by the map. It may not have begun to lead.
+    pub(super) fn led_shard(&self) -> Option<shards::ShardId> {
+        let (id, shard) = self.shard()?;
+        shard.primary.filter(|it| (it.store, it.run) == (self.topology.me, self.run)).map(|_| id)
+    }
+
+    pub(super) fn leading(&self) -> Option<&Leading> {
+        self.leading.as_ref()
+    }
+
+    pub fn map_version(&self) -> LogIndex {
+        self.topology.view.map.version
     }
 
     /// Whether this store leads the epoch, and the other one belongs to its shard.
@@ -134,13 +152,13 @@ impl ShardMember {
         self.leading.as_ref().is_some_and(|it| it.acks == Acks::Replica && !it.has_replica)
     }
 
-    /// Offset that all awaited replicas have confirmed.
-    pub fn replicated(&self, replication: &Replication) -> u64 {
+    /// Offset that all awaited replicas have confirmed. `None` if no replica is awaited.
+    pub fn replicated(&self, replication: &Replication) -> Option<u64> {
         let awaited = self.leading.iter().flat_map(|leading| &leading.awaited);
         let offset = |store: &StoreName| {
             online(replication).find(|(other, _)| other == store).map_or(0, |(_, it)| it.offset)
         };
-        awaited.map(offset).min().unwrap_or(0)
+        awaited.map(offset).min()
     }
 
     /// Queues a message for the other stores. The size of a turn's requests limits the queue.
@@ -181,13 +199,10 @@ impl StoreState {
     }
 
     pub fn shard_mut(&mut self) -> Option<&mut ShardMember> {
-        match &mut self.cluster.as_mut()?.authority {
-            Authority::Bus(_) => None,
-            Authority::Node(shard) => Some(shard),
-        }
+        self.cluster.as_mut()?.shard_mut()
     }
 
-    fn position(&self) -> Option<Position> {
+    pub(super) fn position(&self) -> Option<Position> {
         let replication = &self.replication;
         let (lineage, epoch) = parse_stream_id(&replication.id)?;
         let fits = replication.fits_stream(self.keyspace.is_loading);
@@ -304,11 +319,15 @@ impl Store {
         (shard.order, shard.wants_report) = ((number, duty), true);
         let is_new =
             !Arc::ptr_eq(&mem::replace(&mut shard.topology.view, view), &shard.topology.view);
-        let lineage = shard.shard().map(|(_, shard)| shard.lineage);
-        let has_keys = position.is_some_and(|position| Some(position.lineage) == lineage);
+        let own = shard.shard().map(|(_, shard)| shard.clone());
+        // Below the floor, it may lack slots that have moved to its shard.
+        let floor = own.as_ref().and_then(|shard| shard.floor);
+        let has_keys = position.zip(floor).is_some_and(|(position, floor)| position.reaches(floor));
         if mem::replace(&mut shard.has_keys, has_keys) != has_keys || is_new {
             let view =
                 ClusterView::of_map(shard.topology.slot_map(has_keys), member.view.number + 1);
+            self.state.keyspace.own_slots(&own.map(|shard| shard.slot_set()).unwrap_or_default());
+            self.state.report_changes(ClientId::default());
             self.follow_slot_map(view);
         }
         self.do_duty();
@@ -343,6 +362,7 @@ impl Store {
         }
         self.state.set_terms(terms);
         self.state.follow_lease();
+        self.state.follow_moves();
     }
 
     /// Sends the messages of other stores to the subscribers.
@@ -366,6 +386,9 @@ impl Store {
         }
         let is_busy = holds_replies || self.is_running_script() || self.state.migration.is_some();
         let report = self.report(holds_writes && !is_busy)?;
+        if let Some(load) = self.state.take_load() {
+            return Some(ToNode::Load(load));
+        }
         let shard = self.state.shard_mut()?;
         let is_due = mem::take(&mut shard.wants_report) || report != shard.last_report;
         shard.last_report = report;
@@ -374,21 +397,22 @@ impl Store {
 
     fn report(&self, is_final: bool) -> Option<Report> {
         let (shard, replication) = (self.state.shard()?, &self.state.replication);
-        let standing = match self.state.position() {
-            _ if !shard.is_loaded => Standing::Loading,
-            Some(position) if shard.has_run => Standing::Running(position),
-            Some(position) => Standing::Restarted(position),
-            None => Standing::Empty,
+        let key_state = match self.state.position() {
+            _ if !shard.is_loaded => KeyState::Loading,
+            Some(position) if shard.has_run => KeyState::Running(position),
+            Some(position) => KeyState::Restarted(position),
+            None => KeyState::Empty,
         };
         let is_online = replication.link.as_ref().is_some_and(|link| link.is_online());
         Some(Report {
             run: shard.run,
             order: shard.order.0,
-            standing,
+            key_state,
             is_on_duty: shard.leading.is_some() || is_online,
             has_refused: matches!(&shard.order.1, Duty::Lead(it) if Some(it.epoch) == shard.refused),
             is_final,
             replicas: online(replication).collect(),
+            moved: shard.transfer.as_ref().and_then(Transfer::report),
         })
     }
 }

@@ -63,7 +63,7 @@ impl Topology {
     pub fn shards(&self) -> Vec<Shard> {
         let describe = |(_, shard, primary): (_, &shards::Shard, _)| Shard {
             id: None,
-            slots: shard.slots.iter().flat_map(|(first, last)| *first..=*last).collect(),
+            slots: shard.slot_set(),
             nodes: [primary].into_iter().chain(shard.replicas()).map(|it| self.node(it)).collect(),
         };
         self.led_shards().map(describe).collect()

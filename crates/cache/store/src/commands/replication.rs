@@ -53,6 +53,18 @@ fn configure(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             }
             "set-cluster-node-id" => replica(context).id = value.parse().ok(),
             "follow" => admit_store(context, &value)?,
+            "import" => {
+                let (store, id) =
+                    context.session.store.zip(value.parse().ok()).ok_or(CommandError::Syntax)?;
+                context
+                    .state
+                    .accept_import((context.session.caller.client, store), LogIndex(id))?;
+            }
+            // Like `ACK`, it has no reply.
+            "imported" if context.session.store.is_some() => {
+                context.state.confirm_export(context.session.caller.client);
+                return Ok(());
+            }
             "ip-address" if value.len() > HOST_BYTES_MAX => {
                 return Err("ERR REPLCONF ip-address is longer than 255 bytes".into());
             }

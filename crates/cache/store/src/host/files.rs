@@ -108,6 +108,13 @@ impl Files {
         Ok(())
     }
 
+    /// Makes the log durable without delay, and returns its end.
+    pub fn sync(&self, outputs: &mut Outputs) -> u64 {
+        let Self::Open(log) = self else { return 0 };
+        log.push(Job::Sync, outputs);
+        log.end
+    }
+
     pub fn take_report(&mut self, store: &mut Store, report: DiskReport) {
         if let Self::Open(log) = self {
             log.take_report(store, report);

@@ -1,10 +1,10 @@
-//! Full synchronisation: sends a snapshot of all keys to each new replica.
+//! Full synchronisation: sends a snapshot of all keys to each new replica, and one of some slots to the target of a move.
 //!
 //! Another thread encodes the next piece of the snapshot while the socket sends the previous one.
 
 use super::{Output, replies::Replies};
-use crate::{Store, replication::FullSync};
-use keyspace::{ClientId, SnapshotWriter};
+use crate::{Store, cluster::CHECK, replication::FullSync};
+use keyspace::ClientId;
 use std::{
     collections::{BTreeMap, VecDeque},
     mem,
@@ -14,12 +14,13 @@ use std::{
 const PARTS_MAX: usize = 16;
 
 type Outputs = VecDeque<Output<'static>>;
+type Parts = Box<dyn Iterator<Item = Vec<u8>> + Send>;
 
 /// The job to encode the next piece of a snapshot.
 pub struct Encoding {
     client: ClientId,
     /// `None` after the last part.
-    snapshot: Option<SnapshotWriter>,
+    snapshot: Option<Parts>,
     piece: Vec<u8>,
     is_cancelled: bool,
 }
@@ -35,10 +36,10 @@ impl Encoding {
     #[must_use]
     pub fn run(mut self: Box<Self>) -> Option<Box<Self>> {
         let snapshot = self.snapshot.as_mut().filter(|_| !self.is_cancelled)?;
-        for part in std::iter::from_fn(|| snapshot.next_part()).take(PARTS_MAX) {
-            self.piece.extend_from_slice(&part);
+        let parts = snapshot.take(PARTS_MAX).map(|part| self.piece.extend_from_slice(&part));
+        if parts.count() < PARTS_MAX {
+            self.snapshot = None;
         }
-        self.snapshot.take_if(|snapshot| snapshot.is_complete());
         Some(self)
     }
 
@@ -62,11 +63,17 @@ pub(super) struct FullSyncs(BTreeMap<ClientId, Transfer>);
 impl FullSyncs {
     /// Starts a transfer for each replica that needs one.
     pub fn begin(&mut self, store: &mut Store, outputs: &mut Outputs) {
-        while let Some(FullSync { client, snapshot, mark }) = store.begin_full_sync() {
+        let mut begin = |client, parts: Parts, mark| {
             self.0.insert(client, Transfer { mark, encoded: None });
-            let (snapshot, piece) = (Some(snapshot), Vec::new());
+            let (snapshot, piece) = (Some(parts), Vec::new());
             let encoding = Encoding { client, snapshot, piece, is_cancelled: false };
             outputs.push_back(Output::Encode(Box::new(encoding)));
+        };
+        while let Some(FullSync { client, mut snapshot, mark }) = store.begin_full_sync() {
+            begin(client, Box::new(std::iter::from_fn(move || snapshot.next_part())), mark);
+        }
+        if let Some((client, slots)) = store.begin_export() {
+            begin(client, Box::new(slots), CHECK.to_owned());
         }
     }
 
@@ -102,7 +109,10 @@ impl FullSyncs {
                 store.end_full_sync(*client);
                 piece.extend_from_slice(transfer.mark.as_bytes());
             }
-            replies.send_to_replica(*client, piece);
+            // An empty part would close the connection.
+            if !piece.is_empty() {
+                replies.send_to_replica(*client, piece);
+            }
             has_more
         });
     }

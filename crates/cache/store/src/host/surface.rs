@@ -181,6 +181,8 @@ pub enum Output<'a> {
 pub enum ToNode {
     /// State of the store.
     Report(shards::Report),
+    /// Memory and CPU time of the slots of a primary.
+    Load(shards::Load),
     /// Messages for the subscribers of the other stores.
     Publish(Arc<[shards::Publication]>),
     /// A client has sent `CLUSTER FAILOVER`.
@@ -242,4 +244,8 @@ pub struct StoreProbe<'a> {
     pub replaces_files: bool,
     /// The epoch whose writes the store may acknowledge until this time, in the mode `auto`.
     pub lease: Option<(shards::Epoch, Instant)>,
+    /// Version of its map, in the mode `auto`.
+    pub map_version: Option<base::LogIndex>,
+    /// Whether it holds the commands of slots whose owner is about to change.
+    pub pauses_slots: bool,
 }

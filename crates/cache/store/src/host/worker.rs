@@ -27,7 +27,17 @@ pub struct DiskJob {
     pub(super) mark: Option<Mark>,
 }
 
+impl DiskJob {
+    /// Whether the caller should pass it on at once, without collecting further jobs.
+    #[must_use]
+    pub fn is_urgent(&self) -> bool {
+        matches!(self.job, Job::Sync)
+    }
+}
+
 pub(super) enum Job {
+    /// Make the log durable now.
+    Sync,
     /// Append these bytes to the log.
     Log(Vec<u8>),
     /// Write all keys to a file.
@@ -197,6 +207,7 @@ impl DiskWorker {
 
     fn handle(&mut self, now: Now, job: Job, mark: Option<Mark>) -> Result<(), Error> {
         match job {
+            Job::Sync => self.sync()?,
             Job::Log(log) => self.append(now, log, mark)?,
             Job::Save(SaveRequest::Dump, snapshot) => {
                 self.dump_started = now.instant;

@@ -248,14 +248,16 @@ impl Store {
 
     /// New output for the primary.
     pub fn take_link_output(&mut self) -> Option<Vec<u8>> {
-        let link = self.state.replication.link.as_mut()?;
+        let Some(link) = &mut self.state.replication.link else {
+            return self.state.take_import_output();
+        };
         Some(mem::take(&mut link.output)).filter(|output| !output.is_empty())
     }
 
     /// Starts the replication handshake. Called after the connection to the primary was opened.
     pub fn open_link(&mut self) {
         let StoreState { replication, facts, now, cluster, .. } = &mut self.state;
-        let Some(link) = &mut replication.link else { return };
+        let Some(link) = &mut replication.link else { return self.state.ask_for_slots() };
         link.input.clear();
         let mut questions =
             vec![Question::Ping, Question::Option, Question::Option, Question::Option];
@@ -287,13 +289,17 @@ impl Store {
 
     /// Handles the end of the connection, or of an attempt to connect.
     pub fn end_link(&mut self, reason: &str) {
+        self.state.lose_source();
         self.fail_link(reason.into());
     }
 
     /// Handles bytes from the primary.
     pub fn receive_from_primary(&mut self, bytes: &[u8]) {
         let now = self.state.now.instant;
-        let Some(link) = &mut self.state.replication.link else { return };
+        let Some(link) = &mut self.state.replication.link else {
+            self.state.receive_import(bytes);
+            return self.deliver();
+        };
         link.input.extend_from_slice(bytes);
         link.active_at = now;
         // Changes of the primary must not fall between the commands of a script.

@@ -226,6 +226,7 @@ impl Store {
 
     /// Records that a replica has read a part of its file, which restarts the replica's timeout.
     pub fn continue_full_sync(&mut self, client: ClientId) {
+        self.state.continue_export(client, false);
         if let Some(replica) = self.state.replication.replicas.get_mut(&client) {
             replica.last_message = self.state.now.instant;
         }
@@ -233,6 +234,7 @@ impl Store {
 
     /// Records that the caller has sent the whole file to a replica, including the end mark if there is one.
     pub fn end_full_sync(&mut self, client: ClientId) {
+        self.state.continue_export(client, true);
         if let Some(replica) = self.state.replication.replicas.get_mut(&client) {
             // After a file with an end mark, the stream must wait until the replica has loaded the file. After a file with an
             // announced length, the stream can follow at once.
@@ -254,10 +256,10 @@ impl Store {
         self.state.replication.dropped.pop()
     }
 
-    /// Whether a connection belongs to a replica.
+    /// Whether a connection belongs to a replica, or to the target of a move.
     #[must_use]
     pub fn is_replica(&self, client: ClientId) -> bool {
-        self.state.replication.replicas.contains_key(&client)
+        self.state.replication.replicas.contains_key(&client) || self.state.exports_to(client)
     }
 
     /// Disconnects replicas that have been inactive for longer than `TIMEOUT`. A replica is active when it sends data or reads

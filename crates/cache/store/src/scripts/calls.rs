@@ -158,6 +158,7 @@ fn check_slot(
         Redirect::ClusterDown => {
             "ERR Script attempted to execute a command while the cluster is down"
         }
+        Redirect::Moving => "TRYAGAIN Script attempted to access a slot that is moving",
         _ => "ERR Script attempted to access a non local key in a cluster node",
     })?;
     let Some(running) = &mut state.scripts.running else { return Ok(()) };

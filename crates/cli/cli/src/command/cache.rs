@@ -1,6 +1,6 @@
 //! `trine cache info|get|set|scan|hot|slots|restart`. The commands for shards have their own module.
 
-use super::{cache_shards, lock::millis};
+use super::{cache_moves, cache_shards, lock::millis};
 use crate::{
     client::{Call, Client},
     options::duration,
@@ -62,6 +62,23 @@ pub(crate) enum Verb {
         /// The replica, such as n2/1; default: any that is in sync
         #[arg(long, value_name = "STORE")]
         to: Option<String>,
+    },
+    /// Move slots to a shard, without a loss; balancing leaves them there for 30 min
+    Move {
+        /// A slot, or a range such as 100-199
+        #[arg(value_parser = cache_moves::slot_range)]
+        slots: (u16, u16),
+        /// Number of the shard, as shown by `trine cache shards`
+        #[arg(long, value_name = "SHARD")]
+        to: u16,
+    },
+    /// Take the stores of a node out of all shards, without a loss, and wait until that is done
+    Drain {
+        /// Name or id of the node, as shown by `trine cluster members`
+        node: String,
+        /// Give its stores back to the planner instead
+        #[arg(long)]
+        cancel: bool,
     },
     /// Give a shard without a primary to the best store that answers, although it may lack writes
     Promote {
@@ -132,6 +149,8 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::Shards => cache_shards::list(client, format).await?,
         Verb::Plan => cache_shards::plan(client, format).await?,
         Verb::Failover { shard, to } => cache_shards::failover(client, shard, to).await?,
+        Verb::Move { slots, to } => cache_moves::move_slots(client, slots, to).await?,
+        Verb::Drain { node, cancel } => cache_moves::run_drain(client, &node, cancel).await?,
         Verb::Promote { shard, .. } => cache_shards::promote(client, shard).await?,
         Verb::Restart { store } => restart(client, format, &store).await?,
     }
@@ -313,6 +332,6 @@ fn percent(part: u64, whole: u64) -> String {
     (100 * part).checked_div(whole).map_or("-".to_owned(), |percent| format!("{percent} %"))
 }
 
-fn mebibytes(bytes: u64) -> String {
+pub(super) fn mebibytes(bytes: u64) -> String {
     format!("{:.1} MiB", bytes as f64 / f64::from(1 << 20))
 }

@@ -14,6 +14,8 @@ use std::time::Duration;
 
 /// Longest wait for a new primary. A handover gives up after a second, unless its entry is on its way.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
+const RANGES_SHOWN: usize = 3;
+const MOVES_SHOWN: usize = 5;
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 async fn read(client: &Client) -> Result<CacheShards, Failure> {
@@ -67,16 +69,25 @@ pub(super) async fn promote(client: &Client, id: u16) -> Result<(), Failure> {
 /// Hands over each working primary of a node that has a successor. `node` is its name or id.
 pub(super) async fn hand_over_all(client: &Client, node: &str) -> Result<(), Failure> {
     let map = read(client).await?;
-    let cluster: Cluster = client.call(Call::get(&["v1", "cluster", "members"])).await?;
-    let name = cluster.members.iter().find(|it| it.id == node).map_or(node, |it| &it.node);
+    let name = node_name(client, node).await?;
     for shard in map.shards {
-        let is_own = shard.primary.is_some_and(|it| it.store.split('/').next() == Some(name));
+        let is_own = shard.primary.is_some_and(|it| runs_on(&it.store, &name));
         let has_successor = shard.replicas.iter().any(|replica| replica.in_sync && replica.up);
         if is_own && has_successor && shard.state != ShardState::Failed {
             output::message(&outcome(&hand_over(client, shard.id, None).await?));
         }
     }
     Ok(())
+}
+
+/// The name of the node with this name or id.
+pub(super) async fn node_name(client: &Client, node: &str) -> Result<String, Failure> {
+    let cluster: Cluster = client.call(Call::get(&["v1", "cluster", "members"])).await?;
+    Ok(cluster.members.iter().find(|it| it.id == node).map_or(node, |it| &it.node).to_owned())
+}
+
+pub(super) fn runs_on(store: &str, node: &str) -> bool {
+    store.split('/').next() == Some(node)
 }
 
 async fn hand_over(client: &Client, id: u16, to: Option<String>) -> Result<CacheShard, Failure> {
@@ -140,14 +151,17 @@ fn cause_name(cause: PromotionCause) -> &'static str {
 
 fn shard_rows(shards: &[CacheShard]) -> Rows {
     let mut rows = Rows::new(&[
-        "SHARD", "CACHE", "SLOTS", "PRIMARY", "REPLICAS", "EPOCH", "CAUSE", "SINCE", "STATE",
+        "SHARD", "CACHE", "SLOTS", "MEMORY", "CPU", "PRIMARY", "REPLICAS", "EPOCH", "CAUSE",
+        "SINCE", "STATE",
     ]);
     for shard in shards {
         let primary = shard.primary.as_ref();
         rows.push([
             shard.id.to_string(),
             shard.cache.clone(),
-            joined(shard.slots.iter().map(|[first, last]| format!("{first}-{last}"))),
+            slots(&shard.slots),
+            joined(shard.memory_bytes.map(super::cache::mebibytes)),
+            joined(shard.cpu_percent.map(|percent| format!("{percent} %"))),
             joined(primary.map(|primary| primary.store.clone())),
             joined(shard.replicas.iter().map(replica)),
             shard.epoch.to_string(),
@@ -157,6 +171,14 @@ fn shard_rows(shards: &[CacheShard]) -> Rows {
         ]);
     }
     rows
+}
+
+fn slots(ranges: &[[u16; 2]]) -> String {
+    if ranges.len() <= RANGES_SHOWN {
+        return joined(ranges.iter().map(|[first, last]| format!("{first}-{last}")));
+    }
+    let count: u16 = ranges.iter().map(|[first, last]| last - first + 1).sum();
+    format!("{count} in {} ranges", ranges.len())
 }
 
 fn replica(ShardReplica { store, in_sync, up }: &ShardReplica) -> String {
@@ -181,11 +203,20 @@ fn map_rows(map: &CacheShards) -> Rows {
     for cache in &map.caches {
         let (replicas, acks) = (cache.replicas, &cache.acks);
         let after = output::duration(cache.replace_after_s);
-        let settings = format!("replicas {replicas}, acks {acks}, replace after {after}");
+        let settings = format!(
+            "replicas {replicas}, acks {acks}, replace after {after}, balance {}",
+            cache.balance
+        );
         rows.push([format!("cache {}", cache.name), settings]);
     }
     rows.push(["spares".to_owned(), joined(map.spares.clone())]);
     rows.push(["voters".to_owned(), joined(map.voters.clone())]);
+    if !map.draining.is_empty() {
+        rows.push(["draining".to_owned(), joined(map.draining.clone())]);
+    }
+    for moved in &map.moves[map.moves.len().saturating_sub(MOVES_SHOWN)..] {
+        rows.push([format!("move {}", moved.index), super::cache_moves::describe(moved)]);
+    }
     rows
 }
 

@@ -1,7 +1,7 @@
 //! `trine cluster members|join-token|rebalance|remove|transfer-leader|verify`. Other commands have
 //! their own modules.
 
-use super::{agreement, cache_shards, load, perspectives, recover, service};
+use super::{agreement, cache_moves, cache_shards, load, perspectives, recover, service};
 use crate::{
     client::{Call, Client},
     options,
@@ -31,7 +31,7 @@ pub(crate) enum Verb {
     /// Create a join token for a new node, and print the command to run there
     #[command(args_conflicts_with_subcommands = true)]
     JoinToken(JoinTokenArgs),
-    /// Remove a node from the cluster permanently, after handing over its shards; its id can never join again
+    /// Remove a node from the cluster permanently, after draining its cache; its id can never join again
     Remove {
         /// Name or id of the node, as shown by `trine cluster members`
         node: String,
@@ -372,7 +372,7 @@ fn advice(members: &[Member]) -> Option<String> {
     Some(format!("note: {down_names}. {advice}"))
 }
 
-/// Removes a node. In the mode `auto`, its primaries hand over first, because a failover could lose writes.
+/// Removes a node. In the mode `auto`, it is drained first; with `force`, its primaries only hand over.
 async fn remove(client: &Client, node: &str, force: bool) -> Result<WriteResult, Failure> {
     let call = Call::new(Method::DELETE, &["v1", "cluster", "members", node]);
     if force {
@@ -388,8 +388,11 @@ async fn remove(client: &Client, node: &str, force: bool) -> Result<WriteResult,
         return client.call(call.with("force", Some(true))).await;
     }
     match client.call(call.clone()).await {
-        Err(failure) if failure.code() == "has-primaries" => {
-            cache_shards::hand_over_all(client, node).await?;
+        Err(failure) if failure.code() == "has-shards" => {
+            output::message(&format!(
+                "draining {node}; to undo this, run `trine cache drain {node} --cancel`"
+            ));
+            cache_moves::drain(client, node, true).await?;
             client.call(call).await
         }
         result => result,

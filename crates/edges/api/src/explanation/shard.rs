@@ -13,8 +13,7 @@ pub(crate) fn explain_shard(
     (view, cache): (&View, &str),
     names: &Names,
 ) -> Explanation {
-    let has_slot = |it: &Shard| it.slots.iter().any(|(a, b)| (*a..=*b).contains(&state.slot));
-    let causes = view.map.shards_of(cache).find(|(_, shard)| has_slot(shard));
+    let causes = view.map.owner(cache, state.slot);
     let causes = causes.and_then(|shard| causes_of(store, state, view, shard, names));
     Explanation {
         opening: slot::opening(subject, state.slot),

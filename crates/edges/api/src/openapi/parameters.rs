@@ -29,6 +29,7 @@ const PATH: &[PathParameter] = &[
     path("keys", "key", "Key of the cache", "user:1"),
     path("locks", "lock", "Name of the lock", "job"),
     path("members", "node", "Name or id of the node", "n3"),
+    path("drains", "node", "Name or id of the node", "n2"),
     path("namespaces", "id", "Id of the namespace", "team"),
     path("roles", "role", "Name of the role", "developer"),
     path("services", "service", "Name of the service, without its group", "web"),

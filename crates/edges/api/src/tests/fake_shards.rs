@@ -60,6 +60,7 @@ fn node(NodeId(number): NodeId) -> NodeView {
         ip: Some([10, 0, 0, number as u8].into()),
         hostname: "".into(),
         ports: vec![6379, 6380],
+        memory_mib: 256,
         policy: Policy::default(),
     };
     NodeView { stores, is_up: true, is_leaving: false }
@@ -97,6 +98,10 @@ pub(super) fn answer(text: &str) -> edge::Reply {
             let action = Action::HandOver { shard: 0, to: store("2/2") };
             Reply::Plan(vec![Step { action, reason: Reason::UnevenPrimaries }])
         }
+        "loads" => {
+            Reply::Loads([(0, shards::SlotLoad { bytes: 5000, cpu_ns: 250_000_000 })].into())
+        }
+        "too few nodes" => Reply::Refused(Refusal::TooFewNodes),
         "begun" => Reply::Begun(LogIndex(3)),
         "unknown" => Reply::Refused(Refusal::UnknownShard(9)),
         "no leader" => Reply::Refused(Refusal::NoLeader),

@@ -2,12 +2,19 @@
 
 use super::{Failure, unavailable};
 use crate::Request::Shards as wrap;
-use shards::{Epoch, Refusal, Reply, Request, ShardId, Step, StoreName};
+use base::NodeId;
+use shards::{Epoch, Refusal, Reply, Request, ShardId, SlotLoad, Step, StoreName};
+use std::collections::BTreeMap;
 
 requests! {
     Plan {} -> Vec<Step> { Reply::Plan(steps) => steps }
     HandOver { shard: ShardId, to: Option<StoreName> } -> Result<Epoch, Refusal>
         { Reply::Begun(epoch) => Ok(epoch), Reply::Refused(why) => Err(why) }
+    Loads {} -> BTreeMap<ShardId, SlotLoad> { Reply::Loads(loads) => loads }
+    Move { slots: (u16, u16), to: ShardId } -> Result<Epoch, Refusal>
+        { Reply::Begun(version) => Ok(version), Reply::Refused(why) => Err(why) }
+    Drain { node: NodeId, is_draining: bool } -> Result<Epoch, Refusal>
+        { Reply::Begun(version) => Ok(version), Reply::Refused(why) => Err(why) }
     AcceptLoss { shard: ShardId } [Request::AcceptLoss(shard)] -> Result<Epoch, Refusal>
         { Reply::Begun(epoch) => Ok(epoch), Reply::Refused(why) => Err(why) }
 }

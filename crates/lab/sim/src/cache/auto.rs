@@ -2,16 +2,17 @@
 
 use super::{
     SimDirectory,
-    laws::{Content, is_same_shard},
+    clients::KEYS,
+    laws::{Content, is_same_shard, key_slot},
     links::End,
     process::Thread,
 };
 use crate::{Fault, world::World};
 use base::{Duration, Instant};
 use host::Host;
-use shards::{Acks, Cause, NodeStores, Policy, Shard, StoreName, View};
+use shards::{Acks, Cause, NodeStores, Policy, Request, Shard, StoreName, View};
 use std::sync::Arc;
-use store::Input;
+use store::{Input, ToNode};
 
 /// Longest time that a node may take to prepare its stop.
 const LEAVE_TIME_MAX: Duration = Duration::from_secs(9);
@@ -29,6 +30,7 @@ impl World {
                 ip: Some(self.cache.layout.address(machine).ip()),
                 hostname: "".into(),
                 ports: addresses.map(|address| address.port()).collect(),
+                memory_mib: 1024,
                 policy,
             };
             self.machines[machine].set_stores(stores);
@@ -53,6 +55,9 @@ impl World {
     }
 
     pub(crate) fn pass_orders(&mut self, machine: usize, host: &Host) {
+        if self.cache.layout.auto.is_some() {
+            self.cache.laws.follow_map(&host.shards().map);
+        }
         for store in self.cache.layout.auto.map_or(Vec::new(), |_| self.stores_on(machine)) {
             while let Some(input) = host.take_store_mail(self.store_number(store)) {
                 // A real store takes its mail from the host, which keeps only the newest order.
@@ -60,6 +65,38 @@ impl World {
                     self.process(store).mail.retain(|older| !matches!(older, Input::Order(_)));
                 }
                 self.mail(store, input);
+            }
+        }
+    }
+
+    /// Passes the request of an operator to a node, and ignores the reply.
+    pub fn request_shards(&mut self, machine: usize, request: Request) {
+        self.trace.line(self.now, format_args!("operator at {machine}: {request:?}"));
+        if let Some(host) = self.machines[machine].host().cloned() {
+            host.deliver_store_mail(
+                self.machines[machine].now(self.now),
+                1,
+                ToNode::Request(request),
+            );
+            self.process_host_outputs(machine);
+        }
+    }
+
+    /// Asks for a move of the slot of a random key to a random shard.
+    pub fn move_any_key(&mut self, machine: usize) {
+        let slot = key_slot(self.rng.below(KEYS as u64) as usize);
+        let to =
+            self.rng.below(self.shards().map_or(0, |view| view.map.shards.len() as u64).max(1));
+        self.request_shards(machine, Request::Move { slots: (slot, slot), to: to as u16 });
+    }
+
+    /// Checks the keys of the primaries, after the last write.
+    pub(super) fn check_primaries(&mut self, contents: &[Content]) {
+        for (store, content) in contents.iter().enumerate() {
+            if let Some(shard) =
+                self.shard_of(store).filter(|_| self.shard_primary(store) == Some(store))
+            {
+                self.check_law(self.cache.laws.check_primary(store, shard.lineage, content));
             }
         }
     }
@@ -112,6 +149,8 @@ impl World {
         };
         (0..self.machines.len()).all(|machine| self.shards_at(machine).is_some_and(agrees))
             && newest.map.shards.values().all(is_whole)
+            && newest.map.moves.open.is_empty()
+            && newest.map.goals.resizing.is_empty()
     }
 
     /// The stream of a store, if it has a lease now.
@@ -138,7 +177,8 @@ impl World {
             return;
         }
         self.cache.laws.promotions.insert(store, self.now);
-        let primary = self.shard_of(store).filter(|it| it.epoch == epoch).and_then(|it| it.primary);
+        let Some(shard) = self.shard_of(store) else { return };
+        let primary = shard.primary.filter(|_| shard.epoch == epoch);
         let awaits_replicas = self.cache.layout.auto.is_some_and(|it| it.acks == Acks::Replica);
         let since = match primary.map(|primary| primary.cause) {
             Some(Cause::Handover) => Some(Instant::START),
@@ -147,8 +187,12 @@ impl World {
         };
         self.trace.line(self.now, format_args!("s{store} leads epoch {epoch}: {primary:?}"));
         let host = &self.cache.stores[store].process.as_ref().expect("it leads").host;
-        let result =
-            self.cache.laws.begin_epoch((store, host.probe().stream), &Content::of(host), since);
+        let has_floor = primary.is_some_and(|primary| primary.cause != Cause::Loss);
+        let result = self.cache.laws.begin_epoch(
+            (store, shard.lineage),
+            &Content::of(host),
+            (since, has_floor),
+        );
         self.check_law(result);
     }
 

@@ -11,10 +11,20 @@ use storage::Survivors;
 /// Time in which the cache must work again after the last fault.
 const REPAIR_TIME_MAX: Duration = Duration::from_secs(60);
 
+/// About the time of a move in a healthy cache.
+const MOVE_TIME: Duration = Duration::from_millis(150);
+
 impl World {
     /// Injects `count` random faults over time, then heals the cache.
     pub fn shake_cache(&mut self, count: usize) {
         for _ in 0..count {
+            if self.cache.layout.auto.is_some() {
+                // The fault meets the move at any of its steps.
+                let machine = self.rng.below(self.machines.len() as u64) as usize;
+                self.move_any_key(machine);
+                let delay = self.random_up_to(MOVE_TIME);
+                self.run(delay);
+            }
             self.inject_cache_fault();
             let pause = self.random_up_to(NODE_TIMEOUT * 2);
             self.run(pause);
@@ -201,6 +211,9 @@ impl World {
             {
                 self.check_law(Err(format!("store {store} differs from its primary {primary}")));
             }
+        }
+        if self.violations.is_empty() {
+            self.check_primaries(&contents);
         }
         let (acknowledged, lost) = self.cache.laws.count(&contents);
         CacheTotals { acknowledged, lost, epochs: self.cache_epochs() }

@@ -9,17 +9,19 @@
 //!              except those of the second before the last one
 //! ```
 //!
-//! The mode `auto` has three more:
+//! The mode `auto` has four more:
 //!
 //! ```text
 //! one lease    no two stores have the lease of a shard at the same instant
 //! handover     the successor has every write that its predecessor had acknowledged
 //! replicated   with `acks = replica`, a promoted store has every write that was acknowledged while it ran
+//! move         every later primary of a slot has the writes that were acknowledged before the slot moved
 //! ```
 
 use super::clients::{KEYS, Write};
-use base::{Duration, Instant, Now, Rng};
+use base::{Duration, Instant, LogIndex, Now, Rng};
 use keyspace::{Caller, ClientId, Keyspace, Loader, OwnedArguments, Rights, command};
+use shards::{Lineage, Map};
 use slots::{Body, Message, NodesFile};
 use std::collections::{BTreeMap, BTreeSet};
 use store::{Persist, StoreHost, StoreProbe};
@@ -75,7 +77,7 @@ struct Acknowledgement {
     length: usize,
     store: usize,
     time: Instant,
-    /// A position in the replication stream at or after the write.
+    /// A position in the replication stream at or after the write. Empty once the slot has moved to another shard.
     stream: String,
     offset: u64,
 }
@@ -100,6 +102,10 @@ pub(super) struct Laws {
     lost: BTreeSet<u64>,
     /// Time of the last start of each store.
     pub started: BTreeMap<usize, Instant>,
+    /// The newest map of the mode `auto`: its version, and for each key the lineage of its shard.
+    owners: (LogIndex, Vec<Option<Lineage>>),
+    /// For each key, the version of the map with which its latest write was acknowledged.
+    versions: BTreeMap<usize, LogIndex>,
 }
 
 /// Checks that a vote is durable, so that a restarted store cannot vote again in the same epoch.
@@ -119,6 +125,12 @@ pub(super) fn check_vote(frame: &[u8], nodes_file: &str) -> Result<(), String> {
     } else {
         Err(format!("vote: not durable in epoch {epoch}"))
     }
+}
+
+/// The slot of a key of the clients.
+#[must_use]
+pub fn key_slot(key: usize) -> u16 {
+    slots::slot(format!("key{key}").as_bytes())
 }
 
 /// Whether two streams of the mode `auto` have the same lineage.
@@ -143,9 +155,11 @@ impl Laws {
         }
         let previous =
             self.writers.insert(write.key, (store, time)).map_or(store, |(previous, _)| previous);
-        let is_replaced =
-            previous != store && self.promotions.get(&store) <= self.promotions.get(&previous);
-        if is_replaced && !self.is_forced {
+        let is_older = match probe.map_version {
+            Some(version) => self.versions.insert(write.key, version) >= Some(version),
+            None => self.promotions.get(&store) <= self.promotions.get(&previous),
+        };
+        if previous != store && is_older && !self.is_forced {
             return Err(format!(
                 "one writer: store {store} acknowledges {write:?}, although {previous} has replaced it"
             ));
@@ -178,21 +192,65 @@ impl Laws {
         })
     }
 
-    /// Checks the keys of a store that begins an epoch in `stream`. It must have the writes that were acknowledged from
-    /// the time `since` on, unless an earlier failover has lost them.
+    /// Notes the keys whose slots have moved. Their writes no longer bind the stores that had them.
+    pub fn follow_map(&mut self, map: &Map) {
+        if map.version <= self.owners.0 {
+            return;
+        }
+        let owner = |key| map.owner("default", key_slot(key)).map(|(_, shard)| shard.lineage);
+        let owners: Vec<_> = (0..KEYS).map(owner).collect();
+        for it in self.acknowledged.values_mut() {
+            if self.owners.1.get(it.write.key).is_some_and(|old| *old != owners[it.write.key]) {
+                it.stream.clear();
+            }
+        }
+        for promised in self.promised.values_mut() {
+            promised.retain(|number| !self.acknowledged[number].stream.is_empty());
+        }
+        self.owners = (map.version, owners);
+    }
+
+    /// Checks the keys of a store that begins an epoch of a shard. It must have the writes that were acknowledged from the
+    /// time `since` on, and with `has_floor` those that have moved to it, unless an earlier failover has lost them.
     pub fn begin_epoch(
         &mut self,
-        (store, stream): (usize, &str),
+        (store, lineage): (usize, Lineage),
         content: &Content,
-        since: Option<Instant>,
+        (since, has_floor): (Option<Instant>, bool),
     ) -> Result<(), String> {
-        let of_shard = self.acknowledged.values().filter(|it| is_same_shard(&it.stream, stream));
-        for it in of_shard.filter(|it| !content.has(it)) {
-            if self.lost.insert(it.write.number) && since.is_some_and(|since| it.time >= since) {
+        let is_own = |it: &&Acknowledgement| self.owners.1[it.write.key] == Some(lineage);
+        for it in self.acknowledged.values().filter(is_own).filter(|it| !content.has(it)) {
+            let is_due =
+                has_floor && it.stream.is_empty() || since.is_some_and(|since| it.time >= since);
+            if self.lost.insert(it.write.number) && is_due {
                 return Err(format!("succession: store {store} leads without {it:?}"));
             }
         }
         Ok(())
+    }
+
+    /// Checks the keys of a primary at the end: no write is missing, unless a failover has lost it, and none is repeated.
+    pub fn check_primary(
+        &self,
+        store: usize,
+        lineage: Lineage,
+        content: &Content,
+    ) -> Result<(), String> {
+        let is_own = |key: usize| self.owners.1[key] == Some(lineage);
+        let mut due = self
+            .acknowledged
+            .values()
+            .filter(|it| is_own(it.write.key) && !self.lost.contains(&it.write.number));
+        if let Some(it) = due.find(|it| !content.has(it)) {
+            return Err(format!("move: store {store} lacks {it:?}"));
+        }
+        let is_wrong = |(key, list): &(usize, &Vec<u64>)| {
+            BTreeSet::from_iter(*list).len() < list.len() || !is_own(*key) && !list.is_empty()
+        };
+        let wrong = content.0.iter().enumerate().find(is_wrong);
+        wrong.map_or(Ok(()), |(key, _)| {
+            Err(format!("move: store {store} has a wrong copy of key{key}"))
+        })
     }
 
     pub fn forget_files(&mut self, store: usize) {

@@ -3,6 +3,7 @@
 use super::{N1, N2, N3, ms, secs, store::Write, store_of, world::World};
 use crate::{Acks, Cause, Input, Request, StoreName};
 use base::{NodeId, Now};
+use std::collections::BTreeSet;
 use testkit::Faults;
 
 impl World {
@@ -195,4 +196,19 @@ fn stopping_node_hands_over_within_a_second() {
     world.run(secs(1));
     assert!(!world.is_running(N1));
     assert_eq!(world.primary(), (N2, Cause::Handover));
+}
+
+#[test]
+fn planner_undoes_a_requested_handover_only_later() {
+    let mut world = World::new(0, &[2, 2, 2], crate::Policy::default(), 0);
+    world.run(secs(40));
+    let nodes_with_primary = |world: &World| {
+        let holders = (0..3).filter_map(|shard| world.lease_holder(shard));
+        holders.map(|store| store.node).collect::<BTreeSet<_>>().len()
+    };
+    world.request(N1, Request::HandOver { shard: 0, to: None });
+    world.run(secs(25));
+    assert_eq!((world.laws.primaries.len(), nodes_with_primary(&world)), (4, 2));
+    world.run(secs(10));
+    assert_eq!(nodes_with_primary(&world), 3);
 }

@@ -54,14 +54,21 @@ fn rows_keep_their_encoding() {
         version_at: 0,
         encode: |map| {
             let index = map.shards.values().next().map_or(LogIndex(0), |shard| shard.version);
-            encode_row(map.rows_of(index).pop().unwrap())
+            encode_row(map.rows_of(index, None).pop().unwrap())
         },
         decode: |bytes| {
             let mut map = Map::default();
             map.restore(&decode_row(bytes)).map(|()| map)
         },
     };
-    let head = |(version, voters, caches)| Map { version, voters, caches, ..Map::default() };
+    let head = |(version, voters, caches, moves, goals)| Map {
+        version,
+        voters,
+        caches,
+        moves,
+        goals,
+        ..Map::default()
+    };
     let shard = |it: Shard| Map { shards: [(300, Arc::new(it))].into(), ..Map::default() };
     let all = samples().into_iter().map(head).chain(samples().into_iter().map(shard));
     format.check(DIRECTORY, &all.collect::<Vec<_>>());

@@ -66,11 +66,9 @@ impl Laws {
     pub fn check_lease(&mut self, now: Instant, name: StoreName, stores: &Stores) {
         let store = &stores[&name];
         let Some(lease) = store.lease(now) else { return };
-        for (other, _) in stores.iter().filter(|(other, it)| {
-            **other != name && it.lease(now).is_some_and(|it| it.lineage == lease.lineage)
-        }) {
-            panic!("two leases at {now}: {other:?} and {name:?}");
-        }
+        let holds = |store: &Store| store.lease(now).is_some_and(|it| it.lineage == lease.lineage);
+        let holders: Vec<_> = stores.keys().filter(|it| holds(&stores[it])).collect();
+        assert!(holders.len() == 1, "two leases at {now}: {holders:?}");
         if self.epochs.contains_key(&lease.epoch) {
             return;
         }
@@ -95,7 +93,7 @@ impl Laws {
         }
     }
 
-    /// Invariant 4.
+    /// Invariant 4: each listed replica has received the last acknowledged write.
     pub fn check_replicas(&self, stores: &Stores) {
         for shard in self.map.shards.values() {
             let Some(write) = self.promised.get(&shard.lineage) else { continue };

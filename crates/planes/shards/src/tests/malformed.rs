@@ -2,8 +2,8 @@
 
 use super::{N1, N2, ms, rng, secs, store_of, world::World};
 use crate::{
-    Command, Input, Map, Message, Output, Policy, Request, Settings, ShardChange, Shards,
-    announcement::Announcement, message::Body,
+    Command, Input, Map, Message, Move, MoveReport, Output, Policy, Purpose, Request, Settings,
+    ShardChange, Shards, announcement::Announcement, message::Body,
 };
 use base::{LogIndex, NodeId, Now, Rng, Row};
 use serde::{Serialize, de::DeserializeOwned};
@@ -44,6 +44,11 @@ fn next_commands(map: &Map) -> Vec<Command> {
             ShardChange::Place(shard.stores.clone()),
             ShardChange::SetInSync(shard.in_sync.clone()),
         ];
+        let moved = Move { from: *id, to: 0, slots: vec![(9000, 9001)], purpose: Purpose::Fill };
+        commands.push(Command::BeginMove { expected: shard.version, moved });
+        let open = map.moves.open.keys().zip(shard.floor);
+        let reports = open.map(|(id, position)| MoveReport { id: *id, result: Ok(position) });
+        commands.extend(reports.map(|report| Command::EndMove { report, unix_ms: 0 }));
         let changes = changes.into_iter().chain(shard.primary.map(ShardChange::Promote));
         commands.extend(changes.map(|change| Command::Change {
             shard: *id,
@@ -69,7 +74,9 @@ fn damaged_input_causes_no_panic() {
                 2 => {
                     let map = damage(rng, &[Map { version: LogIndex(index), ..map }]);
                     let (version, since) = (map.version, LogIndex(0));
-                    Input::Peer(from, Message { version, body: Body::Changes { since, map } })
+                    let body =
+                        Body::Changes { since, map: Box::new(map), unchanged: (0..2).collect() };
+                    Input::Peer(from, Message { version, body })
                 }
                 3 | 4 => {
                     let choices = [&commands[..], &world.log, &next_commands(&map)].concat();
@@ -86,6 +93,8 @@ fn damaged_input_causes_no_panic() {
                 }
                 6 => {
                     plane.answer(Request::AcceptLoss(rng.below(5) as u16));
+                    let slots = (rng.next_u64() as u16, rng.next_u64() as u16);
+                    plane.answer(Request::Move { slots, to: rng.below(5) as u16 });
                     plane.answer(Request::HandOver {
                         shard: rng.below(5) as u16,
                         to: Some(store_of(from)),

@@ -104,6 +104,24 @@ impl World {
         }
     }
 
+    /// Splits the cluster, and names a new primary at about the same time as a change of the voters or a restart.
+    fn attack_leases(&mut self) {
+        let (node, store) = (self.any_node(), self.any_store());
+        let (side, ids) = (self.rng.next_u64(), self.nodes.keys().copied());
+        let links = ids.clone().flat_map(|from| ids.clone().map(move |to| (from, to)));
+        self.cuts = links.filter(|(from, to)| side >> from.0 & 1 != side >> to.0 & 1).collect();
+        self.leader = Some(store.node);
+        match self.rng.below(3) {
+            0 => self.voters = (0..=self.rng.below(3)).map(|_| self.any_node()).collect(),
+            1 => {
+                self.crash(node, 0);
+                self.start(node);
+            }
+            _ => {}
+        }
+        self.promote(store, Cause::Loss);
+    }
+
     fn heal_links(&mut self) {
         (self.message_faults, self.drops_maps) = (Faults::none(ms(1)), false);
         self.cuts.clear();
@@ -127,6 +145,7 @@ fn run(seed: u64) -> World {
         (0..=seed % 6).map(|_| [0, 1, 1, 1, 2][rng.below(5) as usize]).collect();
     stores[0] = stores[0].max(1);
     let policy = Policy {
+        balance: crate::Balance::Off,
         replicas: 1 + rng.below(2) as u8,
         acks: [Acks::Primary, Acks::Replica, Acks::Replica][rng.below(3) as usize],
         replace_after: [secs(2), secs(600)][rng.below(2) as usize],
@@ -134,11 +153,14 @@ fn run(seed: u64) -> World {
     let mut world = World::new(seed, &stores, policy, DRIFT_MAX);
     world.run(secs(rng.below(5)));
     for _ in 0..FAULTS {
-        match rng.below(4) {
+        // A third of the runs concentrate on the leases.
+        match rng.below(if (seed / 6).is_multiple_of(3) { 12 } else { 4 }) {
             0 => world.disturb_links(),
             1 => world.disturb_log(),
             2 => world.disturb_processes(),
-            _ => world.disturb_primaries(),
+            3 => world.disturb_primaries(),
+            4..=7 => world.attack_leases(),
+            _ => world.heal_links(),
         }
         world.run(ms([0, 30, 300, 1500, 4000][rng.below(5) as usize]));
     }

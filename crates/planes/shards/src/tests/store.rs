@@ -2,7 +2,7 @@
 
 use super::{node::Clock, world::World};
 use crate::{
-    Acks, Duty, Epoch, Leading, Lineage, Order, Position, ReplicaReport, Report, Run, Standing,
+    Acks, Duty, Epoch, KeyState, Leading, Lineage, Order, Position, ReplicaReport, Report, Run,
     StoreName, View,
 };
 use base::{Duration, Instant};
@@ -175,16 +175,17 @@ impl Store {
         let report = Report {
             run: self.run,
             order: self.order.0,
-            standing: match self.position() {
-                _ if !self.is_loaded => Standing::Loading,
-                Some(position) if self.has_run => Standing::Running(position),
-                Some(position) => Standing::Restarted(position),
-                None => Standing::Empty,
+            key_state: match self.position() {
+                _ if !self.is_loaded => KeyState::Loading,
+                Some(position) if self.has_run => KeyState::Running(position),
+                Some(position) => KeyState::Restarted(position),
+                None => KeyState::Empty,
             },
             is_on_duty: self.leading.is_some() || self.is_online,
             has_refused: matches!(&self.order.1, Duty::Lead(it) if Some(it.epoch) == self.refused),
             is_final: holds_writes && self.replied == self.end(),
             replicas: self.replicas.clone(),
+            moved: None,
         };
         let is_due = mem::take(&mut self.wants_report) || report != self.last_report;
         self.last_report = report;

@@ -28,7 +28,12 @@ impl Plane for Shards {
             | Command::SetPolicy { .. }
             | Command::SetVoters { .. }
             | Command::DropFormerVoters { .. }
-            | Command::Change { .. } => PROTOCOL,
+            | Command::Change { .. }
+            | Command::AddShard { .. }
+            | Command::RemoveShard { .. }
+            | Command::SetGoals(_)
+            | Command::BeginMove { .. }
+            | Command::EndMove { .. } => PROTOCOL,
         }
     }
 

@@ -21,6 +21,8 @@ pub(super) struct DiskThread {
     /// `None` only wakes the thread.
     jobs: Sender<Option<DiskJob>>,
     stops: Arc<AtomicBool>,
+    /// Whether an urgent job is in the queue.
+    hurries: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -28,6 +30,7 @@ struct Runner {
     clock: Clock,
     jobs: Sender<Option<DiskJob>>,
     stops: Arc<AtomicBool>,
+    hurries: Arc<AtomicBool>,
     reports: Sender<DiskReport>,
     /// Wakes the store's thread.
     waker: Arc<mio::Waker>,
@@ -46,17 +49,30 @@ impl DiskThread {
         waker: Arc<mio::Waker>,
     ) -> io::Result<(Self, Receiver<DiskReport>)> {
         let ((jobs, queue), (reports, reported)) = (mpsc::channel(), mpsc::channel());
-        let (stops, savers, log) = <(Arc<AtomicBool>, _, _)>::default();
-        let runner =
-            Runner { clock, jobs: jobs.clone(), stops: stops.clone(), reports, waker, savers, log };
+        let (stops, hurries, savers, log) = <(Arc<AtomicBool>, Arc<AtomicBool>, _, _)>::default();
+        let runner = Runner {
+            clock,
+            jobs: jobs.clone(),
+            stops: stops.clone(),
+            hurries: hurries.clone(),
+            reports,
+            waker,
+            savers,
+            log,
+        };
         let run = move || host.halt_on_panic(|| runner.run(worker, &queue));
         let thread = Some(thread::Builder::new().name("store-log".to_owned()).spawn(run)?);
-        Ok((Self { jobs, stops, thread }, reported))
+        Ok((Self { jobs, stops, hurries, thread }, reported))
     }
 
     pub(super) fn push(&self, job: DiskJob) {
+        let is_urgent = job.is_urgent();
         // Fails only after a panic of the worker, which has halted the node.
         let _ = self.jobs.send(Some(job));
+        if let Some(thread) = self.thread.as_ref().filter(|_| is_urgent) {
+            self.hurries.store(true, Ordering::Release);
+            thread.thread().unpark();
+        }
     }
 }
 
@@ -83,6 +99,7 @@ impl Runner {
             let until = self.clock.instant().after(worker.collect_time());
             while first.is_some()
                 && !self.stops.load(Ordering::Acquire)
+                && !self.hurries.swap(false, Ordering::AcqRel)
                 && self.clock.instant() < until
             {
                 thread::park_timeout(until.since(self.clock.instant()));

@@ -68,7 +68,9 @@ impl NodeMail {
             ToNode::Publish(all) => {
                 self.published.reserve(all.iter().map(Publication::bytes).sum())
             }
-            ToNode::Report(_) | ToNode::Request(_) => Some(self.published.count(0)),
+            ToNode::Report(_) | ToNode::Load(_) | ToNode::Request(_) => {
+                Some(self.published.count(0))
+            }
         };
         match room {
             // This fails only when the server stops.

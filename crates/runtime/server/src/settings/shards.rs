@@ -2,7 +2,7 @@
 
 use super::{Flags, SettingsError, time};
 use serde::Deserialize;
-use shards::{Acks, Policy};
+use shards::{Acks, Balance, Policy};
 use std::sync::Arc;
 
 /// Longest name of a cache, and of a zone. Both travel in the gossip record of the node.
@@ -18,6 +18,20 @@ pub enum CacheAcks {
     Primary,
     /// Also the replicas that are in sync: the loss of one store loses no write.
     Replica,
+}
+
+/// What the cache evens out by moving slots.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, clap::ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub enum CacheBalance {
+    /// CPU time and memory, and the numbers of slots when nodes join or leave.
+    Load,
+    /// Memory, and the numbers of slots when nodes join or leave.
+    Memory,
+    /// Only the numbers of slots, when nodes join or leave.
+    Slots,
+    /// Nothing: the stores of new nodes stay spares.
+    Off,
 }
 
 /// Checked settings of the mode `auto`.
@@ -46,12 +60,18 @@ impl ShardSettings {
             );
             return Err(SettingsError::Value { name: "cache-replicas", problem });
         }
+        let balance = match flags.cache_balance() {
+            CacheBalance::Load => Balance::Load,
+            CacheBalance::Memory => Balance::Memory,
+            CacheBalance::Slots => Balance::Slots,
+            CacheBalance::Off => Balance::Off,
+        };
         let replace_after = time("cache.replace_after", &flags.cache_replace_after())?;
         let zone = flags.cache_zone.as_ref().map(|zone| label("cache-zone", zone, ZONE_BYTES_MAX));
         Ok(Self {
             name: label("cache.name", &flags.cache_name(), NAME_BYTES_MAX)?,
             zone: zone.transpose()?.unwrap_or_default(),
-            policy: Policy { replicas, acks, replace_after },
+            policy: Policy { replicas, acks, replace_after, balance },
         })
     }
 }

@@ -18,7 +18,7 @@ use super::{
     bus::Endpoint,
     cache::{CacheCluster, CachePersist},
     row::settings,
-    shards::CacheAcks,
+    shards::{CacheAcks, CacheBalance},
 };
 use crate::{ForwardedHeader, Plaintext};
 use base::Engine;
@@ -69,6 +69,8 @@ settings! {
     cache_replicas: u8 = 1, flag "COUNT", needs Auto;
     /// Choose who must have a write to the cache before it is acknowledged
     cache_acks: CacheAcks = "primary", flag "WHO", needs Auto;
+    /// Choose what the cache evens out by moving slots
+    cache_balance: CacheBalance = "load", flag "WHAT", needs Auto;
     /// Keep the stores of a shard apart from other nodes of this zone
     cache_zone: String, flag "NAME", needs Auto;
     /// Form one cache with the nodes that have the same name here

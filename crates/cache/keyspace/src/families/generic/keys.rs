@@ -60,7 +60,7 @@ pub fn randomkey(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 pub fn dbsize(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    call.reply.integer(call.keyspace.len() as i64);
+    call.reply.integer(call.keyspace.keys.own_len() as i64);
     Ok(())
 }
 

@@ -2,6 +2,7 @@
 
 use super::nodes::Cluster;
 use crate::harness::{http, redis::Connection, wait_for, wait_until};
+use serde_json::Value;
 use std::net::{SocketAddr, TcpStream};
 
 const KEYS: usize = 12;
@@ -92,4 +93,93 @@ fn published_message_reaches_every_store() {
     for subscriber in &mut subscribers {
         while subscriber.receive().expect("a message") != "hello" {}
     }
+}
+
+/// Exit code, output and messages of a command.
+fn run(cluster: &Cluster, node: usize, line: &str) -> (i32, String, String) {
+    cluster.home.run(&format!("{line} --server {}", cluster.api(node)))
+}
+
+fn json(cluster: &Cluster, node: usize, line: &str) -> Value {
+    let (code, output, errors) = run(cluster, node, &format!("{line} -o json"));
+    assert_eq!(code, 0, "{line}: {errors}");
+    serde_json::from_str(&output).expect("JSON")
+}
+
+/// Position and name of the node of a store.
+fn node_of(cluster: &Cluster, store: &Value) -> (usize, String) {
+    let (name, _) = store.as_str().and_then(|it| it.split_once('/')).expect("a store");
+    let node = (0..3).find(|node| json(cluster, *node, "status")["node"] == name);
+    (node.expect("a node has this name"), name.to_owned())
+}
+
+#[test]
+fn operator_hands_a_shard_over_and_removes_its_node() {
+    let cluster = started("");
+    write_round(&cluster, 1);
+    let replica = json(&cluster, 0, "cache shards")["shards"][0]["replicas"][0]["store"].clone();
+    let to = replica.as_str().expect("a name");
+    let shard = json(&cluster, 0, &format!("cache failover 0 --to {to}"));
+    assert_eq!(shard["primary"]["store"], replica);
+    let (_, explanation, _) = run(&cluster, 0, "explain slot 0");
+    assert!(explanation.contains(to) && explanation.contains("handed over"), "{explanation}");
+
+    let (node, name) = node_of(&cluster, &replica);
+    let other = (node + 1) % 3;
+    wait_until("the node is removed", || {
+        run(&cluster, other, &format!("cluster remove {name}")).0 == 0
+    });
+    let map = json(&cluster, other, "cache shards");
+    for shard in map["shards"].as_array().expect("a list") {
+        let primary = shard["primary"]["store"].as_str().expect("a primary");
+        assert!(!primary.starts_with(&format!("{name}/")), "{map}");
+        assert_ne!(shard["primary"]["cause"], "failover", "{map}");
+    }
+}
+
+#[test]
+fn cache_grows_moves_slots_and_shrinks() {
+    let mut cluster = started("--cache-acks replica");
+    write_round(&cluster, 1);
+    let (token, join) = cluster.create_token(0);
+    cluster.start_with_token(&token, &join);
+    let counts = |cluster: &Cluster| {
+        let len = |range: &Value| range[1].as_u64().unwrap() - range[0].as_u64().unwrap() + 1;
+        let count = |shard: &Value| shard["slots"].as_array().unwrap().iter().map(len).sum();
+        json(cluster, 0, "cache shards")["shards"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(count)
+            .collect::<Vec<u64>>()
+    };
+    wait_until("the new shard has its share", || counts(&cluster) == [4096; 4]);
+    write_round(&cluster, 2);
+    json(&cluster, 0, "cache move 0-9999 --to 3");
+    assert!(counts(&cluster)[3] >= 10_000);
+    write_round(&cluster, 3);
+    let name = json(&cluster, 3, "status")["node"].as_str().expect("a name").to_owned();
+    json(&cluster, 0, &format!("cache drain {name}"));
+    assert_eq!(counts(&cluster).len(), 3);
+    cluster.kill(3);
+    write_round(&cluster, 4);
+}
+
+#[test]
+fn shard_with_an_empty_store_waits_for_the_operator() {
+    let mut cluster = started("--cache-persist never");
+    let shard = json(&cluster, 0, "cache shards")["shards"][0].clone();
+    let (primary, name) = node_of(&cluster, &shard["primary"]["store"]);
+    let (replica, _) = node_of(&cluster, &shard["replicas"][0]["store"]);
+    cluster.kill(replica);
+    cluster.kill(primary);
+    cluster.start(replica);
+    let remedy = "trine cache promote 0 --accept-loss";
+    let third = 3 - primary - replica;
+    wait_until("a warning names the remedy", || {
+        run(&cluster, third, "cluster warnings").1.contains(remedy)
+    });
+    let (code, _, errors) = run(&cluster, third, &format!("cluster remove {name}"));
+    assert!(code == 5 && errors.contains("the only copy of its keys"), "{errors}");
+    assert_eq!(json(&cluster, third, "cache promote 0 --accept-loss")["primary"]["cause"], "loss");
 }

@@ -9,39 +9,45 @@ const NOT_REMOVED: &str = "the member was not removed";
 
 /// Fails if the removal of `node`, which is called `name`, would lose keys or interrupt writes.
 ///
-/// Reports primaries last, so that a client hands them over only if nothing else prevents the removal.
+/// A node that is up must be drained first. One that is down cannot be, and may go if its shards have other copies.
 pub(crate) fn check(view: &View, node: NodeId, name: &str) -> Result<(), Problem> {
-    let mut led = Vec::new();
+    let mut held = Vec::new();
     for (id, shard) in &view.map.shards {
         let Some(own) = shard.stores.iter().find(|store| store.node == node) else { continue };
-        let has_failed = ShardState::of(view, *id, shard) == ShardState::Failed;
-        check_copies(view, (*id, shard), *own, has_failed, name)?;
-        led.extend((shard.is_primary(*own) && !has_failed).then(|| id.to_string()));
+        let is_needed = shard.is_primary(*own) || shard.in_sync.contains(own);
+        if is_needed && (!view.is_available(*own) || view.has_failed(*id)) {
+            check_copies(view, *id, shard, *own, name)?;
+        }
+        held.extend((view.is_available(*own) || shard.is_primary(*own)).then(|| id.to_string()));
     }
-    if led.is_empty() {
+    if held.is_empty() {
         return Ok(());
     }
     Err(Problem::new(
         409,
-        "has-primaries",
+        "has-shards",
         NOT_REMOVED,
-        format!("{name} has the primary of these shards: {}", led.join(", ")),
-        "hand them over with `trine cache failover SHARD`, or use `--force` (`force=true`)",
+        format!("{name} has stores of these shards: {}", held.join(", ")),
+        format!("run `trine cache drain {name}` first, or use `--force` (`force=true`)"),
     ))
 }
 
 /// Fails if a shard needs the store `own`, because too few others are up and in sync.
 fn check_copies(
     view: &View,
-    (id, shard): (ShardId, &Shard),
+    id: ShardId,
+    shard: &Shard,
     own: StoreName,
-    has_failed: bool,
     name: &str,
 ) -> Result<(), Problem> {
-    if !shard.is_primary(own) && !shard.in_sync.contains(&own) {
-        return Ok(());
+    // Only a primary updates the list. Without one, it can name a replica that has restarted without its keys.
+    if ShardState::of(view, id, shard) == ShardState::Failed {
+        let why =
+            format!("shard {id} has no primary, and {name} may have the only copy of its keys");
+        let next = "wait for its failover (`trine cluster warnings` shows what prevents it), or use `--force` (`force=true`)";
+        return Err(Problem::conflict(NOT_REMOVED, why, next));
     }
-    let primary = shard.primary.filter(|_| !has_failed).map(|primary| primary.store);
+    let primary = shard.primary.map(|primary| primary.store);
     let synced = shard.in_sync.iter().copied().chain(primary);
     let why = match synced.filter(|store| *store != own && view.is_available(*store)).count() {
         0 => {

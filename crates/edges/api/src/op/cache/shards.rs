@@ -1,4 +1,4 @@
-//! /v1/cache/shards and /v1/cache/plan: the map of the mode `auto`, and changes of primaries. Each node answers from its
+//! /v1/cache/shards and /v1/cache/plan: the map of the mode `auto`, and changes of primaries, slots and nodes. Each node answers from its
 //! own view, so these routes also work while other nodes or stores do not answer.
 
 use crate::{
@@ -7,14 +7,66 @@ use crate::{
     problem::Problem,
 };
 use access::{Action, Resource};
-use api_types::{CachePlan, CacheShards, ShardChange, ShardFailover, ShardPromotion, store_name};
+use api_types::{
+    CachePlan, CacheShards, ShardChange, ShardFailover, ShardPromotion, SlotMoveStart, store_name,
+};
 use edge::{Right, Unavailable, ask};
-use shards::{Epoch, Refusal, ShardId, StoreName, View};
+use shards::{Epoch, Refusal, SLOTS, ShardId, StoreName, View};
 
+const NOT_MOVED: &str = "no slot has moved";
 const UNCHANGED: &str = "the primary has not changed";
 
 pub(crate) fn list(_: &mut HttpRequest) -> Result<Plan, Problem> {
-    Ok(plan(Action::Read, |cx| json(&CacheShards::of(&cx.views.shards(), &cx.names()))))
+    Ok(plan(Action::Read, |_| {
+        Step::ask(ask::shards::Loads {}, |cx, loads| {
+            let mut map = CacheShards::of(&cx.views.shards(), &cx.names());
+            for shard in &mut map.shards {
+                shard.memory_bytes = loads.get(&shard.id).map(|load| load.bytes);
+                shard.cpu_percent = loads.get(&shard.id).map(|load| load.cpu_ns / 10_000_000);
+            }
+            json(&map)
+        })
+    }))
+}
+
+pub(crate) fn begin_move(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    let SlotMoveStart { slots: [first, last], to } = request.json()?;
+    if first > last || last >= SLOTS {
+        let why = format!("{first}-{last} is no range of slots");
+        return Err(Problem::invalid(
+            NOT_MOVED,
+            why,
+            "name slots from 0 to 16383, the lower one first",
+        ));
+    }
+    Ok(plan(Action::Write, move |_| {
+        Step::ask(ask::shards::Move { slots: (first, last), to }, |cx, it| {
+            show_map(cx, NOT_MOVED, it)
+        })
+    }))
+}
+
+pub(crate) fn begin_drain(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    Ok(drain(request.segment(0).to_owned(), true))
+}
+
+pub(crate) fn end_drain(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    Ok(drain(request.segment(0).to_owned(), false))
+}
+
+fn drain(name: String, is_draining: bool) -> Plan {
+    plan(Action::Write, move |cx| {
+        let node = names::member(&name, cx.views)?;
+        Step::ask(ask::shards::Drain { node, is_draining }, |cx, it| {
+            show_map(cx, "the drain has not changed", it)
+        })
+    })
+}
+
+/// Answers a request whose effect the map will show.
+fn show_map(cx: &Context<'_>, what: &str, answer: Result<Epoch, Refusal>) -> Next {
+    answer.map_err(|why| refusal(what, why))?;
+    json(&CacheShards::of(&cx.views.shards(), &cx.names()))
 }
 
 pub(crate) fn steps(_: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -90,11 +142,11 @@ fn respond(
     to: Option<StoreName>,
     answer: Result<Epoch, Refusal>,
 ) -> Next {
-    let epoch = answer.map_err(refusal)?.0;
+    let epoch = answer.map_err(|why| refusal(UNCHANGED, why))?.0;
     json(&ShardChange { shard, epoch, to: to.map(|store| store_name(&cx.names(), store)) })
 }
 
-fn refusal(why: Refusal) -> Problem {
+fn refusal(what: &str, why: Refusal) -> Problem {
     let next = match why {
         Refusal::UnknownShard(_) => {
             return Problem::not_found(why.to_string(), "`trine cache shards` lists all shards");
@@ -103,8 +155,12 @@ fn refusal(why: Refusal) -> Problem {
         Refusal::Failed(_) => {
             "wait for its failover; `trine cluster warnings` shows what prevents it"
         }
-        Refusal::NoSuccessor(_) => "`trine cache shards` shows its replicas",
+        Refusal::Retiring(_) => "choose another shard",
+        Refusal::TooFewNodes => "add a node first",
+        Refusal::NoSuccessor(_) | Refusal::Unreplicated(_) => {
+            "`trine cache shards` shows its replicas"
+        }
         Refusal::Working(_) => "use `trine cache failover`, which loses no write",
     };
-    Problem::conflict(UNCHANGED, why.to_string(), next)
+    Problem::conflict(what, why.to_string(), next)
 }

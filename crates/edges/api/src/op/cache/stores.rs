@@ -39,7 +39,11 @@ fn follow_map(cx: &Context<'_>, stores: &mut [CacheStore]) {
     for store in stores {
         match store.id.as_ref().and_then(|id| placed.get(id)) {
             Some(name) => store.name = store_name(&names, *name),
-            None => store.role = StoreRole::Spare,
+            None => {
+                store.role = StoreRole::Spare;
+                // It waits like a replica, but has no primary to be linked to.
+                store.numbers.iter_mut().for_each(|numbers| numbers.link_up = None);
+            }
         }
     }
 }

@@ -1,0 +1,110 @@
+//! Writes the keys of some slots as commands.
+
+use crate::{
+    double::format_double,
+    log::write_command,
+    segment::{Entry, NEVER, Segment, Stored},
+    table::{IntoSegments, ReadCursor, Table},
+    value::Value,
+};
+use rdb::Element;
+use std::borrow::Cow;
+use triomphe::Arc;
+
+/// A command ends with the element that exceeds this size. So a large value delays no turn of the receiver.
+const PART_BYTES: usize = 64 * 1024;
+
+/// The keys of some slots at one moment. Each item has whole commands, which create these keys in a store without them.
+pub struct SlotWriter {
+    segments: IntoSegments<Value>,
+    segment: Arc<Segment<Value>>,
+    /// Number of completely written keys of the segment.
+    written: usize,
+    /// Position in the next value.
+    cursor: ReadCursor,
+}
+
+impl SlotWriter {
+    pub(super) fn new(tables: &[Table<Value>]) -> Self {
+        let (segment, written, cursor) = Default::default();
+        Self { segments: IntoSegments::new(tables), segment, written, cursor }
+    }
+}
+
+impl Iterator for SlotWriter {
+    type Item = Vec<u8>;
+
+    fn next(&mut self) -> Option<Vec<u8>> {
+        let mut part = Vec::new();
+        while part.len() < PART_BYTES {
+            if self.written == self.segment.len() {
+                let Some(segment) = self.segments.next() else { break };
+                (self.segment, self.written) = (segment, 0);
+            } else if !write_entry(&self.segment.entry(self.written), &mut self.cursor, &mut part) {
+                (self.written, self.cursor) = (self.written + 1, ReadCursor::default());
+            }
+        }
+        (!part.is_empty()).then_some(part)
+    }
+}
+
+/// Writes the next part of a value. Returns true if there is more.
+fn write_entry(entry: &Entry<'_, Value>, cursor: &mut ReadCursor, log: &mut Vec<u8>) -> bool {
+    let mut elements = |name| write_elements(name, entry, cursor, log);
+    let has_more = match entry.value {
+        Stored::Object(Value::List(_)) => elements("RPUSH"),
+        Stored::Object(Value::Set(_)) => elements("SADD"),
+        Stored::Object(Value::SortedSet(_)) => elements("ZADD"),
+        Stored::Object(Value::Hash(_)) => elements("HSET"),
+        Stored::Object(Value::Text(text)) => write_text(entry.key, text.bytes(), cursor, log),
+        Stored::Bytes(text) => write_text(entry.key, text, cursor, log),
+    };
+    if !has_more && entry.expires_at != NEVER {
+        let time = entry.expires_at.to_string();
+        write_command(log, [b"PEXPIREAT", entry.key, time.as_bytes()].into_iter());
+    }
+    has_more
+}
+
+fn write_text(key: &[u8], text: &[u8], cursor: &mut ReadCursor, log: &mut Vec<u8>) -> bool {
+    let start = cursor.position as usize;
+    let end = text.len().min(start + PART_BYTES);
+    let name: &[u8] = if start == 0 { b"SET" } else { b"APPEND" };
+    write_command(log, [name, key, &text[start..end]].into_iter());
+    cursor.position = end as u64;
+    end < text.len()
+}
+
+fn write_elements(
+    name: &str,
+    Entry { key, value, .. }: &Entry<'_, Value>,
+    cursor: &mut ReadCursor,
+    log: &mut Vec<u8>,
+) -> bool {
+    let mut args: Vec<Cow<'_, [u8]>> = vec![name.as_bytes().into(), (*key).into()];
+    let (mut expiries, mut bytes) = (Vec::new(), 0);
+    let has_more = value.visit(cursor, |element| {
+        let first = args.len();
+        match element {
+            Element::Text(text) => args.push(text.into()),
+            Element::Member(member, score) => {
+                args.extend([format_double(score).into_bytes().into(), member.into()]);
+            }
+            Element::Field { name, value, expires_at } => {
+                args.extend([name.into(), value.into()]);
+                if let Some(time) = expires_at.map(|time| time.to_string()) {
+                    let args = [b"HPEXPIREAT", *key, time.as_bytes(), b"FIELDS", b"1", name];
+                    write_command(&mut expiries, args.into_iter());
+                }
+            }
+        }
+        bytes += args[first..].iter().map(|arg| size_of_val(arg) + arg.len()).sum::<usize>();
+        bytes + expiries.len() >= PART_BYTES
+    });
+    // The last part may have ended exactly with the last element.
+    if args.len() > 2 {
+        write_command(log, args.iter().map(|arg| &**arg));
+    }
+    log.append(&mut expiries);
+    has_more
+}

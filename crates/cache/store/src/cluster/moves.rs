@@ -1,0 +1,193 @@
+//! Moves slots between the primaries of two shards, in the mode `auto`. Clients see one `MOVED`, and never `ASK`.
+//!
+//! ```text
+//!  target                               source
+//!    REPLCONF import ID  ──────────────▶  takes a snapshot of the slots, and records their later effects
+//!    drops its old keys  ◀──────────────  +OK
+//!    applies, logs       ◀──────────────  the keys as commands, #check
+//!    REPLCONF imported   ──────────────▶  (once the target's disk and replicas have everything)
+//!    applies, logs       ◀──────────────  the effects, #check; repeated until few are left
+//!    holds the slots     ◀──────────────  holds the slots, sends the waiting replies, #end
+//!    reports its position to its node, which proposes the new owner
+//! ```
+//!
+//! # Invariants
+//!
+//! * **Only a map without the move ends the pause of its slots.** A timeout would not do: the change of the owner could
+//!   still be applied, and the writes since would be lost. A side that gives up asks its node to cancel the move.
+//! * Only a store that leads drops foreign keys. Its map includes its own promotion, so it is not older than its keys.
+
+mod export;
+mod import;
+
+pub(crate) use export::CHECK;
+
+use crate::{session::Session, state::StoreState};
+use base::{Duration, Instant};
+use export::Export;
+use import::Import;
+use keyspace::{Arguments, command::Command};
+use shards::{MoveId, MoveReport, Obstacle};
+use slots::SlotSet;
+
+/// A move that makes no progress for this long is cancelled.
+const STALL_MAX: Duration = Duration::from_secs(10);
+/// Commands wait this long for the new owner. Then they are refused, and the source gives up.
+const HOLD_MAX: Duration = Duration::from_secs(1);
+
+/// The part of this store in an open move.
+pub(crate) struct Transfer {
+    id: MoveId,
+    slots: SlotSet,
+    side: Side,
+    /// Time of the last progress.
+    active_at: Instant,
+    /// `Keyspace::flushes` when the copy began.
+    flushes: u64,
+    /// Why this store has given up.
+    failure: Option<Obstacle>,
+}
+
+enum Side {
+    Source(Export),
+    Target(Import),
+}
+
+/// The slots whose owner is about to change.
+pub(crate) struct SlotPause {
+    pub slots: SlotSet,
+    /// Commands for them wait until this time. `None` afterwards.
+    holds_until: Option<Instant>,
+}
+
+impl Transfer {
+    pub fn report(&self) -> Option<MoveReport> {
+        let result = match (self.failure, &self.side) {
+            (Some(obstacle), _) => Err(obstacle),
+            (None, Side::Target(import)) => Ok(import.complete_at()?),
+            (None, Side::Source(_)) => return None,
+        };
+        Some(MoveReport { id: self.id, result })
+    }
+}
+
+impl StoreState {
+    /// The transfer, unless this store has given up.
+    fn transfer(&mut self) -> Option<&mut Transfer> {
+        self.shard_mut()?.transfer.as_mut().filter(|transfer| transfer.failure.is_none())
+    }
+
+    /// Begins or ends the transfer as the map says, and drops the keys that belong to other shards.
+    pub(super) fn follow_moves(&mut self) {
+        let Some(member) = self.shard() else { return };
+        let map = member.topology.view.map.clone();
+        let own = member.led_shard();
+        let open = own.and_then(|shard| map.moves.of(shard));
+        if member.transfer.as_ref().map(|transfer| transfer.id) != open.map(|(id, _)| id) {
+            self.close_transfer();
+            self.pause_slots(None);
+            let (now, flushes) = (self.now.instant, self.keyspace.flushes());
+            let begin = |(id, it): (_, &shards::Move)| {
+                let side = match map.shards[&it.from].primary {
+                    Some(source) if own == Some(it.to) => {
+                        Side::Target(Import::new(source.store, now))
+                    }
+                    Some(_) | None => Side::Source(Export::default()),
+                };
+                Transfer { id, slots: it.slot_set(), side, active_at: now, flushes, failure: None }
+            };
+            self.shard_mut().into_iter().for_each(|member| member.transfer = open.map(begin));
+        }
+        if self.may_change_keys() && self.scripts.running.is_none() {
+            let arriving = open.map(|(_, it)| it.slot_set()).unwrap_or_default();
+            self.drop_foreign(&(&SlotSet::all() - &arriving));
+        }
+    }
+
+    /// Whether the store leads, and no successor waits for its final position.
+    fn may_change_keys(&self) -> bool {
+        self.shard().and_then(|member| member.leading()).is_some_and(|it| !it.holds_writes)
+    }
+
+    /// Drops those of the slots that are foreign.
+    fn drop_foreign(&mut self, slots: &SlotSet) {
+        let dropped = &self.keyspace.foreign_slots() & slots;
+        if let Some(member) = self.shard().filter(|_| !dropped.is_empty()) {
+            self.keyspace.drop_slots(&dropped, member.topology.view.map.version.0);
+        }
+    }
+
+    /// Closes the connection of the transfer.
+    fn close_transfer(&mut self) {
+        match self.transfer().map(|transfer| &transfer.side) {
+            Some(Side::Source(export)) => {
+                let client = export.client();
+                self.keyspace.end_export();
+                client.into_iter().for_each(|client| self.replication.abort(client));
+            }
+            Some(Side::Target(_)) => self.replication.close_import(),
+            None => {}
+        }
+    }
+
+    /// Gives up, and asks the node to cancel the move. A pause of the slots goes on.
+    fn fail_transfer(&mut self, obstacle: Obstacle) {
+        self.close_transfer();
+        if let Some(transfer) = self.transfer() {
+            transfer.failure = Some(obstacle);
+            self.shard_mut().into_iter().for_each(|member| member.wants_report = true);
+        }
+    }
+
+    fn pause_slots(&mut self, slots: Option<SlotSet>) {
+        let holds_until = Some(self.now.instant.after(HOLD_MAX));
+        if let Some(member) = &mut self.cluster {
+            self.has_pause_ended |= member.paused.is_some();
+            member.paused = slots.map(|slots| Box::new(SlotPause { slots, holds_until }));
+        }
+    }
+
+    /// Does the timed work of a move, at the beginning of a turn.
+    pub fn check_move(&mut self) {
+        let now = self.now.instant;
+        let pause = self.cluster.as_mut().and_then(|member| member.paused.as_mut());
+        if pause.and_then(|pause| pause.holds_until.take_if(|until| *until <= now)).is_some() {
+            self.has_pause_ended = true;
+            self.fail_transfer(Obstacle::Pause);
+        }
+        if self.transfer().is_some_and(|transfer| now.since(transfer.active_at) >= STALL_MAX) {
+            self.fail_transfer(Obstacle::Stall);
+        }
+        self.continue_import();
+    }
+
+    pub fn move_deadline(&self) -> Option<Instant> {
+        let member = self.cluster.as_ref()?;
+        let hold = member.paused.as_ref().and_then(|pause| pause.holds_until);
+        let transfer = member.shard()?.transfer.as_ref().filter(|it| it.failure.is_none());
+        let retry = transfer.and_then(|transfer| match &transfer.side {
+            Side::Target(import) => import.deadline(),
+            Side::Source(_) => None,
+        });
+        [hold, retry, transfer.map(|it| it.active_at.after(STALL_MAX))].into_iter().flatten().min()
+    }
+}
+
+impl Session {
+    /// Whether a command must wait for the new owner of a slot. A write or script without keys may touch any slot.
+    pub fn is_held_by_move(&self, args: Arguments<'_>, state: &StoreState) -> bool {
+        let pause = state.cluster.as_ref().and_then(|member| member.paused.as_ref());
+        let Some(pause) = pause.filter(|pause| pause.holds_until.is_some()) else { return false };
+        let is_held = |command: &Command, args: Arguments<'_>| match command.keys_in(args).first() {
+            Some((key, _)) => {
+                args.get(*key).is_some_and(|key| pause.slots.contains(slots::slot(key)))
+            }
+            None => command.is_write || command.name.starts_with("eval"),
+        };
+        crate::commands::resolve(args).is_ok_and(|command| {
+            is_held(command, args)
+                || command.name == "exec"
+                    && self.queued().any(|(command, args)| is_held(command, args.borrow()))
+        })
+    }
+}

@@ -1,0 +1,228 @@
+//! The target of a move. It uses the connection that a replica has to its primary.
+
+use super::{
+    Side,
+    export::{CHECK, END},
+};
+use crate::{Store, replication::write_command, state::StoreState};
+use base::{Duration, Instant};
+use keyspace::{ClientId, LogReader};
+use shards::{Obstacle, Position, StoreName};
+use std::mem;
+
+/// Delay before the next attempt to connect. The source may learn of the move a moment later.
+const RETRY_INTERVAL: Duration = Duration::from_millis(20);
+const ACCEPTED: &[u8] = b"+OK\r\n";
+
+pub(super) struct Import {
+    source: StoreName,
+    phase: Phase,
+    /// Received bytes that are not applied yet.
+    input: Vec<u8>,
+    output: Vec<u8>,
+    check: Option<Check>,
+}
+
+enum Phase {
+    /// Connects at this time.
+    Waiting(Instant),
+    /// The source has not accepted yet.
+    Asking,
+    Receiving(Box<LogReader>),
+    /// The last effect is applied.
+    Ended,
+    /// The disk and the replicas have everything, from this position on.
+    Complete(Position),
+}
+
+/// A marker of the source that waits for the disk and the replicas.
+#[derive(Clone, Copy)]
+enum Check {
+    /// It has arrived in this turn.
+    New,
+    /// They must reach these positions of the log and of the stream.
+    Awaiting(u64, Position),
+}
+
+impl Import {
+    pub(super) fn new(source: StoreName, now: Instant) -> Self {
+        let (input, output, check) = Default::default();
+        Self { source, phase: Phase::Waiting(now), input, output, check }
+    }
+
+    pub(super) fn complete_at(&self) -> Option<Position> {
+        if let Phase::Complete(position) = self.phase { Some(position) } else { None }
+    }
+
+    pub(super) fn deadline(&self) -> Option<Instant> {
+        if let Phase::Waiting(until) = self.phase { Some(until) } else { None }
+    }
+
+    /// Removes a prefix of the input. Fails if the input begins differently.
+    fn take<const N: usize>(
+        &mut self,
+        prefixes: [&'static [u8]; N],
+    ) -> Result<Option<&'static [u8]>, Obstacle> {
+        if let Some(prefix) = prefixes.into_iter().find(|prefix| self.input.starts_with(prefix)) {
+            self.input.drain(..prefix.len());
+            return Ok(Some(prefix));
+        }
+        let is_incomplete = prefixes.iter().any(|prefix| prefix.starts_with(&self.input));
+        if is_incomplete { Ok(None) } else { Err(Obstacle::Malformed) }
+    }
+}
+
+impl StoreState {
+    fn import(&mut self) -> Option<&mut Import> {
+        match &mut self.transfer()?.side {
+            Side::Target(import) => Some(import),
+            Side::Source(_) => None,
+        }
+    }
+
+    /// Connects when that is due, and applies the input that has waited for a script.
+    pub(super) fn continue_import(&mut self) {
+        let (now, is_leading) = (self.now.instant, self.replication.link.is_none());
+        let Some(import) = self.import() else { return };
+        match import.phase {
+            Phase::Waiting(until) if now < until => {}
+            Phase::Waiting(_) if is_leading => {
+                import.phase = Phase::Asking;
+                let source = import.source;
+                self.replication.open_import(source);
+            }
+            Phase::Waiting(_) => import.phase = Phase::Waiting(now.after(RETRY_INTERVAL)),
+            Phase::Asking | Phase::Receiving(_) => self.receive_import(&[]),
+            Phase::Ended | Phase::Complete(_) => {}
+        }
+    }
+
+    /// Asks for the slots, on a connection that has just opened.
+    pub fn ask_for_slots(&mut self) {
+        let id = self.transfer().map(|transfer| transfer.id.0.to_string());
+        if let Some((import, id)) = self.import().zip(id) {
+            write_command(
+                &mut import.output,
+                [&b"REPLCONF"[..], b"import", id.as_bytes()].into_iter(),
+            );
+        }
+    }
+
+    /// Handles the end of the connection.
+    pub fn lose_source(&mut self) {
+        let retry = self.now.instant.after(RETRY_INTERVAL);
+        let Some(import) = self.import() else { return };
+        match import.phase {
+            Phase::Asking => {
+                *import = Import::new(import.source, retry);
+                self.replication.close_import();
+            }
+            Phase::Receiving(_) => self.fail_transfer(Obstacle::Connection),
+            Phase::Waiting(_) | Phase::Ended | Phase::Complete(_) => {}
+        }
+    }
+
+    /// Handles bytes from the source.
+    pub fn receive_import(&mut self, bytes: &[u8]) {
+        let (now, is_idle) = (self.now.instant, self.scripts.running.is_none());
+        let Some(import) = self.import() else { return };
+        import.input.extend_from_slice(bytes);
+        // Imported changes must not fall between the commands of a script.
+        if import.input.is_empty() || !is_idle {
+            return;
+        }
+        if matches!(import.phase, Phase::Asking) {
+            match import.take([ACCEPTED]) {
+                Ok(Some(_)) => self.begin_import(),
+                Ok(None) => return,
+                Err(_) => return self.lose_source(),
+            }
+        }
+        self.transfer().filter(|_| !bytes.is_empty()).into_iter().for_each(|it| it.active_at = now);
+        if let Err(obstacle) = self.apply_import() {
+            self.fail_transfer(obstacle);
+        }
+        self.keyspace.serve_waiting();
+        self.report_changes(ClientId::default());
+    }
+
+    /// An earlier move of the same slots may have left keys.
+    fn begin_import(&mut self) {
+        let flushes = self.keyspace.flushes();
+        let Some(transfer) = self.transfer() else { return };
+        transfer.flushes = flushes;
+        let slots = transfer.slots.clone();
+        self.import().into_iter().for_each(|it| it.phase = Phase::Receiving(Box::default()));
+        if self.may_change_keys() {
+            self.drop_foreign(&slots);
+        }
+    }
+
+    fn apply_import(&mut self) -> Result<(), Obstacle> {
+        let may_change = self.may_change_keys();
+        let Self { cluster, keyspace, replication, .. } = self;
+        let transfer = cluster.as_mut().and_then(|member| member.shard_mut()?.transfer.as_mut());
+        let Some(super::Transfer { side: Side::Target(import), flushes, slots, .. }) = transfer
+        else {
+            return Ok(());
+        };
+        if !may_change || keyspace.flushes() != *flushes {
+            return Err(if may_change { Obstacle::Flush } else { Obstacle::Promotion });
+        }
+        while let Phase::Receiving(reader) = &mut import.phase {
+            let read = reader.apply(keyspace, &import.input).map_err(|_| Obstacle::Malformed)?;
+            import.input.drain(..read);
+            keyspace.check_memory().map_err(|_| Obstacle::Memory)?;
+            if !import.input.starts_with(b"#") {
+                break;
+            }
+            let Some(marker) = import.take([CHECK.as_bytes(), END.as_bytes()])? else { break };
+            import.check = Some(Check::New);
+            replication.ask_for_offsets();
+            if marker == END.as_bytes() {
+                import.phase = Phase::Ended;
+                // The source may send clients here before this store knows that it is the owner.
+                let slots = slots.clone();
+                self.pause_slots(Some(slots));
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// New output for the source.
+    pub fn take_import_output(&mut self) -> Option<Vec<u8>> {
+        Some(mem::take(&mut self.import()?.output)).filter(|output| !output.is_empty())
+    }
+}
+
+impl Store {
+    /// If a marker has arrived in this turn, calls `sync`, which must make the log durable and return its end.
+    pub fn sync_import(&mut self, sync: impl FnOnce() -> u64) -> Option<()> {
+        self.state.import().filter(|import| matches!(import.check, Some(Check::New)))?;
+        let position = self.state.position()?;
+        self.state.import()?.check = Some(Check::Awaiting(sync(), position));
+        Some(())
+    }
+
+    /// Answers a marker once the disk and the replicas have everything before it. The log is durable up to `durable`, which
+    /// is `None` if the disk has failed.
+    pub fn confirm_import(&mut self, durable: Option<u64>) -> Option<()> {
+        let state = &mut self.state;
+        let Check::Awaiting(end, position) = state.import()?.check? else { return None };
+        let Some(durable) = durable else {
+            state.fail_transfer(Obstacle::Disk);
+            return None;
+        };
+        let replicated = state.shard()?.replicated(&state.replication).unwrap_or(u64::MAX);
+        let import = state.import().filter(|_| durable >= end && replicated >= position.offset)?;
+        import.check = None;
+        if matches!(import.phase, Phase::Ended) {
+            import.phase = Phase::Complete(position);
+            state.shard_mut()?.wants_report = true;
+        } else {
+            write_command(&mut import.output, [&b"REPLCONF"[..], b"imported", b"*"].into_iter());
+        }
+        Some(())
+    }
+}

@@ -1,0 +1,149 @@
+//! `trine cache move|drain`. The routes only begin a change, so these commands repeat their request until the map shows it.
+
+use super::cache_shards::{node_name, runs_on};
+use crate::{
+    client::{Call, Client},
+    output,
+    problem::{Exit, Failure},
+};
+use api_types::{CachePlan, CacheShards, SlotMove, SlotMoveStart};
+use http::Method;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// The command ends if the map stays the same for this long. That suffices to copy a large store.
+const STALL_MAX: Duration = Duration::from_secs(300);
+
+pub(super) fn slot_range(text: &str) -> Result<(u16, u16), &'static str> {
+    let (first, last) = text.split_once('-').unwrap_or((text, text));
+    first.parse().ok().zip(last.parse().ok()).ok_or("expected a slot, or a range such as 100-199")
+}
+
+/// Repeats a request, and reports the moves that end meanwhile.
+struct Progress<'a> {
+    client: &'a Client,
+    call: Call,
+    /// Version of the last map, and the time at which it was first seen.
+    seen: Option<(u64, Instant)>,
+}
+
+impl Progress<'_> {
+    /// The next map, and the moves that have ended since the last one.
+    async fn next(&mut self) -> Result<(CacheShards, Vec<SlotMove>), Failure> {
+        if let Some((_, since)) = self.seen {
+            if since.elapsed() > STALL_MAX {
+                let why = format!("the map has not changed for {} s", STALL_MAX.as_secs());
+                let next =
+                    "see `trine cache plan` and `trine cluster warnings`, and repeat the command";
+                return Err(Failure::new(
+                    Exit::TimedOut,
+                    "timeout",
+                    "the change is not complete",
+                    why,
+                    next,
+                ));
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+        let map: CacheShards = self.client.call(self.call.clone()).await?;
+        let before = self.seen.map_or(map.version, |(version, _)| version);
+        self.seen =
+            self.seen.filter(|_| map.version <= before).or(Some((map.version, Instant::now())));
+        let ended = map.moves.iter().filter(|it| it.ended.is_some() && it.index > before);
+        let ended: Vec<SlotMove> = ended.cloned().collect();
+        ended.iter().for_each(|it| output::message(&describe(it)));
+        Ok((map, ended))
+    }
+}
+
+pub(super) fn describe(
+    SlotMove { from, to, slots, purpose, ended, cancelled, .. }: &SlotMove,
+) -> String {
+    let count: u16 = slots.iter().map(|[first, last]| last - first + 1).sum();
+    let state = match (ended, cancelled) {
+        (None, _) => "running".to_owned(),
+        (Some(_), None) => "done".to_owned(),
+        (Some(_), Some(why)) => format!("cancelled, because {why}"),
+    };
+    let plural = if count == 1 { "" } else { "s" };
+    format!("{count} slot{plural} from shard {from} to shard {to} ({purpose}): {state}")
+}
+
+pub(super) async fn move_slots(
+    client: &Client,
+    (first, last): (u16, u16),
+    to: u16,
+) -> Result<(), Failure> {
+    let call = Call::new(Method::POST, &["v1", "cache", "moves"]);
+    let mut progress = Progress {
+        client,
+        call: call.json(&SlotMoveStart { slots: [first, last], to }),
+        seen: None,
+    };
+    loop {
+        let (map, ended) = progress.next().await?;
+        let has_all = |[from, until]: &[u16; 2]| *from <= first && last <= *until;
+        if let Some(shard) =
+            map.shards.iter().find(|it| it.id == to && it.slots.iter().any(has_all))
+        {
+            output::result(shard, &format!("shard {to} has the slots {first}-{last}"));
+            return Ok(());
+        }
+        let mut own = ended.into_iter().filter(|it| it.to == to && it.purpose == "operator");
+        if let Some(why) = own.find_map(|it| it.cancelled) {
+            let next =
+                "`trine cache shards` shows where the slots are; repeat the command to go on";
+            return Err(Failure::new(
+                Exit::Conflict,
+                "conflict",
+                "a move was cancelled",
+                why,
+                next,
+            ));
+        }
+    }
+}
+
+pub(super) async fn run_drain(client: &Client, node: &str, cancel: bool) -> Result<(), Failure> {
+    let map = drain(client, node, !cancel).await?;
+    let state = if cancel { "is not drained any more" } else { "has no store in any shard" };
+    output::result(&map, &format!("{node} {state}"));
+    Ok(())
+}
+
+/// Begins a drain and waits for its end, or cancels it. `node` is a name or an id.
+pub(super) async fn drain(
+    client: &Client,
+    node: &str,
+    is_draining: bool,
+) -> Result<CacheShards, Failure> {
+    let (name, method) =
+        (node_name(client, node).await?, if is_draining { Method::PUT } else { Method::DELETE });
+    let mut progress =
+        Progress { client, call: Call::new(method, &["v1", "cache", "drains", node]), seen: None };
+    let mut steps = Vec::new();
+    loop {
+        let (map, _) = progress.next().await?;
+        let mut stores = map.shards.iter().flat_map(|shard| {
+            shard
+                .replicas
+                .iter()
+                .map(|it| &it.store)
+                .chain(shard.primary.iter().map(|it| &it.store))
+        });
+        if map.draining.contains(&name) == is_draining
+            && !(is_draining && stores.any(|it| runs_on(it, &name)))
+        {
+            return Ok(map);
+        }
+        // Most steps are over before they could be shown. One that lasts explains the wait.
+        let plan: CachePlan = client.call(Call::get(&["v1", "cache", "plan"])).await?;
+        for step in plan.steps.into_iter().filter(|step| step.starts_with("wait")) {
+            if !steps.contains(&step) {
+                output::message(&format!("note: the planner must {step}"));
+                steps.push(step);
+            }
+        }
+    }
+}

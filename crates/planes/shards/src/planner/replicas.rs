@@ -1,0 +1,82 @@
+//! Keeps the stores of each shard complete. A store is added first, and another is removed only when enough are in sync.
+
+use super::{Action, Cluster, Reason, Step};
+use crate::{Shard, ShardId, StoreName, placement::Spares};
+use base::Duration;
+
+impl Cluster<'_> {
+    /// `possible` is the number of replicas for which the cache has nodes.
+    pub(super) fn place(
+        &self,
+        (id, shard): (ShardId, &Shard),
+        possible: usize,
+        spares: &mut Spares,
+    ) -> Option<Step> {
+        let step = |stores, reason| Step { action: Action::Place { shard: id, stores }, reason };
+        let (replicas, working) =
+            (usize::from(self.map.policy(shard).replicas), self.working(shard).count());
+        let is_retiring = self.map.goals.retiring.contains(&id);
+        if working <= replicas
+            && (!is_retiring || working == 0)
+            && let Some(spare) = spares.take(&shard.stores)
+        {
+            return Some(step([&shard.stores[..], &[spare]].concat(), Reason::TooFewReplicas));
+        }
+        // A store that is gone may be the only one with the keys.
+        let primary = shard.primary.filter(|_| !self.failed.contains(&id))?.store;
+        let synced: Vec<_> =
+            self.working(shard).filter(|store| shard.in_sync.contains(store)).collect();
+        if self.is_draining(primary) && !is_retiring {
+            let to = *synced.iter().find(|store| self.is_up_for(**store, Duration::ZERO))?;
+            let action = Action::HandOver { shard: id, to };
+            return Some(Step { action, reason: Reason::Draining(primary) });
+        }
+        let without = |surplus| shard.stores.iter().copied().filter(|it| *it != surplus).collect();
+        for store in shard.replicas().filter(|store| self.is_gone(shard, *store)) {
+            if self.is_abolished(shard, store)
+                || synced.len() >= replicas && !self.is_draining(store)
+            {
+                return Some(step(without(store), Reason::Gone(store)));
+            }
+            if self.is_draining(store) && synced.len() >= possible {
+                return Some(step(without(store), Reason::Draining(store)));
+            }
+        }
+        // The newest store was added to replace another one, so it gets its time.
+        let newest = *shard.stores.last()?;
+        let is_syncing = newest != primary
+            && !synced.contains(&newest)
+            && self.is_up_for(newest, Duration::ZERO);
+        let surplus = self.surplus(shard, &shard.stores, spares)?;
+        (synced.len() >= replicas && working > replicas + 1 && !is_syncing)
+            .then(|| step(without(surplus), Reason::TooManyReplicas))
+    }
+
+    /// The first shard of a cache that stays, and lacks a store.
+    pub(super) fn incomplete(&self, cache: &str) -> Option<&Shard> {
+        let mut kept =
+            self.map.shards_of(cache).filter(|(id, _)| !self.map.goals.retiring.contains(id));
+        let lacks =
+            |shard: &Shard| self.working(shard).count() <= self.map.policy(shard).replicas.into();
+        kept.find(|(_, shard)| lacks(shard)).map(|(_, shard)| shard)
+    }
+
+    /// The replica that a shard with these stores can best do without: one that is not in sync, or that an incomplete shard
+    /// can use, or that shares its zone, or whose node has no spare; or else the oldest. A new store counts as in sync.
+    pub(super) fn surplus(
+        &self,
+        shard: &Shard,
+        stores: &[StoreName],
+        spares: &Spares,
+    ) -> Option<StoreName> {
+        let taken = self.incomplete(&shard.cache).map_or(&[][..], |other| &other.stores);
+        let rank = |store: &StoreName| {
+            let is_synced = shard.in_sync.contains(store) || !shard.stores.contains(store);
+            let in_zone =
+                stores.iter().filter(|it| spares.zone(it.node) == spares.zone(store.node));
+            let is_useless = taken.iter().any(|other| other.node == store.node);
+            (is_synced, is_useless, in_zone.count() == 1, spares.has_on(store.node))
+        };
+        stores.iter().copied().filter(|store| !shard.is_primary(*store)).min_by_key(rank)
+    }
+}

@@ -1,0 +1,72 @@
+//! Each rule of the moves of slots in the cache mode `auto`, left out.
+
+use super::{
+    Edit, Mutation,
+    Test::{Shards, Sim},
+};
+
+const COMMAND: &str = "crates/planes/shards/src/command.rs";
+const MAP: &str = "crates/planes/shards/src/moves.rs";
+const STORE: &str = "crates/cache/store/src/cluster/moves.rs";
+const IMPORT: &str = "crates/cache/store/src/cluster/moves/import.rs";
+
+const CANCELLED: &str = "promoted.zip(self.moves.of(id))";
+
+pub const MUTATIONS: &[Mutation] = &[
+    Mutation {
+        name: "move-keeps-old-keys",
+        edits: &[Edit {
+            file: IMPORT,
+            text: "self.drop_foreign(&slots);",
+            replacement: "let _ = slots;",
+        }],
+        test: Sim("cache_moves", "second_attempt_starts_without_the_keys_of_the_first"),
+        finding: "violation",
+    },
+    Mutation {
+        name: "move-pause-ends-by-timeout",
+        edits: &[Edit {
+            file: STORE,
+            text: "self.has_pause_ended = true;",
+            replacement: "self.pause_slots(None);",
+        }],
+        test: Sim("cache_moves", "source_stays_paused_while_it_is_cut_off"),
+        finding: "one writer",
+    },
+    Mutation {
+        name: "move-raises-no-floor",
+        edits: &[Edit {
+            file: MAP,
+            text: "target.floor = target.floor.max(Some(position));",
+            replacement: "",
+        }],
+        test: Sim("cache_moves", "store_without_the_moved_keys_is_not_promoted"),
+        finding: "succession",
+    },
+    Mutation {
+        name: "move-survives-new-source",
+        edits: &[Edit {
+            file: COMMAND,
+            text: CANCELLED,
+            replacement: "promoted.zip(self.moves.of(id).filter(|it| it.1.to == id))",
+        }],
+        test: Sim("cache_moves", "handover_during_the_pause_cancels_the_move"),
+        finding: "violation",
+    },
+    Mutation {
+        name: "move-survives-new-target",
+        edits: &[Edit {
+            file: COMMAND,
+            text: CANCELLED,
+            replacement: "promoted.zip(self.moves.of(id).filter(|it| it.1.from == id))",
+        }],
+        test: Shards("moves", "late_commit_gives_no_slots_to_a_successor"),
+        finding: "a primary lacks imported keys",
+    },
+    Mutation {
+        name: "move-drops-keys-before-leading",
+        edits: &[Edit { file: STORE, text: "self.may_change_keys() && ", replacement: "" }],
+        test: Sim("cache_moves", "moved_keys_survive_a_power_loss_of_all_nodes"),
+        finding: "violation",
+    },
+];

@@ -16,7 +16,7 @@ use shards::StoreName;
 use std::{
     collections::BTreeMap,
     io,
-    net::SocketAddr,
+    net::{Ipv4Addr, SocketAddr},
     os::unix::net::UnixStream,
     sync::{Mutex, PoisonError},
 };
@@ -64,6 +64,9 @@ pub(crate) async fn dial(
     (from, to): (u8, StoreName),
     opened: impl FnOnce(io::Result<UnixStream>),
 ) {
+    if to.node == peers.host.id() {
+        return opened(connect_locally(peers, from, to));
+    }
     let mut step = Step::Connect;
     let result =
         timeout(peers.handshake_timeout, Box::pin(introduce(peers, from, to, &mut step))).await;
@@ -75,6 +78,16 @@ pub(crate) async fn dial(
         }
         Err(error) => opened(Err(error)),
     }
+}
+
+/// Slots can move between two primaries of one node.
+fn connect_locally(peers: &PeerContext, from: u8, to: StoreName) -> io::Result<UnixStream> {
+    let mailbox = peers.stores.mailbox(to.number).ok_or(io::ErrorKind::NotFound)?;
+    let (near, far) = UnixStream::pair()?;
+    near.set_nonblocking(true).and(far.set_nonblocking(true))?;
+    let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
+    mailbox.send(Mail::Store(StoreName { number: from, ..to }, address, far));
+    Ok(near)
 }
 
 async fn introduce(

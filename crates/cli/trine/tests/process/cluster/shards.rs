@@ -166,6 +166,15 @@ fn cache_grows_moves_slots_and_shrinks() {
 }
 
 #[test]
+fn slots_move_between_the_stores_of_one_node() {
+    let mut cluster = Cluster::on_loopback(1).with_cache("").started();
+    await_sync(&mut cluster);
+    write_round(&cluster, 1);
+    json(&cluster, 0, "cache move 0-8191 --to 1");
+    write_round(&cluster, 2);
+}
+
+#[test]
 fn shard_with_an_empty_store_waits_for_the_operator() {
     let mut cluster = started("--cache-persist never");
     let shard = json(&cluster, 0, "cache shards")["shards"][0].clone();

@@ -1,7 +1,7 @@
 //! The duties of the consensus leader: it keeps the list of voters current, and carries out the planner's steps.
 
 use crate::{
-    Action, Cause, Command, Effect, Map, Notice, SILENCE, Shards, Step,
+    Action, Command, Effect, Map, Notice, SILENCE, Shards, Step,
     map::is_majority,
     planner::{self, Cluster, Node},
     primary::PROPOSE_AGAIN,
@@ -47,13 +47,11 @@ impl Shards {
         self.leading = Some(Leader { steps, ..leader });
     }
 
-    /// Treats a node that has handed over since the map `before` like one that has just started, unless the planner
-    /// wanted that. Otherwise the next plan would undo the handover of an operator.
+    /// Treats a node that has lost a primary since the map `before` like one that has just started, unless the planner
+    /// wanted that. Otherwise the next plan would undo the handover of an operator, or choose a node that has just died.
     pub(crate) fn postpone_balancing(&mut self, before: &Map) {
         for (id, shard) in &self.map.shards {
-            let Some(primary) = shard.primary.filter(|it| it.cause == Cause::Handover) else {
-                continue;
-            };
+            let Some(primary) = shard.primary else { continue };
             let action = Action::HandOver { shard: *id, to: primary.store };
             let mut planned = self.leading.iter().flat_map(|leader| &leader.steps);
             if before.shards.get(id).is_some_and(|old| old.epoch != shard.epoch)

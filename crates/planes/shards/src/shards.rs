@@ -39,7 +39,7 @@ pub struct Settings {
 pub(crate) struct Peer {
     pub(crate) generation: Option<HybridTime>,
     pub(crate) is_up: bool,
-    /// Time of its last start, end or unplanned handover, as this node has seen it.
+    /// Time of its last start, end or unplanned loss of a primary, as this node has seen it.
     pub(crate) since: Instant,
     pub(crate) announcement: Announcement,
     /// Version of the map in its last message.

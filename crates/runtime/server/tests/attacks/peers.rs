@@ -30,7 +30,7 @@ async fn closed(mut stream: TcpStream) {
 
 #[tokio::test]
 async fn junk_on_peer_port_ends_only_its_connection() {
-    let (target, peer) = target(Limits::default()).await;
+    let (target, peer) = Box::pin(target(Limits::default())).await;
     let hello = [0x16, 3, 1, 0xff, 0xff, 1, 0, 0xff, 0xfb];
     for junk in [&b"GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n"[..], b"TRNP\x01D", &hello, &[0; 4096]]
     {
@@ -45,7 +45,7 @@ async fn junk_on_peer_port_ends_only_its_connection() {
 #[tokio::test]
 async fn silent_peer_connection_times_out() {
     let limits = Limits { peer_handshake_timeout: SHORT, ..Limits::default() };
-    let (target, peer) = target(limits).await;
+    let (target, peer) = Box::pin(target(limits)).await;
     let stream = TcpStream::connect(peer).await.expect("it listens");
     closed(stream).await;
     assert_eq!(target.rejected(server::limits::PEER_HANDSHAKE_TIMEOUT).await, 1);
@@ -55,7 +55,7 @@ async fn silent_peer_connection_times_out() {
 #[tokio::test]
 async fn surplus_peer_handshakes_close_oldest() {
     let limits = Limits { peer_handshakes_max: 3, ..Limits::default() };
-    let (target, peer) = target(limits).await;
+    let (target, peer) = Box::pin(target(limits)).await;
     let mut waiting = Vec::new();
     for _ in 0..5 {
         waiting.push(TcpStream::connect(peer).await.expect("it listens"));

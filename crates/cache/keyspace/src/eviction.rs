@@ -155,9 +155,13 @@ impl Keyspace {
         self.heap_size() > self.max_memory && self.evictable() == 0
     }
 
-    /// Number of keys that the policy may evict.
+    /// Whether the policy may evict each of the present keys.
     #[must_use]
-    pub fn evictable(&self) -> usize {
+    pub fn evicts_any_key(&self) -> bool {
+        self.eviction != NoEviction && self.evictable() == self.len()
+    }
+
+    fn evictable(&self) -> usize {
         match self.eviction {
             NoEviction => 0,
             policy if policy.needs_expiry() => self.expiring(),

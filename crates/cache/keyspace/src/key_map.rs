@@ -116,6 +116,7 @@ impl KeyMap {
 
     /// Removes all keys of a slot, and returns their table.
     pub fn take_slot(&mut self, slot: u16) -> Table<Value> {
+        self.earliest_expiry[usize::from(slot)] = NEVER;
         self.update(slot, |table, _| std::mem::take(table))
     }
 

@@ -118,6 +118,20 @@ fn flush_of_either_side_cancels_the_move() {
     }
 }
 
+#[test]
+fn move_that_does_not_fit_evicts_nothing() {
+    let mut world = start(29, layout(Acks::Primary));
+    let from = owner(&world, 0);
+    let ([source, _], [target, _]) = (stores(&world, from), stores(&world, (from + 1) % 3));
+    world.command_store(source, "SETRANGE {key0}large 4000000 x");
+    world.command_store(target, "CONFIG SET maxmemory 3mb maxmemory-policy allkeys-lru");
+    world.run(seconds(1));
+    begin(&mut world);
+    await_end(&mut world);
+    assert_eq!(map(&world).moves.ended[0].obstacle, Some(shards::Obstacle::Memory));
+    assert_eq!(finish(world).lost, 0);
+}
+
 fn busy_world(seed: u64) -> World {
     start(seed, CacheLayout { clients: 32, ..layout(Acks::Primary) })
 }

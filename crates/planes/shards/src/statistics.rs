@@ -43,7 +43,7 @@ pub struct Load {
     pub version: LogIndex,
     /// Time since its last report.
     pub period: Duration,
-    /// Whether it can make room by evicting keys.
+    /// Whether it may evict each of its keys.
     pub evicts: bool,
     /// All its slots together.
     pub total: SlotLoad,
@@ -119,6 +119,11 @@ impl Statistics {
     /// The load of each slot of a cache; empty before the first report.
     pub(crate) fn slots(&self, cache: &str) -> &[SlotLoad] {
         self.slots.get(cache).map_or(&[], Vec::as_slice)
+    }
+
+    /// Whether every key of a cache may be evicted, so that any shard can make room for any slots.
+    pub(crate) fn evicts(&self, map: &Map, cache: &str) -> bool {
+        map.shards_of(cache).all(|(id, _)| self.shards.get(&id).is_some_and(|it| it.evicts))
     }
 
     pub(crate) fn total(&self, shard: &Shard) -> SlotLoad {

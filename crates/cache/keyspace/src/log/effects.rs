@@ -46,28 +46,23 @@ impl Effects {
 
     /// Records the effect of a command that has changed something.
     pub fn record(&mut self, command: &Command, args: Arguments<'_>) {
-        if !self.has_reader || self.is_suppressed {
+        if !self.has_reader {
             return self.discard();
         }
-        self.begin(self.named_len.max(1));
-        let start = self.log.len();
-        if self.named_len == 0 {
-            write_command(&mut self.log, args.iter_from(0));
-        } else {
-            self.log.append(&mut self.named);
-            self.named_len = 0;
+        // In a cluster, all keys of a command have the same slot. Its next owner also needs the suppressed effects.
+        let key = || Some(&args[command.keys_in(args).first()?.0]);
+        let append = |log: &mut Vec<u8>, named: &[u8]| match named {
+            [] => write_command(log, args.iter_from(0)),
+            _ => log.extend_from_slice(named),
+        };
+        if let Some(exported) = exported(&mut self.export, key) {
+            append(exported, &self.named);
         }
-        // In a cluster, all keys of a command have the same slot.
-        self.export_since(start, || Some(&args[command.keys_in(args).first()?.0]));
-    }
-
-    /// Copies the end of the log, if the slot of `key` is being exported.
-    fn export_since<'a>(&mut self, start: usize, key: impl FnOnce() -> Option<&'a [u8]>) {
-        if let Some((slots, exported)) = self.export.as_deref_mut()
-            && key().is_some_and(|key| slots.contains(slots::slot(key)))
-        {
-            exported.extend_from_slice(&self.log[start..]);
+        if !self.is_suppressed {
+            self.begin(self.named_len.max(1));
+            append(&mut self.log, &self.named);
         }
+        self.discard();
     }
 
     /// Records a `DEL` for a key that the store has removed on its own, for example because the key expired. In the log, the
@@ -81,22 +76,22 @@ impl Effects {
     where
         I: IntoIterator<Item = &'a [u8], IntoIter: Clone>,
     {
-        let start = self.record_command(args);
-        self.export_since(start, || Some(key));
+        let args = args.into_iter();
+        if let Some(exported) = exported(&mut self.export, || Some(key)) {
+            write_command(exported, args.clone());
+        }
+        self.record_command(args);
     }
 
-    /// Appends a command to the log, and returns its start.
-    pub fn record_command<'a, I>(&mut self, args: I) -> usize
+    /// Appends a command to the log.
+    pub fn record_command<'a, I>(&mut self, args: I)
     where
         I: IntoIterator<Item = &'a [u8], IntoIter: Clone>,
     {
-        if !self.has_reader {
-            return self.log.len();
+        if self.has_reader {
+            self.begin(1);
+            write_command(&mut self.log, args.into_iter());
         }
-        self.begin(1);
-        let start = self.log.len();
-        write_command(&mut self.log, args.into_iter());
-        start
     }
 
     /// Discards the replacements for the current command, for example because the command has changed nothing.
@@ -139,6 +134,15 @@ impl Effects {
         self.log.drain(..self.group);
         self.group = 0;
     }
+}
+
+/// The effects for the next owner, if the slot of `key` is being exported.
+fn exported<'a, 'k>(
+    export: &'a mut Option<Box<(SlotSet, Vec<u8>)>>,
+    key: impl FnOnce() -> Option<&'k [u8]>,
+) -> Option<&'a mut Vec<u8>> {
+    let (slots, exported) = export.as_deref_mut()?;
+    slots.contains(slots::slot(key()?)).then_some(exported)
 }
 
 /// Encodes a command as clients send it.

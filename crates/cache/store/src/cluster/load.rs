@@ -71,7 +71,7 @@ impl StoreState {
         Load {
             version: shard.version,
             period,
-            evicts: keyspace.evictable() * 2 > keyspace.len(),
+            evicts: keyspace.evicts_any_key(),
             total,
             slots: listed.take(LISTED_SLOTS_MAX).map(load).collect(),
             hot_key: hottest.map_or(Vec::new(), |hot| {

@@ -3,7 +3,7 @@
 //! ```text
 //!  target                               source
 //!    REPLCONF import ID  ──────────────▶  takes a snapshot of the slots, and records their later effects
-//!    drops its old keys  ◀──────────────  +OK
+//!    drops its old keys  ◀──────────────  their size, which the target must have room for
 //!    applies, logs       ◀──────────────  the keys as commands, #check
 //!    REPLCONF imported   ──────────────▶  (once the target's disk and replicas have everything)
 //!    applies, logs       ◀──────────────  the effects, #check; repeated until few are left

@@ -56,9 +56,10 @@ fn configure(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             "import" => {
                 let (store, id) =
                     context.session.store.zip(value.parse().ok()).ok_or(CommandError::Syntax)?;
-                context
-                    .state
-                    .accept_import((context.session.caller.client, store), LogIndex(id))?;
+                let client = context.session.caller.client;
+                let bytes = context.state.accept_import((client, store), LogIndex(id))?;
+                context.reply.integer(bytes as i64);
+                return Ok(());
             }
             // Like `ACK`, it has no reply.
             "imported" if context.session.store.is_some() => {

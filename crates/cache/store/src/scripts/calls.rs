@@ -154,10 +154,13 @@ fn check_slot(
     command: &Command,
     args: Arguments<'_>,
 ) -> Result<(), CommandError> {
+    let has_written = state.scripts.running.as_ref().is_some_and(|running| running.has_written);
     let slot = session.check_slot(command, args, state).map_err(|redirect| match redirect {
         Redirect::ClusterDown => {
             "ERR Script attempted to execute a command while the cluster is down"
         }
+        // A client that repeats the script would repeat its writes.
+        Redirect::Moving if has_written => "ERR Script attempted to access a slot that is moving",
         Redirect::Moving => "TRYAGAIN Script attempted to access a slot that is moving",
         _ => "ERR Script attempted to access a non local key in a cluster node",
     })?;

@@ -29,24 +29,35 @@ struct Progress<'a> {
 }
 
 impl Progress<'_> {
+    /// Waits before each request except the first.
+    async fn pause(&self) -> Result<(), Failure> {
+        let Some((_, since)) = self.seen else { return Ok(()) };
+        if since.elapsed() > STALL_MAX {
+            let why = format!("the map has not changed for {} s", STALL_MAX.as_secs());
+            let next =
+                "see `trine cache plan` and `trine cluster warnings`, and repeat the command";
+            return Err(Failure::new(
+                Exit::TimedOut,
+                "timeout",
+                "the change is not complete",
+                why,
+                next,
+            ));
+        }
+        sleep(POLL_INTERVAL).await;
+        Ok(())
+    }
+
     /// The next map, and the moves that have ended since the last one.
     async fn next(&mut self) -> Result<(CacheShards, Vec<SlotMove>), Failure> {
-        if let Some((_, since)) = self.seen {
-            if since.elapsed() > STALL_MAX {
-                let why = format!("the map has not changed for {} s", STALL_MAX.as_secs());
-                let next =
-                    "see `trine cache plan` and `trine cluster warnings`, and repeat the command";
-                return Err(Failure::new(
-                    Exit::TimedOut,
-                    "timeout",
-                    "the change is not complete",
-                    why,
-                    next,
-                ));
+        let map: CacheShards = loop {
+            self.pause().await?;
+            match self.client.call(self.call.clone()).await {
+                // The change has begun, and the next leader goes on with it.
+                Err(failure) if self.seen.is_some() && failure.code() == "no-leader" => {}
+                result => break result?,
             }
-            sleep(POLL_INTERVAL).await;
-        }
-        let map: CacheShards = self.client.call(self.call.clone()).await?;
+        };
         let before = self.seen.map_or(map.version, |(version, _)| version);
         self.seen =
             self.seen.filter(|_| map.version <= before).or(Some((map.version, Instant::now())));

@@ -37,7 +37,7 @@ struct Weighed<'a> {
     share: usize,
     load: SlotLoad,
     capacity: u64,
-    /// Memory that moves may still fill.
+    /// Memory that the next move may fill.
     room: u64,
     /// In thousandths.
     fullness: u64,
@@ -93,13 +93,15 @@ impl Cluster<'_> {
         let slots_up_to =
             |weight| (u128::from(weight) * u128::from(SLOTS) / u128::from(all.max(1))) as usize;
         let (mut shards, mut before) = (Vec::new(), 0);
+        let evicts = self.statistics.evicts(self.map, cache);
         for (id, shard) in self.map.shards_of(cache) {
             let reported =
                 self.statistics.shards.get(&id).filter(|_| !self.failed.contains(&id))?;
             let (load, capacity) = (self.statistics.total(shard), self.capacity(shard));
             let share = slots_up_to(before + weight(id, shard)) - slots_up_to(before);
             before += weight(id, shard);
-            let room = self.usable_bytes(shard, reported.evicts).saturating_sub(load.bytes);
+            let usable = self.usable_bytes(shard);
+            let room = usable.saturating_sub(load.bytes).max(if evicts { usable / 2 } else { 0 });
             let (slots, fullness) =
                 (shard.slots_len(), self.statistics.fullness(id, shard, (capacity, all)));
             shards.push(Weighed {
@@ -317,8 +319,13 @@ impl Balancer<'_> {
             let mut targets = self.shards.iter().filter(|it| it.id != source.id && it.share > 0);
             source.slots > source.share && targets.any(|it| self.even_slots(source, it).is_some())
         };
-        if self.shards.iter().any(|it| is_moving(it) || could_give(it)) {
+        if self.shards.iter().any(is_moving) {
             return None;
+        }
+        if let Some(source) = self.shards.iter().find(|it| could_give(it)) {
+            let last = self.cluster.map.moves.ended.iter().rfind(|it| it.moved.from == source.id);
+            let reason = Reason::Cancelled(last?.obstacle?);
+            return Some(Step { action: Action::Postpone(source.id), reason });
         }
         Some(match self.shards.iter().find(|it| self.cluster.map.goals.retiring.contains(&it.id)) {
             Some(left) => {

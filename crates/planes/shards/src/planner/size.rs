@@ -78,17 +78,13 @@ impl Cluster<'_> {
 
     /// Empties a shard, if the others have the memory for its keys.
     fn retire(&self, id: ShardId, kept: &[(ShardId, &Shard)]) -> Option<Step> {
-        let (mut bytes, mut room) = (0, 0_u64);
+        let (mut bytes, mut room) = (0, 0);
         for (other, shard) in kept {
-            let evicts = self.statistics.shards.get(other)?.evicts;
+            self.statistics.shards.get(other)?;
             bytes += self.statistics.total(shard).bytes;
-            room = room.saturating_add(if *other == id {
-                0
-            } else {
-                self.usable_bytes(shard, evicts)
-            });
+            room += if *other == id { 0 } else { self.usable_bytes(shard) };
         }
-        Some(if bytes <= room {
+        Some(if bytes <= room || self.statistics.evicts(self.map, &self.map.shards[&id].cache) {
             Step { action: Action::Retire(id), reason: Reason::TooFewStores }
         } else {
             Step { action: Action::Postpone(id), reason: Reason::TooLittleMemory }
@@ -149,7 +145,7 @@ impl Cluster<'_> {
     }
 
     /// The memory that moves may fill. The rest is left to the clients.
-    pub(super) fn usable_bytes(&self, shard: &Shard, evicts: bool) -> u64 {
-        if evicts { u64::MAX } else { self.capacity(shard) / 5 * 4 }
+    pub(super) fn usable_bytes(&self, shard: &Shard) -> u64 {
+        self.capacity(shard) / 5 * 4
     }
 }

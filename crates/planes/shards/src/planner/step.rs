@@ -1,7 +1,8 @@
 //! What the planner wants, and why.
 
 use crate::{
-    Command, Lineage, Map, Move, NewShard, Policy, Purpose, SLOTS, ShardChange, ShardId, StoreName,
+    Command, Lineage, Map, Move, NewShard, Obstacle, Policy, Purpose, SLOTS, ShardChange, ShardId,
+    StoreName,
 };
 use base::NodeId;
 use std::{fmt, sync::Arc};
@@ -67,7 +68,7 @@ pub enum Action {
     EndDrain(NodeId),
     /// Begin this move.
     Move(Move),
-    /// Nothing, although this shard should be emptied.
+    /// Nothing, although this shard should give slots away.
     Postpone(ShardId),
 }
 
@@ -98,6 +99,8 @@ pub enum Reason {
     Done,
     /// The other shards cannot take the keys.
     TooLittleMemory,
+    /// The last move of the shard has met this obstacle.
+    Cancelled(Obstacle),
     /// The purpose of the move.
     Move(Purpose),
 }
@@ -183,7 +186,7 @@ impl Step {
             Action::EndResize(cache) => format!("stop resizing the cache {cache}"),
             Action::EndDrain(node) => format!("stop draining {}", name(*node)),
             Action::Move(moved) => format!("move {moved}"),
-            Action::Postpone(shard) => format!("wait with emptying shard {shard}"),
+            Action::Postpone(shard) => format!("wait with the slots of shard {shard}"),
             Action::HandOver { shard, to } => format!("hand shard {shard} over to {}", store(to)),
         };
         let reason = match &self.reason {
@@ -201,6 +204,7 @@ impl Step {
             Reason::TooLittleMemory => {
                 "the other shards have too little memory: add a node, or raise `--cache-max-memory`"
             }
+            Reason::Cancelled(obstacle) => &format!("their last move was cancelled: {obstacle}"),
             Reason::Move(purpose) => purpose.describe(),
         };
         format!("{action}, because {reason}")

@@ -87,12 +87,12 @@ impl StoreState {
         matches!(side, Some(Side::Source(export)) if export.client == Some(client))
     }
 
-    /// `REPLCONF IMPORT ID`. Only the primary of the target shard may send it, and only once.
+    /// `REPLCONF IMPORT ID`. Only the primary of the target shard may send it, and only once. Returns the size of the slots.
     pub fn accept_import(
         &mut self,
         (client, store): (ClientId, StoreName),
         id: MoveId,
-    ) -> Result<(), CommandError> {
+    ) -> Result<usize, CommandError> {
         let is_target =
             self.shard().filter(|member| member.leading().is_some()).is_some_and(|it| {
                 let map = &it.topology.view.map;
@@ -101,7 +101,8 @@ impl StoreState {
         let is_known = is_target && self.transfer().is_some_and(|transfer| transfer.id == id);
         let export = self.export().filter(|export| is_known && export.client.is_none());
         export.ok_or("ERR this store does not export these slots")?.client = Some(client);
-        Ok(())
+        let slots = self.transfer().map(|transfer| transfer.slots.clone()).unwrap_or_default();
+        Ok(slots.iter().map(|slot| self.keyspace.slot_bytes(slot)).sum())
     }
 
     /// `REPLCONF IMPORTED`, which answers a check.

@@ -6,13 +6,14 @@ use super::{
 };
 use crate::{Store, replication::write_command, state::StoreState};
 use base::{Duration, Instant};
-use keyspace::{ClientId, LogReader};
+use keyspace::{ClientId, LogError, LogReader, parse_integer};
 use shards::{Obstacle, Position, StoreName};
 use std::mem;
 
 /// Delay before the next attempt to connect. The source may learn of the move a moment later.
 const RETRY_INTERVAL: Duration = Duration::from_millis(20);
-const ACCEPTED: &[u8] = b"+OK\r\n";
+/// Length of the longest integer reply.
+const ACCEPTANCE_BYTES_MAX: usize = 24;
 
 pub(super) struct Import {
     source: StoreName,
@@ -58,17 +59,32 @@ impl Import {
         if let Phase::Waiting(until) = self.phase { Some(until) } else { None }
     }
 
-    /// Removes a prefix of the input. Fails if the input begins differently.
-    fn take<const N: usize>(
-        &mut self,
-        prefixes: [&'static [u8]; N],
-    ) -> Result<Option<&'static [u8]>, Obstacle> {
-        if let Some(prefix) = prefixes.into_iter().find(|prefix| self.input.starts_with(prefix)) {
-            self.input.drain(..prefix.len());
-            return Ok(Some(prefix));
+    /// Removes the source's answer, which is the size of the slots. Fails if the source has refused.
+    fn take_size(&mut self) -> Result<Option<usize>, ()> {
+        let Some(end) = memchr::memchr(b'\n', &self.input) else {
+            return if self.input.len() < ACCEPTANCE_BYTES_MAX { Ok(None) } else { Err(()) };
+        };
+        let line: Vec<u8> = self.input.drain(..=end).collect();
+        let size = line.trim_ascii_end().strip_prefix(b":").and_then(parse_integer);
+        size.and_then(|size| usize::try_from(size).ok()).map(Some).ok_or(())
+    }
+
+    /// Removes the marker at the beginning of the input, once it is complete.
+    fn take_marker(&mut self) -> Result<Option<&'static str>, Obstacle> {
+        let markers = [CHECK, END];
+        if let Some(marker) = markers.into_iter().find(|it| self.input.starts_with(it.as_bytes())) {
+            self.input.drain(..marker.len());
+            return Ok(Some(marker));
         }
-        let is_incomplete = prefixes.iter().any(|prefix| prefix.starts_with(&self.input));
+        let is_incomplete = markers.iter().any(|it| it.as_bytes().starts_with(&self.input));
         if is_incomplete { Ok(None) } else { Err(Obstacle::Malformed) }
+    }
+}
+
+fn obstacle(error: LogError) -> Obstacle {
+    match error {
+        LogError::Refused { error, .. } if error.starts_with("OOM") => Obstacle::Memory,
+        LogError::Refused { .. } | LogError::Malformed => Obstacle::Malformed,
     }
 }
 
@@ -132,10 +148,11 @@ impl StoreState {
             return;
         }
         if matches!(import.phase, Phase::Asking) {
-            match import.take([ACCEPTED]) {
-                Ok(Some(_)) => self.begin_import(),
-                Ok(None) => return,
-                Err(_) => return self.lose_source(),
+            let Ok(size) = import.take_size() else { return self.lose_source() };
+            let Some(size) = size else { return };
+            self.begin_import();
+            if size > self.room() {
+                return self.fail_transfer(Obstacle::Memory);
             }
         }
         self.transfer().filter(|_| !bytes.is_empty()).into_iter().for_each(|it| it.active_at = now);
@@ -158,6 +175,13 @@ impl StoreState {
         }
     }
 
+    /// The memory that an import may take. One that does not fit would evict all other keys before it fails.
+    fn room(&self) -> usize {
+        let limit = self.keyspace.memory_limit().0.unwrap_or(usize::MAX);
+        let evictable = if self.keyspace.evicts_any_key() { limit / 2 } else { 0 };
+        limit.saturating_sub(self.keyspace.heap_size()).max(evictable)
+    }
+
     fn apply_import(&mut self) -> Result<(), Obstacle> {
         let may_change = self.may_change_keys();
         let Self { cluster, keyspace, replication, .. } = self;
@@ -170,16 +194,16 @@ impl StoreState {
             return Err(if may_change { Obstacle::Flush } else { Obstacle::Promotion });
         }
         while let Phase::Receiving(reader) = &mut import.phase {
-            let read = reader.apply(keyspace, &import.input).map_err(|_| Obstacle::Malformed)?;
+            let read = reader.apply(keyspace, &import.input).map_err(obstacle)?;
             import.input.drain(..read);
             keyspace.check_memory().map_err(|_| Obstacle::Memory)?;
             if !import.input.starts_with(b"#") {
                 break;
             }
-            let Some(marker) = import.take([CHECK.as_bytes(), END.as_bytes()])? else { break };
+            let Some(marker) = import.take_marker()? else { break };
             import.check = Some(Check::New);
             replication.ask_for_offsets();
-            if marker == END.as_bytes() {
+            if marker == END {
                 import.phase = Phase::Ended;
                 // The source may send clients here before this store knows that it is the owner.
                 let slots = slots.clone();

@@ -164,6 +164,7 @@ fn source_stays_paused_while_it_is_cut_off() {
         await_end(&mut world);
         world.split_cache(|it| it == source || matches!(it, Endpoint::CacheClient(..16)));
         world.run(seconds(3));
+        assert_eq!(world.violations().first(), None);
         world.heal_cache();
     }
     finish(world);

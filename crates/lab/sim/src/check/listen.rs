@@ -89,6 +89,12 @@ impl Listeners {
                             listeners.record_read(*at, (*client, key), requested, &md5);
                         }
                     }
+                    // It is exempt, but it answers the notification. A later read has nothing to do with that one.
+                    ClientEvent::ConfigReplied { number, outcome: Outcome::FoundStale(_) } => {
+                        if let Some((requested, key)) = reads.remove(&(*client, *number)) {
+                            listeners.record_read(*at, (*client, key), requested, "");
+                        }
+                    }
                     event => listeners.record(*at, (*client, *machine), event),
                 },
                 Event::Down { machine, .. } => {

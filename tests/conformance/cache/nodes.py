@@ -111,9 +111,9 @@ def free_port():
             return port
 
 
-def until(condition):
+def until(condition, seconds=STEP_SECONDS_MAX, pause=0.05):
     """Waits until a condition holds, and returns its value."""
-    end = time.monotonic() + STEP_SECONDS_MAX
+    end = time.monotonic() + seconds
     while True:
         error = None
         try:
@@ -122,8 +122,8 @@ def until(condition):
         except (redis.RedisError, redis.exceptions.RedisClusterException, OSError, subprocess.CalledProcessError) as failed:
             error = failed
         if time.monotonic() > end:
-            raise TimeoutError(f"not reached within {STEP_SECONDS_MAX} s") from error
-        time.sleep(0.05)
+            raise TimeoutError(f"not reached within {seconds} s") from error
+        time.sleep(pause)
 
 
 def expect(found, expected):

@@ -48,6 +48,9 @@ func run() error {
 	}
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(authority)
+	if len(os.Args) > 1 && os.Args[1] == "--write" {
+		return write(pool)
+	}
 	address := "127.0.0.1:" + os.Getenv("REDIS_PORT")
 	connections := []struct {
 		name    string

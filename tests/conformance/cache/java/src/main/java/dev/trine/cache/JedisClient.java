@@ -45,7 +45,7 @@ final class JedisClient implements Client {
                 : RedisClient.builder().hostAndPort(server).clientConfig(config.build()).poolConfig(pool).build();
     }
 
-    private static SSLSocketFactory trusting() throws Exception {
+    static TrustManagerFactory authorities() throws Exception {
         KeyStore authorities = KeyStore.getInstance(KeyStore.getDefaultType());
         authorities.load(null, null);
         try (FileInputStream file = new FileInputStream(Server.AUTHORITY)) {
@@ -53,8 +53,12 @@ final class JedisClient implements Client {
         }
         TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
         trust.init(authorities);
+        return trust;
+    }
+
+    static SSLSocketFactory trusting() throws Exception {
         SSLContext context = SSLContext.getInstance("TLS");
-        context.init(null, trust.getTrustManagers(), null);
+        context.init(null, authorities().getTrustManagers(), null);
         return context.getSocketFactory();
     }
 

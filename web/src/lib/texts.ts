@@ -137,6 +137,7 @@ export const texts = {
   'warning.shard_in_one_zone': ['Shard {shard} runs only in zone {zone}', '分片 {shard} 只运行在可用区 {zone}'],
   'warning.cache_settings_differ': ['{nodes} has other settings than its cache', '{nodes} 的配置与其缓存不同'],
   'warning.spare_stores': ['Stores without slots: {stores}', '缓存实例 {stores} 没有槽'],
+  'warning.hot_slot': ['Slot {slot} is hot', '槽 {slot} 是热点'],
   'warning.service_unhealthy': ['{service} has no healthy instance', '{service} 没有健康实例'],
   'warning.service_disabled': ['{service} has no instance that callers may use', '{service} 没有可供调用的实例'],
   'warning.service_partly': ['{service}: {n} of {of} instances {n|is|are} unhealthy', '{service}：{of} 个实例中有 {n} 个不健康'],

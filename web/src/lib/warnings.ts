@@ -8,7 +8,7 @@ import { texts } from './texts'
 const CACHE_OUTAGES = ['cache-down', 'cache-silent', 'slots-unassigned', 'shard-down', 'owner-down', 'lease-missing', 'shard-read-only', 'cache-disk-failing', 'cache-loading']
 /** Everything works, but would not after the loss of one node. */
 const CACHE_RISKS = ['primaries-on-one-node', 'replica-missing', 'replica-link-down', 'store-down', 'cache-on-one-node',
-  'replicas-lacking', 'no-failover', 'too-few-nodes', 'voters-in-one-zone', 'shard-in-one-zone', 'cache-settings-differ', 'spare-stores']
+  'replicas-lacking', 'no-failover', 'too-few-nodes', 'voters-in-one-zone', 'shard-in-one-zone', 'cache-settings-differ', 'hot-slot', 'spare-stores']
 const RISKS = ['two-voters', 'join-missing', ...CACHE_RISKS]
 
 const first = (warnings: Warning[], kinds: string[]) => kinds.map((kind) => warnings.find((one) => one.kind === kind)).find(Boolean)

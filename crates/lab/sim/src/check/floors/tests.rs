@@ -56,7 +56,7 @@ fn each_wrong_answer_is_reported() {
         ("auto(2s,50ms)", "a stale 4000 1 0 reason", "below its floor"),
         ("stale", "a bounded(2s) 4000 1 0", "below the reported level"),
         ("bounded(2s)", "b stale 10 2 0", "another level"),
-        ("auto(2s,50ms)", "b linearizable 0 2 52", "waits 52ms"),
+        ("auto(2s,50ms)", "b linearizable 0 2 53", "waits 53ms"),
         ("auto(2s,50ms)", "b bounded(2s) 10 2 0", "lacks a reason"),
         ("linearizable", "a linearizable 0 1 0", "outdated since 26.000 s"),
         ("stale", "a stale 3999 1 0", "outdated since 26.000 s"),

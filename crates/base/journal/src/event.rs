@@ -1,6 +1,7 @@
 //! Events: the entries of the journal.
 
-use alloc::sync::Arc;
+use crate::ShardEvent;
+use alloc::{boxed::Box, sync::Arc};
 use base::{ConnectionId, HybridTime, NodeId};
 use core::fmt;
 use serde::{Deserialize, Serialize};
@@ -80,6 +81,10 @@ pub enum Subject {
     Node,
     /// A lock, by its key.
     Lock(Arc<str>),
+    /// A shard of the cache in the mode `auto`, by its number.
+    Shard(u16),
+    /// The caches in the mode `auto` as a whole.
+    Cache,
 }
 
 /// Type of an event.
@@ -240,6 +245,8 @@ pub enum Kind {
         /// Reason why the client counts as gone.
         why: Abandonment,
     },
+    /// An event of the cache in the mode `auto`.
+    Shard(Box<ShardEvent>),
 }
 
 /// Reason why a lease ends before its time without a release.
@@ -265,6 +272,8 @@ impl fmt::Display for Subject {
             Self::Access(name) => write!(f, "access {name}"),
             Self::Lock(key) => write!(f, "lock {key}"),
             Self::Node => f.write_str("node"),
+            Self::Shard(id) => write!(f, "shard {id}"),
+            Self::Cache => f.write_str("cache"),
         }
     }
 }

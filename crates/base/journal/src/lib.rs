@@ -14,8 +14,10 @@ extern crate std;
 
 mod event;
 mod ring;
+mod shard;
 mod slot;
 
 pub use event::{Abandonment, Cause, Event, EventId, Kind, Subject};
 pub use ring::{Journal, merge};
+pub use shard::{Promotion, ShardEvent};
 pub use slot::{FailoverObstacle, OwnerCause};

@@ -123,7 +123,7 @@ fn bytes_of(event: &Event) -> usize {
             namespace.len() + group.len() + data_id.len()
         }
         Subject::Access(name) | Subject::Lock(name) => name.len(),
-        Subject::Connection(_) | Subject::Node => 0,
+        Subject::Connection(_) | Subject::Node | Subject::Shard(_) | Subject::Cache => 0,
     };
     let kind = match &event.kind {
         Kind::Granted { owner: text, .. }
@@ -137,6 +137,7 @@ fn bytes_of(event: &Event) -> usize {
         | Kind::GrayPublished { version: text, .. }
         | Kind::GrayRemoved { version: text, .. }
         | Kind::RolloutStarted { md5: text, .. } => text.len(),
+        Kind::Shard(event) => event.bytes(),
         Kind::InstanceEdited { weight, .. } => weight.as_ref().map_or(0, |text| text.len()),
         Kind::Registered
         | Kind::Deregistered

@@ -1,13 +1,16 @@
 //! Lets operators inspect keys. Inspecting a key does not count as an access to it.
 
 use crate::{
+    double::format_double,
     error::CommandError,
     glob,
     key_map::Cursor,
     keyspace::Keyspace,
+    location::KeyHasher,
     object::Object as _,
     segment::{NEVER, Stored},
     usage::HotKey,
+    value::{Fields, Value},
 };
 use slots::SLOTS;
 
@@ -15,6 +18,53 @@ use slots::SLOTS;
 const SHOWN_BYTES_MAX: usize = 4096;
 /// A key is listed only up to this length, in bytes.
 const LISTED_BYTES_MAX: usize = 1024;
+/// Approximate number of elements in a page. A small hash or set has no cursor, and is always one page.
+const PAGE_LEN: usize = 100;
+/// An element, or its value, is shown only up to this length, in bytes.
+const ELEMENT_BYTES_MAX: usize = 256;
+
+/// A field and its value, an index and the item of a list, a member and its score, or a member of a set.
+type Element = (Vec<u8>, Option<Vec<u8>>);
+
+/// Cuts a long text off, and ends it with `…`.
+fn shortened(text: &[u8], bytes_max: usize) -> Vec<u8> {
+    let (shown, rest) = text.split_at(text.len().min(bytes_max));
+    [shown, if rest.is_empty() { "" } else { "…" }.as_bytes()].concat()
+}
+
+/// The elements of a collection from a cursor on, and the next cursor. For a list or a sorted set, it is the rank.
+fn page(value: &Value, cursor: u64, hasher: KeyHasher, now: u64) -> (Vec<Element>, Option<u64>) {
+    let mut elements = Vec::new();
+    let mut add = |name: &[u8], value: Option<&[u8]>| {
+        let shown = |text| shortened(text, ELEMENT_BYTES_MAX);
+        elements.push((shown(name), value.map(shown)));
+    };
+    let ranks = |len: usize| {
+        let start = usize::try_from(cursor).map_or(len, |cursor| cursor.min(len));
+        let end = len.min(start + PAGE_LEN);
+        (start..end, if end < len { end as u64 } else { 0 })
+    };
+    let next = match value {
+        Value::Text(_) => 0,
+        Value::Hash(hash) => {
+            Fields { hash: Some(hash), hasher, now }
+                .scan(cursor, PAGE_LEN, |field| add(field.key, Some(field.value)))
+        }
+        Value::Set(set) => set.scan(cursor, PAGE_LEN, &hasher, |member| add(member.key, None)),
+        Value::List(list) => {
+            let (ranks, next) = ranks(list.len());
+            ranks.for_each(|index| add(index.to_string().as_bytes(), list.elements.get(index)));
+            next
+        }
+        Value::SortedSet(set) => {
+            let (ranks, next) = ranks(set.len());
+            set.range(ranks)
+                .for_each(|(member, score)| add(member, Some(format_double(score).as_bytes())));
+            next
+        }
+    };
+    (elements, (next != 0).then_some(next))
+}
 
 /// A key and its value.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,18 +79,28 @@ pub struct KeyView {
     pub bytes: usize,
     /// The beginning of a string. `None` for collections.
     pub value: Option<Vec<u8>>,
+    /// One page of a collection: fields with values, indexes with items, members with scores, or members alone.
+    pub elements: Vec<Element>,
+    /// Cursor of the next page.
+    pub next: Option<u64>,
 }
 
 impl Keyspace {
-    /// Describes a key and its value. Returns `None` if the key does not exist.
-    pub fn view_key(&mut self, key: &[u8]) -> Option<KeyView> {
-        let now_ms = self.now.unix_ms;
+    /// Describes a key and its value. The first page of a collection has the cursor 0. Returns `None` if the key does not exist.
+    pub fn view_key(&mut self, key: &[u8], cursor: u64) -> Option<KeyView> {
+        let (now_ms, hasher) = (self.now.unix_ms, self.keys.hasher());
         let entry = self.peek(self.locate(key), key)?;
         let text = match entry.value {
             Stored::Bytes(text) => Some(text),
             Stored::Object(value) => value.as_bytes(),
         };
+        let (elements, next) = match entry.value {
+            Stored::Bytes(_) => (Vec::new(), None),
+            Stored::Object(value) => page(value, cursor, hasher, now_ms),
+        };
         Some(KeyView {
+            elements,
+            next,
             kind: entry.value.type_name(),
             ttl_ms: (entry.expires_at != NEVER).then(|| entry.expires_at.saturating_sub(now_ms)),
             len: text.map_or_else(|| entry.value.elements(), <[u8]>::len),
@@ -63,8 +123,7 @@ impl Keyspace {
         let (search, mut found) = (glob::Search::new(pattern)?, Vec::new());
         let next = self.keys.scan(Cursor::from_number(cursor), limit, |entry| {
             if entry.expires_at > self.now.unix_ms && search.matches(entry.key) {
-                let (shown, rest) = entry.key.split_at(entry.key.len().min(LISTED_BYTES_MAX));
-                found.push([shown, if rest.is_empty() { "" } else { "…" }.as_bytes()].concat());
+                found.push(shortened(entry.key, LISTED_BYTES_MAX));
             }
         });
         search.finish().map(|()| (found, next.map(Cursor::number)))

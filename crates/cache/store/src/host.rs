@@ -227,6 +227,12 @@ impl StoreHost {
         [at_once, self.store.deadline(), self.files.deadline()].into_iter().flatten().min()
     }
 
+    /// Lag of the replicas and progress of a move, as operators see them.
+    #[must_use]
+    pub fn shard_progress(&self) -> edge::ShardProgress {
+        self.store.state.shard_progress()
+    }
+
     /// Values for metrics.
     #[must_use]
     pub fn status(&self) -> StoreStatus {

@@ -16,7 +16,7 @@ fn text(bytes: &[u8]) -> String {
 impl Store {
     /// Answers a request. The caller has checked the rights.
     pub fn answer(&mut self, request: CacheRequest) -> CacheReply {
-        let uses_keys = matches!(request, CacheRequest::Key(_) | CacheRequest::Set { .. });
+        let uses_keys = matches!(request, CacheRequest::Key { .. } | CacheRequest::Set { .. });
         // Refuses to read or write a key in two cases:
         // - A script is running. The request's changes would be recorded as part of the script's
         //   transaction.
@@ -41,15 +41,23 @@ impl Store {
                     Err(_) => CacheReply::SlowPattern,
                 }
             }
-            CacheRequest::Key(key) => {
-                let view = keyspace.view_key(key.as_bytes());
-                CacheReply::Key(view.map(|view| CacheKey {
-                    kind: view.kind,
-                    ttl_ms: view.ttl_ms,
-                    slot: keyspace::slot(key.as_bytes()),
-                    len: view.len,
-                    bytes: view.bytes,
-                    value: view.value.as_deref().map(text),
+            CacheRequest::Key { key, cursor } => {
+                let view = keyspace.view_key(key.as_bytes(), cursor);
+                CacheReply::Key(view.map(|view| {
+                    CacheKey {
+                        kind: view.kind,
+                        ttl_ms: view.ttl_ms,
+                        slot: keyspace::slot(key.as_bytes()),
+                        len: view.len,
+                        bytes: view.bytes,
+                        value: view.value.as_deref().map(text),
+                        elements: view
+                            .elements
+                            .iter()
+                            .map(|(name, value)| (text(name), value.as_deref().map(text)))
+                            .collect(),
+                        next: view.next,
+                    }
                 }))
             }
             CacheRequest::Set { key, value, ttl_ms } => {
@@ -119,6 +127,39 @@ mod tests {
     use super::*;
     use crate::Facts;
     use base::{Now, Rng};
+
+    #[test]
+    fn pages_show_each_element_of_a_collection_once() {
+        let mut store = Store::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
+        let client = store.connect("10.0.0.9:1", "10.0.0.1:6379");
+        for n in 0..1000 {
+            let commands =
+                format!("hset h m{n} {n}\r\nrpush l m{n}\r\nsadd s m{n}\r\nzadd z {n}.5 m{n}\r\n");
+            store.receive(client, commands.as_bytes());
+        }
+        store.receive(client, format!("rpush long {}\r\n", "x".repeat(999)).as_bytes());
+        let mut read =
+            |key: &str| {
+                let (mut all, mut next) = (Vec::new(), Some(0));
+                while let Some(cursor) = next {
+                    let reply = store.answer(CacheRequest::Key { key: key.into(), cursor });
+                    let CacheReply::Key(Some(page)) = reply else { panic!("{reply:?}") };
+                    assert!(page.elements.len() < 200, "{key}: {}", page.elements.len());
+                    all.extend(page.elements.iter().map(|(name, value)| {
+                        format!("{name} {}", value.as_deref().unwrap_or("-"))
+                    }));
+                    next = page.next;
+                }
+                all.sort_unstable();
+                all
+            };
+        for (key, form) in [("h", "m# #"), ("l", "# m#"), ("s", "m# -"), ("z", "m# #.5")] {
+            let mut expected = Vec::from_iter((0..1000).map(|n| form.replace('#', &n.to_string())));
+            expected.sort_unstable();
+            assert_eq!(read(key), expected);
+        }
+        assert_eq!(read("long"), [format!("0 {}…", "x".repeat(256))]);
+    }
 
     /// `MIGRATE` copies a key and then deletes it, so a write in between would be lost. It therefore pauses all writes,
     /// including those of operators.

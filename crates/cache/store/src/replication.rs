@@ -61,12 +61,12 @@ pub enum ReplicationEvent {
     ReplicaLost(String),
     /// A replica was disconnected, because it reads the stream too slowly or has been silent for too long.
     ReplicaTooSlow(String),
-    /// A store has returned with writes of the former primary that this primary never received. They are lost.
-    Diverged {
-        /// The store that has returned.
-        replica: StoreName,
-        /// Size of these writes in the stream.
-        bytes: u64,
+    /// The connection to the source of a move has ended, or could not be opened.
+    ImportFailed {
+        /// The primary that has the slots.
+        source: StoreName,
+        /// Reason why there is no connection.
+        reason: String,
     },
     /// A full synchronisation has ended: the store has received all keys of its primary.
     Synced {
@@ -250,16 +250,6 @@ impl Replication {
         let length = stream.len().checked_sub(self.unsent.len()).filter(|_| is_known)?;
         stream.truncate(length);
         Some(stream)
-    }
-
-    /// Reports a store whose offset lies beyond the end of the former stream.
-    pub fn note_divergence(&mut self, replica: StoreName, id: &[u8], offset: u64) {
-        if let Some((former, end)) = &self.former
-            && id == former.as_bytes()
-            && offset > *end
-        {
-            self.events.push_back(ReplicationEvent::Diverged { replica, bytes: offset - end });
-        }
     }
 
     /// Whether any replica needs a `PING` in the stream. Another store does not, because its node watches the connection.

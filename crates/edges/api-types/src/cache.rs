@@ -83,6 +83,23 @@ pub struct CacheKey {
     /// Content of a string, cut off after 4 KiB.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
+    /// One page of a collection, of about 100 elements.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub elements: Vec<CacheElement>,
+    /// The `cursor` of the next page. Absent after the last one. It is a text, because it can exceed 2^53.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
+}
+
+/// Element of a hash, list, set or sorted set. A text of more than 256 bytes is cut off, and ends with `…`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct CacheElement {
+    /// Field of a hash, index in a list, or member of a set or sorted set.
+    pub name: String,
+    /// Value of the field, item of the list, or score. Absent for a set.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value: Option<String>,
 }
 
 /// Request to store a string under a key.

@@ -1,6 +1,6 @@
 //! Shards of the cache in the mode `auto`. Stores have names such as `n1/2`.
 
-use super::Time;
+use super::{CacheStatus, Time};
 use membership::Names;
 #[cfg(feature = "schema")]
 use schemars::JsonSchema;
@@ -48,6 +48,22 @@ pub struct SlotMove {
     /// Why it was cancelled, in words. Absent unless it was.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cancelled: Option<String>,
+    /// With `progress`, while it runs: the keys that the source has in the slots. Absent if the source has not answered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub total: Option<KeyAmount>,
+    /// With `progress`, while it runs: the keys that have arrived. Absent if the target has not answered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub copied: Option<KeyAmount>,
+}
+
+/// Number and size of keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct KeyAmount {
+    /// Number of keys.
+    pub keys: u64,
+    /// Memory of keys and values.
+    pub bytes: u64,
 }
 
 /// Request to begin the next move that brings slots to a shard. One move takes up to 1 024 slots of one source.
@@ -161,6 +177,10 @@ pub struct ShardReplica {
     pub in_sync: bool,
     /// Whether its node is up and does not stop.
     pub up: bool,
+    /// With `progress`: the bytes of the stream that it has not confirmed. With `acks = primary`, it confirms once a second.
+    /// Absent if it does not receive the stream, or its primary has not answered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lag_bytes: Option<u64>,
 }
 
 /// The next steps of the planner.
@@ -208,6 +228,18 @@ pub fn store_name(names: &Names, store: StoreName) -> String {
     store.describe(|node| names.of(node))
 }
 
+/// Name of the reason for a move in the API.
+#[must_use]
+pub fn purpose_name(purpose: Purpose) -> &'static str {
+    match purpose {
+        Purpose::Fill => "fill",
+        Purpose::Empty => "empty",
+        Purpose::Memory => "memory",
+        Purpose::Load => "load",
+        Purpose::Operator => "operator",
+    }
+}
+
 impl CacheShards {
     /// Describes a view.
     pub fn of(view: &View, names: &Names) -> Self {
@@ -230,20 +262,35 @@ impl CacheShards {
             moves: moves.ended.iter().map(SlotMove::of_ended).chain(open).collect(),
         }
     }
+
+    /// Adds the lags and the progress of moves that the primaries have reported.
+    pub fn add_progress(&mut self, status: &CacheStatus) {
+        for store in &status.stores {
+            let Some(numbers) = &store.numbers else { continue };
+            let is_led =
+                |it: &&mut CacheShard| it.primary.as_ref().is_some_and(|it| it.store == store.name);
+            for replica in self.shards.iter_mut().filter(is_led).flat_map(|it| &mut it.replicas) {
+                // The connection to a node that is down can linger.
+                replica.lag_bytes =
+                    numbers.lag_bytes.get(&replica.store).copied().filter(|_| replica.up);
+            }
+            if let Some(moving) = numbers.moving
+                && let Some(open) =
+                    self.moves.iter_mut().find(|it| it.index == moving.index && it.ended.is_none())
+            {
+                let side = if moving.target { &mut open.copied } else { &mut open.total };
+                *side = Some(moving.amount);
+            }
+        }
+    }
 }
 
 impl SlotMove {
     fn of(index: u64, Move { from, to, slots, purpose }: &Move) -> Self {
-        let purpose = match purpose {
-            Purpose::Fill => "fill",
-            Purpose::Empty => "empty",
-            Purpose::Memory => "memory",
-            Purpose::Load => "load",
-            Purpose::Operator => "operator",
-        };
         let (slots, purpose) =
-            (slots.iter().copied().map(Into::into).collect(), purpose.to_owned());
-        Self { index, from: *from, to: *to, slots, purpose, ended: None, cancelled: None }
+            (slots.iter().copied().map(Into::into).collect(), purpose_name(*purpose).to_owned());
+        let (ended, cancelled, total, copied) = Default::default();
+        Self { index, from: *from, to: *to, slots, purpose, ended, cancelled, total, copied }
     }
 
     fn of_ended(EndedMove { index, moved, obstacle, unix_ms }: &EndedMove) -> Self {
@@ -271,6 +318,7 @@ impl CacheShard {
             store: store_name(names, store),
             in_sync: shard.in_sync.contains(&store),
             up: view.is_available(store),
+            lag_bytes: None,
         };
         Self {
             id,

@@ -1,8 +1,10 @@
 //! Stores of the cache. A store is what Redis calls a node.
 
+use super::KeyAmount;
 #[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// Store that a Trine node runs, or another member of the same Redis Cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -90,4 +92,22 @@ pub struct StoreNumbers {
     /// Whether a replica receives the changes of its primary. Absent for a primary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub link_up: Option<bool>,
+    /// For a primary in the mode `auto`: the bytes of its stream that each connected replica has not confirmed, by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub lag_bytes: BTreeMap<String, u64>,
+    /// For a primary in the mode `auto`: its part in a running move.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub moving: Option<MovingKeys>,
+}
+
+/// The keys that one side of a move has in the moving slots.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct MovingKeys {
+    /// Log index of the entry that has begun the move.
+    pub index: u64,
+    /// Whether the store receives the slots.
+    pub target: bool,
+    /// The keys that it has.
+    pub amount: KeyAmount,
 }

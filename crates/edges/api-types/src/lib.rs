@@ -44,13 +44,15 @@ pub use agreement::Period;
 pub use agreement::{Agreement, NodeAgreement, PairAgreement, Span};
 pub use anonymous_clients::{AnonymousClient, AnonymousClients};
 pub use cache::{
-    CacheKey, CacheKeys, CacheSlots, CacheStatus, CacheValue, HotKey, HotKeys, SlotKeys, SlotRange,
+    CacheElement, CacheKey, CacheKeys, CacheSlots, CacheStatus, CacheValue, HotKey, HotKeys,
+    SlotKeys, SlotRange,
 };
 pub use cache_shards::{
-    CachePlan, CachePolicy, CacheShard, CacheShards, PromotionCause, ShardChange, ShardFailover,
-    ShardPrimary, ShardPromotion, ShardReplica, ShardState, SlotMove, SlotMoveStart, store_name,
+    CachePlan, CachePolicy, CacheShard, CacheShards, KeyAmount, PromotionCause, ShardChange,
+    ShardFailover, ShardPrimary, ShardPromotion, ShardReplica, ShardState, SlotMove, SlotMoveStart,
+    purpose_name, store_name,
 };
-pub use cache_stores::{CacheStore, StoreHealth, StoreNumbers, StoreRole};
+pub use cache_stores::{CacheStore, MovingKeys, StoreHealth, StoreNumbers, StoreRole};
 pub use cause::{
     Advice, CallerCause, Cause, ConfigCause, EventGap, Finding, ListedCause, LockCause,
     MissingCause, Time, Trigger,

@@ -5,23 +5,34 @@ use super::{
     cache_shards::{acks_name, balance_name, is_up, sorted, spares, store_name},
 };
 use base::NodeId;
-use shards::{Acks, HotSlot, Policy, Shard, ShardId, StoreName, View};
+use shards::{
+    Acks, Action, HOT_KEY_BYTES_MAX, HotSlot, Policy, Shard, ShardId, Step, StoreName, View,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 const SHARDS: &str = "trine cache shards";
+const MEMBERS: &str = "trine cluster members";
 const ADD_NODE: &str = "trine cluster join-token";
 /// Fewer voters have no majority after the loss of one.
 const VOTERS_MIN: usize = 3;
 
 impl Warning {
-    /// Warnings about shards and their layout, as the node `me` sees them.
-    pub fn of_shards(me: NodeId, view: &View, cluster: &membership::View) -> Vec<Self> {
-        let layout = Layout { me, view, cluster };
+    /// Warnings about shards and their layout, as the node `me` sees them. `shows_keys` says whether the reader may
+    /// list the names of keys.
+    pub fn of_shards(
+        me: NodeId,
+        view: &View,
+        cluster: &membership::View,
+        shows_keys: bool,
+    ) -> Vec<Self> {
+        let layout = Layout { me, view, cluster, shows_keys };
         let mut found = Vec::new();
         for (id, shard) in &view.map.shards {
             found.extend(match ShardState::of(view, *id, shard) {
                 ShardState::Failed => layout.check_primary(*id, shard),
-                ShardState::Ok | ShardState::Suspect => layout.check_replicas(*id, shard),
+                ShardState::Ok | ShardState::Suspect => {
+                    layout.check_majority(*id, shard).or_else(|| layout.check_replicas(*id, shard))
+                }
             });
             found.extend(layout.check_zones(*id, shard));
             found.extend(layout.check_heat(*id, shard));
@@ -36,12 +47,20 @@ impl Warning {
         }
         found
     }
+
+    /// Warns if a step of the planner says that a shard cannot give its slots away.
+    pub fn of_step(step: &Step, names: &membership::Names) -> Option<Self> {
+        let Action::Postpone(shard) = step.action else { return None };
+        let text = format!("the planner must {}", step.describe(|node| names.of(node)));
+        Some(Self::new("move-postponed", Vec::new(), text, "trine cache plan").with("shard", shard))
+    }
 }
 
 struct Layout<'a> {
     me: NodeId,
     view: &'a View,
     cluster: &'a membership::View,
+    shows_keys: bool,
 }
 
 impl Layout<'_> {
@@ -89,12 +108,33 @@ impl Layout<'_> {
             ),
             None if up.is_empty() => (
                 format!("waits for {names}, which are all down: start one of them"),
-                "trine cluster members".to_owned(),
+                MEMBERS.to_owned(),
             ),
             None => (format!("elects one among {names}"), SHARDS.to_owned()),
         };
         let text = format!("shard {id} has no primary, and {detail}");
         Some(self.of_stores("shard-down", stores, text, &command).with("shard", id))
+    }
+
+    /// Warns about a primary that is down while too few voters are up to report it. Its shard never counts as failed.
+    fn check_majority(&self, id: ShardId, shard: &Shard) -> Option<Warning> {
+        let primary = [shard.primary.filter(|it| !is_up(self.view, it.store))?.store];
+        let voters = &self.view.map.voters.current;
+        let is_present = |node: &&NodeId| match self.view.nodes.get(*node) {
+            Some(node) => node.is_up,
+            None => {
+                self.cluster.members.iter().any(|it| it.node == **node && it.state.is_present())
+            }
+        };
+        let up = voters.iter().filter(is_present).count();
+        let text = format!(
+            "shard {id} waits for its primary {}, which is down. A failover needs more than half of the voters, \
+             but {up} of {} are up: start the nodes that are down",
+            self.store_names(&primary),
+            voters.len()
+        );
+        let warning = self.of_stores("shard-down", &primary, text, MEMBERS);
+        (2 * up <= voters.len()).then(|| warning.with("shard", id))
     }
 
     /// Replicas for which the cache has no nodes are left to `check_nodes`.
@@ -122,12 +162,21 @@ impl Layout<'_> {
     }
 
     fn check_heat(&self, id: ShardId, shard: &Shard) -> Option<Warning> {
-        let HotSlot { slot, .. } = self.view.hot_slots.get(&id)?;
+        let HotSlot { slot, key } = self.view.hot_slots.get(&id)?;
+        let key = (self.shows_keys && !key.is_empty()).then(|| {
+            let rest = if key.len() < HOT_KEY_BYTES_MAX { "" } else { "…" };
+            format!("{}{rest}", String::from_utf8_lossy(key).escape_debug())
+        });
+        let named = key
+            .as_ref()
+            .map_or_else(String::new, |key| format!(", whose most used key is `{key}`,"));
         let text = format!(
-            "slot {slot} alone takes more CPU time than a mean shard, and no move can help: read its keys from replicas, \
+            "slot {slot}{named} alone takes more CPU time than a mean shard, and no move can help: read its keys from replicas, \
              cache them in the clients, or spread them over several slots"
         );
-        let warning = self.of_stores("hot-slot", &[shard.primary?.store], text, "trine cache hot");
+        let mut warning =
+            self.of_stores("hot-slot", &[shard.primary?.store], text, "trine cache hot");
+        warning.values.extend(key.map(|key| ("key".to_owned(), key)));
         Some(warning.with("shard", id).with("slot", slot))
     }
 
@@ -137,12 +186,34 @@ impl Layout<'_> {
         if shard.stores.iter().any(|store| self.zone(store.node) != Some(zone)) {
             return None;
         }
+        // The planner considers zones only when it fills a place, so a new node alone is often not enough. If a drain without
+        // a spare is cancelled, the same stores form a shard again.
+        let node = self.cluster.names.of(shard.replicas().last()?.node);
+        let drain = format!("trine cache drain {node}");
+        let is_elsewhere = |store: StoreName| {
+            self.is_idle(store, &shard.cache) && self.zone(store.node) != Some(zone)
+        };
+        let (remedy, command) = if spares(self.view).any(is_elsewhere) {
+            (
+                format!(
+                    "drain {node}, so that a spare in another zone takes its place, and then cancel the drain"
+                ),
+                &*drain,
+            )
+        } else {
+            (
+                format!(
+                    "add a node in another zone, and then run `{drain}`. Keep {node} drained, or remove it"
+                ),
+                ADD_NODE,
+            )
+        };
         let text = format!(
-            "the loss of the zone {zone} takes shard {id} down, because all its stores ({}) are there: \
-             replace one of these nodes by a node in another zone",
+            "the loss of the zone {zone} takes shard {id} down, because all its stores ({}) are there. \
+             Stores that work are not moved for their zone: {remedy}",
             self.store_names(&shard.stores)
         );
-        let warning = self.of_stores("shard-in-one-zone", &shard.stores, text, ADD_NODE);
+        let warning = self.of_stores("shard-in-one-zone", &shard.stores, text, command);
         Some(warning.with("shard", id).with("zone", zone))
     }
 
@@ -174,13 +245,16 @@ impl Layout<'_> {
         (!warning.nodes.is_empty()).then(|| warning.with("cache", cache))
     }
 
+    /// Whether a spare can take a place in this cache.
+    fn is_idle(&self, spare: StoreName, cache: &str) -> bool {
+        is_up(self.view, spare)
+            && *self.view.nodes[&spare.node].stores.cache == *cache
+            && !self.view.map.goals.draining.contains(&spare.node)
+    }
+
     fn check_spares(&self, cache: &str) -> Option<Warning> {
-        let is_idle = |store: &StoreName| {
-            is_up(self.view, *store)
-                && *self.view.nodes[&store.node].stores.cache == *cache
-                && !self.view.map.goals.draining.contains(&store.node)
-        };
-        let idle: Vec<StoreName> = spares(self.view).filter(is_idle).collect();
+        let idle: Vec<StoreName> =
+            spares(self.view).filter(|it| self.is_idle(*it, cache)).collect();
         let text = format!(
             "the spare stores {} hold no slots, and only replace stores that are gone: to use their memory, \
              add the stores that a further shard needs",

@@ -23,11 +23,14 @@ pub enum SlotCause {
         /// promoted the store. Absent outside of a Redis Cluster.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         epoch: Option<u64>,
+        /// In the mode `auto`: log index of the entry that has given the slot to the store, by a promotion or a move.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        entry: Option<u64>,
         /// Time at which the store became the owner.
         since: Time,
         /// Way in which the store became the owner.
         origin: SlotOrigin,
-        /// Address of the previous owner; in the mode `auto`, its name.
+        /// Address of the previous owner; in the mode `auto`, its name, or its shard after a move.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         previous: Option<String>,
         /// Store that supplied this explanation, if it is not the owner. Outside of the mode `auto`,
@@ -103,6 +106,33 @@ pub enum SlotCause {
     LeaseUnconfirmed {},
     /// In the mode `auto`: writes are refused, because `acks` is `replica`, and no replica is in sync.
     ReplicasMissing {},
+    /// In the mode `auto`: a move has brought the slot to its shard.
+    SlotMoved {
+        /// Log index of the entry that has committed the move.
+        entry: u64,
+        /// Number of the former shard.
+        from: u16,
+        /// Reason for the move, as `purpose` in the list of moves.
+        purpose: String,
+        /// The same in English.
+        reason: String,
+    },
+    /// In the mode `auto`: the slot is being copied to another shard. Its owner still serves it.
+    SlotMoving {
+        /// Log index of the entry that has begun the move.
+        entry: u64,
+        /// Number of the target shard.
+        to: u16,
+        /// Reason for the move, as `purpose` in the list of moves.
+        purpose: String,
+        /// The same in English.
+        reason: String,
+    },
+    /// In the mode `auto`: the slot may have come to its shard after the promotion, by a move that the map has forgotten.
+    MovesForgotten {
+        /// Log index of the oldest move that the map remembers.
+        before: u64,
+    },
 }
 
 /// Reason why no replica replaces a primary that does not answer.
@@ -133,7 +163,7 @@ pub enum SlotOrigin {
     Failover,
     /// The store has replaced its primary because of `CLUSTER FAILOVER`.
     ManualFailover,
-    /// `CLUSTER SETSLOT` has moved the slot.
+    /// `CLUSTER SETSLOT` has moved the slot, or a move in the mode `auto`.
     Migration,
     /// The store has claimed the slot on the cluster bus. The reason is unknown, because bus messages contain none.
     Claim,

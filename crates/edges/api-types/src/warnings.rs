@@ -36,7 +36,8 @@ pub struct Warning {
     /// `cache-silent`, `cache-down`, `cache-loading`, `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
     /// `lease-missing`, `replica-link-down`, `cache-on-one-node`, `primaries-on-one-node` and `replica-missing`. For the
     /// mode `auto`, with or without `node`: `shard-down`, `shard-read-only`, `replicas-lacking`, `too-few-nodes`,
-    /// `no-failover`, `voters-in-one-zone`, `shard-in-one-zone`, `cache-settings-differ`, `hot-slot` and `spare-stores`.
+    /// `no-failover`, `voters-in-one-zone`, `shard-in-one-zone`, `cache-settings-differ`, `hot-slot`, `move-postponed` and
+    /// `spare-stores`.
     pub kind: String,
     /// Nodes with this condition.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -49,7 +50,7 @@ pub struct Warning {
     /// Command that shows details, or that repairs the layout of the cluster.
     pub command: String,
     /// Further values of the text, for clients that render it in another language: `stores`, `addresses`, `slots`,
-    /// `primaries`, `of`, `shard`, `replicas`, `cache`, `zone`, `slot`.
+    /// `primaries`, `of`, `shard`, `replicas`, `cache`, `zone`, `slot`, `key`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub values: BTreeMap<String, String>,
 }

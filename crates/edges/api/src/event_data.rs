@@ -1,8 +1,8 @@
 //! Converts journal events to their API types.
 
 use crate::event_text;
-use api_types::{Trigger, rfc3339};
-use journal::{Abandonment, Cause, Event, Kind, Subject};
+use api_types::{PromotionCause, Trigger, rfc3339};
+use journal::{Abandonment, Cause, Event, Kind, Promotion, ShardEvent, Subject};
 use membership::Names;
 use serde_json::{Value, json};
 
@@ -161,5 +161,38 @@ fn kind(kind: &Kind) -> (&'static str, Value) {
         Kind::BecameLeader { term } => ("became-leader", json!({ "term": term })),
         Kind::Replaced(why) => ("replaced", json!({ "reason": &**why })),
         Kind::Halted(why) => ("halted", json!({ "reason": &**why })),
+        Kind::Shard(event) => shard(event),
+    }
+}
+
+fn shard(event: &ShardEvent) -> (&'static str, Value) {
+    match event {
+        ShardEvent::Promoted { epoch, primary, former, cause, reported_by } => {
+            let cause = match cause {
+                Promotion::First => PromotionCause::First,
+                Promotion::Failover => PromotionCause::Failover,
+                Promotion::Handover => PromotionCause::Handover,
+                Promotion::Loss => PromotionCause::Loss,
+            };
+            let values = json!({
+                "epoch": epoch, "primary": primary, "former": former, "cause": cause,
+                "reported_by": reported_by.join(", "),
+            });
+            ("promoted", values)
+        }
+        ShardEvent::Continued { primary, epoch, offset } => {
+            ("stream-continued", json!({ "primary": primary, "epoch": epoch, "offset": offset }))
+        }
+        ShardEvent::Discarded { store, offset, bytes } => {
+            ("writes-discarded", json!({ "store": store, "offset": offset, "bytes": bytes }))
+        }
+        ShardEvent::Waiting(stores) => ("shard-waiting", json!({ "stores": stores.join(", ") })),
+        ShardEvent::MoveEnded { entry, moved, reason, cancelled: None } => {
+            ("slots-moved", json!({ "entry": entry, "move": moved, "reason": reason }))
+        }
+        ShardEvent::MoveEnded { entry, moved, cancelled: Some(why), .. } => {
+            ("move-cancelled", json!({ "entry": entry, "move": moved, "reason": why }))
+        }
+        ShardEvent::Planned(step) => ("step-planned", json!({ "step": step })),
     }
 }

@@ -1,7 +1,7 @@
 //! Text for journal events.
 
 use api_types::Trigger;
-use journal::{Abandonment, Kind};
+use journal::{Abandonment, Kind, Promotion, ShardEvent};
 
 pub(crate) fn kind(kind: &Kind) -> String {
     match kind {
@@ -68,6 +68,46 @@ pub(crate) fn kind(kind: &Kind) -> String {
         Kind::BecameLeader { term } => format!("the node became leader in term {term}"),
         Kind::Replaced(why) => why.to_string(),
         Kind::Halted(why) => format!("the node stopped: {why}"),
+        Kind::Shard(event) => shard(event),
+    }
+}
+
+fn shard(event: &ShardEvent) -> String {
+    match event {
+        ShardEvent::Promoted { epoch, primary, former, cause, reported_by } => {
+            let former = former.as_deref().unwrap_or("its primary");
+            let why = match cause {
+                Promotion::First => "the shard is new".to_owned(),
+                Promotion::Failover => format!("{former} has failed or restarted"),
+                Promotion::Handover => format!("{former} has handed over"),
+                Promotion::Loss => {
+                    format!("it replaces {former}, and may lack acknowledged writes")
+                }
+            };
+            let reports = match &reported_by[..] {
+                [] => String::new(),
+                voters => format!("; failure reports of {}", voters.join(", ")),
+            };
+            format!("log entry {epoch} made {primary} the primary: {why}{reports}")
+        }
+        ShardEvent::Continued { primary, epoch, offset } => {
+            format!("{primary} continued the stream at offset {offset}, in epoch {epoch}")
+        }
+        ShardEvent::Discarded { store, offset, bytes } => {
+            format!(
+                "writes lost: {store} returned with {bytes} bytes of the stream after offset {offset}"
+            )
+        }
+        ShardEvent::Waiting(stores) => {
+            format!("has no primary, and waits for {}", stores.join(", "))
+        }
+        ShardEvent::MoveEnded { entry, moved, reason, cancelled: None } => {
+            format!("log entry {entry} moved {moved}, because {reason}")
+        }
+        ShardEvent::MoveEnded { entry, moved, cancelled: Some(why), .. } => {
+            format!("log entry {entry} cancelled the move of {moved}, because {why}")
+        }
+        ShardEvent::Planned(step) => format!("planned: {step}"),
     }
 }
 

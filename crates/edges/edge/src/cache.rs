@@ -3,8 +3,8 @@
 mod stores;
 
 pub use stores::{
-    KeyOrSlot, KeyRedirect, OwnerChange, SlotState, StoreDescription, StoreHealth, StoreOverview,
-    WriteObstacle,
+    KeyOrSlot, KeyRedirect, MovingKeys, OwnerChange, ShardProgress, SlotState, StoreDescription,
+    StoreHealth, StoreOverview, WriteObstacle,
 };
 
 use base::Instant;
@@ -28,7 +28,12 @@ pub enum CacheRequest {
         limit: usize,
     },
     /// A key with its value.
-    Key(Arc<str>),
+    Key {
+        /// The key.
+        key: Arc<str>,
+        /// Position in a collection; 0 for the first page.
+        cursor: u64,
+    },
     /// Store a string.
     Set {
         /// The key.
@@ -182,4 +187,8 @@ pub struct CacheKey {
     pub bytes: usize,
     /// Beginning of a string.
     pub value: Option<String>,
+    /// One page of a collection: fields with values, indexes with items, members with scores, or members alone.
+    pub elements: Vec<(String, Option<String>)>,
+    /// Cursor of the next page.
+    pub next: Option<u64>,
 }

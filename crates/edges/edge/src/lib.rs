@@ -54,8 +54,8 @@ mod views;
 
 pub use self::cache::{
     CacheDisk, CacheKey, CacheReply, CacheRequest, CacheStatus, HotCacheKey, KeyOrSlot,
-    KeyRedirect, OwnerChange, SlotState, StoreDescription, StoreHealth, StoreOverview,
-    WriteObstacle,
+    KeyRedirect, MovingKeys, OwnerChange, ShardProgress, SlotState, StoreDescription, StoreHealth,
+    StoreOverview, WriteObstacle,
 };
 pub use anonymous_client::AnonymousClient;
 pub use backup::{Backup, BackupParts, BackupRefusal};

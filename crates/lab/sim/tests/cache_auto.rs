@@ -7,6 +7,7 @@ mod auto;
 
 use auto::{POWER_LOSS, finish, layout, seconds, start};
 use base::Duration;
+use journal::{Promotion, ShardEvent};
 use shards::{Acks, Cause, Policy};
 use sim::{CacheLayout, Endpoint, Fault, Suspension, World};
 use store::Persist;
@@ -165,6 +166,41 @@ fn cut_off_primary_stops_before_its_successor_starts() {
         .split_cache(|it| [Endpoint::Machine(primary % 3), Endpoint::CacheClient(0)].contains(&it));
     await_write(&mut world, replica);
     finish(world);
+}
+
+/// The primary is cut off with its clients, and acknowledges writes until its lease ends.
+#[test]
+fn journal_says_how_much_a_failover_has_lost() {
+    let mut world = start(11, layout(Acks::Primary));
+    let (primary, replica) = pair(&world);
+    let offset =
+        |world: &World, store| world.probe_store(store).expect("it runs").replication.offset;
+    world.split_cache(|it| {
+        it == Endpoint::Machine(primary % 3) || matches!(it, Endpoint::CacheClient(_))
+    });
+    world.run(seconds(1));
+    let (since, received) = (world.now(), offset(&world, replica));
+    let lags = world.shard_progress(primary).expect("it runs").lags;
+    assert!(lags[0].1 >= offset(&world, primary) - received, "{lags:?}");
+    world.await_cache("a promotion", |world| world.promoted_since(since).contains(&replica));
+    let written = offset(&world, primary);
+    assert!(written > received);
+    world.heal_cache();
+
+    let mut events = world.shard_events(replica).expect("its node runs");
+    events.retain(|event| !matches!(event, ShardEvent::Planned(_)));
+    let [
+        ..,
+        ShardEvent::Promoted { cause: Promotion::Failover, former, reported_by, .. },
+        ShardEvent::Continued { offset: continued, .. },
+        ShardEvent::Discarded { store, offset: kept, bytes },
+    ] = &events[..]
+    else {
+        panic!("{events:?}");
+    };
+    assert_eq!((former.as_ref(), reported_by.len()), (Some(store), 2));
+    assert_eq!((*continued, *kept, *bytes), (received, received, written - received));
+    assert!(finish(world).lost > 0);
 }
 
 #[test]

@@ -5,6 +5,7 @@ mod auto;
 
 use auto::{POWER_LOSS, finish, layout, seconds, start};
 use base::Duration;
+use journal::ShardEvent;
 use shards::{Acks, Map, Request, ShardId};
 use sim::{CacheLayout, Endpoint, Fault, World, key_slot};
 use std::sync::Arc;
@@ -75,6 +76,49 @@ fn moves_cause_no_error() {
         assert_eq!(world.cache_errors(), errors);
         assert_eq!(finish(world).lost, 0);
     }
+}
+
+#[test]
+fn progress_and_end_of_a_move_are_shown() {
+    let mut world = start(22, layout(Acks::Replica));
+    world.run(seconds(1));
+    let (from, to) = begin(&mut world);
+    let [source, target] = [from, to].map(|shard| stores(&world, shard)[0]);
+    let keys = |world: &World, store| {
+        world.shard_progress(store)?.moving.map(|it| (it.is_target, it.keys, it.bytes > 0))
+    };
+    for arrived in [(true, 0, false), (true, 1, true)] {
+        assert!(world.run_until(seconds(1), |world| keys(world, target) == Some(arrived)));
+    }
+    assert_eq!(keys(&world, source), Some((false, 1, true)));
+    await_end(&mut world);
+    world.run(seconds(1));
+    let entry = map(&world).moves.ended[0].index.0;
+    for store in [source, target] {
+        assert_eq!(keys(&world, store), None);
+        let last = world.shard_events(store).and_then(|mut events| events.pop());
+        assert!(
+            matches!(last, Some(ShardEvent::MoveEnded { entry: it, cancelled: None, .. }) if it == entry)
+        );
+    }
+    finish(world);
+}
+
+#[test]
+fn failed_dials_of_an_import_are_logged_once() {
+    let mut world = World::with_cache(23, layout(Acks::Replica), true);
+    world.heal_cache();
+    let source = stores(&world, owner(&world, 0))[0];
+    world.stop_machine(source % 3, Fault::Kill);
+    // The voters report the source only after 3 s.
+    let (slot, to) = (key_slot(0), (owner(&world, 0) + 1) % 3);
+    for _ in 0..25 {
+        world.request_shards((source + 1) % 3, Request::Move { slots: (slot, slot), to });
+        world.run(Duration::from_millis(100));
+    }
+    assert_eq!(map(&world).moves.open.len(), 1);
+    assert_eq!(world.trace().lines().iter().filter(|it| it.contains("ImportFailed")).count(), 1);
+    finish(world);
 }
 
 #[test]

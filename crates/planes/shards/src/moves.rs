@@ -145,6 +145,12 @@ impl Moves {
         open.find(|(_, open)| open.from == shard || open.to == shard)
     }
 
+    /// The log index before which ended moves may be forgotten. `None` if all are remembered.
+    #[must_use]
+    pub fn forgotten_before(&self) -> Option<LogIndex> {
+        self.ended.front().filter(|_| self.ended.len() >= ENDED_MAX).map(|oldest| oldest.index)
+    }
+
     pub(crate) fn end(
         &mut self,
         id: MoveId,

@@ -110,3 +110,24 @@ pub struct ReplicaReport {
     /// Offset up to which it has confirmed the stream.
     pub offset: u64,
 }
+
+/// What a primary has learned about the writes of its predecessor.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Succession {
+    /// It has begun to lead. It can have more of the stream than when it was chosen.
+    Continued {
+        /// Its epoch.
+        epoch: Epoch,
+        /// Bytes of the stream that it has.
+        offset: u64,
+    },
+    /// A store has returned with writes that this primary never received. A full sync removes them.
+    Discarded {
+        /// The store that has returned.
+        store: StoreName,
+        /// Offset at which this primary has continued the stream.
+        offset: u64,
+        /// Bytes of the stream that the store has after this offset.
+        bytes: u64,
+    },
+}

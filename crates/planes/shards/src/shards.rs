@@ -157,6 +157,7 @@ impl Shards {
             Input::PeerUp(node) => return self.forget_publications(node),
             Input::Report(store, report) => self.take_report(store, report),
             Input::Load(store, load) => self.report_load(store, load),
+            Input::Succession(store, it) => return self.note_succession(store, it),
             Input::Publish(store, publications) => return self.publish(store, publications),
             Input::Request { from, id, request } => {
                 let reply = self.answer(request);
@@ -252,7 +253,15 @@ impl Shards {
             let shard = local(id)
                 .filter(|it| before.shards.get(id).is_some_and(|old| old.epoch != it.epoch))?;
             let (epoch, former) = (shard.epoch, shard.former_primary);
-            Some(Notice::Promoted { shard: *id, epoch, primary: shard.primary?, former })
+            // The view is still that of the map before.
+            let reported_by = self.view.reports.get(id).cloned().unwrap_or_default();
+            Some(Notice::Promoted {
+                shard: *id,
+                epoch,
+                primary: shard.primary?,
+                former,
+                reported_by,
+            })
         };
         let ended = self.map.moves.ended.iter().filter(|it| it.index > before.version);
         let ended = ended.filter(|it| local(&it.moved.from).or(local(&it.moved.to)).is_some());

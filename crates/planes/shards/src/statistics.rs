@@ -3,7 +3,7 @@
 use crate::{Map, SLOTS, Shard, ShardId};
 use base::{Duration, Instant, LogIndex};
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, iter::Sum, sync::Arc};
+use std::{cmp::Reverse, collections::BTreeMap, iter::Sum, sync::Arc};
 
 /// Maximum number of slots that a [`Load`] lists.
 pub const LISTED_SLOTS_MAX: usize = 40;
@@ -68,7 +68,7 @@ impl Load {
 pub struct HotSlot {
     /// Number of the slot.
     pub slot: u16,
-    /// The start of its most used key.
+    /// The start of its most used key; empty if that is unknown.
     pub key: Vec<u8>,
 }
 
@@ -175,13 +175,18 @@ impl Statistics {
         let slots = self.slots(&shard.cache);
         let mean_cpu_ns = slots.iter().map(|it| it.cpu_ns).sum::<u64>() / others.len() as u64;
         let is_hot = |slot: &u16| slots[usize::from(*slot)].cpu_ns > mean_cpu_ns.max(BUSY_CPU_NS);
-        let hot = shard.slot_set().iter().find(is_hot);
+        let hot =
+            shard.slot_set().iter().filter(is_hot).max_by_key(|it| slots[usize::from(*it)].cpu_ns);
         let reported = self.shards.entry(id).or_default();
         reported.memory.update(now, fullness > 700, fullness, mean_fullness);
         reported.cpu.update(now, cpu_ns > BUSY_CPU_NS, cpu_ns, mean_cpu_ns);
         // The first key stays, so that the view does not change with each report.
-        let known = reported.hot_slot.take().filter(|it| Some(it.slot) == hot);
-        reported.hot_slot = known.or(hot.map(|slot| HotSlot { slot, key: load.hot_key }));
+        let known =
+            reported.hot_slot.take().filter(|it| Some(it.slot) == hot && !it.key.is_empty());
+        // The slot is hot on average, but the key is from the last report, in which another slot can be the busiest.
+        let busiest = load.slots.iter().min_by_key(|(_, it)| Reverse(it.cpu_ns)).map(|it| it.0);
+        let key = if busiest == hot { load.hot_key } else { Vec::new() };
+        reported.hot_slot = known.or(hot.map(|slot| HotSlot { slot, key }));
     }
 }
 

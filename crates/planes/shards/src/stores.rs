@@ -1,7 +1,7 @@
 //! The stores of this node: their reports, and their orders.
 
 use crate::{
-    Duty, Effect, Epoch, Order, Report, Shard, ShardId, Shards, StoreName,
+    Duty, Effect, Epoch, Notice, Order, Report, Shard, ShardId, Shards, StoreName, Succession,
     message::{Body, Claim},
     primary::Leadership,
     shards::Phase,
@@ -104,6 +104,13 @@ impl Shards {
         }
         for (shard, epoch, _) in released {
             self.send_to_voters(&Body::Release { shard, epoch });
+        }
+    }
+
+    pub(crate) fn note_succession(&mut self, number: u8, succession: Succession) {
+        let primary = self.name(number);
+        if let Some((shard, _)) = self.map.shard_of(primary) {
+            self.effect(Effect::Notice(Notice::Succeeded { shard, primary, succession }));
         }
     }
 

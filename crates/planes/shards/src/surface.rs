@@ -2,7 +2,7 @@
 
 use crate::{
     Command, EndedMove, Epoch, Load, Message, Order, Primary, Publication, Reply, Report, Request,
-    ShardId, Step, StoreName, View,
+    ShardId, Step, StoreName, Succession, View,
 };
 use base::{ConnectionId, HybridTime, NodeId, RequestId, Row};
 use std::{
@@ -35,6 +35,8 @@ pub enum Input {
     Report(u8, Report),
     /// The load of the store with this number, which is a primary.
     Load(u8, Load),
+    /// The store with this number, which is a primary, has learned this.
+    Succession(u8, Succession),
     /// Clients of the store with this number have published these messages.
     Publish(u8, Arc<[Publication]>),
     /// A request of an operator.
@@ -112,6 +114,17 @@ pub enum Notice {
         primary: Primary,
         /// The primary before it.
         former: Option<StoreName>,
+        /// The voters whose failure reports about `former` this node had.
+        reported_by: BTreeSet<NodeId>,
+    },
+    /// A primary on this node has learned something about the writes of its predecessor.
+    Succeeded {
+        /// Number of the shard.
+        shard: ShardId,
+        /// The new primary.
+        primary: StoreName,
+        /// The facts.
+        succession: Succession,
     },
     /// A shard stays without a primary, because only these stores can have its keys.
     Waiting {

@@ -118,6 +118,7 @@ fn lane(input: &Input) -> Lane {
         | Input::IdentityKept
         | Input::StoreReport(..)
         | Input::StoreLoad(..)
+        | Input::StoreSuccession(..)
         | Input::Wake => Lane::Vital,
         Input::PeerUp { .. }
         | Input::PeerDown(_)

@@ -54,6 +54,12 @@ impl Host {
         lock(&self.node).node.inspect(from)
     }
 
+    /// Reads the events about a subject in the journal of the node, oldest first.
+    #[must_use]
+    pub fn events_of(&self, subject: &journal::Subject) -> Vec<journal::Event> {
+        lock(&self.node).node.events_of(subject)
+    }
+
     /// Describes each published view that differs from one built from scratch. Returns `None` while the node loads its
     /// tables or has halted. No other thread may step the node meanwhile.
     #[must_use]

@@ -65,6 +65,7 @@ impl Host {
         self.push_input(match mail {
             ToNode::Report(report) => Input::StoreReport(store, Box::new(report)),
             ToNode::Load(load) => Input::StoreLoad(store, Box::new(load)),
+            ToNode::Succession(succession) => Input::StoreSuccession(store, succession),
             ToNode::Publish(publications) => Input::Published(store, publications),
             ToNode::Request(request) => {
                 let request = edge::Request::Shards(request);

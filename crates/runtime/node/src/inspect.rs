@@ -20,6 +20,12 @@ impl Node {
             registry: self.planes.naming.inspect(),
         }
     }
+
+    /// Reads the events about a subject in the journal of this node, oldest first.
+    #[must_use]
+    pub fn events_of(&self, subject: &journal::Subject) -> Vec<journal::Event> {
+        self.journal.select(usize::MAX, |event| event.subject == *subject)
+    }
 }
 
 /// The changes of configs that the data of a log entry publishes. Empty for any other data.

@@ -267,6 +267,7 @@ impl Node {
             Input::Secrets(initial) => self.secrets(initial),
             Input::StoreReport(store, it) => self.step_shards(shards::Input::Report(store, *it)),
             Input::StoreLoad(store, it) => self.step_shards(shards::Input::Load(store, *it)),
+            Input::StoreSuccession(at, it) => self.step_shards(shards::Input::Succession(at, it)),
             Input::Published(store, it) => self.step_shards(shards::Input::Publish(store, it)),
             Input::DiskFull(full) => self.set_disk_full(full),
             Input::Wake => self.wake(),
@@ -512,6 +513,7 @@ impl Node {
             | Kind::RolloutPublished { .. }
             | Kind::RolloutReplaced { .. }
             | Kind::RolledBack { .. }
+            | Kind::Shard(_)
             | Kind::InstanceEdited { .. } => return,
         };
         *counter += 1;

@@ -139,6 +139,8 @@ pub enum Input {
     Published(u8, Arc<[shards::Publication]>),
     /// Load of the store with this number.
     StoreLoad(u8, Box<shards::Load>),
+    /// The store with this number has learned this about the writes of its predecessor.
+    StoreSuccession(u8, shards::Succession),
     /// Whether the disk is too full for writes.
     DiskFull(bool),
     /// Prepare to stop: hand over the shards of the cache, transfer leadership, hand over the registrations of HTTP clients, and notify the other members.

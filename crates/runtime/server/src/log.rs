@@ -133,7 +133,7 @@ fn log_notices(notices: Vec<Notice>, names: &Names) {
 fn log_shards(notice: shards::Notice, names: &Names) {
     let name = |store: shards::StoreName| store.describe(|node| names.of(node));
     match notice {
-        shards::Notice::Promoted { shard, epoch, primary, former } => {
+        shards::Notice::Promoted { shard, epoch, primary, former, .. } => {
             let (cause, primary, former) = (primary.cause, name(primary.store), former.map(name));
             match cause {
                 Cause::First => tracing::info!(shard, %epoch, primary, "shard started"),
@@ -149,6 +149,18 @@ fn log_shards(notice: shards::Notice, names: &Names) {
                 ),
             }
         }
+        shards::Notice::Succeeded { shard, primary, succession } => match succession {
+            shards::Succession::Continued { epoch, offset } => {
+                tracing::info!(shard, %epoch, primary = name(primary), offset, "stream continued");
+            }
+            shards::Succession::Discarded { store, offset, bytes } => tracing::warn!(
+                shard,
+                store = name(store),
+                offset,
+                bytes,
+                "the last failover has lost writes: a returning store had them, but the primary had not received them"
+            ),
+        },
         shards::Notice::Waiting { shard, stores } => {
             let stores = stores.into_iter().map(name).collect::<Vec<_>>().join(",");
             tracing::warn!(

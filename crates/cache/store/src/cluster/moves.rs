@@ -24,6 +24,7 @@ pub(crate) use export::CHECK;
 
 use crate::{session::Session, state::StoreState};
 use base::{Duration, Instant};
+use edge::MovingKeys;
 use export::Export;
 use import::Import;
 use keyspace::{Arguments, command::Command};
@@ -75,6 +76,19 @@ impl StoreState {
     /// The transfer, unless this store has given up.
     fn transfer(&mut self) -> Option<&mut Transfer> {
         self.shard_mut()?.transfer.as_mut().filter(|transfer| transfer.failure.is_none())
+    }
+
+    /// The keys that this store has of the slots of its move.
+    pub(super) fn moving_keys(&self) -> Option<MovingKeys> {
+        let Transfer { id, slots, side, .. } = self.shard()?.transfer.as_ref()?;
+        let (is_target, counts) = match side {
+            Side::Source(_) => (false, true),
+            Side::Target(import) => (true, import.has_begun()),
+        };
+        let slots = || slots.iter().filter(|_| counts);
+        let keys = slots().map(|slot| self.keyspace.slot_len(slot) as u64).sum();
+        let bytes = slots().map(|slot| self.keyspace.slot_bytes(slot) as u64).sum();
+        Some(MovingKeys { id: *id, is_target, keys, bytes })
     }
 
     /// Begins or ends the transfer as the map says, and drops the keys that belong to other shards.

@@ -17,10 +17,11 @@ use crate::{
     state::StoreState,
 };
 use base::{Duration, Instant, LogIndex};
+use edge::ShardProgress;
 use keyspace::{ClientId, CommandError, Subscription};
 use shards::{
     Acks, Duty, Epoch, KeyState, Leading, Order, PUBLISHED_BYTES_MAX, Position, Publication,
-    ReplicaReport, Report, Request, Run, StoreName,
+    ReplicaReport, Report, Request, Run, StoreName, Succession,
 };
 use std::{collections::VecDeque, fmt, mem, sync::Arc};
 
@@ -89,6 +90,10 @@ pub(crate) struct ShardMember {
     /// Published messages of this turn, and their size.
     publications: (VecDeque<Publication>, usize),
     request: Option<Request>,
+    /// Events of this turn for the journal.
+    successions: VecDeque<Succession>,
+    /// The last store that has returned with lost writes. It asks again if its full sync fails.
+    last_discarded: Option<Succession>,
     pub(super) transfer: Option<Transfer>,
     pub(super) measured: Option<Measured>,
 }
@@ -111,6 +116,8 @@ impl ShardMember {
             last_report: Report::default(),
             publications: Default::default(),
             request: None,
+            successions: VecDeque::new(),
+            last_discarded: None,
             transfer: None,
             measured: None,
         }
@@ -214,6 +221,31 @@ impl StoreState {
         self.shard().map(|_| Mark(self.position()))
     }
 
+    /// Lag of the replicas, and progress of a move. Empty unless the store leads a shard.
+    pub fn shard_progress(&self) -> ShardProgress {
+        let end = self.replication.backlog.end;
+        let lags =
+            online(&self.replication).map(|(store, it)| (store, end.saturating_sub(it.offset)));
+        ShardProgress { lags: lags.collect(), moving: self.moving_keys() }
+    }
+
+    /// The offsets that this store knows: its own, and those that its replicas have confirmed.
+    pub fn known_offsets(&self) -> Vec<(StoreName, u64)> {
+        let own = self.shard().map(|shard| (shard.topology.me, self.replication.backlog.end));
+        online(&self.replication).map(|(store, it)| (store, it.offset)).chain(own).collect()
+    }
+
+    /// Reports a store whose offset lies beyond the end of the former stream.
+    pub fn note_divergence(&mut self, store: StoreName, id: &[u8], offset: u64) -> Option<()> {
+        let (former, end) = self.replication.former.as_ref()?;
+        let bytes =
+            offset.checked_sub(*end).filter(|bytes| *bytes > 0 && id == former.as_bytes())?;
+        let discarded = Succession::Discarded { store, offset: *end, bytes };
+        let shard = self.shard_mut()?;
+        let is_new = shard.last_discarded.replace(discarded) != Some(discarded);
+        is_new.then(|| shard.successions.push_back(discarded))
+    }
+
     /// Begins to wait for orders, with the keys of this position.
     pub fn begin_at(&mut self, position: Option<Position>) {
         let Some(shard) = self.shard_mut() else { return };
@@ -271,7 +303,9 @@ impl StoreState {
         }
         self.change_role(None);
         self.replication.id = stream_id(Position { lineage, epoch, offset: 0 });
-        if position.is_none() {
+        if let Some((Position { offset, .. }, shard)) = position.zip(self.shard_mut()) {
+            shard.successions.push_back(Succession::Continued { epoch, offset });
+        } else {
             self.replication.former = None;
             self.replication.backlog.restart(0);
             self.update_recording();
@@ -377,6 +411,7 @@ impl Store {
     pub fn take_node_mail(&mut self, holds_replies: bool) -> Option<ToNode> {
         let shard = self.state.shard_mut()?;
         let mail = shard.take_publications().map(ToNode::Publish);
+        let mail = mail.or_else(|| shard.successions.pop_front().map(ToNode::Succession));
         if let Some(mail) = mail.or_else(|| shard.request.take().map(ToNode::Request)) {
             return Some(mail);
         }

@@ -170,10 +170,10 @@ fn synchronise(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         (replica.state, replica.offset) = (ReplicaState::Online, known.unwrap_or(0));
         return Ok(());
     }
-    if let Some((store, offset)) = context.session.store.zip(known) {
-        replication.note_divergence(store, &context.args[1], offset);
-    }
     replication.counts.refused += u64::from(context.args[1] != *b"?");
+    if let Some((store, offset)) = context.session.store.zip(known) {
+        context.state.note_divergence(store, &context.args[1], offset);
+    }
     replica(context).state = ReplicaState::Requested;
     Ok(())
 }

@@ -183,6 +183,8 @@ pub enum ToNode {
     Report(shards::Report),
     /// Memory and CPU time of the slots of a primary.
     Load(shards::Load),
+    /// A primary has learned this about the writes of its predecessor.
+    Succession(shards::Succession),
     /// Messages for the subscribers of the other stores.
     Publish(Arc<[shards::Publication]>),
     /// A client has sent `CLUSTER FAILOVER`.

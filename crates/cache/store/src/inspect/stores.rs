@@ -13,18 +13,24 @@ use slots::{Bus, KeyAccess, KeysPresent, NodeDescription, NodeFlags, Route, SLOT
 
 impl Store {
     pub(super) fn store_state(&self) -> StoreOverview {
-        let status = self.status();
+        let (status, progress) = (self.status(), self.state.shard_progress());
         let Some(member) = &self.state.cluster else {
             return StoreOverview {
                 status,
                 myself: self.state.describe_single(),
                 others: Vec::new(),
+                progress,
             };
         };
         let (me, nodes) = (member.view.map.me, member.nodes());
         let others =
             nodes.iter().filter(|node| node.id != me && !node.flags.any(NodeFlags::HANDSHAKE));
-        StoreOverview { status, myself: find(&nodes, me), others: others.map(describe).collect() }
+        StoreOverview {
+            status,
+            myself: find(&nodes, me),
+            others: others.map(describe).collect(),
+            progress,
+        }
     }
 
     pub(super) fn slot_state(&self, subject: &KeyOrSlot) -> SlotState {
@@ -84,7 +90,7 @@ impl StoreState {
     pub(super) fn redirect_operator(&mut self, request: &CacheRequest) -> Option<KeyRedirect> {
         let member = self.cluster.as_ref()?;
         let (key, writes) = match request {
-            CacheRequest::Key(key) => (key.as_bytes(), false),
+            CacheRequest::Key { key, .. } => (key.as_bytes(), false),
             CacheRequest::Set { key, .. } => (key.as_bytes(), true),
             _ => return None,
         };

@@ -289,6 +289,10 @@ impl Store {
 
     /// Handles the end of the connection, or of an attempt to connect.
     pub fn end_link(&mut self, reason: &str) {
+        if let Some(source) = self.state.note_import_failure(reason) {
+            let event = ReplicationEvent::ImportFailed { source, reason: reason.to_owned() };
+            self.state.replication.events.push_back(event);
+        }
         self.state.lose_source();
         self.fail_link(reason.into());
     }

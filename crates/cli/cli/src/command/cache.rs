@@ -23,10 +23,13 @@ const SLOTS: u16 = 16384;
 pub(crate) enum Verb {
     /// Show memory, hit rate and clients of the cache, and its stores
     Info,
-    /// Show a key with its type, lifetime, size and, for a string, its value
+    /// Show a key with its type, lifetime, size and value; a collection is shown in pages
     Get {
         /// The key
         key: String,
+        /// Show the page of a collection that an earlier page has named
+        #[arg(long)]
+        cursor: Option<u64>,
     },
     /// Store a string
     Set {
@@ -106,8 +109,9 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             }
             output::require_answers(&status.silent)?;
         }
-        Verb::Get { key } => {
-            let found: CacheKey = client.call(Call::get(&["v1", "cache", "keys", &key])).await?;
+        Verb::Get { key, cursor } => {
+            let call = Call::get(&["v1", "cache", "keys", &key]).with("cursor", cursor);
+            let found: CacheKey = client.call(call).await?;
             output::write(format, &found, || key_rows(&found));
         }
         Verb::Set { key, value, ttl } => {
@@ -226,6 +230,13 @@ fn key_rows(key: &CacheKey) -> Rows {
     row("expires", expires.unwrap_or_else(|| "never".to_owned()));
     if let Some(value) = &key.value {
         row("value", value.clone());
+    }
+    for element in &key.elements {
+        let value = element.value.as_ref().map_or_else(String::new, |value| format!(": {value}"));
+        row("element", format!("{}{value}", element.name));
+    }
+    if let Some(next) = &key.next {
+        row("more", format!("--cursor {next}"));
     }
     rows
 }

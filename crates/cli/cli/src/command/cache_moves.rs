@@ -1,6 +1,9 @@
 //! `trine cache move|drain`. The routes only begin a change, so these commands repeat their request until the map shows it.
 
-use super::cache_shards::{node_name, runs_on};
+use super::{
+    cache::mebibytes,
+    cache_shards::{node_name, runs_on},
+};
 use crate::{
     client::{Call, Client},
     output,
@@ -69,11 +72,21 @@ impl Progress<'_> {
 }
 
 pub(super) fn describe(
-    SlotMove { from, to, slots, purpose, ended, cancelled, .. }: &SlotMove,
+    SlotMove { from, to, slots, purpose, ended, cancelled, total, copied, .. }: &SlotMove,
 ) -> String {
     let count: u16 = slots.iter().map(|[first, last]| last - first + 1).sum();
     let state = match (ended, cancelled) {
-        (None, _) => "running".to_owned(),
+        (None, _) => total.zip(*copied).map_or_else(
+            || "running".to_owned(),
+            |(total, copied)| {
+                let (keys, bytes) = (copied.keys, mebibytes(copied.bytes));
+                format!(
+                    "running, {keys} of {} keys, {bytes} of {}",
+                    total.keys,
+                    mebibytes(total.bytes)
+                )
+            },
+        ),
         (Some(_), None) => "done".to_owned(),
         (Some(_), Some(why)) => format!("cancelled, because {why}"),
     };

@@ -23,7 +23,8 @@ async fn read(client: &Client) -> Result<CacheShards, Failure> {
 }
 
 pub(super) async fn list(client: &Client, format: Format) -> Result<(), Failure> {
-    let map = read(client).await?;
+    let call = Call::get(&["v1", "cache", "shards"]).with("progress", Some("true"));
+    let map: CacheShards = client.call(call).await?;
     output::write(format, &map, || shard_rows(&map.shards));
     if format == Format::Table {
         output::line("");
@@ -181,9 +182,10 @@ fn slots(ranges: &[[u16; 2]]) -> String {
     format!("{count} in {} ranges", ranges.len())
 }
 
-fn replica(ShardReplica { store, in_sync, up }: &ShardReplica) -> String {
+fn replica(ShardReplica { store, in_sync, up, lag_bytes }: &ShardReplica) -> String {
     let sync = if *in_sync { "in sync" } else { "not in sync" };
-    format!("{store} ({sync}{})", if *up { "" } else { ", down" })
+    let lag = lag_bytes.map_or_else(String::new, |bytes| format!(", lag {bytes} B"));
+    format!("{store} ({sync}{lag}{})", if *up { "" } else { ", down" })
 }
 
 fn state(shard: &CacheShard) -> String {

@@ -164,6 +164,9 @@ fn slot(cause: &SlotCause) -> Option<Advice> {
         SlotCause::MemoryFull { .. } => Some(Advice::FreeMemory),
         SlotCause::SlotOwned { .. }
         | SlotCause::SlotMigrating { .. }
+        | SlotCause::SlotMoved { .. }
+        | SlotCause::SlotMoving { .. }
+        | SlotCause::MovesForgotten { .. }
         | SlotCause::StoreLoading {}
         | SlotCause::StoreFollows { .. }
         | SlotCause::WritesPaused {} => None,

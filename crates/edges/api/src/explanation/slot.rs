@@ -36,6 +36,7 @@ fn owned(store: &str, owner: &StoreDescription, state: &SlotState) -> SlotCause 
         store: if state.is_mine { store.to_owned() } else { owner.address.clone() },
         address: owner.address.clone(),
         shard: None,
+        entry: None,
         epoch: owner.id.is_some().then_some(owner.epoch),
         since: Time { unix_ms: change.map_or(state.started_unix_ms, |change| change.unix_ms) },
         origin: change.map_or(SlotOrigin::Start, |change| match change.cause {
@@ -78,13 +79,14 @@ pub(super) fn obstacle(obstacle: WriteObstacle) -> SlotCause {
 impl English for SlotCause {
     fn text(&self, now_ms: u64) -> String {
         match self {
-            Self::SlotOwned { store, address, shard, epoch, since, origin, previous, seen_by } => {
+            Self::SlotOwned { store, address, shard, epoch, entry, since, origin, previous, seen_by } => {
                 let address = if store == address { String::new() } else { format!(" at {address}") };
                 let shard = shard.map_or_else(String::new, |shard| format!(", the primary of shard {shard},"));
                 let epoch = epoch.map_or_else(String::new, |epoch| format!(" with epoch {epoch}"));
                 let (since, origin) = (since.text(now_ms), origin_text(*origin, previous.as_deref(), seen_by.as_deref()));
+                let entry = entry.map_or_else(String::new, |entry| format!(" (log entry {entry})"));
                 let seen_by = seen_by.as_ref().map_or_else(String::new, |it| format!(", according to {it}"));
-                format!("belongs to store {store}{address}{shard}{epoch} since {since}, {origin}{seen_by}")
+                format!("belongs to store {store}{address}{shard}{epoch} since {since}, {origin}{entry}{seen_by}")
             }
             Self::SlotUnassigned {} => "has no owner, so commands with its keys are refused".to_owned(),
             Self::SlotMigrating { to } => format!("its keys are being moved to {to}"),
@@ -121,6 +123,9 @@ impl English for SlotCause {
             Self::PrimaryReported { shard, reported_by, voters, failed, waits_for } => {
                 reports_text(*shard, reported_by, *voters, failed.then_some(waits_for))
             }
+            Self::SlotMoved { entry, from, reason, .. } => format!("log entry {entry} has moved it from shard {from}, because {reason}"),
+            Self::SlotMoving { entry, to, reason, .. } => format!("since log entry {entry}, it is being copied to shard {to}, because {reason}"),
+            Self::MovesForgotten { before } => format!("it may have come to this shard later: moves before log entry {before} are forgotten"),
             Self::LeaseUnconfirmed {} => "reads and writes are refused, because too few voters confirm the store's lease".to_owned(),
             Self::ReplicasMissing {} => "writes are refused, because `acks` is `replica`, and no replica is in sync".to_owned(),
         }

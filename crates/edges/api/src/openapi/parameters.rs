@@ -108,6 +108,7 @@ const QUERY: &[QueryParameter] = &[
     ),
     number("offset", "Number of entries to skip"),
     text("pattern", "Only keys that match this pattern, as in `SCAN` of Redis"),
+    flag("progress", "Whether to ask the stores for the lag of replicas and the progress of moves"),
     text("policy", "What to do if a config exists: `abort` (default), `skip` or `overwrite`"),
     text("resource", "Pattern `NAMESPACE:GROUP:TYPE/NAME`, in which `*` matches any text"),
     text(

@@ -77,6 +77,8 @@ fn reply(name: &str) -> CacheReply {
         len: 4,
         bytes: 4,
         value: Some("blue".to_owned()),
+        elements: Vec::new(),
+        next: None,
     };
     match name.split(' ').collect::<Vec<_>>()[..] {
         ["status"] => CacheReply::Status(single()),
@@ -92,6 +94,25 @@ fn reply(name: &str) -> CacheReply {
         ["keys"] => CacheReply::Keys(vec!["user:1".to_owned()], Some(77)),
         ["last", "keys"] => CacheReply::Keys(vec!["user:2".to_owned()], None),
         ["key"] => CacheReply::Key(Some(key())),
+        ["hash"] => {
+            let elements = vec![("colour".to_owned(), Some("blue".to_owned()))];
+            CacheReply::Key(Some(CacheKey {
+                kind: "hash",
+                value: None,
+                elements,
+                next: Some(u64::MAX),
+                ..key()
+            }))
+        }
+        ["status", side @ ("exporting" | "importing")] => {
+            let (mut state, is_target) = (single(), side == "importing");
+            let (keys, bytes) = if is_target { (10, 1000) } else { (40, 4000) };
+            let moving = edge::MovingKeys { id: base::LogIndex(8), is_target, keys, bytes };
+            let replica = shards::StoreName { node: NodeId(2), number: 2 };
+            state.progress =
+                edge::ShardProgress { lags: vec![(replica, keys)], moving: Some(moving) };
+            CacheReply::Status(state)
+        }
         ["without", "key"] => CacheReply::Key(None),
         ["set"] => CacheReply::Set(Ok(())),
         ["full"] => CacheReply::Set(Err("OOM command not allowed".to_owned())),
@@ -127,7 +148,12 @@ fn single() -> Box<StoreOverview> {
     };
     let (address, slots) = (":6379".to_owned(), vec![(0, 16_383)]);
     let myself = StoreDescription { address, slots, ..StoreDescription::default() };
-    Box::new(StoreOverview { status, myself, others: Vec::new() })
+    Box::new(StoreOverview {
+        status,
+        myself,
+        others: Vec::new(),
+        progress: edge::ShardProgress::default(),
+    })
 }
 
 /// Members of a Redis Cluster. `new` has replaced `old`, which is cut off and still claims its slots.
@@ -164,7 +190,7 @@ fn member(name: &str) -> Box<StoreOverview> {
         "old" => StoreDescription { health: StoreHealth::Suspect, ..store("replica") },
         _ => StoreDescription { health: StoreHealth::Failed, slots: Vec::new(), ..store("old") },
     };
-    Box::new(StoreOverview { status, myself, others: vec![other, store("redis")] })
+    Box::new(StoreOverview { status, myself, others: vec![other, store("redis")], ..*single() })
 }
 
 fn slot(words: &[&str]) -> SlotState {

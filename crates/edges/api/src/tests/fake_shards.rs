@@ -2,8 +2,8 @@
 
 use base::{LogIndex, NodeId};
 use shards::{
-    Acks, Action, Cause, Map, NodeStores, NodeView, Policy, Primary, Reason, Refusal, Reply, SLOTS,
-    Shard, Step, StoreName, View,
+    Acks, Action, Cause, EndedMove, HotSlot, Map, Move, NodeStores, NodeView, Policy, Primary,
+    Purpose, Reason, Refusal, Reply, SLOTS, Shard, Step, StoreName, View,
 };
 use std::sync::Arc;
 
@@ -66,7 +66,11 @@ fn node(NodeId(number): NodeId) -> NodeView {
     NodeView { stores, is_up: true, is_leaving: false }
 }
 
-/// Reports and waiting concern the last shard.
+fn moved(from: u16, to: u16) -> Move {
+    Move { from, to, slots: vec![(12_000, 12_999)], purpose: Purpose::Load }
+}
+
+/// Reports, waiting, heat and moves concern the last shard.
 fn change(view: &mut View, name: &str, value: &str) {
     let last = view.map.shards.len().saturating_sub(1) as u16;
     let mut set_policy = |change: &dyn Fn(&mut Policy)| {
@@ -77,6 +81,15 @@ fn change(view: &mut View, name: &str, value: &str) {
         "acks" => set_policy(&|policy| policy.acks = Acks::Replica),
         "replicas" => set_policy(&|policy| policy.replicas = value.parse().expect("a number")),
         "reported" => drop(view.reports.entry(last).or_default().insert(node_id(value))),
+        "hot" => drop(view.hot_slots.insert(last, HotSlot { slot: 12_182, key: value.into() })),
+        "moving" => {
+            drop(Arc::make_mut(&mut view.map).moves.open.insert(LogIndex(8), moved(last, 0)))
+        }
+        "moved" => {
+            let (index, unix_ms) = (LogIndex(value.parse().expect("an index")), 1_795_232_693_000);
+            let ended = EndedMove { index, moved: moved(0, last), obstacle: None, unix_ms };
+            Arc::make_mut(&mut view.map).moves.ended.push_back(ended);
+        }
         "waiting" => view.waiting.entry(last).or_default().push(store(value)),
         _ => {
             let id = node_id(value);
@@ -98,6 +111,9 @@ pub(super) fn answer(text: &str) -> edge::Reply {
             let action = Action::HandOver { shard: 0, to: store("2/2") };
             Reply::Plan(vec![Step { action, reason: Reason::UnevenPrimaries }])
         }
+        "postponed" => {
+            Reply::Plan(vec![Step { action: Action::Postpone(1), reason: Reason::TooLittleMemory }])
+        }
         "loads" => {
             Reply::Loads([(0, shards::SlotLoad { bytes: 5000, cpu_ns: 250_000_000 })].into())
         }
@@ -110,4 +126,26 @@ pub(super) fn answer(text: &str) -> edge::Reply {
         "working" => Reply::Refused(Refusal::Working(0)),
         _ => panic!("unknown reply of the shards: {text}"),
     })
+}
+
+/// The events of a failover in shard 1 that has lost writes.
+pub(super) fn failover() -> Vec<journal::Event> {
+    use journal::{Kind, Promotion, ShardEvent, Subject};
+    let (primary, former) = ("n2/1".to_owned(), "n3/2".to_owned());
+    let events = [
+        ShardEvent::Promoted {
+            epoch: 3,
+            primary: primary.clone(),
+            former: Some(former.clone()),
+            cause: Promotion::Failover,
+            reported_by: vec!["n1".to_owned(), "n2".to_owned()],
+        },
+        ShardEvent::Continued { primary, epoch: 3, offset: 900 },
+        ShardEvent::Discarded { store: former, offset: 900, bytes: 62 },
+    ];
+    let record = |(seconds_ago, event)| {
+        let kind = Kind::Shard(Box::new(event));
+        super::fake::event(seconds_ago, journal::Cause::Timer, kind, Subject::Shard(1))
+    };
+    [5, 4, 1].into_iter().zip(events).map(record).collect()
 }

@@ -65,7 +65,7 @@ fn success(request: &Request) -> &'static str {
         Request::Host(HostRequest::Cache(request)) => match request {
             CacheRequest::Status => "cache status",
             CacheRequest::Keys { .. } => "cache keys",
-            CacheRequest::Key(_) => "cache key",
+            CacheRequest::Key { .. } => "cache key",
             CacheRequest::Set { .. } => "cache set",
             CacheRequest::HotKeys { .. } => "cache hot keys",
             CacheRequest::Slots { .. } => "cache slots",

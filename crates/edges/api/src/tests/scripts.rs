@@ -333,6 +333,11 @@ impl Conversation {
             "events" => {
                 edge::Reply::Events { events: fake::events(), dropped: 0, silent: vec![NodeId(3)] }
             }
+            "failover events" => edge::Reply::Events {
+                events: super::fake_shards::failover(),
+                dropped: 0,
+                silent: vec![],
+            },
             "granted events" => {
                 let (granted, subject) = (
                     journal::Kind::Granted { owner: "bob".into(), token: 40 },

@@ -10,7 +10,7 @@ const HEALTHY: &str = "1/1,2/2 2/1,3/2 3/1,1/2";
 fn seen_by(nodes: &[u64], layout: &str) -> Vec<String> {
     let view = fake_shards::view(&layout.split(' ').collect::<Vec<_>>());
     let part = |node: &u64| Warnings {
-        items: Warning::of_shards(NodeId(*node), &view, &fake::three_nodes()),
+        items: Warning::of_shards(NodeId(*node), &view, &fake::three_nodes(), false),
         silent: Vec::new(),
     };
     let shown = |it: Warning| format!("{} {}: {}", it.kind, it.nodes.join(","), it.command);
@@ -39,6 +39,31 @@ fn waiting_shard_is_reported_by_its_own_nodes() {
 fn shard_without_living_nodes_is_reported_by_all() {
     let layout = "1/1 1/2 2/1 2/2 3/1 replicas=0 down=3 reported=1,2";
     assert_eq!(warnings(layout), ["shard-down n3: trine cluster members"]);
+}
+
+#[test]
+fn primary_that_no_majority_can_replace_is_reported() {
+    let found = warnings("1/1,2/2 2/1,1/2 down=2 reported=1");
+    assert!(found.contains(&"shard-down n2: trine cluster members".to_owned()), "{found:?}");
+}
+
+#[test]
+fn hot_key_is_named_only_to_readers_of_all_keys() {
+    let view = fake_shards::view(&["1/1,2/2", "2/1,3/2", "3/1,1/2", "hot=user\n1"]);
+    for shows_keys in [false, true] {
+        let found = Warning::of_shards(NodeId(1), &view, &fake::three_nodes(), shows_keys);
+        assert_eq!(found[0].text.contains("key is `user\\n1`"), shows_keys);
+        assert_eq!(format!("{found:?}").contains("user"), shows_keys);
+    }
+}
+
+#[test]
+fn spare_in_another_zone_is_used_by_a_drain() {
+    let found = warnings("1/1,2/1 1/2,3/1 2/2,4/1 east=1,2 west=3,4");
+    assert!(
+        found.contains(&"shard-in-one-zone n1,n2: trine cache drain n2".to_owned()),
+        "{found:?}"
+    );
 }
 
 #[test]

@@ -17,7 +17,7 @@ requests! {
     /// Finds keys and the next cursor, or `None` if the pattern takes too many steps.
     Keys { store: usize, pattern: Arc<str>, cursor: u64, limit: usize } -> Option<(Vec<String>, Option<u64>)>
         { Reply::Keys(keys, next) => Some((keys, next)), Reply::SlowPattern => None }
-    Key { key: Arc<str> } [Request::Key(key)] -> Result<Option<CacheKey>, KeyRedirect>
+    Key { key: Arc<str>, cursor: u64 } -> Result<Option<CacheKey>, KeyRedirect>
         { Reply::Key(found) => Ok(found), Reply::Redirect(redirect) => Err(redirect) }
     Set { key: Arc<str>, value: Bytes, ttl_ms: Option<u64> } -> Result<Result<(), String>, KeyRedirect>
         { Reply::Set(result) => Ok(result), Reply::Redirect(redirect) => Err(redirect) }

@@ -13,6 +13,30 @@ pub struct StoreOverview {
     pub myself: StoreDescription,
     /// The other stores that it knows.
     pub others: Vec<StoreDescription>,
+    /// Empty unless the store is a primary in the mode `auto`.
+    pub progress: ShardProgress,
+}
+
+/// The copies that a primary of the mode `auto` takes part in.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ShardProgress {
+    /// The replicas that receive its stream, each with the bytes that it has not confirmed.
+    pub lags: Vec<(shards::StoreName, u64)>,
+    /// `None` unless slots move from or to it.
+    pub moving: Option<MovingKeys>,
+}
+
+/// The keys that one side of a move has in the moving slots.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MovingKeys {
+    /// The move that is meant.
+    pub id: shards::MoveId,
+    /// Whether the store receives the slots.
+    pub is_target: bool,
+    /// Number of keys.
+    pub keys: u64,
+    /// Memory of keys and values.
+    pub bytes: u64,
 }
 
 /// A store of Trine, or a server of Redis or Valkey.

@@ -124,6 +124,23 @@ impl World {
         Some(self.machines[machine].host()?.shards())
     }
 
+    /// The events about the shard of a store in the journal of its node, oldest first.
+    #[must_use]
+    pub fn shard_events(&self, store: usize) -> Option<Vec<journal::ShardEvent>> {
+        let id = self.shards()?.map.shard_of(self.cache.stores[store].name?)?.0;
+        let host = self.machines[self.cache.stores[store].machine].host()?;
+        let events = host.events_of(&journal::Subject::Shard(id)).into_iter();
+        let of_shard =
+            |kind| if let journal::Kind::Shard(event) = kind { Some(*event) } else { None };
+        Some(events.filter_map(|event| of_shard(event.kind)).collect())
+    }
+
+    /// Lag of the replicas of a store, and progress of its move. `None` if it does not run.
+    #[must_use]
+    pub fn shard_progress(&self, store: usize) -> Option<edge::ShardProgress> {
+        Some(self.cache.stores[store].process.as_ref()?.host.shard_progress())
+    }
+
     fn shard_of(&self, store: usize) -> Option<Arc<Shard>> {
         Some(self.shards()?.map.shard_of(self.cache.stores[store].name?)?.1.clone())
     }

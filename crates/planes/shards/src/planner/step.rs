@@ -120,6 +120,25 @@ impl Purpose {
 }
 
 impl Action {
+    /// The existing shards that this concerns.
+    #[must_use]
+    pub fn shards(&self) -> Vec<ShardId> {
+        match self {
+            Self::Place { shard, .. }
+            | Self::HandOver { shard, .. }
+            | Self::Retire(shard)
+            | Self::Keep(shard)
+            | Self::RemoveShard(shard)
+            | Self::Postpone(shard) => vec![*shard],
+            Self::Move(moved) => vec![moved.from, moved.to],
+            Self::Create { .. }
+            | Self::SetPolicy { .. }
+            | Self::AddShard { .. }
+            | Self::EndResize(_)
+            | Self::EndDrain(_) => Vec::new(),
+        }
+    }
+
     /// The entry that carries this out, if one does.
     pub(crate) fn command(
         self,

@@ -52,6 +52,25 @@ fn fourth_node_gets_its_share_with_the_fewest_moves() {
     assert_complete(&cluster, 1, &[1, 3, 4].map(NodeId));
 }
 
+/// Follows the advice of the warning `shard-in-one-zone`.
+#[test]
+fn drain_moves_a_shard_out_of_its_only_zone() {
+    let exposed = |cluster: &mut Cluster| {
+        cluster.settle();
+        let is_old = |store: &crate::StoreName| &*cluster.nodes[&store.node].zone == "0";
+        let groups = cluster.groups("main").into_iter().filter(|it| it.iter().all(is_old));
+        groups.map(|group| group[1].node).collect::<Vec<_>>()
+    };
+    for (stores, nodes) in (1..=3).flat_map(|stores| (2..=5).map(move |nodes| (stores, nodes))) {
+        let mut cluster = Cluster::placed(&vec![(0, stores); nodes], 1);
+        let before = exposed(&mut cluster);
+        cluster.add("main", &vec![(1, stores)], 1);
+        cluster.settle();
+        drain(&mut cluster, before[0]);
+        assert!(exposed(&mut cluster).len() < before.len(), "{nodes} nodes of {stores} stores");
+    }
+}
+
 #[test]
 fn larger_stores_get_more_slots() {
     let mut cluster = Cluster::placed(&vec![(0, 1)], 0);

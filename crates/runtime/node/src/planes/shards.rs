@@ -3,9 +3,13 @@
 use super::{NodeEvent, Plane, PlaneStart};
 use crate::{Node, Notice, Output, PeerPayload};
 use base::{LogIndex, Rng};
-use membership::Role;
-use shards::{Command, Effect, Input, Member, Members, Reply, Shards};
-use std::sync::Arc;
+use journal::{Kind, Promotion, ShardEvent, Subject};
+use membership::{Names, Role};
+use shards::{
+    Cause, Command, Effect, EndedMove, Input, Member, Members, Reply, ShardId, Shards, StoreName,
+    Succession,
+};
+use std::{mem, sync::Arc};
 
 const _: () = assert!(shards::ANNOUNCEMENT_BYTES_MAX <= membership::ANNOUNCEMENT_BYTES_MAX);
 
@@ -63,7 +67,10 @@ impl Plane for Shards {
             Effect::Deliver { except, publications } => {
                 node.outputs.push_back(Output::Published { except, publications });
             }
-            Effect::Notice(notice) => node.notice(Notice::Shards(notice)),
+            Effect::Notice(notice) => {
+                node.record_shards(&notice);
+                node.notice(Notice::Shards(notice));
+            }
             // The handovers needed this node as a voter, and perhaps as the leader.
             Effect::Left => node.step_membership(membership::Input::Leave),
         }
@@ -73,6 +80,20 @@ impl Plane for Shards {
 impl Node {
     pub(crate) fn step_shards(&mut self, input: Input) {
         self.planes.shards.step(self.now, input);
+    }
+
+    fn record_shards(&mut self, notice: &shards::Notice) {
+        let Some((shards, event)) = journal_event(notice, &self.planes.membership.view().names)
+        else {
+            return;
+        };
+        let whole = shards.is_empty().then_some(Subject::Cache);
+        // The plane reacts to many inputs that have nothing to do with the event.
+        let input = mem::replace(&mut self.cause, journal_cause(notice));
+        for subject in shards.into_iter().map(Subject::Shard).chain(whole) {
+            self.record(Kind::Shard(Box::new(event.clone())), subject);
+        }
+        self.cause = input;
     }
 
     pub(super) fn pass_members_to_shards(&mut self) {
@@ -88,5 +109,68 @@ impl Node {
             members.voters.extend((member.role == Role::Voter).then_some(member.node));
         }
         self.step_shards(Input::Members(members));
+    }
+}
+
+/// The event for the journal, and the shards that it concerns.
+fn journal_event(notice: &shards::Notice, names: &Names) -> Option<(Vec<ShardId>, ShardEvent)> {
+    let name = |store: StoreName| store.describe(|node| names.of(node));
+    Some(match *notice {
+        shards::Notice::Promoted { shard, epoch, primary, former, ref reported_by } => {
+            let cause = match primary.cause {
+                Cause::First => Promotion::First,
+                Cause::Failover => Promotion::Failover,
+                Cause::Handover => Promotion::Handover,
+                Cause::Loss => Promotion::Loss,
+            };
+            let (epoch, primary, former) = (epoch.0, name(primary.store), former.map(name));
+            let mut reported_by = names.of_all(reported_by);
+            reported_by.sort_unstable();
+            (vec![shard], ShardEvent::Promoted { epoch, primary, former, cause, reported_by })
+        }
+        shards::Notice::Succeeded { shard, primary, succession } => {
+            let event = match succession {
+                Succession::Continued { epoch, offset } => {
+                    ShardEvent::Continued { primary: name(primary), epoch: epoch.0, offset }
+                }
+                Succession::Discarded { store, offset, bytes } => {
+                    ShardEvent::Discarded { store: name(store), offset, bytes }
+                }
+            };
+            (vec![shard], event)
+        }
+        shards::Notice::Waiting { shard, ref stores } => {
+            (vec![shard], ShardEvent::Waiting(stores.iter().copied().map(name).collect()))
+        }
+        shards::Notice::Moved(EndedMove { index, ref moved, obstacle, .. }) => {
+            let event = ShardEvent::MoveEnded {
+                entry: index.0,
+                moved: moved.to_string(),
+                reason: moved.purpose.describe().to_owned(),
+                cancelled: obstacle.map(|obstacle| obstacle.to_string()),
+            };
+            (vec![moved.from, moved.to], event)
+        }
+        shards::Notice::Planned(ref step) => {
+            (step.action.shards(), ShardEvent::Planned(step.describe(|node| names.of(node))))
+        }
+        shards::Notice::PublicationsDropped(_) => return None,
+    })
+}
+
+fn journal_cause(notice: &shards::Notice) -> journal::Cause {
+    match *notice {
+        shards::Notice::Promoted { epoch: index, .. }
+        | shards::Notice::Moved(EndedMove { index, .. })
+        | shards::Notice::Succeeded {
+            succession: Succession::Continued { epoch: index, .. },
+            ..
+        } => journal::Cause::Log(index),
+        shards::Notice::Succeeded { succession: Succession::Discarded { store, .. }, .. } => {
+            journal::Cause::Peer(store.node)
+        }
+        shards::Notice::Waiting { .. }
+        | shards::Notice::Planned(_)
+        | shards::Notice::PublicationsDropped(_) => journal::Cause::Timer,
     }
 }

@@ -68,7 +68,7 @@ impl NodeMail {
             ToNode::Publish(all) => {
                 self.published.reserve(all.iter().map(Publication::bytes).sum())
             }
-            ToNode::Report(_) | ToNode::Load(_) | ToNode::Request(_) => {
+            ToNode::Report(_) | ToNode::Load(_) | ToNode::Succession(_) | ToNode::Request(_) => {
                 Some(self.published.count(0))
             }
         };

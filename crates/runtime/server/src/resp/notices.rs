@@ -83,10 +83,10 @@ fn write_replication(event: ReplicationEvent) {
             replica,
             "replica disconnected, because it does not read or answer: it connects again by itself"
         ),
-        ReplicationEvent::Diverged { replica, bytes } => tracing::warn!(
-            store = replica.describe(|node| node),
-            bytes,
-            "the last failover has lost writes: a returning store had them, but this primary had not received them"
+        ReplicationEvent::ImportFailed { source, reason } => tracing::warn!(
+            source = source.describe(|node| node),
+            reason,
+            "no connection to the source of a move: check the peer port of its node"
         ),
         ReplicationEvent::Synced { primary, keys } => {
             tracing::info!(primary, keys, "keys of the primary received");

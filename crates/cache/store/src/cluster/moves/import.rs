@@ -22,6 +22,8 @@ pub(super) struct Import {
     input: Vec<u8>,
     output: Vec<u8>,
     check: Option<Check>,
+    /// Reason why the connection last ended. It is kept so that a repeated failure is reported only once.
+    last_failure: Option<String>,
 }
 
 enum Phase {
@@ -47,8 +49,13 @@ enum Check {
 
 impl Import {
     pub(super) fn new(source: StoreName, now: Instant) -> Self {
-        let (input, output, check) = Default::default();
-        Self { source, phase: Phase::Waiting(now), input, output, check }
+        let (input, output, check, last_failure) = Default::default();
+        Self { source, phase: Phase::Waiting(now), input, output, check, last_failure }
+    }
+
+    /// Whether the source has accepted. Until then, the slots can have keys of an earlier move.
+    pub(super) fn has_begun(&self) -> bool {
+        !matches!(self.phase, Phase::Waiting(_) | Phase::Asking)
     }
 
     pub(super) fn complete_at(&self) -> Option<Position> {
@@ -124,13 +131,22 @@ impl StoreState {
         }
     }
 
+    /// Returns the source if the import still needs the connection, and it has not ended for this reason before.
+    pub fn note_import_failure(&mut self, reason: &str) -> Option<StoreName> {
+        let import =
+            self.import().filter(|it| matches!(it.phase, Phase::Asking | Phase::Receiving(_)))?;
+        let is_new = import.last_failure.replace(reason.to_owned()).as_deref() != Some(reason);
+        is_new.then_some(import.source)
+    }
+
     /// Handles the end of the connection.
     pub fn lose_source(&mut self) {
         let retry = self.now.instant.after(RETRY_INTERVAL);
         let Some(import) = self.import() else { return };
         match import.phase {
             Phase::Asking => {
-                *import = Import::new(import.source, retry);
+                let last_failure = import.last_failure.take();
+                *import = Import { last_failure, ..Import::new(import.source, retry) };
                 self.replication.close_import();
             }
             Phase::Receiving(_) => self.fail_transfer(Obstacle::Connection),

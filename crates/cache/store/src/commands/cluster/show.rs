@@ -149,7 +149,12 @@ fn show_endpoint(node: &ShardNode, preferred: PreferredEndpoint, reply: &mut Rep
 /// `CLUSTER SHARDS`
 pub(super) fn shards(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let Some(member) = &context.state.cluster else { return single::shards(context) };
-    let shards = member.shards();
+    let mut shards = member.shards();
+    for (store, offset) in context.state.known_offsets() {
+        let nodes = shards.iter_mut().flat_map(|shard| &mut shard.nodes);
+        let id = slots::StoreId::from_bytes(store.id());
+        nodes.filter(|node| node.id == id).for_each(|node| node.offset = offset);
+    }
     let reply = &mut context.reply;
     reply.array(shards.len());
     for Shard { slots, nodes, .. } in shards {

@@ -123,6 +123,13 @@ fn operator_hands_a_shard_over_and_removes_its_node() {
     assert_eq!(shard["primary"]["store"], replica);
     let (_, explanation, _) = run(&cluster, 0, "explain slot 0");
     assert!(explanation.contains(to) && explanation.contains("handed over"), "{explanation}");
+    let promotion = format!("log entry {} made {to} the primary", shard["epoch"]);
+    wait_until("the journal has the promotion", || {
+        run(&cluster, 0, "explain slot 0").1.contains(&promotion)
+    });
+    wait_until("lags are shown", || {
+        run(&cluster, 0, "cache shards").1.matches("lag 0 B").count() == 3
+    });
 
     let (node, name) = node_of(&cluster, &replica);
     let other = (node + 1) % 3;
@@ -171,6 +178,12 @@ fn slots_move_between_the_stores_of_one_node() {
     await_sync(&mut cluster);
     write_round(&cluster, 1);
     json(&cluster, 0, "cache move 0-8191 --to 1");
+    let (_, explanation, _) = run(&cluster, 0, "explain slot 0");
+    assert!(explanation.contains("moved it from shard 0, because an operator"), "{explanation}");
+    let mut store = Connection::open(cluster.stores()[0]);
+    store.send("cluster shards\r\nping").expect("it is open");
+    let lines = Vec::from_iter(std::iter::from_fn(|| store.receive().filter(|it| it != "+PONG")));
+    assert!(lines.windows(2).any(|it| it[0] == "replication-offset" && it[1] != ":0"), "{lines:?}");
     write_round(&cluster, 2);
 }
 

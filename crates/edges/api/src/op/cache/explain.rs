@@ -9,13 +9,16 @@ use super::{
     stores::{SLOTS, add_host},
 };
 use crate::{
+    event_data,
     explanation::{Arguments, explain_shard, explain_slot},
+    op::explain::Events,
     operation::{Context, HttpRequest, Next, Plan, json, relay},
     problem::Problem,
 };
 use access::{Action, Resource};
 use api_types::{Cause, Explanation, History, NoFailover, SlotCause};
 use edge::{KeyOrSlot, Right, SlotState, ask};
+use journal::Subject;
 
 /// Explains the slot of a key. Requires no permission for the key, because the explanation contains
 /// only facts about the slot.
@@ -44,10 +47,27 @@ fn plan(request: &HttpRequest, subject: KeyOrSlot) -> Plan {
             }
             explain(cx, &subject, &store, &state)
         });
-        choose(parts.collect(), stores.silent)
+        json(&choose(parts.collect(), stores.silent))
     };
-    super::read(request, right, ask, of_node, |_, responses| {
-        responses.parts().map_or_else(relay, |(parts, silent)| choose(parts, silent))
+    super::read(request, right, ask, of_node, |cx, responses| {
+        responses
+            .parts()
+            .map_or_else(relay, |(parts, silent)| add_events(cx, choose(parts, silent)))
+    })
+}
+
+/// Responds with the journal events of the slot's shard, if it has one.
+fn add_events(cx: &Context<'_>, mut explanation: Explanation) -> Next {
+    let shard = causes(&explanation).find_map(|cause| match cause {
+        Cause::Slot(SlotCause::SlotOwned { shard, .. }) => *shard,
+        _ => None,
+    });
+    let Some(shard) = shard else { return json(&explanation) };
+    Events::read(cx, Subject::Shard(shard), None, move |cx, Events { events, dropped, .. }| {
+        let own: Vec<_> = events.iter().filter(|it| it.subject == Subject::Shard(shard)).collect();
+        explanation.history.events = event_data::events(&own, &cx.names());
+        explanation.history.dropped = dropped;
+        json(&explanation)
     })
 }
 
@@ -72,22 +92,22 @@ fn explain(cx: &Context<'_>, subject: &KeyOrSlot, store: &str, state: &SlotState
     }
 }
 
-fn choose(mut parts: Vec<Explanation>, mut silent: Vec<String>) -> Next {
+fn choose(mut parts: Vec<Explanation>, mut silent: Vec<String>) -> Explanation {
     silent.extend(parts.iter_mut().flat_map(|part| std::mem::take(&mut part.history.silent)));
     let mut best = parts
         .into_iter()
         .max_by_key(|part| (authority(part), failover_insight(part)))
         .expect("a store has answered");
     best.history.silent = silent;
-    json(&best)
+    best
 }
 
-/// Rank of an explanation: the epoch of the slot's owner, and whether the explanation comes from the owner itself.
+/// Rank of an explanation: the log entry or else the epoch of the slot's owner, and whether the explanation comes from the owner itself.
 /// `None` if the slot has no owner.
 fn authority(explanation: &Explanation) -> Option<(Option<u64>, bool)> {
     causes(explanation).find_map(|cause| match cause {
-        Cause::Slot(SlotCause::SlotOwned { epoch, seen_by, .. }) => {
-            Some((*epoch, seen_by.is_none()))
+        Cause::Slot(SlotCause::SlotOwned { epoch, entry, seen_by, .. }) => {
+            Some((entry.or(*epoch), seen_by.is_none()))
         }
         _ => None,
     })

@@ -5,7 +5,7 @@ use crate::{
     operation::{Context, HttpRequest, Next, Plan, json, relay},
     problem::Problem,
 };
-use api_types::CacheKey;
+use api_types::{CacheElement, CacheKey};
 use edge::{CacheUse, KeyRedirect, NodeResponse, Right, StoreDescription, ask};
 use std::sync::Arc;
 
@@ -13,8 +13,10 @@ const NOT_READ: &str = "the key was not read";
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let key: Arc<str> = request.segment(0).into();
+    let cursor =
+        request.params.take_as("cursor", "the `next` of an earlier response")?.unwrap_or(0);
     let right = Right::Cache(CacheUse::Read(key.clone()));
-    let ask = ask::cache::Key { key: key.clone() };
+    let ask = ask::cache::Key { key: key.clone(), cursor };
     Ok(super::read(request, right, ask, move |cx, stores| of_node(cx, &key, stores), merge))
 }
 
@@ -33,6 +35,12 @@ fn of_node(
             length: found.len,
             bytes: found.bytes,
             value: found.value,
+            elements: found
+                .elements
+                .into_iter()
+                .map(|(name, value)| CacheElement { name, value })
+                .collect(),
+            next: found.next.map(|cursor| cursor.to_string()),
         }),
         (_, Ok(None)) => Err(Problem::not_found(
             format!("there is no key {key}"),

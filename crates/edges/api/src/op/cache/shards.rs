@@ -1,8 +1,9 @@
 //! /v1/cache/shards and /v1/cache/plan: the map of the mode `auto`, and changes of primaries, slots and nodes. Each node answers from its
 //! own view, so these routes also work while other nodes or stores do not answer.
 
+use super::status;
 use crate::{
-    names,
+    all_nodes, names,
     operation::{Context, HttpRequest, Next, Plan, Step, json},
     problem::Problem,
 };
@@ -16,15 +17,29 @@ use shards::{Epoch, Refusal, SLOTS, ShardId, StoreName, View};
 const NOT_MOVED: &str = "no slot has moved";
 const UNCHANGED: &str = "the primary has not changed";
 
-pub(crate) fn list(_: &mut HttpRequest) -> Result<Plan, Problem> {
-    Ok(plan(Action::Read, |_| {
-        Step::ask(ask::shards::Loads {}, |cx, loads| {
+/// Only `progress` waits for other nodes.
+pub(crate) fn list(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    let wants_progress = request.params.take_as("progress", "`true` or `false`")?.unwrap_or(false);
+    if wants_progress && request.node_only {
+        let why = "`progress` needs the stores of all nodes";
+        return Err(Problem::invalid("the shards were not read", why, "leave `node` out"));
+    }
+    Ok(plan(Action::Read, move |_| {
+        Step::ask(ask::shards::Loads {}, move |cx, loads| {
             let mut map = CacheShards::of(&cx.views.shards(), &cx.names());
             for shard in &mut map.shards {
                 shard.memory_bytes = loads.get(&shard.id).map(|load| load.bytes);
                 shard.cpu_percent = loads.get(&shard.id).map(|load| load.cpu_ns / 10_000_000);
             }
-            json(&map)
+            if !wants_progress {
+                return json(&map);
+            }
+            all_nodes::read(cx, status::PATH.into(), move |cx, responses| {
+                if let Ok(Some(status)) = status::of_responses(cx, responses) {
+                    map.add_progress(&status);
+                }
+                json(&map)
+            })
         })
     }))
 }

@@ -1,7 +1,9 @@
 //! Merges what several stores know about the members of their Redis Cluster.
 
 use crate::operation::Context;
-use api_types::{CacheStore, StoreHealth, StoreNumbers, StoreRole, store_name};
+use api_types::{
+    CacheStore, KeyAmount, MovingKeys, StoreHealth, StoreNumbers, StoreRole, store_name,
+};
 use edge::{StoreDescription, StoreOverview};
 use std::collections::{BTreeMap, btree_map::Entry};
 
@@ -10,17 +12,27 @@ pub(super) const SLOTS: u16 = 16384;
 
 /// Describes a store of this node, followed by the other stores that it knows from the cluster bus.
 pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreOverview) -> Vec<CacheStore> {
-    let StoreOverview { status, mut myself, others } = state;
+    let StoreOverview { status, mut myself, others, progress } = state;
+    let names = cx.names();
     add_host(cx, &mut myself);
     let lease = status.lease_end.filter(|_| status.slots > 0);
-    let numbers = StoreNumbers {
-        keys: status.keys,
-        memory_bytes: status.memory_bytes,
-        offset: status.offset,
-        cluster_down: status.is_cluster_down,
-        lease_ms: lease.map(|end| end.since(cx.now.instant).as_millis() as u64),
-        link_up: status.is_link_up,
-    };
+    let numbers =
+        StoreNumbers {
+            keys: status.keys,
+            memory_bytes: status.memory_bytes,
+            offset: status.offset,
+            cluster_down: status.is_cluster_down,
+            lease_ms: lease.map(|end| end.since(cx.now.instant).as_millis() as u64),
+            link_up: status.is_link_up,
+            lag_bytes: progress
+                .lags
+                .into_iter()
+                .map(|(store, lag)| (store_name(&names, store), lag))
+                .collect(),
+            moving: progress.moving.map(|edge::MovingKeys { id, is_target, keys, bytes }| {
+                MovingKeys { index: id.0, target: is_target, amount: KeyAmount { keys, bytes } }
+            }),
+        };
     let node = Some(cx.node_name());
     let myself = CacheStore { name, node, numbers: Some(numbers), ..describe(myself) };
     let mut stores: Vec<_> = [myself].into_iter().chain(others.into_iter().map(describe)).collect();

@@ -8,7 +8,7 @@ use crate::{
 };
 use access::{Action, Resource};
 use api_types::{Warning, Warnings};
-use edge::{Right, ask};
+use edge::{CacheUse, Right, ask};
 use naming::ServiceView;
 use std::sync::Arc;
 
@@ -37,11 +37,29 @@ fn of_cluster(cx: &Context<'_>, uri: Arc<str>) -> Next {
 
 /// Conditions that this node sees.
 fn of_node(cx: &Context<'_>, status: &edge::Status) -> Next {
+    let mut warnings = Warnings { items: Warning::of_status(status), silent: Vec::new() };
+    let shows_keys = CacheUse::List.check(&cx.views.access(), cx.principal).is_ok();
+    warnings.items.extend(Warning::of_shards(
+        status.node,
+        &cx.views.shards(),
+        &status.cluster,
+        shows_keys,
+    ));
+    // Only the plan of the leader counts.
+    if status.leader != Some(status.node) || cx.views.shards().map.shards.is_empty() {
+        return add_services(cx, warnings);
+    }
+    Step::ask(ask::shards::Plan {}, move |cx, steps| {
+        warnings.items.extend(steps.iter().filter_map(|step| Warning::of_step(step, &cx.names())));
+        add_services(cx, warnings)
+    })
+}
+
+/// Adds the conditions of services, and responds.
+fn add_services(cx: &Context<'_>, mut warnings: Warnings) -> Next {
     let has_healthy = |view: &Arc<ServiceView>| view.instances.iter().any(|it| it.healthy);
     let (disabled, unhealthy): (Vec<_>, Vec<_>) =
         without_traffic(cx).into_iter().partition(has_healthy);
-    let mut warnings = Warnings { items: Warning::of_status(status), silent: Vec::new() };
-    warnings.items.extend(Warning::of_shards(status.node, &cx.views.shards(), &status.cluster));
     warnings.items.extend(unhealthy.iter().map(|view| Warning::unhealthy(view)));
     if disabled.is_empty() {
         return json(&warnings);

@@ -121,6 +121,8 @@ fn resource(subject: &Subject) -> Option<Resource> {
         Subject::Lock(key) => Resource::Lock(key.clone()),
         // The subject can be a user or a role.
         Subject::Access(_) => Resource::Accounts,
-        Subject::Connection(_) | Subject::Node => Resource::Server,
+        Subject::Connection(_) | Subject::Node | Subject::Shard(_) | Subject::Cache => {
+            Resource::Server
+        }
     })
 }

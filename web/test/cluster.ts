@@ -2,6 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -26,12 +27,13 @@ export class Cluster {
   #directory = mkdtempSync(join(tmpdir(), 'trine-console-'))
   #processes: ChildProcess[] = []
 
-  static async start(): Promise<Cluster> {
+  /** With `single`, the first node runs the cache. */
+  static async start(cache: 'single' | 'auto' = 'single'): Promise<Cluster> {
     const cluster = new Cluster()
     createNetworks(NODES)
     cluster.#write('password', PASSWORD)
     cluster.#write('secret', 'a secret of this test, long enough')
-    await Promise.all(Array.from({ length: NODES }, (_, node) => cluster.#startNode(node)))
+    await Promise.all(Array.from({ length: NODES }, (_, node) => cluster.#startNode(node, cache)))
     const login = await cluster.call('POST', 'v1/login', { username: 'nacos', password: PASSWORD })
     cluster.#token = login.token
     return cluster
@@ -49,10 +51,10 @@ export class Cluster {
     return createInterface({ input: child.stdout! })
   }
 
-  async #startNode(node: number) {
+  async #startNode(node: number, mode: string) {
     const founders = Array.from({ length: NODES }, (_, node) => ['--join', address(node)]).flat()
     const files = ['--cluster-secret-file', this.#path('secret'), '--admin-password-file', this.#path('password')]
-    const cache = node === 0 ? ['--cache-cluster', 'single'] : []
+    const cache = node === 0 || mode === 'auto' ? ['--cache-cluster', mode] : []
     const lines = this.#run(node, [BINARY, 'server', '--name', `n${node + 1}`, '--memory', '--expect', `${NODES}`, ...founders, ...files, ...cache])
     await new Promise<void>((resolve, reject) => {
       lines.on('line', (line) => line.trim().startsWith('ready') && resolve())
@@ -71,6 +73,17 @@ export class Cluster {
     const text = await response.text()
     if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${text}`)
     return text.startsWith('{') ? JSON.parse(text) : text
+  }
+
+  /** Runs a command of Redis at the store that has its key. Returns the first line of the reply. */
+  async redis(command: string, [host, port] = [address(0), '6379']): Promise<string> {
+    const socket = connect(Number(port), host)
+    socket.write(`auth nacos ${PASSWORD}\r\n${command}\r\n`)
+    const lines = createInterface({ input: socket })[Symbol.asyncIterator]()
+    await lines.next()
+    const reply: string = (await lines.next()).value
+    socket.destroy()
+    return reply.startsWith('-MOVED') ? this.redis(command, reply.split(' ')[2].split(':') as [string, string]) : reply
   }
 
   /** Registers a persistent instance. */

@@ -30,10 +30,16 @@ export interface components {
             interval_ms: number;
             known: boolean;
         };
+        CacheElement: {
+            name: string;
+            value?: string;
+        };
         CacheKey: {
             bytes: number;
+            elements?: components["schemas"]["CacheElement"][];
             key: string;
             length: number;
+            next?: string;
             slot: number;
             store: string;
             ttl_ms?: number;
@@ -428,6 +434,10 @@ export interface components {
             reusable: boolean;
             used_by?: string;
         };
+        KeyAmount: {
+            bytes: number;
+            keys: number;
+        };
         KeyChange: {
             after?: string;
             before?: string;
@@ -699,6 +709,11 @@ export interface components {
                 node: string;
             };
         };
+        MovingKeys: {
+            amount: components["schemas"]["KeyAmount"];
+            index: number;
+            target: boolean;
+        };
         Namespace: {
             consistency?: string;
             description: string;
@@ -942,6 +957,7 @@ export interface components {
         };
         ShardReplica: {
             in_sync: boolean;
+            lag_bytes?: number;
             store: string;
             up: boolean;
         };
@@ -950,6 +966,7 @@ export interface components {
             id: "slot-owned";
             values: {
                 address: string;
+                entry?: number;
                 epoch?: number;
                 origin: components["schemas"]["SlotOrigin"];
                 previous?: string;
@@ -1021,6 +1038,27 @@ export interface components {
         } | {
             id: "replicas-missing";
             values: Record<string, never>;
+        } | {
+            id: "slot-moved";
+            values: {
+                entry: number;
+                from: number;
+                purpose: string;
+                reason: string;
+            };
+        } | {
+            id: "slot-moving";
+            values: {
+                entry: number;
+                purpose: string;
+                reason: string;
+                to: number;
+            };
+        } | {
+            id: "moves-forgotten";
+            values: {
+                before: number;
+            };
         };
         SlotKeys: {
             keys: number;
@@ -1029,6 +1067,7 @@ export interface components {
         };
         SlotMove: {
             cancelled?: string;
+            copied?: components["schemas"]["KeyAmount"];
             ended?: string;
             from: number;
             index: number;
@@ -1038,6 +1077,7 @@ export interface components {
                 number
             ][];
             to: number;
+            total?: components["schemas"]["KeyAmount"];
         };
         SlotOrigin: "start" | "assignment" | "failover" | "manual-failover" | "migration" | "claim" | "handover" | "loss";
         SlotRange: {
@@ -1068,9 +1108,13 @@ export interface components {
         StoreNumbers: {
             cluster_down: boolean;
             keys: number;
+            lag_bytes?: {
+                [key: string]: number;
+            };
             lease_ms?: number;
             link_up?: boolean;
             memory_bytes: number;
+            moving?: components["schemas"]["MovingKeys"];
             offset: number;
         };
         StoreRole: "primary" | "replica" | "spare";
@@ -1168,6 +1212,7 @@ export type Agreement = components['schemas']['Agreement'];
 export type AnonymousClient = components['schemas']['AnonymousClient'];
 export type AnonymousClients = components['schemas']['AnonymousClients'];
 export type BeatResult = components['schemas']['BeatResult'];
+export type CacheElement = components['schemas']['CacheElement'];
 export type CacheKey = components['schemas']['CacheKey'];
 export type CacheKeys = components['schemas']['CacheKeys'];
 export type CachePlan = components['schemas']['CachePlan'];
@@ -1216,6 +1261,7 @@ export type HotKeys = components['schemas']['HotKeys'];
 export type ImportResult = components['schemas']['ImportResult'];
 export type Instance = components['schemas']['Instance'];
 export type JoinToken = components['schemas']['JoinToken'];
+export type KeyAmount = components['schemas']['KeyAmount'];
 export type KeyChange = components['schemas']['KeyChange'];
 export type Leadership = components['schemas']['Leadership'];
 export type ListedCause = components['schemas']['ListedCause'];
@@ -1229,6 +1275,7 @@ export type LostEvents = components['schemas']['LostEvents'];
 export type Me = components['schemas']['Me'];
 export type Member = components['schemas']['Member'];
 export type MissingCause = components['schemas']['MissingCause'];
+export type MovingKeys = components['schemas']['MovingKeys'];
 export type Namespace = components['schemas']['Namespace'];
 export type NamespaceAccess = components['schemas']['NamespaceAccess'];
 export type NamespaceList = components['schemas']['NamespaceList'];

@@ -33,3 +33,6 @@ export function rangeSquares(from: number, to: number): Square[] {
 /** Outline of ranges of slots, as a path of SVG. */
 export const rangesPath = (ranges: [number, number][]) =>
   ranges.flatMap(([from, to]) => rangeSquares(from, to)).map(({ x, y, size }) => `M${x} ${y}h${size}v${size}h-${size}z`).join('')
+
+/** Number of slots in ranges of first and last slot. */
+export const slotCount = (ranges: number[][]) => ranges.reduce((sum, [first, last]) => sum + last - first + 1, 0)

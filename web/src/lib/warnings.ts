@@ -8,7 +8,7 @@ import { texts } from './texts'
 const CACHE_OUTAGES = ['cache-down', 'cache-silent', 'slots-unassigned', 'shard-down', 'owner-down', 'lease-missing', 'shard-read-only', 'cache-disk-failing', 'cache-loading']
 /** Everything works, but would not after the loss of one node. */
 const CACHE_RISKS = ['primaries-on-one-node', 'replica-missing', 'replica-link-down', 'store-down', 'cache-on-one-node',
-  'replicas-lacking', 'no-failover', 'too-few-nodes', 'voters-in-one-zone', 'shard-in-one-zone', 'cache-settings-differ', 'hot-slot', 'spare-stores']
+  'replicas-lacking', 'no-failover', 'too-few-nodes', 'voters-in-one-zone', 'shard-in-one-zone', 'cache-settings-differ', 'hot-slot', 'move-postponed', 'spare-stores']
 const RISKS = ['two-voters', 'join-missing', ...CACHE_RISKS]
 
 const first = (warnings: Warning[], kinds: string[]) => kinds.map((kind) => warnings.find((one) => one.kind === kind)).find(Boolean)
@@ -21,7 +21,8 @@ export const worstRisk = (warnings: Warning[]) => first(warnings, RISKS)
 export const anyFault = (warnings: Warning[]) => warnings.find((one) => !isRisk(one) && !one.service)
 
 /** `undefined` for a kind that this console does not know. */
-export function warningText({ kind }: Warning): TextKey | undefined {
+export function warningText({ kind, values }: Warning): TextKey | undefined {
+  if (kind === 'hot-slot' && values?.key) return 'warning.hot_key'
   const key = `warning.${kind.replaceAll('-', '_')}`
   return key in texts ? (key as TextKey) : undefined
 }

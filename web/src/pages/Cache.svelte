@@ -6,11 +6,13 @@
   import CodeBlock from '../components/CodeBlock.svelte'
   import Empty from '../components/Empty.svelte'
   import FilterField from '../components/FilterField.svelte'
+  import KeyContents from '../components/KeyContents.svelte'
   import NodeName from '../components/NodeName.svelte'
   import Page from '../components/Page.svelte'
   import ProblemView from '../components/ProblemView.svelte'
   import Row from '../components/Row.svelte'
   import Say from '../components/Say.svelte'
+  import Shards from '../components/Shards.svelte'
   import Skeleton from '../components/Skeleton.svelte'
   import SlotMap from '../components/SlotMap.svelte'
   import StoreList from '../components/StoreList.svelte'
@@ -95,7 +97,7 @@
       </dl>
     </div>
     {#if now.silent}<p class="warn">{t('cache.silent', { names: now.silent.join(', ') })}</p>{/if}
-    {#if isRedisCluster}<StoreList stores={now.stores} />{/if}
+    {#if isRedisCluster}<Shards /><StoreList stores={now.stores} />{/if}
     <div class="tools">
       <FilterField bind:value={() => pattern, (text) => router.update({ pattern: text })} label={t('cache.find')} />
       <span class="quiet">{pattern ? '' : t('cache.hot_why', { n: hot.data?.samples ?? 0 })}</span>
@@ -126,7 +128,7 @@
                     <div><dt>{t('cache.expires')}</dt><dd>{key.data.ttl_ms === undefined ? t('cache.never') : span(key.data.ttl_ms)}</dd></div>
                     <div><dt>{t('cache.slot')}</dt><dd class="mono">{key.data.slot}</dd></div>
                   </dl>
-                  {#if key.data.value !== undefined}<pre class="mono">{key.data.value}</pre>{/if}
+                  {#if key.data.value !== undefined}<pre class="mono">{key.data.value}</pre>{:else}<KeyContents first={key.data} />{/if}
                 {/if}
               </div>
             </div>

@@ -1,0 +1,76 @@
+// The page of the cache in the mode `auto`. With `PICTURES=DIR`, it stores pictures in this folder.
+
+import type { Browser } from 'playwright-core'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { CacheShards } from '../src/api/types'
+import { launch, logIn, openPlace, openTab, type Tab } from './browser'
+import { Cluster } from './cluster'
+import { cut } from './network'
+
+const PATIENCE = { timeout: 60_000 }
+
+let cluster: Cluster
+let browser: Browser
+let tab: Tab
+
+const shards = () => tab.page.getByRole('table', { name: 'Shards' })
+const contents = () => tab.page.getByRole('table', { name: 'Contents' }).locator('tbody tr')
+const picture = (name: string) => process.env.PICTURES && tab.page.screenshot({ path: `${process.env.PICTURES}/cache-${name}.png` })
+
+beforeAll(async () => {
+  ;[cluster, browser] = await Promise.all([Cluster.start('auto'), launch()])
+  tab = await openTab(browser, cluster.url, 1280, 1500)
+  await logIn(tab)
+})
+afterAll(async () => {
+  await browser?.close()
+  cluster?.stop()
+})
+
+test('shards show their replicas with the lag, and the plan', async () => {
+  await openPlace(tab, ['/cache'])
+  await expect.poll(() => shards().getByText('in sync · lag 0 B').count(), PATIENCE).toBe(3)
+  expect(await shards().getByRole('row').nth(1).innerText()).toMatch(/5,461\s+[\d.]+\s\w*B\s+\d+\s%\s+works/)
+  await tab.page.getByText('No step is due.').waitFor()
+})
+
+test('collections show their elements, and a long one in pages', async () => {
+  const items = Array.from({ length: 150 }, (_, index) => `item${index}`).join(' ')
+  for (const command of ['hset a-hash colour <b>blue</b>', 'sadd a-set red', 'zadd a-zset 1.5 bob', `rpush a-list ${items}`]) {
+    expect(await cluster.redis(command)).toMatch(/^:/)
+  }
+  for (const [key, first] of [['a-hash', 'colour\t<b>blue</b>'], ['a-set', 'red'], ['a-zset', 'bob\t1.5'], ['a-list', '0\titem0']]) {
+    await openPlace(tab, ['/cache?pattern=a-', key])
+    expect(await contents().first().innerText()).toBe(first)
+  }
+  expect(await contents().count()).toBe(100)
+  await tab.page.getByRole('button', { name: 'Next page' }).click()
+  await expect.poll(() => contents().first().innerText(), PATIENCE).toBe('100\titem100')
+  expect([await contents().count(), await tab.page.getByRole('button', { name: 'Next page' }).isDisabled()]).toEqual([50, true])
+  await tab.page.getByRole('button', { name: 'Previous page' }).click()
+  await expect.poll(() => contents().count(), PATIENCE).toBe(100)
+})
+
+test('a move is listed, with its progress while it runs', async () => {
+  const { page } = tab
+  await cluster.call('POST', 'v1/cache/moves', { slots: [0, 99], to: 1 })
+  await openPlace(tab, ['/cache?pattern=a-', 'a-hash'])
+  await page.getByText(/100 slots from shard 0 to shard 1.*done at/s).waitFor()
+  // A real move is over before the page asks. The simulator's test `progress_and_end_of_a_move_are_shown` checks the numbers.
+  await page.route(/v1\/cache\/shards/, async (route) => {
+    const map: CacheShards = await cluster.call('GET', 'v1/cache/shards?progress=true')
+    map.moves.push({ index: 999, from: 2, to: 0, slots: [[11_000, 12_023]], purpose: 'load', copied: { keys: 500, bytes: 2 ** 24 }, total: { keys: 2000, bytes: 2 ** 26 } })
+    await route.fulfill({ json: map })
+  })
+  await page.getByText('500 of 2,000 keys, 16.0 MiB of 64.0 MiB').waitFor()
+  expect(await page.getByRole('progressbar').evaluate((bar: HTMLProgressElement) => bar.position)).toBe(0.25)
+  await picture('move')
+  await page.unrouteAll({ behavior: 'wait' })
+})
+
+test('a lost node leaves replicas that are down', async () => {
+  cut(2)
+  await expect.poll(() => shards().getByRole('row').filter({ hasText: /n3\/\d\s+down/ }).count(), PATIENCE).toBe(2)
+  await picture('failover')
+  expect(tab.faults).toEqual([])
+})

@@ -10,6 +10,7 @@ mod bus;
 mod bus_host;
 mod load;
 mod member;
+mod move_request;
 mod moves;
 mod orders;
 mod redirect;
@@ -25,6 +26,7 @@ pub use orders::Order;
 pub use traffic::LinkTraffic;
 
 pub(crate) use member::{Authority, Barrier, Member, ip};
+pub(crate) use move_request::SlotMigration;
 pub(crate) use moves::CHECK;
 pub(crate) use redirect::Redirect;
 pub(crate) use settings::{ClusterRow, parse_yes_no, yes_no};

@@ -9,7 +9,10 @@
 //!   neither expires nor evicts keys.
 //! * A lease takes effect after the map of the same order, and only while the store leads its epoch.
 
-use super::{Authority, ClusterView, load::Measured, moves::Transfer, topology::Topology};
+use super::{
+    Authority, ClusterView, load::Measured, move_request::MoveRequest, moves::Transfer,
+    topology::Topology,
+};
 use crate::{
     Store, ToNode,
     pause::{Pause, PauseSource},
@@ -89,11 +92,12 @@ pub(crate) struct ShardMember {
     last_report: Report,
     /// Published messages of this turn, and their size.
     publications: (VecDeque<Publication>, usize),
-    request: Option<Request>,
     /// Events of this turn for the journal.
     successions: VecDeque<Succession>,
     /// The last store that has returned with lost writes. It asks again if its full sync fails.
     last_discarded: Option<Succession>,
+    pub(super) request: Option<Request>,
+    pub(super) move_request: Option<MoveRequest>,
     pub(super) transfer: Option<Transfer>,
     pub(super) measured: Option<Measured>,
 }
@@ -118,6 +122,7 @@ impl ShardMember {
             request: None,
             successions: VecDeque::new(),
             last_discarded: None,
+            move_request: None,
             transfer: None,
             measured: None,
         }
@@ -397,6 +402,8 @@ impl Store {
         self.state.set_terms(terms);
         self.state.follow_lease();
         self.state.follow_moves();
+        let now = self.state.now.instant;
+        self.state.shard_mut().into_iter().for_each(|shard| shard.continue_move_request(now));
     }
 
     /// Sends the messages of other stores to the subscribers.

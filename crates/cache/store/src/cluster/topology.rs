@@ -8,7 +8,7 @@ use slots::{
 };
 use std::sync::Arc;
 
-fn store_id(store: StoreName) -> StoreId {
+pub(super) fn store_id(store: StoreName) -> StoreId {
     StoreId::from_bytes(store.id())
 }
 
@@ -20,7 +20,7 @@ pub(crate) struct Topology {
 
 impl Topology {
     /// The shards of this store's cache that have a primary.
-    fn led_shards(&self) -> impl Iterator<Item = (ShardId, &shards::Shard, StoreName)> {
+    pub(super) fn led_shards(&self) -> impl Iterator<Item = (ShardId, &shards::Shard, StoreName)> {
         let cache = self.view.nodes.get(&self.me.node).map(|node| &node.stores.cache);
         let shards = cache.into_iter().flat_map(|cache| self.view.map.shards_of(cache));
         shards.filter_map(|(id, shard)| Some((id, shard, shard.primary?.store)))

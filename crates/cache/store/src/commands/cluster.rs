@@ -2,6 +2,7 @@
 
 mod change;
 mod keys;
+mod migrations;
 mod show;
 mod single;
 mod slot_stats;
@@ -23,10 +24,12 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("cluster|flushslots", change::flush_slots),
     ("cluster|forget", change::forget),
     ("cluster|getkeysinslot", keys::get),
+    ("cluster|getslotmigrations", migrations::list),
     ("cluster|info", show::info),
     ("cluster|keyslot", keys::slot),
     ("cluster|links", show::links),
     ("cluster|meet", change::meet),
+    ("cluster|migrateslots", migrations::begin),
     ("cluster|myid", show::my_id),
     ("cluster|nodes", show::nodes),
     ("cluster|replicas", show::replicas),

@@ -187,7 +187,7 @@ pub enum ToNode {
     Succession(shards::Succession),
     /// Messages for the subscribers of the other stores.
     Publish(Arc<[shards::Publication]>),
-    /// A client has sent `CLUSTER FAILOVER`.
+    /// A client has sent `CLUSTER FAILOVER` or `CLUSTER MIGRATESLOTS`.
     Request(shards::Request),
 }
 

@@ -4,7 +4,7 @@
 use super::{Context, member, parse_id, parse_slot};
 use keyspace::{Arguments, CommandError};
 use slots::{Command, FailoverMode, Keys, SlotChange, SlotSet};
-use std::net::IpAddr;
+use std::{net::IpAddr, ops::Range};
 
 /// If `CLUSTER MEET` gives no bus port, the bus port is the client port plus this offset.
 const BUS_PORT_OFFSET: u16 = 10_000;
@@ -57,8 +57,16 @@ fn read_ranges(args: Arguments<'_>, name: &'static str) -> Result<SlotSet, Comma
     if !args.len().is_multiple_of(2) {
         return Err(CommandError::Arity(name));
     }
+    parse_ranges(args, 2..args.len())
+}
+
+/// Reads the arguments at these positions as pairs of a first and a last slot.
+pub(super) fn parse_ranges(
+    args: Arguments<'_>,
+    positions: Range<usize>,
+) -> Result<SlotSet, CommandError> {
     let mut slots = SlotSet::default();
-    for number in (2..args.len()).step_by(2) {
+    for number in positions.step_by(2) {
         let (first, last) = (parse_slot(&args[number])?, parse_slot(&args[number + 1])?);
         if first > last {
             return Err(CommandError::Other(

@@ -30,9 +30,22 @@ export interface components {
             interval_ms: number;
             known: boolean;
         };
+        CacheBatchResult: {
+            history: string;
+            keys: number;
+        };
         CacheElement: {
             name: string;
             value?: string;
+        };
+        CacheExport: {
+            commands: string;
+            keys: number;
+            last: boolean;
+            slots: [
+                number,
+                number
+            ][];
         };
         CacheKey: {
             bytes: number;
@@ -51,6 +64,19 @@ export interface components {
             missing?: string[];
             next?: number;
             next_store?: string;
+        };
+        CacheOwner: {
+            api: string | null;
+            cache: string;
+            slots: [
+                number,
+                number
+            ][];
+            store: string | null;
+        };
+        CacheOwners: {
+            node: string;
+            owners: components["schemas"]["CacheOwner"][];
         };
         CachePlan: {
             steps: string[];
@@ -1212,9 +1238,13 @@ export type Agreement = components['schemas']['Agreement'];
 export type AnonymousClient = components['schemas']['AnonymousClient'];
 export type AnonymousClients = components['schemas']['AnonymousClients'];
 export type BeatResult = components['schemas']['BeatResult'];
+export type CacheBatchResult = components['schemas']['CacheBatchResult'];
 export type CacheElement = components['schemas']['CacheElement'];
+export type CacheExport = components['schemas']['CacheExport'];
 export type CacheKey = components['schemas']['CacheKey'];
 export type CacheKeys = components['schemas']['CacheKeys'];
+export type CacheOwner = components['schemas']['CacheOwner'];
+export type CacheOwners = components['schemas']['CacheOwners'];
 export type CachePlan = components['schemas']['CachePlan'];
 export type CachePolicy = components['schemas']['CachePolicy'];
 export type CacheShard = components['schemas']['CacheShard'];

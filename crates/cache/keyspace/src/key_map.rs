@@ -20,7 +20,7 @@ use triomphe::Arc;
 const TOUCHED: usize = 16;
 /// Number of neighbouring slots that form a group. A snapshot clones one `Arc` per group instead of
 /// one per slot.
-const GROUP: usize = 128;
+pub(crate) const GROUP: usize = 128;
 
 /// Location of a key: its hash slot, and its place in that slot's hash table.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

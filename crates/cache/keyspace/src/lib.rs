@@ -48,7 +48,7 @@ pub use glob::{PATTERN_BYTES_MAX, check as check_pattern, matches as matches_glo
 pub use inspect::KeyView;
 pub use key_map::KeyLocation;
 pub use keyspace::Keyspace;
-pub use log::{LogError, LogReader, command_len};
+pub use log::{LogError, LogReader, command_len, read_command, write_command};
 pub use moves::SlotWriter;
 pub use observers::{EventSelection, KeyChange};
 pub use pubsub::{Message, PubSub, Subscription};

@@ -8,5 +8,6 @@
 mod effects;
 mod reader;
 
-pub(crate) use effects::{Effects, write_command};
-pub use reader::{LogError, LogReader, command_len};
+pub(crate) use effects::Effects;
+pub use effects::write_command;
+pub use reader::{LogError, LogReader, command_len, read_command};

@@ -77,7 +77,18 @@ impl Keyspace {
     /// Returns the present keys of slots, and records all their later effects for [`Self::exported`].
     pub fn begin_export(&mut self, slots: &SlotSet) -> SlotWriter {
         self.effects.export = Some(Box::new((slots.clone(), Vec::new())));
+        self.copy_slots(slots)
+    }
+
+    /// Returns the present keys of slots.
+    #[must_use]
+    pub fn copy_slots(&self, slots: &SlotSet) -> SlotWriter {
         SlotWriter::new(&self.keys.slot_tables(slots))
+    }
+
+    /// Frees an unfinished copy step by step, because it may hold the last reference to many keys.
+    pub fn discard_copy(&mut self, copy: SlotWriter) {
+        self.trash.add(copy);
     }
 
     /// The effects since [`Self::begin_export`]. The caller removes those that it has sent.

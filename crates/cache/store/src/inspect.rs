@@ -1,6 +1,9 @@
 //! Answers the requests of operators, such as listing keys. These requests run between the commands of Redis clients.
 
+mod backup;
 mod stores;
+
+pub(crate) use backup::Backups;
 
 use crate::store::Store;
 use edge::{CacheKey, CacheReply, CacheRequest, HotCacheKey};
@@ -72,6 +75,8 @@ impl Store {
                 }
                 CacheReply::Set(self.run_for_operator(&args))
             }
+            CacheRequest::Export { request, .. } => CacheReply::Export(self.export_keys(request)),
+            CacheRequest::Import { piece, .. } => CacheReply::Import(self.import_keys(&piece)),
             CacheRequest::HotKeys { limit } => {
                 let (samples, keys) = keyspace.hot_keys(limit);
                 let keys = keys.into_iter().map(|hot| HotCacheKey {
@@ -89,24 +94,31 @@ impl Store {
         }
     }
 
-    /// Runs a command whose reply is `OK` or an error.
-    fn run_for_operator(&mut self, args: &OwnedArguments) -> Result<(), String> {
-        let args = args.borrow();
-        let Some(command) = command::find(&args[0]) else {
-            return Err("there is no such command".to_owned());
-        };
+    /// Checks whether the store accepts writes at all.
+    fn check_operator_write(&self) -> Result<(), String> {
+        let command = command::find(b"set").expect("a command of Redis");
         self.state.check_state(command, true).map_err(|error| error.to_string())?;
         if self.state.pause.is_some() {
             return Err("writes are paused by `CLIENT PAUSE`, `MIGRATE` or a failover".to_owned());
-        }
-        if self.state.cluster.as_ref().is_some_and(|it| it.is_paused(keyspace::slot(&args[1]))) {
-            return Err("the slot is moving to another shard".to_owned());
         }
         if self.state.cluster.as_ref().is_some_and(|member| member.lacks_replica()) {
             return Err("writes wait for a replica, and none is in sync".to_owned());
         }
         if !self.has_write_lease(self.state.now.instant) {
             return Err("the store has no write lease: most voters have not answered it".to_owned());
+        }
+        Ok(())
+    }
+
+    /// Runs a command whose reply is `OK` or an error.
+    fn run_for_operator(&mut self, args: &OwnedArguments) -> Result<(), String> {
+        let args = args.borrow();
+        let Some(command) = command::find(&args[0]) else {
+            return Err("there is no such command".to_owned());
+        };
+        self.check_operator_write()?;
+        if self.state.cluster.as_ref().is_some_and(|it| it.is_paused(keyspace::slot(&args[1]))) {
+            return Err("the slot is moving to another shard".to_owned());
         }
         let keyspace = &mut self.state.keyspace;
         let (rights, at) = (Rights::all(), keyspace.locate(&args[1]));

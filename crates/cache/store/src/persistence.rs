@@ -201,7 +201,12 @@ impl crate::Store {
         };
         let (number, started) = (task.number + 1, keyspace.now().instant);
         *task = SaveTask { number, started, changes: keyspace.changes() };
-        self.state.snapshot(Dialect::default(), &about)
+        let mut snapshot = self.state.snapshot(Dialect::default(), &about);
+        // The log that follows a base still changes the keys of an import, so only a dump can do without them.
+        if matches!(request, SaveRequest::Dump) {
+            snapshot.omit(&self.state.keyspace.foreign_slots());
+        }
+        snapshot
     }
 
     /// Next file that a client has requested.

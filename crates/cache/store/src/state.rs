@@ -124,6 +124,7 @@ pub(crate) struct StoreState {
     pub migration_request: Option<MigrationRequest>,
     /// Result of a `MIGRATE` that finished while a script was running. The result is handled after the script ends.
     pub migration_result: Option<MigrationResult>,
+    pub backups: crate::inspect::Backups,
     pub tracking: Tracking,
     pub timing: Timing,
     /// The node's budget for output that clients have not read.
@@ -164,6 +165,7 @@ impl StoreState {
             migration_request: None,
             migration_result: None,
             has_pause_ended: false,
+            backups: crate::inspect::Backups::default(),
             tracking: Tracking::default(),
             timing: Timing::default(),
             output_budget: Budget::new(OUTPUT_BYTES_DEFAULT),

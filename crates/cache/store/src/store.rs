@@ -172,6 +172,7 @@ impl Store {
         }
         self.state.end_overdue_pauses(now.instant);
         self.state.check_move();
+        self.state.end_idle_backups();
         self.end_anonymous(now.instant);
         self.begin_replication_turn(now.instant);
         self.deliver();
@@ -212,7 +213,8 @@ impl Store {
         }
         let pause = self.state.pauses.values().map(|pause| pause.until).min();
         let login = self.state.logins_due.front().map(|(due, _)| *due);
-        let moves = self.state.move_deadline();
+        let moves =
+            self.state.move_deadline().into_iter().chain(self.state.backups.deadline()).min();
         [self.state.keyspace.deadline(), pause, login, self.replication_deadline(), moves]
             .into_iter()
             .flatten()

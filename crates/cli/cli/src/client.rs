@@ -207,6 +207,13 @@ impl Client {
         Self { servers: vec![address.into()], current: Arc::default(), ..self.clone() }
     }
 
+    /// The same client, with its token and its scheme, for the API of another node.
+    pub(crate) fn with_node_at(&self, address: &str) -> Option<Self> {
+        let mut server: Server = address.parse().ok()?;
+        server.uses_tls = self.server().uses_tls;
+        Some(Self { servers: vec![server], current: Arc::default(), ..self.clone() })
+    }
+
     /// The same client with a longer timeout.
     pub(crate) fn with_more_time(&self, additional: Duration) -> Self {
         Self { timeout: self.timeout.saturating_add(additional), ..self.clone() }

@@ -126,6 +126,10 @@ impl Failure {
         &self.problem.code
     }
 
+    pub(crate) fn location(&self) -> &str {
+        &self.problem.location
+    }
+
     pub(crate) fn why(&self) -> &str {
         &self.problem.why
     }

@@ -6,6 +6,7 @@ mod accounts;
 mod agreement;
 mod anonymous_clients;
 mod cache;
+mod cache_backup;
 mod cache_layout;
 mod cache_shards;
 mod cache_stores;
@@ -46,6 +47,9 @@ pub use anonymous_clients::{AnonymousClient, AnonymousClients};
 pub use cache::{
     CacheElement, CacheKey, CacheKeys, CacheSlots, CacheStatus, CacheValue, HotKey, HotKeys,
     SlotKeys, SlotRange,
+};
+pub use cache_backup::{
+    Base64, CacheBatch, CacheBatchResult, CacheExport, CacheOwner, CacheOwners,
 };
 pub use cache_shards::{
     CachePlan, CachePolicy, CacheShard, CacheShards, KeyAmount, PromotionCause, ShardChange,

@@ -11,16 +11,17 @@ pub(crate) use find::find;
 
 use crate::op::{self, node::health::Health};
 use api_types::{
-    Acquisition, Agreement, AnonymousClients, BeatResult, CacheKey, CacheKeys, CachePlan,
-    CacheShards, CacheSlots, CacheStatus, CacheValue, Cluster, Config, ConfigHistory,
-    ConfigListeners, ConfigPlan, ConfigSummary, Credentials, Drain, DrainEvent, Explanation, Grant,
-    GrayUpdate, GrayVersion, History, HotKeys, ImportResult, Instance, InstanceUpdate,
-    JoinTokenOptions, Leadership, List, ListenerCounts, Load, Lock, Me, Namespace,
-    NamespaceConsistency, NamespaceUpdate, NewJoinToken, PasswordChange, PastChange, Perspectives,
-    PlannedChange, ProvidedInstances, Rebalance, RebalanceResult, Registration, RegistrationResult,
-    Reload, Renewal, Repair, Role, Rollout, RolloutStart, Service, ServiceList, ServiceUpdate,
-    ShardChange, ShardFailover, ShardPromotion, SlotMoveStart, Status, SubscriberCounts,
-    Subscribers, Token, TopicEvent, User, UserUpdate, Verification, Warnings, WriteResult,
+    Acquisition, Agreement, AnonymousClients, BeatResult, CacheBatch, CacheBatchResult,
+    CacheExport, CacheKey, CacheKeys, CacheOwners, CachePlan, CacheShards, CacheSlots, CacheStatus,
+    CacheValue, Cluster, Config, ConfigHistory, ConfigListeners, ConfigPlan, ConfigSummary,
+    Credentials, Drain, DrainEvent, Explanation, Grant, GrayUpdate, GrayVersion, History, HotKeys,
+    ImportResult, Instance, InstanceUpdate, JoinTokenOptions, Leadership, List, ListenerCounts,
+    Load, Lock, Me, Namespace, NamespaceConsistency, NamespaceUpdate, NewJoinToken, PasswordChange,
+    PastChange, Perspectives, PlannedChange, ProvidedInstances, Rebalance, RebalanceResult,
+    Registration, RegistrationResult, Reload, Renewal, Repair, Role, Rollout, RolloutStart,
+    Service, ServiceList, ServiceUpdate, ShardChange, ShardFailover, ShardPromotion, SlotMoveStart,
+    Status, SubscriberCounts, Subscribers, Token, TopicEvent, User, UserUpdate, Verification,
+    Warnings, WriteResult,
 };
 use description::{probe, route};
 use http::Method;
@@ -315,6 +316,17 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::POST, "/v1/cache/stores/{}/restart", op::cache::restart::parse)
         .summary("Restart a store of this node")
         .returns::<WriteResult>(),
+    route(Method::GET, "/v1/cache/stores/{}/export", op::cache::backup::export)
+        .summary("Read the next part of a snapshot of the slots of a store, for a backup")
+        .query("snapshot=7")
+        .returns::<CacheExport>(),
+    route(Method::POST, "/v1/cache/stores/{}/import", op::cache::backup::import)
+        .summary("Write keys of a backup to a store of this node")
+        .body::<CacheBatch>(r#"{"id": 7, "offset": 0, "commands": "", "last": true}"#)
+        .returns::<CacheBatchResult>(),
+    route(Method::GET, "/v1/cache/owners", op::cache::backup::owners)
+        .summary("List the stores that serve the slots of all caches, for a backup")
+        .returns::<CacheOwners>(),
     route(Method::GET, "/v1/cache/hot", op::cache::hot::parse)
         .summary("List the keys of the cache that clients use most")
         .returns::<HotKeys>(),

@@ -1,7 +1,9 @@
 //! Requests about the keys of the cache. Each store of the node answers them between the commands of its clients.
 
+mod backup;
 mod stores;
 
+pub use backup::{BatchPiece, BatchResult, ExportPart, ExportRequest, KeysRefusal};
 pub use stores::{
     KeyOrSlot, KeyRedirect, MovingKeys, OwnerChange, ShardProgress, SlotState, StoreDescription,
     StoreHealth, StoreOverview, WriteObstacle,
@@ -11,7 +13,7 @@ use base::Instant;
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// A request to the stores of this node. `Keys` and `Restart` go to one store; every other request goes to all stores.
+/// A request to the stores of this node. One that names a store goes to that store; every other request goes to all stores.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CacheRequest {
     /// Statistics of the store.
@@ -60,6 +62,20 @@ pub enum CacheRequest {
         /// Number of the store on its node, from 1.
         store: usize,
     },
+    /// The next part of a snapshot, for a backup.
+    Export {
+        /// Number of the store on its node, from 1.
+        store: usize,
+        /// The snapshot and the part.
+        request: ExportRequest,
+    },
+    /// Write keys of a backup.
+    Import {
+        /// Number of the store on its node, from 1.
+        store: usize,
+        /// The next bytes.
+        piece: BatchPiece,
+    },
 }
 
 /// Reply to a [`CacheRequest`]. Bytes of keys and values that are not UTF-8 are replaced.
@@ -81,6 +97,10 @@ pub enum CacheReply {
     Slots(Box<StoreOverview>, Vec<(u16, usize)>),
     /// Reply to `Explain`.
     Slot(Box<SlotState>),
+    /// Reply to `Export`.
+    Export(Result<ExportPart, KeysRefusal>),
+    /// Reply to `Import`.
+    Import(Result<BatchResult, KeysRefusal>),
     /// Reply to `Key` or `Set` in a Redis Cluster, if this store does not serve the key.
     Redirect(KeyRedirect),
     /// The store does not run, or it did not answer in time. Nothing was written, or the outcome is unknown.

@@ -53,9 +53,10 @@ mod status;
 mod views;
 
 pub use self::cache::{
-    CacheDisk, CacheKey, CacheReply, CacheRequest, CacheStatus, HotCacheKey, KeyOrSlot,
-    KeyRedirect, MovingKeys, OwnerChange, ShardProgress, SlotState, StoreDescription, StoreHealth,
-    StoreOverview, WriteObstacle,
+    BatchPiece, BatchResult, CacheDisk, CacheKey, CacheReply, CacheRequest, CacheStatus,
+    ExportPart, ExportRequest, HotCacheKey, KeyOrSlot, KeyRedirect, KeysRefusal, MovingKeys,
+    OwnerChange, ShardProgress, SlotState, StoreDescription, StoreHealth, StoreOverview,
+    WriteObstacle,
 };
 pub use anonymous_client::AnonymousClient;
 pub use backup::{Backup, BackupParts, BackupRefusal};

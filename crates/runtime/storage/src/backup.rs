@@ -7,17 +7,24 @@
 //! | 4 | format version |
 //! | 4 for a length, then this many | header: checksum, then the fields of [`BackupHeader`] |
 //! | 4 for a length, then this many | a piece with its checksum and number; repeated until the piece marked as the last one |
+//! | the rest | only in version 2: the keys of the cache (`backup/keys.rs`) |
 //!
 //! Numbers are little-endian. If the node cannot read its disk while it writes the backup, the file
 //! ends with the marker [`FAILED`] in place of the next length, followed by an error message.
+
+mod keys;
+
+pub use keys::{KeyPart, KeyWriter, SavedKeys};
 
 use crate::{
     Error, PIECE_BYTES_MAX, SnapshotReader, record::CHECKSUM_BYTES, snapshot::SnapshotProgress,
 };
 use base::Row;
 
-/// Format version of backup files. It increases when older versions of Trine can no longer read them.
-pub const BACKUP_VERSION: u32 = 1;
+/// Newest format version of backup files. It increases when older versions of Trine can no longer read them.
+pub const BACKUP_VERSION: u32 = 2;
+/// Format version of a backup without keys.
+pub const STATE_BACKUP_VERSION: u32 = 1;
 
 const MAGIC: &[u8; 8] = b"TRINEBAK";
 /// Size of the fixed start of the file: magic number, version, and the length field of the header.
@@ -54,7 +61,7 @@ impl BackupHeader {
         fields.extend(self.program.as_bytes());
         let length = (CHECKSUM_BYTES + fields.len()) as u32;
         let checksum = crc32fast::hash(&fields).to_le_bytes();
-        let version = BACKUP_VERSION.to_le_bytes();
+        let version = STATE_BACKUP_VERSION.to_le_bytes();
         [MAGIC, &version[..], &length.to_le_bytes(), &checksum, &fields].concat()
     }
 
@@ -119,6 +126,8 @@ pub enum BackupPart {
     Header(BackupHeader),
     /// Rows of the state tables.
     Rows(Vec<Row>),
+    /// Keys of the cache. They follow all rows.
+    Keys(KeyPart),
 }
 
 /// Reason to refuse a backup. Positions are in bytes from the start of the file.
@@ -128,7 +137,7 @@ pub enum BackupError {
     #[error("it is not a backup of Trine")]
     NoBackup,
     /// A newer version of Trine wrote the file.
-    #[error("its format version is {found}, this version of Trine reads {BACKUP_VERSION}")]
+    #[error("its format version is {found}, this version of Trine reads up to {BACKUP_VERSION}")]
     Version {
         /// Format version of the file.
         found: u32,
@@ -160,6 +169,8 @@ pub struct BackupDecoder {
     position: u64,
     has_header: bool,
     pieces: SnapshotProgress,
+    /// `None` for a backup without keys.
+    keys: Option<keys::KeyProgress>,
 }
 
 impl BackupDecoder {
@@ -180,6 +191,16 @@ impl BackupDecoder {
         Ok(Some(part))
     }
 
+    /// The keys that were decoded so far. `None` for a backup without keys.
+    #[must_use]
+    pub fn saved_keys(&self) -> Option<&SavedKeys> {
+        self.keys.as_ref().map(|keys| &keys.saved)
+    }
+
+    fn is_complete(&self) -> bool {
+        self.pieces.is_complete() && self.keys.as_ref().is_none_or(|keys| keys.is_complete)
+    }
+
     /// Checks that the file is complete. Call this method after the last bytes were pushed and
     /// decoded.
     ///
@@ -187,10 +208,22 @@ impl BackupDecoder {
     /// [`BackupError::Incomplete`], or [`BackupError::Failed`] with the reason that the node wrote
     /// into the file.
     pub fn finish(&self) -> Result<(), BackupError> {
+        self.check_end(self.is_complete())
+    }
+
+    /// Checks that everything before the keys is complete.
+    ///
+    /// # Errors
+    /// As [`Self::finish`].
+    pub fn finish_state(&self) -> Result<(), BackupError> {
+        self.check_end(self.pieces.is_complete())
+    }
+
+    fn check_end(&self, is_complete: bool) -> Result<(), BackupError> {
         if let Some(reason) = self.buffer.strip_prefix(&FAILED.to_le_bytes()) {
             return Err(BackupError::Failed(String::from_utf8_lossy(reason).into_owned()));
         }
-        if self.pieces.is_complete() {
+        if is_complete {
             return Ok(());
         }
         Err(BackupError::Incomplete { position: self.position + self.buffer.len() as u64 })
@@ -204,7 +237,7 @@ impl BackupDecoder {
         let Some(start) = self.buffer.first_chunk::<START_BYTES>() else { return Ok(None) };
         let number = |at: usize| start[at..].first_chunk().map_or(0, |n| u32::from_le_bytes(*n));
         let found = number(MAGIC.len());
-        if found != BACKUP_VERSION {
+        if !(STATE_BACKUP_VERSION..=BACKUP_VERSION).contains(&found) {
             return Err(BackupError::Version { found });
         }
         let length = number(START_BYTES - LENGTH_BYTES) as usize;
@@ -216,11 +249,12 @@ impl BackupDecoder {
         let header = BackupHeader::decode(record);
         let header = header.ok_or_else(|| self.damaged("wrong checksum of the header"))?;
         self.has_header = true;
+        self.keys = (found != STATE_BACKUP_VERSION).then(Default::default);
         Ok(Some((BackupPart::Header(header), end)))
     }
 
     fn rows(&mut self) -> Result<Option<(BackupPart, usize)>, BackupError> {
-        if self.pieces.is_complete() && !self.buffer.is_empty() {
+        if self.is_complete() && !self.buffer.is_empty() {
             return Err(self.damaged("data follows the last part"));
         }
         let Some(length) = self.buffer.first_chunk() else { return Ok(None) };
@@ -236,6 +270,10 @@ impl BackupDecoder {
         }
         let end = LENGTH_BYTES + length as usize;
         let Some(piece) = self.buffer.get(LENGTH_BYTES..end) else { return Ok(None) };
+        if let Some(keys) = self.keys.as_mut().filter(|_| self.pieces.is_complete()) {
+            let part = keys.accept(piece).map_err(|why| self.damaged(why))?;
+            return Ok(Some((BackupPart::Keys(part), end)));
+        }
         match self.pieces.accept(piece) {
             Ok(rows) => Ok(Some((BackupPart::Rows(rows), end))),
             Err(Error::Piece { why, .. }) => Err(self.damaged(why)),

@@ -59,7 +59,8 @@ mod warm_start;
 
 pub use area::{Location, MemoryDisk, RESERVE_BYTES};
 pub use backup::{
-    BACKUP_VERSION, BackupDecoder, BackupError, BackupHeader, BackupPart, BackupWriter,
+    BACKUP_VERSION, BackupDecoder, BackupError, BackupHeader, BackupPart, BackupWriter, KeyPart,
+    KeyWriter, STATE_BACKUP_VERSION, SavedKeys,
 };
 pub use database::FORMAT_VERSION;
 pub use disk::{Disk, Recovered};

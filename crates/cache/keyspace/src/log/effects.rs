@@ -146,7 +146,7 @@ fn exported<'a, 'k>(
 }
 
 /// Encodes a command as clients send it.
-pub(crate) fn write_command<'a>(log: &mut Vec<u8>, args: impl Iterator<Item = &'a [u8]> + Clone) {
+pub fn write_command<'a>(log: &mut Vec<u8>, args: impl Iterator<Item = &'a [u8]> + Clone) {
     let mut command = Reply::new(log, Protocol::V2);
     command.array(args.clone().count());
     args.for_each(|arg| command.bulk(arg));

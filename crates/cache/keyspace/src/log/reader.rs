@@ -224,6 +224,19 @@ pub fn command_len(bytes: &[u8]) -> Result<usize, LogError> {
     parse(bytes, &mut Progress::default(), &mut Vec::new())
 }
 
+/// Returns the command at the beginning of `bytes` and its length, or `None` if it is incomplete. `spans` is scratch space.
+///
+/// # Errors
+/// If `bytes` does not begin with a well-formed command.
+pub fn read_command<'a>(
+    bytes: &'a [u8],
+    spans: &'a mut Vec<Span>,
+) -> Result<Option<(Arguments<'a>, usize)>, LogError> {
+    spans.clear();
+    let length = parse(bytes, &mut Progress::default(), spans)?;
+    Ok((length > 0).then(|| (Arguments::new(bytes, spans), length)))
+}
+
 /// Parses the first command in `bytes`, and adds the positions of its arguments to `spans`. Returns the command's length.
 /// Returns 0 if the command is incomplete. In that case, pass the same `progress` and `spans` to the next call.
 fn parse(bytes: &[u8], progress: &mut Progress, spans: &mut Vec<Span>) -> Result<usize, LogError> {

@@ -101,3 +101,16 @@ fn replica_drops_the_same_slots() {
     apply(&mut replica, &log);
     assert_eq!((replica.len(), replica.expiring(), replica.dropped_version()), (1, 0, 7));
 }
+
+#[test]
+fn snapshot_omits_foreign_slots_on_request() {
+    let (mut source, mut target) = (keyspace(), keyspace());
+    run(&mut source, "mset a 1 b 2");
+    source.own_slots(&tagged());
+    let mut snapshot = source.snapshot(crate::Dialect::default(), &[]);
+    snapshot.omit(&source.foreign_slots());
+    let file: Vec<u8> = std::iter::from_fn(|| snapshot.next_part()).flatten().collect();
+    assert!(crate::Loader::default().receive(&mut target, &file).expect("a valid file"));
+    assert_eq!((target.len(), run(&mut target, "exists a")), (1, ":1\r\n".to_owned()));
+    assert_eq!(source.len(), 2);
+}

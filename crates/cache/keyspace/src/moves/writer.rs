@@ -5,6 +5,7 @@ use crate::{
     log::write_command,
     segment::{Entry, NEVER, Segment, Stored},
     table::{IntoSegments, ReadCursor, Table},
+    trash::{Part, Trash},
     value::Value,
 };
 use rdb::Element;
@@ -28,6 +29,14 @@ impl SlotWriter {
     pub(super) fn new(tables: &[Table<Value>]) -> Self {
         let (segment, written, cursor) = Default::default();
         Self { segments: IntoSegments::new(tables), segment, written, cursor }
+    }
+}
+
+impl Part for SlotWriter {
+    fn free(mut self: Box<Self>, trash: &mut Trash) {
+        if self.segments.next().is_some() {
+            trash.add(*self);
+        }
     }
 }
 

@@ -1,11 +1,12 @@
 use crate::{
-    key_map::Tables,
+    key_map::{GROUP, Tables},
     keyspace::Keyspace,
     segment::{Entry, NEVER, Segment},
-    table::{IntoSegments, ReadCursor},
+    table::{IntoSegments, ReadCursor, Table},
     value::Value,
 };
 use rdb::{Dialect, FileWriter};
+use slots::SlotSet;
 use triomphe::Arc;
 
 /// Minimum size of a part of the file. Only the last part can be smaller.
@@ -61,6 +62,14 @@ impl SnapshotWriter {
     /// all keys an extra time, so it does not have to keep the file in memory.
     pub fn announce_length(&mut self) {
         self.announces_length = true;
+    }
+
+    /// Leaves out the keys of some slots. Call it before the first part.
+    pub fn omit(&mut self, slots: &SlotSet) {
+        let last = self.tables.len() - 1;
+        for slot in slots.iter().map(usize::from) {
+            Arc::make_mut(&mut self.tables[last - slot / GROUP])[slot % GROUP] = Table::default();
+        }
     }
 
     /// Whether the last part was returned.

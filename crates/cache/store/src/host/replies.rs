@@ -204,7 +204,8 @@ impl Replies {
         // While older replies wait, newer ones must not overtake them.
         let (holds, end) = (!self.log.is_empty() || disk.awaited > 0, disk.awaited);
         for (id, reply) in mem::take(&mut self.answers) {
-            let confirms_write = reply == CacheReply::Set(Ok(()));
+            let confirms_write =
+                matches!(reply, CacheReply::Set(Ok(())) | CacheReply::Import(Ok(_)));
             let receiver = Receiver::Operator(id, reply);
             let answer = Held { receiver, end, barrier: 0, confirms_write };
             if confirms_write && needed > reached {

@@ -1,4 +1,10 @@
-//! `trine backup create|verify|restore`.
+//! `trine backup create|verify|restore|restore-keys`.
+
+mod create;
+mod keys;
+mod owners;
+mod rewrite;
+mod target;
 
 use super::recover::random;
 use crate::{
@@ -12,23 +18,25 @@ use clap::{
     Subcommand,
     builder::{PossibleValuesParser, TypedValueParser},
 };
+use create::Backup;
 use files::NewFile;
 use host::{BackupSummary, RestoreError};
 use serde::Serialize;
 use std::{
+    collections::{BTreeMap, BTreeSet},
     fs::File,
-    io::{self, Read, Write},
+    io::{self, Read},
     path::{Path, PathBuf},
     time::{SystemTime, UNIX_EPOCH},
 };
-use storage::{BACKUP_VERSION, BackupDecoder, BackupHeader, BackupPart, Location};
+use storage::{BACKUP_VERSION, BackupHeader, Location, STATE_BACKUP_VERSION, SavedKeys};
 
 const OMITTED: [&str; 2] = ["keys of the cache", "ephemeral instances"];
 
 /// Commands for backups.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
-    /// Save the state of the cluster in a file, except the keys of the cache and registrations of ephemeral instances
+    /// Save the state of the cluster and the keys of the cache in a file
     Create(CreateArgs),
     /// Check a backup completely, and show what it contains
     Verify {
@@ -37,6 +45,8 @@ pub(crate) enum Verb {
     },
     /// Create the data directory of a new cluster from a backup
     Restore(RestoreArgs),
+    /// Write the keys of a backup to a running cache, with any number of shards
+    RestoreKeys(keys::Args),
 }
 
 /// Backup to write.
@@ -45,6 +55,9 @@ pub(crate) struct CreateArgs {
     /// File to write; an existing file is replaced only once the backup is complete; `-` for
     /// standard output
     file: PathBuf,
+    /// Leave out the keys of the cache
+    #[arg(long)]
+    no_keys: bool,
     #[command(flatten)]
     consistency: ConsistencyOption,
 }
@@ -76,8 +89,10 @@ struct Report {
     version: String,
     format: u32,
     bytes: u64,
-    /// Data that no backup contains.
-    omitted: [&'static str; 2],
+    /// Number of keys, by the name of their cache.
+    keys: BTreeMap<String, u64>,
+    /// Data that the backup does not contain.
+    omitted: &'static [&'static str],
     #[serde(flatten)]
     counts: Option<Counts>,
     /// The new cluster, after a restore.
@@ -117,70 +132,51 @@ pub(crate) async fn run(global: &GlobalOptions, verb: Verb) -> Result<(), Failur
             Ok(())
         }
         Verb::Restore(args) => restore(format, &args),
+        Verb::RestoreKeys(args) => keys::restore(&Client::new(global)?, &args).await,
     }
 }
 
 async fn create(client: &Client, format: Format, args: &CreateArgs) -> Result<(), Failure> {
     let file = &args.file;
     let call = Call::get(&["v1", "backup"]).with("consistency", args.consistency.level());
-    let mut download = client.download_parts(call).await?;
-    if is_standard_stream(file) {
-        let (header, bytes) = copy(&mut download, &mut io::stdout().lock(), file).await?;
-        output::message(&written(&header, bytes, "standard output"));
+    let caches = if args.no_keys { BTreeSet::new() } else { caches(client).await? };
+    let write_error = |error: io::Error| write_error(file, &error);
+    let (header, keys, bytes) = if is_standard_stream(file) {
+        Backup::new(client, file, &mut io::stdout().lock()).save(call, &caches).await?
+    } else {
+        let mut target = NewFile::create(file).map_err(write_error)?;
+        let saved = Backup::new(client, file, &mut target).save(call, &caches).await?;
+        target.publish().map_err(write_error)?;
+        saved
+    };
+    let report = Report::of_header(file, &header, keys, bytes);
+    if format == Format::Json && !is_standard_stream(file) {
+        output::json(&report);
         return Ok(());
     }
-    let write_error = |error: io::Error| write_error(file, &error);
-    let mut target = NewFile::create(file).map_err(write_error)?;
-    let (header, bytes) = copy(&mut download, &mut target, file).await?;
-    target.publish().map_err(write_error)?;
-    if format == Format::Json {
-        output::json(&Report::of_header(file, &header, bytes));
-    } else {
-        output::message(&written(&header, bytes, &file.display().to_string()));
-    }
+    let place = if is_standard_stream(file) { "standard output" } else { &report.file };
+    let keys =
+        report.keys.iter().map(|(cache, keys)| format!(", {keys} keys of the cache {cache}"));
+    output::message(&format!(
+        "{bytes} bytes written to {place}: the state of the cluster at log index {}{}\n\
+         note: not in the backup: {}",
+        header.index,
+        keys.collect::<String>(),
+        report.omitted.join(", ")
+    ));
     Ok(())
 }
 
-fn written(header: &BackupHeader, bytes: u64, file: &str) -> String {
-    format!(
-        "{bytes} bytes written to {file}: the state of the cluster at log index {}\n\
-         note: not in the backup: {}. `redis-cli --rdb FILE` saves the keys of one store",
-        header.index,
-        OMITTED.join(", ")
-    )
-}
-
-/// Copies a backup from the server, and checks that it is complete and undamaged. Returns its header and size.
-async fn copy(
-    download: &mut crate::client::Download,
-    target: &mut impl Write,
-    file: &Path,
-) -> Result<(BackupHeader, u64), Failure> {
-    let mut decoder = BackupDecoder::default();
-    let (mut header, mut bytes) = (BackupHeader::default(), 0);
-    let invalid = |error: storage::BackupError| {
-        let next = "try again, or use another node";
-        Failure::new(
-            Exit::Unavailable,
-            "incomplete",
-            "no backup was written",
-            error.to_string(),
-            next,
-        )
-    };
-    while let Some(chunk) = download.next().await? {
-        target.write_all(&chunk).map_err(|error| write_error(file, &error))?;
-        bytes += chunk.len() as u64;
-        decoder.push(&chunk);
-        while let Some(part) = decoder.next_part().map_err(invalid)? {
-            if let BackupPart::Header(found) = part {
-                header = found;
-            }
+async fn caches(client: &Client) -> Result<BTreeSet<String>, Failure> {
+    match owners::list(client).await {
+        Ok(owners) => Ok(owners::caches(&owners)),
+        // The node is of an earlier release.
+        Err(failure) if failure.exit == Exit::NotFound => {
+            output::message("note: this server cannot save the keys of a cache");
+            Ok(BTreeSet::new())
         }
+        Err(failure) => Err(failure),
     }
-    decoder.finish().map_err(invalid)?;
-    target.flush().map_err(|error| write_error(file, &error))?;
-    Ok((header, bytes))
 }
 
 fn restore(format: Format, args: &RestoreArgs) -> Result<(), Failure> {
@@ -206,6 +202,11 @@ fn restore(format: Format, args: &RestoreArgs) -> Result<(), Failure> {
         "done: {} is the only member of the new cluster {}, with the consensus engine {consensus}. Next: start it with `trine server --data {data}`. Then add other nodes with empty data directories, by a join token or with the settings of a cluster",
         node.node, node.cluster
     ));
+    if summary.keys.is_some() {
+        output::message(
+            "note: when the cache runs, restore its keys with `trine backup restore-keys FILE`",
+        );
+    }
     Ok(())
 }
 
@@ -222,11 +223,11 @@ impl Report {
             persistent_instances: counts.persistent_instances,
             locks: counts.locks,
         };
-        let report = Self::of_header(file, &summary.header, summary.bytes);
+        let report = Self::of_header(file, &summary.header, summary.keys.clone(), summary.bytes);
         Self { counts: Some(counts), ..report }
     }
 
-    fn of_header(file: &Path, header: &BackupHeader, bytes: u64) -> Self {
+    fn of_header(file: &Path, header: &BackupHeader, keys: Option<SavedKeys>, bytes: u64) -> Self {
         Self {
             file: file.display().to_string(),
             created_at: api_types::rfc3339(header.created_ms),
@@ -234,9 +235,10 @@ impl Report {
             node: base::NodeId(header.node).to_string(),
             index: header.index,
             version: header.program.clone(),
-            format: BACKUP_VERSION,
+            format: if keys.is_some() { BACKUP_VERSION } else { STATE_BACKUP_VERSION },
             bytes,
-            omitted: OMITTED,
+            omitted: &OMITTED[usize::from(keys.is_some())..],
+            keys: keys.unwrap_or_default().caches,
             counts: None,
             restored: None,
         }
@@ -262,6 +264,9 @@ impl Report {
             row("persistent instances", counts.persistent_instances.to_string());
             row("locks", counts.locks.to_string());
         }
+        for (cache, keys) in &self.keys {
+            row(&format!("keys of the cache {cache}"), keys.to_string());
+        }
         rows
     }
 }
@@ -274,7 +279,11 @@ fn open(file: &Path) -> Result<Box<dyn Read>, Failure> {
     if is_standard_stream(file) {
         return Ok(Box::new(io::stdin()));
     }
-    let opened = File::open(file).map_err(|error| {
+    Ok(Box::new(open_file(file)?))
+}
+
+fn open_file(file: &Path) -> Result<File, Failure> {
+    File::open(file).map_err(|error| {
         let next = match error.kind() {
             io::ErrorKind::PermissionDenied => {
                 "run the command with sudo: restored files belong to the owner of the data directory"
@@ -283,8 +292,7 @@ fn open(file: &Path) -> Result<Box<dyn Read>, Failure> {
         };
         let why = format!("{}: {error}", file.display());
         Failure::usage("the backup cannot be read", why, next)
-    })?;
-    Ok(Box::new(opened))
+    })
 }
 
 fn write_error(file: &Path, error: &io::Error) -> Failure {

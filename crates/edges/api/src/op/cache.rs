@@ -4,6 +4,7 @@
 //! cache. In a Redis Cluster, it forwards them to all nodes. Each node then queries its own stores,
 //! and the node that received the request merges the responses. In the mode `auto`, it merges only those of its own cache.
 
+pub(crate) mod backup;
 pub(crate) mod explain;
 pub(crate) mod hot;
 pub(crate) mod key;

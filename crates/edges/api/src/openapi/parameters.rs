@@ -128,6 +128,13 @@ const QUERY: &[QueryParameter] = &[
         "Only services in this state: `unhealthy` if they have an unhealthy instance, `empty`, or `differs` if another node \
          lists other instances",
     ),
+    number("snapshot", "Random number that names the snapshot"),
+    number(
+        "part",
+        "Number of the part. The default, 0, takes the snapshot; each later part can be read once",
+    ),
+    number("first_slot", "First slot of the snapshot. The default is 0"),
+    number("last_slot", "Last slot of the snapshot. The default is 16383"),
     text("store", "Store that lists the next part: the `next_store` of an earlier one"),
     text("tags", "Tags, separated by commas. Unchanged if absent"),
     text(

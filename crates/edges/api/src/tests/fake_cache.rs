@@ -114,6 +114,8 @@ fn reply(name: &str) -> CacheReply {
             CacheReply::Status(state)
         }
         ["without", "key"] => CacheReply::Key(None),
+        ["export"] => CacheReply::Export(Ok(edge::ExportPart::default())),
+        ["import"] => CacheReply::Import(Ok(edge::BatchResult::default())),
         ["set"] => CacheReply::Set(Ok(())),
         ["full"] => CacheReply::Set(Err("OOM command not allowed".to_owned())),
         ["hot", "keys"] => CacheReply::HotKeys(

@@ -67,6 +67,8 @@ fn success(request: &Request) -> &'static str {
             CacheRequest::Keys { .. } => "cache keys",
             CacheRequest::Key { .. } => "cache key",
             CacheRequest::Set { .. } => "cache set",
+            CacheRequest::Export { .. } => "cache export",
+            CacheRequest::Import { .. } => "cache import",
             CacheRequest::HotKeys { .. } => "cache hot keys",
             CacheRequest::Slots { .. } => "cache slots",
             CacheRequest::Explain(_) => "cache slot",

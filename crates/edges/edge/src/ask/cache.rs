@@ -2,8 +2,9 @@
 
 use super::{Failure, unavailable};
 use crate::{
-    CacheKey, CacheReply as Reply, CacheRequest as Request, HostReply, HostRequest, HotCacheKey,
-    KeyOrSlot, KeyRedirect, SlotState, StoreOverview,
+    BatchPiece, BatchResult, CacheKey, CacheReply as Reply, CacheRequest as Request, ExportPart,
+    ExportRequest, HostReply, HostRequest, HotCacheKey, KeyOrSlot, KeyRedirect, KeysRefusal,
+    SlotState, StoreOverview,
 };
 use bytes::Bytes;
 use std::sync::Arc;
@@ -21,6 +22,8 @@ requests! {
         { Reply::Key(found) => Ok(found), Reply::Redirect(redirect) => Err(redirect) }
     Set { key: Arc<str>, value: Bytes, ttl_ms: Option<u64> } -> Result<Result<(), String>, KeyRedirect>
         { Reply::Set(result) => Ok(result), Reply::Redirect(redirect) => Err(redirect) }
+    Export { store: usize, request: ExportRequest } -> Result<ExportPart, KeysRefusal> { Reply::Export(result) => result }
+    Import { store: usize, piece: BatchPiece } -> Result<BatchResult, KeysRefusal> { Reply::Import(result) => result }
     HotKeys { limit: usize } -> (usize, Vec<HotCacheKey>) { Reply::HotKeys(samples, keys) => (samples, keys) }
     Slots { limit: usize } -> (Box<StoreOverview>, Vec<(u16, usize)>) { Reply::Slots(overview, slots) => (overview, slots) }
     Explain { subject: KeyOrSlot } [Request::Explain(subject)] -> Box<SlotState> { Reply::Slot(state) => state }

@@ -17,7 +17,7 @@ use base::{Engine, HybridTime, LogIndex, NodeId, Now, Rng, Row};
 use membership::{ClusterId, Identity};
 use node::{BackupCheck, BackupCounts, consensus};
 use std::io::{self, Read};
-use storage::{BackupDecoder, BackupError, BackupHeader, BackupPart, Location, NewDisk};
+use storage::{BackupDecoder, BackupError, BackupHeader, BackupPart, Location, NewDisk, SavedKeys};
 
 /// Upper bound for the number of log entries that a cluster writes per millisecond. A restore skips this many log indexes
 /// for each millisecond since the backup, because the old cluster may have used them.
@@ -32,6 +32,8 @@ const CHUNK_BYTES: usize = 256 << 10;
 pub struct BackupSummary {
     pub header: BackupHeader,
     pub counts: BackupCounts,
+    /// `None` for a backup without the keys of the cache.
+    pub keys: Option<SavedKeys>,
     /// Size of the file.
     pub bytes: u64,
 }
@@ -147,7 +149,9 @@ impl<R: Read> BackupReader<R> {
     fn header(&mut self) -> Result<BackupHeader, RestoreError> {
         match self.next_part()? {
             Some(BackupPart::Header(header)) => Ok(header),
-            Some(BackupPart::Rows(_)) | None => unreachable!("a backup starts with its header"),
+            Some(BackupPart::Rows(_) | BackupPart::Keys(_)) | None => {
+                unreachable!("a backup starts with its header")
+            }
         }
     }
 
@@ -159,12 +163,17 @@ impl<R: Read> BackupReader<R> {
     ) -> Result<BackupSummary, RestoreError> {
         let mut check = BackupCheck::default();
         while let Some(part) = self.next_part()? {
-            let BackupPart::Rows(rows) = part else { unreachable!("there is one header") };
+            let BackupPart::Rows(rows) = part else { continue };
             put(&rows)?;
             check.restore(rows).map_err(RestoreError::State)?;
         }
         let counts = check.finish().map_err(RestoreError::State)?;
-        Ok(BackupSummary { header, counts, bytes: self.bytes })
+        Ok(BackupSummary {
+            header,
+            counts,
+            keys: self.decoder.saved_keys().cloned(),
+            bytes: self.bytes,
+        })
     }
 }
 

@@ -40,7 +40,10 @@ pub(crate) fn pass_operator_requests(
 
 fn send(stores: &[StoreAccess], request: &CacheRequest) -> Vec<oneshot::Receiver<CacheReply>> {
     let receives = |number| match request {
-        CacheRequest::Keys { store, .. } | CacheRequest::Restart { store } => *store == number,
+        CacheRequest::Keys { store, .. }
+        | CacheRequest::Restart { store }
+        | CacheRequest::Export { store, .. }
+        | CacheRequest::Import { store, .. } => *store == number,
         _ => true,
     };
     let receivers = stores.iter().zip(1..).filter(|(_, number)| receives(*number));

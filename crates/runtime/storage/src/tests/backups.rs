@@ -39,6 +39,7 @@ fn read(bytes: &[u8], chunk: usize) -> Result<(BackupHeader, Vec<Row>), BackupEr
             match part {
                 BackupPart::Header(header) => found = Some(header),
                 BackupPart::Rows(piece) => rows.extend(piece),
+                BackupPart::Keys(_) => {}
             }
         }
     }
@@ -85,8 +86,8 @@ fn damaged_or_incomplete_backup_is_refused() {
         matches!(read(&more, 1 << 20), Err(BackupError::Damaged { position: at, .. }) if at == position)
     );
     let mut newer = bytes.clone();
-    newer[8] = 2;
-    assert_eq!(read(&newer, 1 << 20), Err(BackupError::Version { found: 2 }));
+    newer[8] = 3;
+    assert_eq!(read(&newer, 1 << 20), Err(BackupError::Version { found: 3 }));
     assert_eq!(read(b"PK\x03\x04", 1 << 20), Err(BackupError::NoBackup));
 }
 
@@ -121,4 +122,64 @@ fn new_disk_needs_an_empty_directory() {
     assert_eq!(disk.range(&Range::all(1, 9)).unwrap(), [(b"a".into(), b"1".into())]);
     drop(disk);
     std::fs::remove_dir_all(path).unwrap();
+}
+
+fn backup_with_keys(parts: &[KeyPart]) -> Vec<u8> {
+    let (mut bytes, mut writer) = (backup(0), KeyWriter::default());
+    KeyWriter::announce(&mut bytes, 0);
+    bytes.extend(parts.iter().flat_map(|part| writer.encode(part)));
+    bytes
+}
+
+fn begin(first: u16, last: u16) -> KeyPart {
+    KeyPart::Begin { cache: "default".to_owned(), slots: vec![[first, last]], keys: 1 }
+}
+
+/// The first section is abandoned.
+fn key_parts() -> Vec<KeyPart> {
+    let commands = KeyPart::Commands(b"*3\r\n$3\r\nSET\r\n$1\r\nb\r\n$1\r\n1\r\n".to_vec());
+    vec![begin(0, 99), begin(0, 16383), commands, KeyPart::End, KeyPart::Last]
+}
+
+#[test]
+fn backups_with_keys_keep_their_encoding() {
+    let decode = |bytes: &[u8]| {
+        let (mut decoder, mut parts) = (BackupDecoder::default(), Vec::new());
+        decoder.push(bytes);
+        while let Some(part) = decoder.next_part().map_err(|error| error.to_string())? {
+            if let BackupPart::Keys(part) = part {
+                parts.push(part);
+            }
+        }
+        decoder.finish().map(|()| parts).map_err(|error| error.to_string())
+    };
+    let format: Format<Vec<KeyPart>> = Format {
+        name: "backup_keys",
+        version_at: 8,
+        encode: |parts| backup_with_keys(parts),
+        decode,
+    };
+    format.check(env!("CARGO_MANIFEST_DIR"), &[key_parts()]);
+}
+
+#[test]
+fn backup_with_keys_is_refused_if_cut_or_damaged() {
+    let bytes = backup_with_keys(&key_parts());
+    assert!(read(&bytes, 7).is_ok());
+    for position in 0..bytes.len() {
+        assert!(read(&bytes[..position], 7).is_err(), "cut at {position}");
+        for bits in [1, 3, 128] {
+            let mut damaged = bytes.clone();
+            damaged[position] ^= bits;
+            assert!(read(&damaged, 7).is_err(), "damaged at {position}");
+        }
+    }
+}
+
+#[test]
+fn backup_with_keys_needs_each_slot_exactly_once() {
+    for (second, is_valid) in [(99, false), (100, true), (101, false)] {
+        let parts = [begin(0, 99), KeyPart::End, begin(second, 16383), KeyPart::End, KeyPart::Last];
+        assert_eq!(read(&backup_with_keys(&parts), 7).is_ok(), is_valid, "{second}");
+    }
 }

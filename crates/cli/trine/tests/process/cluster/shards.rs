@@ -1,5 +1,7 @@
 //! The cache in the mode `auto`. Its stores get new ports at each start, so every restart also changes addresses.
 
+mod backup;
+
 use super::nodes::Cluster;
 use crate::harness::{http, redis::Connection, wait_for, wait_until};
 use serde_json::Value;
@@ -9,8 +11,12 @@ const KEYS: usize = 12;
 
 /// Runs a command at the store that owns its key. Repeats it until that store gives no error.
 fn ask(cluster: &Cluster, command: &str) -> String {
+    ask_at(cluster.stores()[0], command)
+}
+
+fn ask_at(first: SocketAddr, command: &str) -> String {
     wait_for(command, || {
-        let mut address = cluster.stores()[0];
+        let mut address = first;
         for _ in 0..3 {
             TcpStream::connect(address).ok()?;
             let reply = Connection::open(address).ask(command)?;
@@ -184,6 +190,46 @@ fn slots_move_between_the_stores_of_one_node() {
     store.send("cluster shards\r\nping").expect("it is open");
     let lines = Vec::from_iter(std::iter::from_fn(|| store.receive().filter(|it| it != "+PONG")));
     assert!(lines.windows(2).any(|it| it[0] == "replication-offset" && it[1] != ":0"), "{lines:?}");
+    write_round(&cluster, 2);
+}
+
+#[test]
+fn migrateslots_moves_all_its_ranges() {
+    let mut cluster = Cluster::on_loopback(1).with_cache("--cache-balance off").started();
+    await_sync(&mut cluster);
+    write_round(&cluster, 1);
+    let mut stores: Vec<_> = cluster.stores().into_iter().map(Connection::open).collect();
+    // `b` has the slot 3300.
+    if stores[0].ask("exists b").expect("a reply").starts_with("-MOVED") {
+        stores.reverse();
+    }
+    let ids =
+        stores.iter_mut().map(|store| store.ask("cluster myid").and_then(|_| store.receive()));
+    let [own, other] = &ids.map(|id| id.expect("an id")).collect::<Vec<_>>()[..] else {
+        panic!("two stores")
+    };
+    let source = &mut stores[0];
+    for (arguments, expected) in [
+        (format!("0 1 node {own}"), "is not the primary of another shard"),
+        (format!("8000 9000 node {other}"), "not served by this node"),
+        (format!("0 1 2 node {other}"), "syntax error"),
+        (format!("0 5 5 6 node {other}"), "specified multiple times"),
+        (format!("0 1 node {other} slotsrange 2 3 node {other}"), "to one NODE"),
+        (format!("0 3999 5000 5000 node {other}"), "+OK"),
+    ] {
+        let reply =
+            source.ask(&format!("cluster migrateslots slotsrange {arguments}")).expect("a reply");
+        assert!(reply.contains(expected), "{arguments}: {reply}");
+    }
+    wait_until("the five moves have ended", || {
+        source.send("cluster getslotmigrations\r\nping").expect("it is open");
+        let lines: Vec<String> =
+            std::iter::from_fn(|| source.receive().filter(|it| it != "+PONG")).collect();
+        assert!(lines.contains(other) && !lines.contains(&"failed".to_owned()), "{lines:?}");
+        lines[0] == "*5" && lines.iter().filter(|line| *line == "success").count() == 5
+    });
+    let slots = json(&cluster, 0, "cache shards")["shards"][0]["slots"].to_string();
+    assert_eq!(slots, "[[4000,4999],[5001,8191]]");
     write_round(&cluster, 2);
 }
 

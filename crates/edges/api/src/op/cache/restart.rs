@@ -27,7 +27,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
 }
 
 /// Reads the number or the name of a store. `None` if it is not a store of this node.
-fn number(cx: &Context<'_>, store: &str) -> Option<usize> {
+pub(super) fn number(cx: &Context<'_>, store: &str) -> Option<usize> {
     let number = store.rsplit('/').next()?.parse().ok()?;
     let is_local = store == store_name(&cx.node_name(), number);
     (is_local || !store.contains('/')).then_some(number)

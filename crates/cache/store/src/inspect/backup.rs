@@ -1,0 +1,237 @@
+//! The part of a store in `trine backup`: it hands out snapshots of its slots, and runs batches of commands that restore keys.
+//!
+//! # Invariants
+//!
+//! * A snapshot has only slots that the store serves under a valid lease when it is taken. It stays valid if they move later.
+//! * A batch runs only if the store serves all its keys. So the client can send a refused one elsewhere.
+
+use crate::{state::StoreState, store::Store};
+use base::{Duration, Instant};
+use bytes::BytesMut;
+use edge::{BatchPiece, BatchResult, ExportPart, ExportRequest, KeysRefusal};
+use keyspace::{Arguments, ClientId, LogReader, SlotWriter, read_command};
+use slots::SlotSet;
+use std::collections::BTreeMap;
+
+/// Maximum size of a part. Encoding it takes about a millisecond, and it fits into a response between nodes.
+const PART_BYTES_MAX: usize = 256 << 10;
+/// Maximum number of snapshots. Each keeps the old versions of the keys that clients change.
+const EXPORTS_MAX: usize = 2;
+/// Maximum size of a batch. It suffices for the largest element of a collection.
+const BATCH_BYTES_MAX: usize = 1 << 30;
+/// A snapshot or an incomplete batch is dropped if its client is silent for this long.
+const IDLE_MAX: Duration = Duration::from_secs(30);
+/// Commands of a batch whose only key is their first argument.
+const KEY_COMMANDS: [&str; 11] = [
+    "SET",
+    "APPEND",
+    "RPUSH",
+    "SADD",
+    "ZADD",
+    "HSET",
+    "HDEL",
+    "PEXPIRE",
+    "PEXPIREAT",
+    "HPEXPIREAT",
+    "PERSIST",
+];
+
+/// The backups and restores that a store takes part in.
+#[derive(Default)]
+pub(crate) struct Backups {
+    exports: BTreeMap<u64, Export>,
+    batch: Option<Batch>,
+}
+
+struct Export {
+    slots: SlotSet,
+    keys: u64,
+    writer: SlotWriter,
+    /// Commands that were too long for the last part.
+    unsent: BytesMut,
+    next_part: u64,
+    ends_at: Instant,
+}
+
+/// The first pieces of a batch.
+struct Batch {
+    id: u64,
+    commands: Vec<u8>,
+    ends_at: Instant,
+}
+
+impl Backups {
+    pub fn deadline(&self) -> Option<Instant> {
+        self.exports
+            .values()
+            .map(|it| it.ends_at)
+            .chain(self.batch.as_ref().map(|it| it.ends_at))
+            .min()
+    }
+}
+
+impl Export {
+    fn next_part(&mut self) -> ExportPart {
+        while self.unsent.len() < PART_BYTES_MAX
+            && let Some(commands) = self.writer.next()
+        {
+            self.unsent.extend_from_slice(&commands);
+        }
+        self.next_part += 1;
+        let is_last = self.unsent.len() < PART_BYTES_MAX;
+        let commands = self.unsent.split_to(self.unsent.len().min(PART_BYTES_MAX)).freeze();
+        ExportPart { slots: self.slots.ranges().collect(), keys: self.keys, commands, is_last }
+    }
+}
+
+fn not_serving(why: &str) -> KeysRefusal {
+    KeysRefusal::NotServing(why.to_owned())
+}
+
+/// The keys of a command, if a batch may contain it.
+fn keys_of<'a>(args: Arguments<'a>) -> Option<impl Iterator<Item = &'a [u8]>> {
+    let is = |name: &&str| name.as_bytes() == &args[0];
+    let count = if ["DEL", "RENAME"].iter().any(is) { args.len() } else { 1 };
+    (count > 1 || KEY_COMMANDS.iter().any(is)).then(|| args.iter_from(1).take(count))
+}
+
+impl StoreState {
+    pub fn end_idle_backups(&mut self) {
+        let now = self.now.instant;
+        if self.backups.deadline().is_none_or(|deadline| now < deadline) {
+            return;
+        }
+        self.backups.batch.take_if(|batch| batch.ends_at <= now);
+        let idle = self.backups.exports.iter().filter(|(_, export)| export.ends_at <= now);
+        for id in idle.map(|(id, _)| *id).collect::<Vec<_>>() {
+            let export = self.backups.exports.remove(&id).expect("it was just found");
+            self.keyspace.discard_copy(export.writer);
+        }
+    }
+
+    /// Whether this store has all keys of a slot, and no other store can change them.
+    fn serves_whole(&self, slot: u16) -> bool {
+        self.cluster.as_ref().is_none_or(|it| it.view.map.serves(slot) && !it.is_paused(slot))
+    }
+
+    /// The keys must not be those of half a script, or of half a file.
+    fn check_idle(&self) -> Result<(), KeysRefusal> {
+        if self.scripts.running.is_some() {
+            return Err(not_serving("it runs a script"));
+        }
+        if self.keyspace.is_loading { Err(not_serving("it loads its keys")) } else { Ok(()) }
+    }
+
+    fn begin_backup(&self, (first, last): (u16, u16)) -> Result<Export, KeysRefusal> {
+        self.check_idle()?;
+        if self.backups.exports.len() >= EXPORTS_MAX {
+            return Err(not_serving("it takes part in two other backups"));
+        }
+        if self.cluster.as_ref().is_some_and(|it| !it.view.has_lease(self.now.instant)) {
+            return Err(not_serving("it has no lease"));
+        }
+        let slots: SlotSet = (first..=last).filter(|slot| self.serves_whole(*slot)).collect();
+        if slots.is_empty() {
+            return Err(not_serving("the slots are moving, or belong to another store"));
+        }
+        let keys = slots.iter().map(|slot| self.keyspace.slot_len(slot) as u64).sum();
+        let (writer, ends_at) = (self.keyspace.copy_slots(&slots), self.now.instant);
+        Ok(Export { slots, keys, writer, unsent: BytesMut::new(), next_part: 0, ends_at })
+    }
+
+    /// Adds a piece to its batch. Returns the batch if that is complete.
+    fn add_piece(&mut self, piece: &BatchPiece) -> Result<Option<Vec<u8>>, KeysRefusal> {
+        if self.backups.batch.as_ref().is_some_and(|batch| batch.id != piece.id) {
+            return Err(not_serving("it takes part in another restore"));
+        }
+        let begun = self.backups.batch.take().filter(|_| piece.offset > 0);
+        let mut commands = begun.map(|batch| batch.commands).unwrap_or_default();
+        if commands.len() != piece.offset {
+            return Err(not_serving("it lacks the earlier pieces of the batch"));
+        }
+        if piece.offset + piece.commands.len() > BATCH_BYTES_MAX {
+            return Err(KeysRefusal::Failed(format!("the batch exceeds {BATCH_BYTES_MAX} bytes")));
+        }
+        commands.extend_from_slice(&piece.commands);
+        if piece.is_last {
+            return Ok(Some(commands));
+        }
+        let ends_at = self.now.instant.after(IDLE_MAX);
+        self.backups.batch = Some(Batch { id: piece.id, commands, ends_at });
+        Ok(None)
+    }
+
+    fn check_batch(&self, mut commands: &[u8]) -> Result<(), KeysRefusal> {
+        let invalid =
+            || KeysRefusal::Failed("the batch has a command that no backup has".to_owned());
+        let mut spans = Vec::new();
+        while !commands.is_empty() {
+            let (args, length) =
+                read_command(commands, &mut spans).ok().flatten().ok_or_else(invalid)?;
+            let mut slots = keys_of(args).ok_or_else(invalid)?.map(slots::slot);
+            let slot =
+                slots.next().filter(|first| slots.all(|it| it == *first)).ok_or_else(invalid)?;
+            if !self.serves_whole(slot) {
+                return Err(not_serving(&format!(
+                    "slot {slot} is moving, or belongs to another store"
+                )));
+            }
+            commands = &commands[length..];
+        }
+        Ok(())
+    }
+}
+
+impl Store {
+    pub(super) fn export_keys(
+        &mut self,
+        request: ExportRequest,
+    ) -> Result<ExportPart, KeysRefusal> {
+        let ExportRequest { id, part, slots } = request;
+        let state = &mut self.state;
+        if part == 0 && !state.backups.exports.contains_key(&id) {
+            let export = state.begin_backup(slots)?;
+            state.backups.exports.insert(id, export);
+        }
+        let export = state.backups.exports.get_mut(&id).filter(|it| it.next_part == part);
+        let export =
+            export.ok_or_else(|| not_serving("it does not have this part of the snapshot"))?;
+        export.ends_at = state.now.instant.after(IDLE_MAX);
+        let part = export.next_part();
+        if part.is_last {
+            state.backups.exports.remove(&id);
+        }
+        Ok(part)
+    }
+
+    pub(super) fn import_keys(&mut self, piece: &BatchPiece) -> Result<BatchResult, KeysRefusal> {
+        if let Some(commands) = self.state.add_piece(piece)? {
+            self.check_operator_write().map_err(KeysRefusal::NotServing)?;
+            self.state.check_batch(&commands)?;
+            // An empty batch only asks for the state, which a script does not hinder.
+            if !commands.is_empty() {
+                self.state.check_idle()?;
+                self.run_batch(&commands).map_err(KeysRefusal::Failed)?;
+            }
+        }
+        let StoreState { facts, replication, keyspace, .. } = &self.state;
+        let history = format!("{}-{}", facts.run_id, replication.id);
+        Ok(BatchResult { history, keys: keyspace.len() as u64 })
+    }
+
+    /// Like a single command, a batch needs room when it begins, and can then exceed the memory limit.
+    fn run_batch(&mut self, commands: &[u8]) -> Result<(), String> {
+        let keyspace = &mut self.state.keyspace;
+        let result = match keyspace.check_memory() {
+            Ok(()) => LogReader::default().apply(keyspace, commands).map_err(|it| it.to_string()),
+            Err(_) => Err("its memory is full".to_owned()),
+        };
+        keyspace.serve_waiting();
+        self.state.report_changes(ClientId::default());
+        self.deliver();
+        result.map(drop)
+    }
+}
+
+#[cfg(test)]
+mod tests;

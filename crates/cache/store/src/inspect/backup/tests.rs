@@ -1,0 +1,71 @@
+use super::*;
+use crate::Facts;
+use base::{Now, Rng};
+use keyspace::{EvictionPolicy, write_command};
+
+fn store() -> Store {
+    Store::new(Now::START, Rng::from_seed([1; 32]), Facts::default())
+}
+
+fn ask(store: &mut Store, line: &str) -> String {
+    let client = store.connect("10.0.0.9:1", "10.0.0.1:6379");
+    store.receive(client, format!("{line}\r\n").as_bytes());
+    String::from_utf8_lossy(store.take_output().expect("a reply").1).trim_end().to_owned()
+}
+
+fn export(store: &mut Store, id: u64, part: u64) -> Result<ExportPart, KeysRefusal> {
+    store.export_keys(ExportRequest { id, part, slots: (0, 16383) })
+}
+
+fn import(store: &mut Store, lines: &[&str]) -> Result<BatchResult, KeysRefusal> {
+    let mut commands = Vec::new();
+    for line in lines {
+        write_command(&mut commands, line.split(' ').map(str::as_bytes));
+    }
+    store.import_keys(&BatchPiece { id: 1, offset: 0, commands: commands.into(), is_last: true })
+}
+
+#[test]
+fn export_shows_the_keys_of_its_first_request() {
+    let (mut source, mut target) = (store(), store());
+    ask(&mut source, "setrange long 999999 x");
+    let mut offset = 0;
+    for number in 0.. {
+        let ExportPart { commands, is_last, keys, .. } = export(&mut source, 7, number).unwrap();
+        assert!(keys == 1 && commands.len() <= PART_BYTES_MAX);
+        assert!(is_last || export(&mut source, 7, number).is_err(), "a part is read only once");
+        ask(&mut source, "mset long short later 1");
+        let piece = BatchPiece { id: 1, offset, commands, is_last };
+        offset += piece.commands.len();
+        assert_eq!(target.import_keys(&piece).unwrap().keys, u64::from(is_last));
+        if is_last {
+            break;
+        }
+    }
+    assert_eq!(ask(&mut target, "strlen long"), ":1000000");
+}
+
+#[test]
+fn abandoned_exports_make_room_after_30_s() {
+    let mut store = store();
+    ask(&mut store, "setrange long 999999 x");
+    assert_eq!([1, 2, 3].map(|id| export(&mut store, id, 0).is_ok()), [true, true, false]);
+    store.begin_turn(Now::START.after(IDLE_MAX));
+    assert!(export(&mut store, 1, 1).is_err() && export(&mut store, 3, 0).is_ok());
+}
+
+#[test]
+fn refused_batch_changes_nothing() {
+    let mut store = store();
+    for line in ["FLUSHALL", "BLPOP a 0", "RENAME a b", "DEL", "DROPSLOTS 1 1"] {
+        assert!(matches!(import(&mut store, &["SET a 1", line]), Err(KeysRefusal::Failed(_))));
+    }
+    let late = BatchPiece { id: 1, offset: 9, commands: "x".into(), is_last: true };
+    assert!(matches!(store.import_keys(&late), Err(KeysRefusal::NotServing(_))));
+    store.limit_memory(1, EvictionPolicy::NoEviction);
+    let full = KeysRefusal::Failed("its memory is full".to_owned());
+    assert_eq!(import(&mut store, &["SET a 1"]), Err(full));
+    ask(&mut store, "client pause 1000 write");
+    assert!(matches!(import(&mut store, &["SET a 1"]), Err(KeysRefusal::NotServing(_))));
+    assert_eq!(store.status().keys, 0);
+}

@@ -1,0 +1,137 @@
+//! Writes a backup: the state that one node sends, and then the keys of each store.
+
+use super::{
+    owners::{self, Retries},
+    write_error,
+};
+use crate::{
+    client::{Call, Client},
+    command::recover::random,
+    problem::{Exit, Failure},
+};
+use api_types::CacheExport;
+use std::{collections::BTreeSet, io::Write, path::Path};
+use storage::{
+    BackupDecoder, BackupError, BackupHeader, BackupPart, KeyPart, KeyWriter, SavedKeys,
+};
+
+/// A backup that is being written. All its bytes pass the same checks as in a restore.
+pub(super) struct Backup<'a> {
+    client: &'a Client,
+    file: &'a Path,
+    target: &'a mut dyn Write,
+    decoder: BackupDecoder,
+    key_writer: KeyWriter,
+    header: BackupHeader,
+    bytes: u64,
+}
+
+fn incomplete(error: &BackupError) -> Failure {
+    let next = "try again, or use another node";
+    Failure::new(Exit::Unavailable, "incomplete", "no backup was written", error.to_string(), next)
+}
+
+impl<'a> Backup<'a> {
+    pub(super) fn new(client: &'a Client, file: &'a Path, target: &'a mut dyn Write) -> Self {
+        let (decoder, key_writer, header) = Default::default();
+        Self { client, file, target, decoder, key_writer, header, bytes: 0 }
+    }
+
+    /// Saves the response to `state`, and the keys of `caches`. Returns header, keys and size of the backup.
+    pub(super) async fn save(
+        mut self,
+        state: Call,
+        caches: &BTreeSet<String>,
+    ) -> Result<(BackupHeader, Option<SavedKeys>, u64), Failure> {
+        let mut download = self.client.download_parts(state).await?;
+        while let Some(chunk) = download.next().await? {
+            let mut chunk = chunk.to_vec();
+            if !caches.is_empty() {
+                KeyWriter::announce(&mut chunk, self.bytes);
+            }
+            self.write(&chunk)?;
+        }
+        if !caches.is_empty() {
+            self.decoder.finish_state().map_err(|error| incomplete(&error))?;
+            for cache in caches {
+                let next = "see `trine cache info`, and repeat the command; --no-keys saves all but the keys";
+                self.save_cache(cache).await.map_err(|failure| match failure.code() {
+                    "incomplete" => failure.with_next(next),
+                    _ => failure,
+                })?;
+            }
+            self.write_keys(&KeyPart::Last)?;
+        }
+        self.decoder.finish().map_err(|error| incomplete(&error))?;
+        self.target.flush().map_err(|error| write_error(self.file, &error))?;
+        Ok((self.header, self.decoder.saved_keys().cloned(), self.bytes))
+    }
+
+    fn write(&mut self, bytes: &[u8]) -> Result<(), Failure> {
+        self.decoder.push(bytes);
+        while let Some(part) = self.decoder.next_part().map_err(|error| incomplete(&error))? {
+            if let BackupPart::Header(header) = part {
+                self.header = header;
+            }
+        }
+        self.bytes += bytes.len() as u64;
+        self.target.write_all(bytes).map_err(|error| write_error(self.file, &error))
+    }
+
+    fn write_keys(&mut self, part: &KeyPart) -> Result<(), Failure> {
+        let record = self.key_writer.encode(part);
+        self.write(&record)
+    }
+
+    /// Asks only for slots that are still missing, so a slot that moves meanwhile is saved once.
+    async fn save_cache(&mut self, cache: &str) -> Result<(), Failure> {
+        let mut missing: BTreeSet<u16> = (0..keyspace::SLOTS as u16).collect();
+        let mut retries = Retries::default();
+        while let Some(&first) = missing.first() {
+            let last = (first..).take_while(|slot| missing.contains(slot)).last().unwrap_or(first);
+            match self.save_section(cache, first, last).await {
+                Ok(saved) => {
+                    for slot in saved.into_iter().flat_map(|[first, last]| first..=last) {
+                        missing.remove(&slot);
+                    }
+                    retries = Retries::default();
+                }
+                Err(failure) => retries.wait(failure).await?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Saves those slots of a range that belong to the owner of the first one, and returns them.
+    async fn save_section(
+        &mut self,
+        cache: &str,
+        first: u16,
+        last: u16,
+    ) -> Result<Vec<[u16; 2]>, Failure> {
+        let all = owners::list(self.client).await?;
+        let (_, store) = owners::find(&all, cache, first)?;
+        let call = Call::get(&["v1", "cache", "stores", store, "export"])
+            .with("node", Some(owners::node_of(store)))
+            .with("snapshot", Some(u64::from_le_bytes(random()?)))
+            .with("first_slot", Some(first))
+            .with("last_slot", Some(last));
+        let mut part = 0_u64;
+        loop {
+            let CacheExport { slots, keys, commands, last } =
+                self.client.call(call.clone().with("part", Some(part))).await?;
+            if part == 0 {
+                self.write_keys(&KeyPart::Begin {
+                    cache: cache.to_owned(),
+                    slots: slots.clone(),
+                    keys,
+                })?;
+            }
+            self.write_keys(&KeyPart::Commands(commands.0))?;
+            if last {
+                return self.write_keys(&KeyPart::End).map(|()| slots);
+            }
+            part += 1;
+        }
+    }
+}

@@ -1,0 +1,194 @@
+//! `trine backup restore-keys`.
+
+use super::{failure, open_file, owners, rewrite::Rewriter, target::Target};
+use crate::{
+    client::Client,
+    command::recover::random,
+    output,
+    problem::{Exit, Failure},
+};
+use host::RestoreError;
+use serde::Serialize;
+use std::{
+    collections::BTreeSet,
+    fs::File,
+    io::{Read, Seek},
+    path::{Path, PathBuf},
+};
+use storage::{BackupDecoder, BackupPart, KeyPart, SavedKeys};
+
+const NOT_RESTORED: &str = "no key was restored";
+const CHUNK_BYTES: u64 = 256 << 10;
+/// Maximum number of times that the keys are sent. A failover makes the restore begin again.
+const PASSES_MAX: u32 = 3;
+
+/// Keys to restore, and their destination.
+#[derive(clap::Args, Debug)]
+pub(crate) struct Args {
+    /// Backup to restore; a regular file, because it is checked completely first
+    file: PathBuf,
+    /// Restore into a cache that has keys: those of the backup replace them, and the others stay
+    #[arg(long)]
+    replace: bool,
+    /// Cache to read, if the backup has several
+    #[arg(long, value_name = "CACHE")]
+    from: Option<String>,
+    /// Cache to write; by default the only one of the cluster, or else that with the same name
+    #[arg(long, value_name = "CACHE")]
+    into: Option<String>,
+}
+
+#[derive(Serialize)]
+struct Report<'a> {
+    from: &'a str,
+    into: &'a str,
+    keys: u64,
+}
+
+/// Reads the records about keys.
+struct Reader<'a> {
+    path: &'a Path,
+    file: &'a File,
+    decoder: BackupDecoder,
+}
+
+impl<'a> Reader<'a> {
+    fn new(path: &'a Path, mut file: &'a File) -> Result<Self, Failure> {
+        file.rewind().map_err(|error| {
+            Failure::usage(
+                NOT_RESTORED,
+                format!("{}: {error}", path.display()),
+                "name a regular file",
+            )
+        })?;
+        Ok(Self { path, file, decoder: BackupDecoder::default() })
+    }
+
+    fn next(&mut self) -> Result<Option<KeyPart>, Failure> {
+        self.read().map_err(|why| failure("the backup cannot be restored", self.path, &why))
+    }
+
+    fn read(&mut self) -> Result<Option<KeyPart>, RestoreError> {
+        loop {
+            while let Some(part) = self.decoder.next_part()? {
+                if let BackupPart::Keys(part) = part {
+                    return Ok(Some(part));
+                }
+            }
+            let mut chunk = Vec::new();
+            if self.file.take(CHUNK_BYTES).read_to_end(&mut chunk)? == 0 {
+                return Ok(self.decoder.finish().map(|()| None)?);
+            }
+            self.decoder.push(&chunk);
+        }
+    }
+
+    /// Checks the whole file.
+    fn check(mut self) -> Result<SavedKeys, Failure> {
+        while self.next()?.is_some() {}
+        self.decoder.saved_keys().cloned().ok_or_else(|| {
+            Failure::usage(NOT_RESTORED, "the backup has no keys of a cache", "use another backup")
+        })
+    }
+
+    /// Sends the keys of one cache.
+    async fn send(
+        mut self,
+        saved: &SavedKeys,
+        from: &str,
+        target: &mut Target<'_>,
+        id: u64,
+    ) -> Result<(), Failure> {
+        let (mut rewriter, mut section, mut is_wanted) = (Rewriter::new(id), 0, false);
+        while let Some(part) = self.next()? {
+            let changes = match part {
+                KeyPart::Begin { cache, .. } => {
+                    section += 1;
+                    is_wanted = cache == from && saved.sections.contains(&section);
+                    continue;
+                }
+                KeyPart::Commands(commands) if is_wanted => rewriter.push(&commands),
+                KeyPart::End if is_wanted => rewriter.finish(),
+                KeyPart::Commands(_) | KeyPart::End | KeyPart::Last => continue,
+            };
+            let changes = changes.map_err(|error| {
+                failure(
+                    "not all keys were restored",
+                    self.path,
+                    &RestoreError::State(error.to_string()),
+                )
+            })?;
+            target.add(changes).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Chooses the named cache, or else the only one, or else `default`.
+fn choose(
+    caches: &BTreeSet<String>,
+    named: Option<&str>,
+    default: Option<&str>,
+    (place, flag): (&str, &str),
+) -> Result<String, Failure> {
+    let only = caches.first().filter(|_| caches.len() == 1).map(String::as_str);
+    let name = named.or(only).or(default).filter(|name| caches.contains(*name));
+    name.map(str::to_owned).ok_or_else(|| {
+        let why =
+            format!("the caches of the {place} are: {}", Vec::from_iter(caches.clone()).join(", "));
+        Failure::usage(NOT_RESTORED, why, format!("name one of them with {flag}"))
+    })
+}
+
+pub(super) async fn restore(client: &Client, args: &Args) -> Result<(), Failure> {
+    let (path, file) = (&args.file, open_file(&args.file)?);
+    let saved = Reader::new(path, &file)?.check()?;
+    let from = choose(
+        &saved.caches.keys().cloned().collect(),
+        args.from.as_deref(),
+        None,
+        ("backup", "--from"),
+    )?;
+    let caches = owners::caches(&owners::list(client).await?);
+    if caches.is_empty() {
+        let next = "start nodes with --cache-cluster, and wait until they are ready";
+        return Err(Failure::new(
+            Exit::NotFound,
+            "no-cache",
+            NOT_RESTORED,
+            "the cluster has no cache",
+            next,
+        ));
+    }
+    let into = choose(&caches, args.into.as_deref(), Some(&from), ("cluster", "--into"))?;
+    let id = u64::from_le_bytes(random()?);
+    for pass in 1..=PASSES_MAX {
+        let (mut target, keys) = Target::open(client, &into, id).await?;
+        if pass == 1 && keys > 0 && !args.replace {
+            let next =
+                "add --replace: the keys of the backup then replace them, and the others stay";
+            let why = format!("the cache {into} has {keys} keys");
+            return Err(Failure::new(Exit::Conflict, "not-empty", NOT_RESTORED, why, next));
+        }
+        let result = async {
+            Reader::new(path, &file)?.send(&saved, &from, &mut target, id).await?;
+            target.close().await
+        };
+        match result.await {
+            Ok(()) => break,
+            Err(failure) if owners::is_transient(&failure) && pass < PASSES_MAX => {
+                output::message(&format!("note: the restore begins again: {}", failure.why()));
+            }
+            Err(failure) if matches!(failure.exit, Exit::Unavailable | Exit::TimedOut) => {
+                return Err(failure.with_next("keys are missing: see `trine cache info`, and repeat the command with --replace"));
+            }
+            Err(failure) => return Err(failure),
+        }
+    }
+    let keys = saved.caches[&from];
+    let text = format!(
+        "{keys} keys written to the cache {into}; those that have expired since the backup are gone again"
+    );
+    output::result(&Report { from: &from, into: &into, keys }, &text);
+    Ok(())
+}

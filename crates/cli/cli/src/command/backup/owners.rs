@@ -1,0 +1,71 @@
+//! Finds the stores that serve slots, and waits while they change.
+
+use crate::{
+    client::{Call, Client},
+    problem::{Exit, Failure},
+};
+use api_types::{CacheOwner, CacheOwners};
+use std::{collections::BTreeSet, time::Duration};
+use tokio::time::{Instant, sleep};
+
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+/// Time without progress after which a command gives up. It covers a failover, and the end of an abandoned snapshot.
+const STALL_MAX: Duration = Duration::from_secs(60);
+
+pub(super) async fn list(client: &Client) -> Result<CacheOwners, Failure> {
+    client.call(Call::get(&["v1", "cache", "owners"])).await
+}
+
+pub(super) fn caches(owners: &CacheOwners) -> BTreeSet<String> {
+    owners.owners.iter().map(|owner| owner.cache.clone()).collect()
+}
+
+/// The owner of a slot, and the name of its store.
+pub(super) fn find<'a>(
+    owners: &'a CacheOwners,
+    cache: &str,
+    slot: u16,
+) -> Result<(&'a CacheOwner, &'a str), Failure> {
+    let has_slot = |[first, last]: &[u16; 2]| (*first..=*last).contains(&slot);
+    let owner = owners.owners.iter().find(|it| it.cache == cache && it.slots.iter().any(has_slot));
+    let found = owner.and_then(|owner| Some((owner, owner.store.as_deref()?)));
+    found.ok_or_else(|| not_serving(format!("no store serves slot {slot} of the cache {cache}")))
+}
+
+pub(super) fn node_of(store: &str) -> &str {
+    store.split_once('/').map_or(store, |(node, _)| node)
+}
+
+pub(super) fn not_serving(why: String) -> Failure {
+    Failure::new(Exit::Unavailable, "not-serving", "the cache has changed", why, "try again")
+}
+
+/// Whether a failure comes from the cluster, and may end by itself.
+pub(super) fn is_transient(failure: &Failure) -> bool {
+    matches!(failure.exit, Exit::Unavailable | Exit::TimedOut)
+        && !["write", "incomplete", "tls"].contains(&failure.code())
+}
+
+/// The attempts at one step.
+#[derive(Default)]
+pub(super) struct Retries {
+    first_failure: Option<Instant>,
+}
+
+impl Retries {
+    /// Waits for the next attempt, or gives up.
+    pub(super) async fn wait(&mut self, failure: Failure) -> Result<(), Failure> {
+        if !is_transient(&failure) {
+            return Err(failure);
+        }
+        if self.first_failure.get_or_insert_with(Instant::now).elapsed() > STALL_MAX {
+            let what = format!("a part of the cache was unavailable for {} s", STALL_MAX.as_secs());
+            let next = "see `trine cache info`, and repeat the command";
+            let location = failure.location();
+            return Err(Failure::new(Exit::Unavailable, "incomplete", what, failure.why(), next)
+                .at(location));
+        }
+        sleep(RETRY_INTERVAL).await;
+        Ok(())
+    }
+}

@@ -1,0 +1,190 @@
+//! Turns the commands of a backup, which expect an empty store, into *changes* that replace keys in a running one.
+//!
+//! A store runs each change in one turn. A large value grows under a temporary key of the same slot, which is renamed at the
+//! end. So clients never see half a value, even if the restore is interrupted.
+
+use keyspace::{Arguments, LogError, OwnedArguments, read_command, slot, write_command};
+use std::mem;
+
+/// A change ends with the command that exceeds this size.
+pub(super) const CHANGE_BYTES: usize = 128 << 10;
+/// The temporary key of an interrupted restore expires after this time.
+const TEMPORARY_MS: &[u8] = b"600000";
+
+/// Commands for one key.
+pub(super) struct Change {
+    pub slot: u16,
+    pub commands: Vec<u8>,
+}
+
+#[derive(Default)]
+pub(super) struct Rewriter {
+    /// Random number in the names of temporary keys.
+    id: u64,
+    /// The beginning of a command.
+    input: Vec<u8>,
+    value: Option<Value>,
+    changes: Vec<Change>,
+}
+
+/// The key whose commands are being read.
+#[derive(Default)]
+struct Value {
+    key: Vec<u8>,
+    is_hash: bool,
+    /// Commands that are in no change yet, and their size.
+    commands: Vec<OwnedArguments>,
+    bytes: usize,
+    expires_at: Option<Vec<u8>>,
+    temporary: Option<Vec<u8>>,
+}
+
+fn write(commands: &mut Vec<u8>, args: &[&[u8]]) {
+    write_command(commands, args.iter().copied());
+}
+
+impl Rewriter {
+    pub(super) fn new(id: u64) -> Self {
+        Self { id, ..Self::default() }
+    }
+
+    /// Reads the next bytes of a section, and returns the changes that are complete.
+    pub(super) fn push(&mut self, bytes: &[u8]) -> Result<Vec<Change>, LogError> {
+        let (mut input, mut spans, mut done) = (mem::take(&mut self.input), Vec::new(), 0);
+        input.extend_from_slice(bytes);
+        while let Some((args, length)) = read_command(&input[done..], &mut spans)? {
+            self.accept(args, length).ok_or(LogError::Malformed)?;
+            done += length;
+        }
+        input.drain(..done);
+        self.input = input;
+        Ok(mem::take(&mut self.changes))
+    }
+
+    /// Ends a section, and returns the change for its last key.
+    pub(super) fn finish(&mut self) -> Result<Vec<Change>, LogError> {
+        if !self.input.is_empty() {
+            return Err(LogError::Malformed);
+        }
+        Ok(self.value.take().map(Value::finish).into_iter().collect())
+    }
+
+    fn accept(&mut self, args: Arguments<'_>, length: usize) -> Option<()> {
+        let key = args.get(1)?;
+        self.changes.extend(self.value.take_if(|value| value.key != key).map(Value::finish));
+        let is_hash = &args[0] == b"HSET";
+        let value = self.value.get_or_insert_with(|| Value {
+            key: key.to_vec(),
+            is_hash,
+            ..Value::default()
+        });
+        if &args[0] == b"PEXPIREAT" {
+            value.expires_at = Some(args.get(2)?.to_vec());
+            return Some(());
+        }
+        if value.bytes >= CHANGE_BYTES {
+            self.changes.push(value.stage(self.id));
+        }
+        value.commands.push(args.into());
+        value.bytes += length;
+        Some(())
+    }
+}
+
+impl Value {
+    /// Writes the waiting commands, for another key.
+    fn drain(&mut self, key: &[u8], commands: &mut Vec<u8>) {
+        for command in self.commands.drain(..) {
+            let args = command.borrow();
+            write_command(commands, [&args[0], key].into_iter().chain(args.iter_from(2)));
+        }
+        self.bytes = 0;
+    }
+
+    /// Adds the waiting commands to the temporary key.
+    fn stage(&mut self, id: u64) -> Change {
+        let (slot, mut commands) = (slot(&self.key), Vec::new());
+        let name = if let Some(name) = self.temporary.take() {
+            // Fails if the key was evicted, which would otherwise leave half a value.
+            write(&mut commands, &[b"RENAME", &name, &name]);
+            name
+        } else {
+            let mut names =
+                (0_u32..).map(|tag| format!("trine-restore:{id:x}:{{{tag}}}").into_bytes());
+            let name =
+                names.find(|name| keyspace::slot(name) == slot).expect("every slot has a tag");
+            write(&mut commands, &[b"DEL", &name]);
+            if self.is_hash {
+                // Keeps the key alive if all its other fields expire.
+                write(&mut commands, &[b"HSET", &name, &name, b""]);
+            }
+            name
+        };
+        self.drain(&name, &mut commands);
+        write(&mut commands, &[b"PEXPIRE", &name, TEMPORARY_MS]);
+        self.temporary = Some(name);
+        Change { slot, commands }
+    }
+
+    fn finish(mut self) -> Change {
+        let (key, mut commands) = (mem::take(&mut self.key), Vec::new());
+        let temporary = self.temporary.take();
+        if let Some(name) = &temporary {
+            write(&mut commands, &[b"RENAME", name, &key]);
+            write(&mut commands, &[b"PERSIST", &key]);
+        } else if self.commands.first().is_none_or(|first| &first.borrow()[0] != b"SET") {
+            write(&mut commands, &[b"DEL", &key]);
+        }
+        self.drain(&key, &mut commands);
+        if let Some(name) = temporary.filter(|_| self.is_hash) {
+            write(&mut commands, &[b"HDEL", &key, &name]);
+        }
+        if let Some(time) = &self.expires_at {
+            write(&mut commands, &[b"PEXPIREAT", &key, time]);
+        }
+        Change { slot: slot(&key), commands }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use base::{Now, Rng};
+    use keyspace::{Keyspace, LogReader};
+
+    /// The changes for a list that takes three of them.
+    fn long_list() -> Vec<Change> {
+        let (mut commands, mut rewriter) = (Vec::new(), Rewriter::new(7));
+        (0..3).for_each(|_| write(&mut commands, &[b"RPUSH", b"k", &vec![b'x'; CHANGE_BYTES]]));
+        let mut changes: Vec<_> =
+            commands.chunks(1000).flat_map(|it| rewriter.push(it).unwrap()).collect();
+        changes.extend(rewriter.finish().unwrap());
+        changes
+    }
+
+    #[test]
+    fn large_value_replaces_its_key_in_the_last_change() {
+        let mut keyspace = Keyspace::new(Now::START, Rng::from_seed([1; 32]));
+        let mut old = Vec::new();
+        write(&mut old, &[b"SET", b"k", b"old"]);
+        LogReader::default().apply(&mut keyspace, &old).unwrap();
+        let states = long_list().into_iter().map(|change| {
+            LogReader::default().apply(&mut keyspace, &change.commands).unwrap();
+            let view = keyspace.view_key(b"k").unwrap();
+            (view.kind, view.len, keyspace.len(), keyspace.expiring())
+        });
+        assert_eq!(
+            states.collect::<Vec<_>>(),
+            [("string", 3, 2, 1), ("string", 3, 2, 1), ("list", 3, 1, 0)]
+        );
+    }
+
+    #[test]
+    fn change_fails_if_the_temporary_key_is_gone() {
+        let mut keyspace = Keyspace::new(Now::START, Rng::from_seed([1; 32]));
+        for change in &long_list()[1..] {
+            assert!(LogReader::default().apply(&mut keyspace, &change.commands).is_err());
+        }
+        assert!(keyspace.is_empty());
+    }
+}

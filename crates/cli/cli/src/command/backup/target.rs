@@ -1,0 +1,171 @@
+//! Sends changes to the stores that serve their slots. Nodes do not forward writes, so each batch goes to the node of its store.
+
+use super::{
+    owners::{self, Retries, not_serving},
+    rewrite::{CHANGE_BYTES, Change},
+};
+use crate::{
+    client::{Call, Client},
+    problem::Failure,
+};
+use api_types::{Base64, CacheBatch, CacheBatchResult, CacheOwner, CacheOwners};
+use http::Method;
+use std::collections::BTreeMap;
+
+/// Size of a piece of a batch. In Base64, it stays below the default of the limit `request_body`.
+const PIECE_BYTES_MAX: usize = 512 << 10;
+
+/// The cache that receives keys.
+pub(super) struct Target<'a> {
+    client: &'a Client,
+    cache: &'a str,
+    /// Random number that names the restore.
+    id: u64,
+    owners: CacheOwners,
+    /// The stores that have run a batch, each with a client for its node and its history at that time.
+    written: BTreeMap<String, (Client, String)>,
+    /// Changes that no store has run, in order, and their size.
+    waiting: Vec<Change>,
+    waiting_bytes: usize,
+}
+
+/// Sends a batch piece by piece.
+async fn send(
+    client: &Client,
+    store: &str,
+    id: u64,
+    commands: &[u8],
+) -> Result<CacheBatchResult, Failure> {
+    let mut offset = 0;
+    loop {
+        let end = commands.len().min(offset + PIECE_BYTES_MAX);
+        let last = end == commands.len();
+        let piece =
+            CacheBatch { id, offset, commands: Base64(commands[offset..end].to_vec()), last };
+        let call = Call::new(Method::POST, &["v1", "cache", "stores", store, "import"]);
+        let result = client.call(call.json(&piece)).await?;
+        if last {
+            return Ok(result);
+        }
+        offset = end;
+    }
+}
+
+fn check_history(store: &str, before: &str, now: &str) -> Result<(), Failure> {
+    if before == now {
+        Ok(())
+    } else {
+        Err(not_serving(format!("store {store} has restarted or failed over")))
+    }
+}
+
+impl<'a> Target<'a> {
+    /// Waits until all owners accept writes. Also returns the number of their keys.
+    pub(super) async fn open(
+        client: &'a Client,
+        cache: &'a str,
+        id: u64,
+    ) -> Result<(Self, u64), Failure> {
+        let mut retries = Retries::default();
+        loop {
+            let attempt = async {
+                let (owners, (written, waiting)) =
+                    (owners::list(client).await?, Default::default());
+                let target = Self { client, cache, id, owners, written, waiting, waiting_bytes: 0 };
+                let keys = target.count_keys().await?;
+                Ok((target, keys))
+            };
+            match attempt.await {
+                Ok(opened) => return Ok(opened),
+                Err(failure) => retries.wait(failure).await?,
+            }
+        }
+    }
+
+    async fn count_keys(&self) -> Result<u64, Failure> {
+        let mut stores = BTreeMap::new();
+        for slot in 0..keyspace::SLOTS as u16 {
+            let (owner, store) = owners::find(&self.owners, self.cache, slot)?;
+            stores.insert(store, owner);
+        }
+        let mut keys = 0;
+        for (store, owner) in stores {
+            keys += send(&self.client_of(owner)?, store, self.id, &[]).await?.keys;
+        }
+        Ok(keys)
+    }
+
+    /// If the node of `--server` has all stores, its advertised address need not be reachable.
+    fn client_of(&self, owner: &CacheOwner) -> Result<Client, Failure> {
+        let mut stores = self.owners.owners.iter().filter_map(|it| it.store.as_deref());
+        if stores.all(|store| owners::node_of(store) == self.owners.node) {
+            return Ok(self.client.clone());
+        }
+        let client = owner.api.as_deref().and_then(|address| self.client.with_node_at(address));
+        client.ok_or_else(|| not_serving("the address of a node is unknown".to_owned()))
+    }
+
+    pub(super) async fn add(&mut self, changes: Vec<Change>) -> Result<(), Failure> {
+        for change in changes {
+            self.waiting_bytes += change.commands.len();
+            self.waiting.push(change);
+            if self.waiting_bytes >= CHANGE_BYTES {
+                self.flush().await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Repeats only a batch that a store has refused as a whole. Any other failure leaves its outcome unknown.
+    async fn flush(&mut self) -> Result<(), Failure> {
+        let mut retries = Retries::default();
+        while let Some(first) = self.waiting.first() {
+            match self.send_waiting(first.slot).await {
+                Ok((store, client, history)) => {
+                    let known =
+                        self.written.entry(store.clone()).or_insert((client, history.clone()));
+                    check_history(&store, &known.1, &history)?;
+                }
+                Err(failure) if failure.code() == "not-serving" => {
+                    retries.wait(failure).await?;
+                    self.owners = owners::list(self.client).await?;
+                }
+                // A temporary key may be missing only because of a failover.
+                Err(failure) if failure.code() == "conflict" => {
+                    return self.check_written().await.and(Err(failure));
+                }
+                Err(failure) => return Err(failure),
+            }
+        }
+        self.waiting_bytes = 0;
+        Ok(())
+    }
+
+    /// Sends the waiting changes for the owner of a slot. Returns its store, the client for it, and its history.
+    async fn send_waiting(&mut self, slot: u16) -> Result<(String, Client, String), Failure> {
+        let (owner, store) = owners::find(&self.owners, self.cache, slot)?;
+        let is_own = |it: &Change| {
+            owner.slots.iter().any(|[first, last]| (*first..=*last).contains(&it.slot))
+        };
+        let own: Vec<&[u8]> =
+            self.waiting.iter().filter(|it| is_own(it)).map(|it| &it.commands[..]).collect();
+        let client = self.client_of(owner)?;
+        let result = send(&client, store, self.id, &own.concat()).await?;
+        self.waiting.retain(|change| !is_own(change));
+        Ok((store.to_owned(), client, result.history))
+    }
+
+    /// Sends the last changes.
+    pub(super) async fn close(mut self) -> Result<(), Failure> {
+        self.flush().await?;
+        self.check_written().await
+    }
+
+    /// Checks that no store can have lost a batch.
+    async fn check_written(&self) -> Result<(), Failure> {
+        for (store, (client, history)) in &self.written {
+            check_history(store, history, &send(client, store, self.id, &[]).await?.history)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,86 @@
+//! Backups of the keys of the cache.
+
+use base64::{Engine, engine::general_purpose::STANDARD};
+#[cfg(feature = "schema")]
+use schemars::JsonSchema;
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error};
+
+/// Bytes, as text in Base64.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Base64(pub Vec<u8>);
+
+impl Serialize for Base64 {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(&STANDARD.encode(&self.0))
+    }
+}
+
+impl<'de> Deserialize<'de> for Base64 {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        STANDARD.decode(String::deserialize(deserializer)?).map(Self).map_err(D::Error::custom)
+    }
+}
+
+/// The owners of the slots of all caches.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct CacheOwners {
+    /// Name of the node that answers.
+    pub node: String,
+    /// Empty if the cluster has no cache.
+    pub owners: Vec<CacheOwner>,
+}
+
+/// Slots of one cache, and the store that serves them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct CacheOwner {
+    /// Name of the cache; `default` outside of the mode `auto`.
+    pub cache: String,
+    /// First and last slot of each range.
+    pub slots: Vec<[u16; 2]>,
+    /// Name of the store. Absent if the slots have no primary on a node of this cluster.
+    pub store: Option<String>,
+    /// Address of the API of its node.
+    pub api: Option<String>,
+}
+
+/// A part of a snapshot of some slots.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct CacheExport {
+    /// First and last slot of each range of the snapshot.
+    pub slots: Vec<[u16; 2]>,
+    /// Number of its keys.
+    pub keys: u64,
+    /// The next bytes of the Redis commands that create the keys, in Base64. They can end within a command.
+    #[cfg_attr(feature = "schema", schemars(with = "String"))]
+    pub commands: Base64,
+    /// Whether the snapshot ends here.
+    pub last: bool,
+}
+
+/// A piece of a batch of Redis commands that restore keys. The store runs the batch when it has the last piece.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct CacheBatch {
+    /// Random number that names the restore.
+    pub id: u64,
+    /// Position of the piece in the batch, in bytes.
+    pub offset: usize,
+    /// The bytes, in Base64.
+    #[cfg_attr(feature = "schema", schemars(with = "String"))]
+    pub commands: Base64,
+    /// Whether the batch ends here.
+    pub last: bool,
+}
+
+/// State of a store that has accepted a piece of a batch.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct CacheBatchResult {
+    /// Changes with each restart and promotion of the store. Earlier batches may then be lost.
+    pub history: String,
+    /// Number of its keys.
+    pub keys: u64,
+}

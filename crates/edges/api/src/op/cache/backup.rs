@@ -1,0 +1,132 @@
+//! The routes with which `trine backup` saves and restores the keys. Export and import concern one store of this node.
+
+use super::{
+    NodeResponses, is_auto, no_answer, nodes_with_stores, restart::number, single_owner, status,
+    store_name, stores::SLOTS,
+};
+use crate::{
+    all_nodes,
+    operation::{Context, HttpRequest, Next, Plan, Step, json, relay},
+    problem::Problem,
+};
+use access::{Action, Resource};
+use api_types::{
+    Base64, CacheBatch, CacheBatchResult, CacheExport, CacheOwner, CacheOwners, CacheShards,
+};
+use edge::{BatchPiece, ExportPart, ExportRequest, KeysRefusal, Right, ask};
+
+/// Name of the only cache of the modes `single` and `manual`.
+const DEFAULT_CACHE: &str = "default";
+const NOT_SAVED: &str = "the keys were not saved";
+const NOT_RESTORED: &str = "not all keys were restored";
+
+/// GET /v1/cache/owners
+pub(crate) fn owners(_: &mut HttpRequest) -> Result<Plan, Problem> {
+    Ok(Plan::new(Right::To(Action::Read, Resource::Server), |cx| {
+        if let Some(node) = single_owner(cx) {
+            let store = Some(store_name(&cx.names().of(node), 1));
+            return list(cx, [(DEFAULT_CACHE.to_owned(), vec![[0, SLOTS - 1]], store)]);
+        }
+        if is_auto(cx) || nodes_with_stores(cx).is_empty() {
+            let shards = CacheShards::of(&cx.views.shards(), &cx.names()).shards.into_iter();
+            return list(cx, shards.map(|it| (it.cache, it.slots, it.primary.map(|it| it.store))));
+        }
+        all_nodes::read(cx, status::PATH.into(), |cx, responses| {
+            status::of_cluster(cx, NodeResponses::new(cx, responses)?).map_or_else(
+                relay,
+                |status| {
+                    let stores = status.stores.into_iter();
+                    list(
+                        cx,
+                        stores.map(|it| {
+                            (DEFAULT_CACHE.to_owned(), it.slots, it.node.map(|_| it.name))
+                        }),
+                    )
+                },
+            )
+        })
+    }))
+}
+
+fn list(
+    cx: &Context<'_>,
+    owners: impl IntoIterator<Item = (String, Vec<[u16; 2]>, Option<String>)>,
+) -> Next {
+    let (cluster, names) = (cx.views.cluster(), cx.names());
+    let api = |store: &str| {
+        let (node, _) = store.split_once('/')?;
+        let member = cluster.as_ref()?.members.iter().find(|it| names.of(it.node) == node)?;
+        member.api.as_ref().map(ToString::to_string)
+    };
+    let owners = owners.into_iter().filter(|(_, slots, _)| !slots.is_empty());
+    let owners = owners.map(|(cache, slots, store)| CacheOwner {
+        cache,
+        slots,
+        api: store.as_deref().and_then(api),
+        store,
+    });
+    json(&CacheOwners { node: cx.node_name(), owners: owners.collect() })
+}
+
+/// GET /v1/cache/stores/{store}/export
+pub(crate) fn export(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    let params = &mut request.params;
+    let id = params.required("snapshot", "a random number")?;
+    let part = params.take_as("part", "a number")?.unwrap_or(0);
+    let first = params.take_as("first_slot", "a slot")?.unwrap_or(0);
+    let last = params.take_as("last_slot", "a slot")?.unwrap_or(SLOTS - 1);
+    let Some(id) = id.parse().ok().filter(|_| first <= last && last < SLOTS) else {
+        let why = "`snapshot` must be a number, and the slots a range within 0-16383";
+        return Err(Problem::invalid(NOT_SAVED, why, "correct the parameters"));
+    };
+    let name = request.segment(0).to_owned();
+    let request = ExportRequest { id, part, slots: (first, last) };
+    Ok(Plan::new(Right::To(Action::Write, Resource::Server), move |cx| {
+        let store = number(cx, &name).ok_or_else(|| unknown(cx, NOT_SAVED, &name))?;
+        Step::ask(ask::cache::Export { store, request }, move |cx, replies| {
+            let ExportPart { slots, keys, commands, is_last } =
+                only_reply(cx, NOT_SAVED, &name, replies)?;
+            let slots = slots.into_iter().map(Into::into).collect();
+            json(&CacheExport { slots, keys, commands: Base64(commands.into()), last: is_last })
+        })
+    }))
+}
+
+/// POST /v1/cache/stores/{store}/import
+pub(crate) fn import(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    let CacheBatch { id, offset, commands, last } = request.json()?;
+    let piece = BatchPiece { id, offset, commands: commands.0.into(), is_last: last };
+    let name = request.segment(0).to_owned();
+    Ok(Plan::new(Right::To(Action::Write, Resource::Server), move |cx| {
+        let store = number(cx, &name).ok_or_else(|| unknown(cx, NOT_RESTORED, &name))?;
+        Step::ask(ask::cache::Import { store, piece }, move |cx, replies| {
+            let result = only_reply(cx, NOT_RESTORED, &name, replies)?;
+            json(&CacheBatchResult { history: result.history, keys: result.keys })
+        })
+    }))
+}
+
+fn only_reply<T>(
+    cx: &Context<'_>,
+    what: &str,
+    store: &str,
+    mut replies: Vec<Option<Result<T, KeysRefusal>>>,
+) -> Result<T, Problem> {
+    let reply = replies.pop().ok_or_else(|| unknown(cx, what, store))?.ok_or_else(no_answer)?;
+    reply.map_err(|refusal| match refusal {
+        KeysRefusal::NotServing(why) => not_serving(what, format!("store {store} refuses: {why}")),
+        KeysRefusal::Failed(why) => Problem::conflict(
+            what,
+            format!("store {store} refuses: {why}"),
+            "make room if its memory is full, and repeat the restore with --replace",
+        ),
+    })
+}
+
+fn unknown(cx: &Context<'_>, what: &str, store: &str) -> Problem {
+    not_serving(what, format!("{} has no store {store:?}", cx.node_name()))
+}
+
+fn not_serving(what: &str, why: String) -> Problem {
+    Problem::new(503, "not-serving", what, why, "try again; `trine cache info` shows the stores")
+}

@@ -1,0 +1,58 @@
+//! Saves the keys of a store, and restores them. Both directions carry commands in the format of Redis.
+
+use bytes::Bytes;
+
+/// Asks for a part of a snapshot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ExportRequest {
+    /// Random number by which the client names the snapshot.
+    pub id: u64,
+    /// Part 0 takes the snapshot. Each later part can be read once, in order.
+    pub part: u64,
+    /// First and last slot. The snapshot has those of them that the store serves.
+    pub slots: (u16, u16),
+}
+
+/// A part of a snapshot.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ExportPart {
+    /// First and last slot of each range of the snapshot.
+    pub slots: Vec<(u16, u16)>,
+    /// Number of its keys.
+    pub keys: u64,
+    /// The next bytes of the commands that create the keys. They can end within a command.
+    pub commands: Bytes,
+    /// Whether the snapshot ends here.
+    pub is_last: bool,
+}
+
+/// A piece of a *batch*: whole commands, which a store runs in one turn once it has them all.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BatchPiece {
+    /// Random number by which the client names its restore.
+    pub id: u64,
+    /// Position of the piece in the batch.
+    pub offset: usize,
+    /// The bytes.
+    pub commands: Bytes,
+    /// Whether the batch ends here.
+    pub is_last: bool,
+}
+
+/// State of a store that has accepted a [`BatchPiece`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct BatchResult {
+    /// Changes with each restart and promotion. Earlier batches may then be lost.
+    pub history: String,
+    /// Number of keys.
+    pub keys: u64,
+}
+
+/// Reason why a store has not saved or restored keys.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum KeysRefusal {
+    /// Nothing has changed. A later attempt, or another store, may succeed.
+    NotServing(String),
+    /// A repeated request would fail, too. The commands before a failed one have run.
+    Failed(String),
+}

@@ -50,7 +50,7 @@ impl Cursor {
 /// this many segments.
 const SEGMENTS_MAX: usize = 1000;
 
-/// If this many random slots are foreign, the first other one is taken.
+/// If this many random slots are foreign, the next other one after a random slot is taken.
 const DRAWS_MAX: usize = 16;
 
 impl Part for Tables {
@@ -108,23 +108,42 @@ impl KeyMap {
     }
 
     /// Returns a random slot with keys. Slots with more keys are more likely.
-    fn random_slot(&self, rng: &mut Rng) -> Option<u16> {
-        let mut number = if self.len == 0 { return None } else { rng.below(self.len as u64) };
+    fn random_slot(&self, rng: &mut Rng, skipped: &[u16]) -> Option<u16> {
+        let skipped_len = |slot: &u16| self.slot_len(*slot);
+        let len = self.len - skipped.iter().map(skipped_len).sum::<usize>();
+        let mut number = if len == 0 { return None } else { rng.below(len as u64) };
         let mut below = |len: usize| {
             let is_here = number < len as u64;
             number -= if is_here { 0 } else { len as u64 };
             is_here
         };
-        let group = self.groups.iter().position(|group| below(group.len))?;
-        let slot = self.groups[group].tables.iter().position(|table| below(table.len()))?;
-        Some((group * GROUP + slot) as u16)
+        let group = (0..self.groups.len()).find(|group| {
+            let inside = skipped.iter().filter(|slot| usize::from(**slot) / GROUP == *group);
+            below(self.groups[*group].len - inside.map(skipped_len).sum::<usize>())
+        })?;
+        let mut tables = ((group * GROUP) as u16..).zip(self.groups[group].tables.iter());
+        Some(tables.find(|(slot, table)| !skipped.contains(slot) && below(table.len()))?.0)
+    }
+
+    /// Like [`Self::random_slot`], but never a foreign slot. An import can have far more keys than all other slots, and a
+    /// choice that always fell on the same other slot would evict its keys, however busy they are.
+    fn random_own_slot(&self, rng: &mut Rng) -> Option<u16> {
+        let mut skipped = [0; DRAWS_MAX];
+        for draw in 0..DRAWS_MAX {
+            let slot = self.random_slot(rng, &skipped[..draw])?;
+            if !self.foreign.contains(slot) {
+                return Some(slot);
+            }
+            skipped[draw] = slot;
+        }
+        let first = rng.below(SLOTS as u64) as u16;
+        let mut slots = (first..SLOTS as u16).chain(0..first);
+        slots.find(|slot| self.slot_len(*slot) > 0 && !self.foreign.contains(*slot))
     }
 
     /// Returns a random segment. Segments with more keys are more likely.
     pub fn random_segment(&self, rng: &mut Rng) -> Option<(u16, &Segment<Value>)> {
-        let drawn = (0..DRAWS_MAX).map_while(|_| self.random_slot(rng));
-        let used = (0..SLOTS as u16).filter(|slot| self.len > 0 && self.slot_len(*slot) > 0);
-        let slot = drawn.chain(used).find(|slot| !self.foreign.contains(*slot))?;
+        let slot = self.random_own_slot(rng)?;
         let (table, position) = (self.table(slot), rng.below(1 << POSITION_BITS));
         // An empty segment can remain if its neighbours are too full to be merged with it.
         let mut segments = table.segments(position).chain(table.segments(0));

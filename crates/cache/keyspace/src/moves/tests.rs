@@ -92,6 +92,20 @@ fn foreign_keys_are_hidden_and_left_alone() {
 }
 
 #[test]
+fn eviction_spares_busy_keys_beside_a_large_import() {
+    let mut keyspace = keyspace();
+    (0..5000).for_each(|number| drop(run(&mut keyspace, &format!("set {{a}}{number} 1"))));
+    (0..20).for_each(|number| drop(run(&mut keyspace, &format!("setrange {{c}}{number} 9999 x"))));
+    keyspace.own_slots(&(&SlotSet::all() - &tagged()));
+    keyspace.begin_turn(Now::START.after(Duration::from_secs(10)));
+    // Its slot is the first one with keys.
+    run(&mut keyspace, "set b 1");
+    keyspace.limit_memory(Some(keyspace.heap_size() - 100_000), EvictionPolicy::AllKeysLru);
+    assert_eq!(keyspace.check_memory(), Ok(()));
+    assert_eq!(run(&mut keyspace, "exists b"), ":1\r\n");
+}
+
+#[test]
 fn replica_drops_the_same_slots() {
     let (mut primary, mut replica, mut log) = (keyspace(), keyspace(), Vec::new());
     run(&mut primary, "set a 1 px 10");

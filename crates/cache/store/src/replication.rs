@@ -27,7 +27,7 @@ use crate::{Store, pause::PauseSource, session::Waits, state::StoreState};
 use backlog::Backlog;
 use base::{Duration, Instant, Rng};
 use guards::Guards;
-use keyspace::ClientId;
+use keyspace::{ClientId, write_command};
 use link::Link;
 use shards::StoreName;
 use std::{
@@ -376,16 +376,6 @@ impl StoreState {
         }
         self.replication.waits.iter_mut().for_each(|wait| wait.until = Some(Instant::default()));
     }
-}
-
-/// Encodes a command as clients send it.
-pub(crate) fn write_command<'a>(
-    output: &mut Vec<u8>,
-    args: impl ExactSizeIterator<Item = &'a [u8]>,
-) {
-    let mut command = keyspace::Reply::new(output, keyspace::Protocol::V2);
-    command.array(args.len());
-    args.for_each(|arg| command.bulk(arg));
 }
 
 impl Store {

@@ -1,6 +1,6 @@
 //! The map: which shard has which slots, and which stores hold it.
 
-use crate::Moves;
+use crate::{Moves, NodeStores};
 use base::{Duration, LogIndex, NodeId};
 use serde::{Deserialize, Serialize};
 use slots::SlotSet;
@@ -206,6 +206,12 @@ impl Shard {
     /// All stores except the primary.
     pub fn replicas(&self) -> impl Iterator<Item = StoreName> {
         self.stores.iter().copied().filter(|store| !self.is_primary(*store))
+    }
+
+    /// Memory limit in bytes: that of its smallest store. `announced` gives the stores of a node.
+    pub(crate) fn capacity<'a>(&self, announced: impl Fn(NodeId) -> Option<&'a NodeStores>) -> u64 {
+        let nodes = self.stores.iter().filter_map(|store| announced(store.node));
+        nodes.map(NodeStores::memory_bytes).min().unwrap_or(0)
     }
 
     /// Whether the shard can come from a correct node.

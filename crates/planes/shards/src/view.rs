@@ -50,8 +50,7 @@ impl View {
     /// Memory limit of a shard in bytes: that of its smallest store whose node has announced one.
     #[must_use]
     pub fn capacity(&self, shard: &Shard) -> u64 {
-        let nodes = shard.stores.iter().filter_map(|store| self.nodes.get(&store.node));
-        nodes.map(|node| node.stores.memory_bytes()).min().unwrap_or(0)
+        shard.capacity(|node| Some(&self.nodes.get(&node)?.stores))
     }
 
     /// Whether the node of a store is up and does not stop.

@@ -72,12 +72,6 @@ impl SnapshotWriter {
         }
     }
 
-    /// Whether the last part was returned.
-    #[must_use]
-    pub fn is_complete(&self) -> bool {
-        self.file.is_none()
-    }
-
     /// Returns the next part of the file, or `None` after the last one.
     pub fn next_part(&mut self) -> Option<Vec<u8>> {
         if std::mem::take(&mut self.announces_length) {

@@ -1,10 +1,10 @@
 //! The connection from a replica to its primary. Here, "the file" is the RDB file with all keys that the primary sends
 //! in a full synchronisation.
 
-use super::{ReplicationEvent, transfer::Transfer, write_command};
+use super::{ReplicationEvent, transfer::Transfer};
 use crate::{Store, persistence::SaveRequest, state::StoreState};
 use base::{Duration, Instant};
-use keyspace::{ClientId, LogError, LogReader};
+use keyspace::{ClientId, LogError, LogReader, write_command};
 use shards::{Epoch, StoreName};
 use slots::StoreId;
 use std::mem;

@@ -1,9 +1,9 @@
 //! The replicas of this store. Here, "the file" is the RDB file with all keys that a replica receives in a full synchronisation.
 
-use super::{ReplicationEvent, new_id, write_command};
+use super::{ReplicationEvent, new_id};
 use crate::{Store, pause::PauseSource, state::StoreState};
 use base::{Duration, Instant};
-use keyspace::{ClientId, Dialect, Reply, SnapshotWriter};
+use keyspace::{ClientId, Dialect, Reply, SnapshotWriter, write_command};
 use std::mem;
 
 /// A replica is disconnected after it has been inactive for this long, as in Redis.

@@ -138,10 +138,8 @@ impl Cluster<'_> {
         offered.find_map(|spare| kept.iter().find_map(|shard| add(spare, shard)))
     }
 
-    /// Memory limit of a shard in bytes: that of its smallest store.
     pub(super) fn capacity(&self, shard: &Shard) -> u64 {
-        let nodes = shard.stores.iter().filter_map(|store| self.nodes.get(&store.node)?.stores);
-        nodes.map(|stores| stores.memory_bytes()).min().unwrap_or(0)
+        shard.capacity(|node| self.nodes.get(&node)?.stores)
     }
 
     /// The memory that moves may fill. The rest is left to the clients.

@@ -4,9 +4,9 @@ use super::{
     Side,
     export::{CHECK, END},
 };
-use crate::{Store, replication::write_command, state::StoreState};
+use crate::{Store, state::StoreState};
 use base::{Duration, Instant};
-use keyspace::{ClientId, LogError, LogReader, parse_integer};
+use keyspace::{ClientId, LogError, LogReader, parse_integer, write_command};
 use shards::{Obstacle, Position, StoreName};
 use std::mem;
 

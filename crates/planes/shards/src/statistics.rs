@@ -84,9 +84,8 @@ pub(crate) enum Strain {
 }
 
 impl Strain {
-    /// `is_high` says whether the value matters at all.
-    fn update(&mut self, now: Instant, is_high: bool, value: u64, mean: u64) {
-        let is_above = is_high && value * 4 > mean * 5;
+    /// `is_above` says whether the value exceeds its upper limit.
+    fn update(&mut self, now: Instant, is_above: bool, value: u64, mean: u64) {
         *self = match *self {
             Self::Lasting if value * 10 > mean * 11 => Self::Lasting,
             Self::Rising(since) if is_above && now.since(since) >= PATIENCE => Self::Lasting,
@@ -178,8 +177,11 @@ impl Statistics {
         let hot =
             shard.slot_set().iter().filter(is_hot).max_by_key(|it| slots[usize::from(*it)].cpu_ns);
         let reported = self.shards.entry(id).or_default();
-        reported.memory.update(now, fullness > 700, fullness, mean_fullness);
-        reported.cpu.update(now, cpu_ns > BUSY_CPU_NS, cpu_ns, mean_cpu_ns);
+        let is_full = fullness > 700 && fullness * 4 > mean_fullness * 5;
+        reported.memory.update(now, is_full, fullness, mean_fullness);
+        // The aim is 1.25 times the mean. With that as the limit, noise would hide a shard that is just above it.
+        let is_busy = cpu_ns > BUSY_CPU_NS && cpu_ns * 5 > mean_cpu_ns * 6;
+        reported.cpu.update(now, is_busy, cpu_ns, mean_cpu_ns);
         // The first key stays, so that the view does not change with each report.
         let known =
             reported.hot_slot.take().filter(|it| Some(it.slot) == hot && !it.key.is_empty());

@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | slots | the number of shards changes | each shard has its share, by capacity |
 //! | memory | a shard is above 70 % and 1.25 times the mean, for 3 min | 1.1 times the mean |
-//! | load | a primary is above half a core and 1.25 times the mean, for 3 min | 1.1 times the mean, or a gain below 5 % |
+//! | load | a primary is above half a core and 1.2 times the mean, for 3 min | 1.1 times the mean, or a gain below 5 % |
 //!
 //! A shard takes part in one move at a time, and so does the node of a primary. Nothing moves while a shard has no primary.
 
@@ -24,6 +24,9 @@ const MOVE_BYTES_MAX: u64 = 64 << 20;
 const STAY_MS: u64 = 30 * 60 * 1000;
 /// The wait after a cancelled move doubles with each, from the first of these times to the second.
 const RETRY_MS: (u64, u64) = (1000, 512_000);
+/// CPU time of a target after a move, in percent of the mean. The second limit applies if no move keeps the first, as when two
+/// very busy slots share a shard. The target then gives quiet slots away itself.
+const TARGET_CPU_PERCENTS: [u64; 2] = [105, 150];
 /// A slot is busy or large if it takes this many times the mean of its shard.
 const NOTABLE_FACTOR: u64 = 4;
 
@@ -175,9 +178,12 @@ impl Balancer<'_> {
             |it: &Weighed<'_>| balance >= Balance::Memory && it.reported.memory == Strain::Lasting;
         let is_busy =
             |it: &Weighed<'_>| balance >= Balance::Load && it.reported.cpu == Strain::Lasting;
-        self.find(|it| it.fullness, is_full, |source, it| self.even_memory(source, it)).or_else(
-            || self.find(|it| it.load.cpu_ns, is_busy, |source, it| self.even_load(source, it)),
-        )
+        let relieve = |percent: u64| {
+            let ceiling = self.mean_cpu_ns * percent / 100;
+            self.find(|it| it.load.cpu_ns, is_busy, |from, to| self.even_load(from, to, ceiling))
+        };
+        self.find(|it| it.fullness, is_full, |source, it| self.even_memory(source, it))
+            .or_else(|| TARGET_CPU_PERCENTS.into_iter().find_map(relieve))
     }
 
     fn even_slots(&self, source: &Weighed<'_>, target: &Weighed<'_>) -> Option<Move> {
@@ -232,18 +238,21 @@ impl Balancer<'_> {
         self.cut(source, target, &slots, Purpose::Memory).filter(|_| gain >= 10)
     }
 
-    /// The busiest slot stays, because it would only overload another shard.
-    fn even_load(&self, source: &Weighed<'_>, target: &Weighed<'_>) -> Option<Move> {
+    /// The busiest slot stays, because it would only overload another shard. The target stays below `ceiling`, and
+    /// exceeds the mean notably only if it stays far below the source.
+    fn even_load(&self, source: &Weighed<'_>, target: &Weighed<'_>, ceiling: u64) -> Option<Move> {
         let (mean, own) = (self.mean_cpu_ns, source.shard.slot_set());
         if source.load.cpu_ns * 10 <= mean * 11 {
             return None;
         }
-        let cpu_ns =
-            (source.load.cpu_ns - mean).min((mean * 21 / 20).checked_sub(target.load.cpu_ns)?);
+        let ceiling = ceiling.min((source.load.cpu_ns - mean / 4).max(mean * 21 / 20));
+        let cpu_ns = (source.load.cpu_ns - mean).min(ceiling.checked_sub(target.load.cpu_ns)?);
+        // These bounds keep the memory even. A single slot hardly matters for that, but it can be very busy.
         let slots = source
             .slots
-            .saturating_sub(source.share / 2)
-            .min((target.share * 5 / 4).saturating_sub(target.slots));
+            .saturating_sub(source.share / 3)
+            .min((target.share * 5 / 4).saturating_sub(target.slots))
+            .max(1);
         let busiest = own.iter().max_by_key(|slot| self.slots[usize::from(*slot)].cpu_ns);
         let others = self.movable(source, |it| it.cpu_ns).filter(|slot| Some(*slot) != busiest);
         let slots =

@@ -179,16 +179,17 @@ impl Workload {
     }
 }
 
+/// With the seed 4, the two busiest keys begin in one shard.
 #[test]
 fn skewed_load_is_evened_out_and_then_left_alone() {
-    for seed in testkit::seeds(0..2) {
+    for seed in testkit::seeds(3..5) {
         let mut workload = Workload::new(seed);
         let (before, first) = (workload.skew(), workload.run(15).len());
         let (after, later) = (workload.skew(), workload.run(120).len());
         println!(
             "busiest shard: {before:.2}, and {after:.2} after {first} moves; then {later} moves in 2 h"
         );
-        assert!(after <= 1.3 && after < before && later <= 2);
+        assert!(after <= 1.25 && after < before && later <= 2);
     }
 }
 

@@ -26,6 +26,9 @@ export interface NodeState {
   digests: Map<string, string | undefined>
   learned?: TraceEvent<'learn'>
   ranges: SlotRange[]
+  /** Percent of a core. */
+  load: number
+  hotKey?: string
   opinions: Map<string, TraceEvent<'opinion'>['state']>
   vote?: TraceEvent<'vote'>
 }
@@ -63,6 +66,8 @@ function apply(node: NodeState, event: TraceEvent) {
     case 'learn': node.learned = event; break
     case 'forget': node.learned = undefined; break
     case 'slots': node.ranges = event.ranges; break
+    case 'load': node.load = event.percent; break
+    case 'hot': node.hotKey = event.key; break
     case 'opinion': node.opinions.set(event.about, event.state); break
     case 'vote': node.vote = event; break
     case 'commit':
@@ -95,7 +100,7 @@ function fold(before: Cluster, events: TraceEvent[]): Cluster {
 }
 
 const newNode = ({ id }: { id: string }): NodeState => ({
-  id, process: 'up', log: new Map(), removed: [], skipped: [], commit: 0, earlierCommit: 0, records: new Map(), digests: new Map(), ranges: [], opinions: new Map(),
+  id, process: 'up', log: new Map(), removed: [], skipped: [], commit: 0, earlierCommit: 0, records: new Map(), digests: new Map(), ranges: [], load: 0, opinions: new Map(),
 })
 
 export const isCut = ({ cut }: { cut: Link[] }, a: string, b: string) => cut.some(([from, to]) => (from === a && to === b) || (from === b && to === a))
@@ -155,7 +160,7 @@ export class Recording {
   /** The protocol's word for the reign of a leader. */
   get unit() {
     const { protocol, panel } = this.trace
-    return protocol === 'paxos' ? 'ballot' : protocol === 'zab' || panel === 'slots' ? 'epoch' : 'term'
+    return protocol === 'paxos' ? 'ballot' : protocol === 'zab' || panel === 'slots' || panel === 'shards' ? 'epoch' : 'term'
   }
 
   /** Class with the colour of a node. Clients, and the nodes of large clusters, are ink. */

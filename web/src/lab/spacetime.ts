@@ -74,7 +74,10 @@ function callsOf({ calls }: State, axes: Axes, withRoutine: boolean) {
   }).filter(({ at }) => at >= axes.first).reverse()
 }
 
-function noteOf({ unit }: Recording, event: TraceEvent, state: State): string | undefined {
+function noteOf(recording: Recording, event: TraceEvent, state: State): string | undefined {
+  const { unit } = recording
+  // The end of a move is no new epoch.
+  if (event.kind === 'role' && event.role === 'primary' && recording.events('role').some(({ at, node, role, term }) => at < event.at && node === event.node && role === event.role && term === event.term)) return undefined
   if (event.kind === 'role' && (event.role === 'leader' || event.role === 'primary') && !event.phase && event.at > 0) return t(`time.${event.role}`, { term: t(`stage.${unit}`, { term: event.term ?? '' }) })
   if (event.kind === 'process' && event.state !== 'up' && event.at > 0) return t(`process.${event.state}`)
   if (event.kind === 'disk' && event.slow) return t('stage.slow_disk')

@@ -5,7 +5,7 @@ export interface Pair {
   zh: string
 }
 
-export type Group = 'raft' | 'paxos' | 'zab' | 'distro' | 'gossip' | 'choosing'
+export type Group = 'raft' | 'paxos' | 'zab' | 'distro' | 'gossip' | 'auto' | 'choosing'
 
 export interface StorySummary {
   story: string
@@ -15,7 +15,7 @@ export interface StorySummary {
 }
 
 export type Role = 'leader' | 'follower' | 'candidate' | 'pre-candidate' | 'peer' | 'primary' | 'replica'
-export type Phase = 'phase 1' | 'recovery' | 'election' | 'discovery' | 'synchronization'
+export type Phase = 'phase 1' | 'recovery' | 'election' | 'discovery' | 'synchronization' | 'exports' | 'imports' | 'holds'
 export type Outcome = 'ok' | 'stale' | 'refused' | 'unknown'
 export type Link = [from: string, to: string]
 export type SlotRange = [first: number, last: number]
@@ -54,6 +54,9 @@ interface Fields {
   /** Other news replaces the news that the node knows. Rounds start again. */
   forget: { node: string }
   slots: { node: string; ranges: SlotRange[] }
+  /** Share of a core. */
+  load: { node: string; percent: number }
+  hot: { node: string; key?: string }
   opinion: { node: string; about: string; state: 'ok' | 'pfail' | 'fail' }
   vote: { node: string; for: string; term: number }
 }
@@ -85,7 +88,7 @@ export interface Sweep {
 export interface Trace extends StorySummary {
   seed: number
   protocol?: string
-  panel: 'logs' | 'records' | 'spread' | 'slots'
+  panel: 'logs' | 'records' | 'spread' | 'slots' | 'shards'
   /** Usual duration of a message. */
   hop: number
   /** Line of a story that writes at `{node}`. */

@@ -47,7 +47,7 @@ impl Contender {
     }
 }
 
-const CONTENDERS: [Contender; 5] = [
+const CONTENDERS: [Contender; 6] = [
     Contender::consensus(Engine::Raft),
     Contender::consensus(Engine::Paxos),
     Contender::consensus(Engine::Zab),
@@ -62,6 +62,13 @@ const CONTENDERS: [Contender; 5] = [
         id: Protocol::Slots,
         word: "slots",
         name: "Slots",
+        holds: ["a cache key", "一个缓存键"],
+        key: "hello",
+    },
+    Contender {
+        id: Protocol::Auto,
+        word: "auto",
+        name: "Auto",
         holds: ["a cache key", "一个缓存键"],
         key: "hello",
     },

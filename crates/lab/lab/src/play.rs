@@ -13,7 +13,8 @@ use crate::{
     state,
     story::{Goal, Line, Operation, Request, Setup, Step, Story, StoryError},
     trace::{
-        self, Dissemination, Event, Key, Process, Protocol, SweepRow, Time, Trace, TracedNode,
+        self, Dissemination, Event, EventKind, Key, Process, Protocol, SweepRow, Time, Trace,
+        TracedNode,
     },
 };
 use base::{Duration, Instant};
@@ -170,6 +171,7 @@ impl Story {
             Protocol::Distro => ("records", "register {node}"),
             Protocol::Gossip => ("spread", "announce {node}"),
             Protocol::Slots => ("slots", "write {node}"),
+            Protocol::Auto => ("shards", "write {node}"),
         };
         let fanout = scene::gossip_settings(setup, 0, Instant::START).gossip_fanout;
         // Steps after a failure keep their recorded outputs.
@@ -189,10 +191,10 @@ impl Story {
             nodes: setup
                 .nodes
                 .iter()
-                .map(|node| TracedNode { id: *node, colour: colour(setup, *node) })
+                .map(|node| TracedNode { id: *node, colour: colour(setup, *node, &events) })
                 .collect(),
             clients: setup.clients.clone(),
-            key: (setup.protocol == Protocol::Slots).then(|| Key {
+            key: setup.protocol.is_cache().then(|| Key {
                 name: setup.key().to_owned(),
                 slot: slots::slot(setup.key().as_bytes()),
             }),
@@ -206,12 +208,15 @@ impl Story {
 }
 
 /// A replica has the colour of its first primary.
-fn colour(setup: &Setup, node: trace::Node) -> Option<usize> {
-    if setup.protocol != Protocol::Slots {
+fn colour(setup: &Setup, node: trace::Node, events: &[Event]) -> Option<usize> {
+    if !setup.protocol.is_cache() {
         return (setup.nodes.len() <= COLOURS).then_some(node.index + 1);
     }
-    let store = setup.store(node);
-    Some(setup.cache_layout().first_primary(store).unwrap_or(store) + 1)
+    let primary = events.iter().find_map(|event| match &event.kind {
+        EventKind::Role(role) if event.node == Some(node) => Some(role.of.unwrap_or(node)),
+        _ => None,
+    });
+    Some(primary.unwrap_or(node).index + 1)
 }
 
 /// A step without recorded output claims nothing.

@@ -1,5 +1,6 @@
 //! What a story runs on.
 
+mod auto;
 mod cluster;
 mod logs;
 mod registry;
@@ -55,7 +56,7 @@ pub(crate) trait Scene {
 pub(crate) fn start(setup: &Setup) -> Result<Box<dyn Scene>, String> {
     Ok(match setup.protocol {
         Protocol::Gossip => Box::new(swarm::Swarm::new(setup)),
-        Protocol::Consensus(_) | Protocol::Distro | Protocol::Slots => {
+        Protocol::Consensus(_) | Protocol::Distro | Protocol::Slots | Protocol::Auto => {
             Box::new(cluster::Cluster::new(setup)?)
         }
     })

@@ -23,6 +23,8 @@ pub(crate) struct NodeState {
     /// Round in which the node has learned the news.
     pub(crate) learned: Option<u32>,
     pub(crate) ranges: Vec<(u16, u16)>,
+    load_percent: u64,
+    hot_key: Option<String>,
     /// The stores that this one does not consider healthy.
     opinions: BTreeMap<Node, Health>,
 }
@@ -62,6 +64,8 @@ impl NodeState {
             }
             EventKind::Forget => self.learned.take().is_some(),
             EventKind::Slots { ranges } => replace(&mut self.ranges, ranges.clone()) != *ranges,
+            EventKind::Load { percent } => replace(&mut self.load_percent, *percent) != *percent,
+            EventKind::Hot { key } => replace(&mut self.hot_key, key.clone()) != *key,
             EventKind::Opinion { about, state } => {
                 put(&mut self.opinions, about, Some(state).filter(|state| **state != Health::Ok))
             }
@@ -126,9 +130,11 @@ impl NodeState {
                     if self.learned.is_some() { "knows" } else { "does not know" }.to_owned(),
                 );
             }
-            Protocol::Slots => {
-                words.push(describe_role(role, protocol));
-                words.extend(self.ranges.iter().map(|(first, last)| format!("{first}-{last}")));
+            Protocol::Slots | Protocol::Auto => {
+                words.extend([describe_role(role, protocol), describe_ranges(&self.ranges)]);
+                words
+                    .extend((self.load_percent > 0).then(|| format!("cpu={}%", self.load_percent)));
+                words.extend(self.hot_key.iter().map(|key| format!("hot={key}")));
                 if !self.ranges.is_empty() && !self.has_lease(now) {
                     words.push("no-lease".to_owned());
                 }
@@ -149,6 +155,10 @@ pub(crate) fn describe_role(role: &Role, protocol: Protocol) -> String {
     let term = role.term.map(|term| format!(" {unit}={term}"));
     let phase = role.phase.map(|phase| format!(" [{phase}]"));
     [Some(role.role.to_owned()), of, term, phase].into_iter().flatten().collect()
+}
+
+pub(crate) fn describe_ranges(ranges: &[(u16, u16)]) -> String {
+    ranges.iter().map(|(first, last)| format!("{first}-{last}")).collect::<Vec<_>>().join(" ")
 }
 
 /// `A=blue@n1` is the instance `A` with the value `blue`, which `n1` owns.
@@ -174,7 +184,7 @@ pub(crate) fn agree(states: &BTreeMap<Node, NodeState>, protocol: Protocol, now:
         }
         Protocol::Distro => lists_agree,
         Protocol::Gossip => running().all(|state| state.learned.is_some()),
-        Protocol::Slots => {
+        Protocol::Slots | Protocol::Auto => {
             let size = |(first, last): &(u16, u16)| usize::from(last - first) + 1;
             let claimed: usize = running().flat_map(|state| &state.ranges).map(size).sum();
             let is_stopped = |node| states[node].process == Process::Stopped;

@@ -5,7 +5,7 @@ use crate::{Story, story::nearest, trace::Text};
 #[derive(Clone, Copy, Debug)]
 pub struct StoryFile {
     pub name: &'static str,
-    /// `raft`, `paxos`, `zab`, `distro`, `gossip` or `choosing`.
+    /// `raft`, `paxos`, `zab`, `distro`, `gossip`, `auto` or `choosing`.
     pub group: &'static str,
     pub text: &'static str,
 }
@@ -23,6 +23,7 @@ pub const STORIES: &[StoryFile] = stories! {
     "zab": "zab-broadcast" "zab-recovery" "zab-star";
     "distro": "responsible-node" "new-node" "verify-and-repair" "node-dies" "two-plus-one";
     "gossip": "rumour" "moved" "failover" "three-plus-three";
+    "auto": "auto-failover" "slot-move" "hot-shard";
     "choosing": "strong-or-eventual" "stale-list" "adaptive-reads";
 };
 

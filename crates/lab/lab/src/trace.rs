@@ -57,7 +57,7 @@ impl fmt::Display for Time {
 }
 
 /// A node, or a store of the cache: `n1`, `n2` and so on. `r1` is the store that starts as the replica of `n1`, in clusters with
-/// two stores on each machine.
+/// two stores on each machine. In the mode `auto`, `s1` is the second store on the machine of `n1`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Node {
     pub(crate) letter: char,
@@ -103,6 +103,8 @@ pub enum Protocol {
     Gossip,
     /// Redis Cluster: hash slots, and the gossip of its bus.
     Slots,
+    /// The cache mode `auto`: hash slots with a map in the log, and leases from the voters.
+    Auto,
     /// The replicated log. In JSON: the name of the engine.
     #[serde(untagged)]
     Consensus(Engine),
@@ -117,11 +119,15 @@ impl Protocol {
         matches!(self, Self::Consensus(_))
     }
 
+    pub(crate) const fn is_cache(self) -> bool {
+        matches!(self, Self::Slots | Self::Auto)
+    }
+
     /// The protocol's word for the reign of a leader, in English and in Chinese.
     pub(crate) const fn term_words(self) -> [&'static str; 2] {
         match self {
             Self::PAXOS => ["ballot", "提案编号"],
-            Self::ZAB | Self::Slots => ["epoch", "纪元"],
+            Self::ZAB | Self::Slots | Self::Auto => ["epoch", "纪元"],
             Self::RAFT | Self::Distro | Self::Gossip => ["term", "任期"],
         }
     }
@@ -267,6 +273,15 @@ pub enum EventKind {
     Slots {
         ranges: Vec<(u16, u16)>,
     },
+    /// The share of a core that the step `load` takes at a store.
+    Load {
+        percent: u64,
+    },
+    /// The key that the warning `hot-slot` names for the shard of a primary.
+    Hot {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        key: Option<String>,
+    },
     Opinion {
         about: Node,
         state: Health,
@@ -345,7 +360,7 @@ pub enum Process {
 pub struct Role {
     /// `leader`, `follower`, `pre-candidate`, `candidate`, `peer`, `primary` or `replica`.
     pub role: &'static str,
-    /// Phase of Multi-Paxos or ZAB that the node must finish before it serves.
+    /// Phase of Multi-Paxos or ZAB that the node must finish before it serves, or the part of a primary in a move.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub phase: Option<&'static str>,
     /// Term of Raft, ballot of Multi-Paxos, or epoch of ZAB and of the slots.
@@ -415,8 +430,8 @@ pub enum Listing {
 #[serde(rename_all = "lowercase")]
 pub enum Health {
     Ok,
-    /// Suspected by this store.
+    /// Suspected by this store, or reported by this voter.
     Pfail,
-    /// Suspected by a majority of the primaries.
+    /// Suspected by a majority of the primaries, or reported by a majority of the voters.
     Fail,
 }

@@ -169,7 +169,7 @@ fn check_page(path: &str, measured: &str) {
 fn comparison_of_five_nodes_has_the_known_outcomes() {
     let comparison = compare(5, Network::Lan).expect("a valid size");
     assert_eq!(comparison.failures, [""; 0]);
-    let [never, late, always] = [0.0..0.3, 0.4..0.95, 0.99..1.01];
+    let [never, leased, late, always] = [0.0..0.3, 0.3..0.43, 0.4..0.95, 0.99..1.01];
     for (fault, protocol, sides, loses) in [
         ("none", Protocol::RAFT, [&always, &always].as_slice(), false),
         ("none", Protocol::Distro, &[&always, &always], false),
@@ -193,6 +193,11 @@ fn comparison_of_five_nodes_has_the_known_outcomes() {
         ("old-hub", Protocol::PAXOS, &[&late, &late], false),
         ("old-hub", Protocol::ZAB, &[&never, &never], false),
         ("slow-disk", Protocol::Distro, &[&always, &always], false),
+        ("none", Protocol::Auto, &[&always, &always], false),
+        ("dies", Protocol::Auto, &[&late], false),
+        ("split", Protocol::Auto, &[&late, &leased], true),
+        ("link", Protocol::Auto, &[&always, &never], false),
+        ("star", Protocol::Auto, &[&leased, &never], true),
     ] {
         let (writes, lost) = outcome(&comparison, fault, protocol);
         let fits = writes.iter().zip(sides).all(|(share, range)| range.contains(share));

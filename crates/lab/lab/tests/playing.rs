@@ -103,9 +103,13 @@ fn branch_keeps_the_past_and_drops_later_captions() {
 
 #[test]
 fn each_cluster_recovers_from_each_fault_twice() {
-    for (cluster, write) in
-        [("raft 3", "write"), ("distro 3", "write"), ("slots 3", "write"), ("gossip 5", "announce")]
-    {
+    for (cluster, write) in [
+        ("raft 3", "write"),
+        ("distro 3", "write"),
+        ("slots 3", "write"),
+        ("auto 3", "write"),
+        ("gossip 5", "announce"),
+    ] {
         let faults = format!(
             "stop n1; start n1; {write} n2; until agreed; kill n2; pause n3 1s; cut n1 -> n3; {write} n1; +1s; \
              heal; start n2; {write} n3; until agreed"

@@ -88,5 +88,6 @@ stories! {
     zab_broadcast zab_recovery zab_star
     responsible_node new_node verify_and_repair node_dies two_plus_one
     rumour moved failover three_plus_three
+    auto_failover slot_move hot_shard
     strong_or_eventual stale_list adaptive_reads
 }

@@ -60,6 +60,25 @@ pub(crate) struct Grant {
 }
 
 impl Message {
+    /// The name of its kind, for traces.
+    #[must_use]
+    pub fn name(&self) -> &'static str {
+        match self.body {
+            Body::Version => "Version",
+            Body::Fetch => "Fetch",
+            Body::Changes { .. } => "Changes",
+            Body::Renew { .. } => "Renew",
+            Body::Confirm { .. } => "Confirm",
+            Body::Release { .. } => "Release",
+            Body::Ask { .. } => "Ask",
+            Body::Answer { .. } => "Answer",
+            Body::HandOver { .. } => "HandOver",
+            Body::Publish(_) => "Publish",
+            Body::Published { .. } => "Published",
+            Body::Load { .. } => "Load",
+        }
+    }
+
     /// Whether it contains shards of the map, which compress well.
     #[must_use]
     pub fn is_map(&self) -> bool {

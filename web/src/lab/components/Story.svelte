@@ -4,6 +4,7 @@
   import { router } from '../../lib/router.svelte'
   import Logs from '../panels/Logs.svelte'
   import Records from '../panels/Records.svelte'
+  import Shards from '../panels/Shards.svelte'
   import Slots from '../panels/Slots.svelte'
   import Spread from '../panels/Spread.svelte'
   import { Player } from '../player.svelte'
@@ -17,7 +18,7 @@
   import Failure from './Failure.svelte'
   import Script from './Script.svelte'
 
-  const PANELS = { logs: Logs, records: Records, spread: Spread, slots: Slots }
+  const PANELS = { logs: Logs, records: Records, spread: Spread, slots: Slots, shards: Shards }
 
   interface Props {
     trace: Trace

@@ -61,8 +61,4 @@
   .ranges { width: 30%; }
   .cell { height: 19px; max-width: 64px; justify-content: center; padding: 0; font-size: 11px; }
   .fine { color: var(--ink-3); font-weight: 400; }
-  meter { display: block; width: 80%; height: 12px; }
-  meter::-webkit-meter-bar { background: var(--line); border: 0; }
-  meter::-webkit-meter-optimum-value { background: var(--who); }
-  meter::-moz-meter-bar { background: var(--who); }
 </style>

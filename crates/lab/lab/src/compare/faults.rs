@@ -123,16 +123,16 @@ const DIES: [[&str; 2]; 3] = [
     ["The leader dies", "Leader 宕机"],
     ["or the owner", "或责任节点"],
     [
-        "The consensus engines and slots elect a successor first. In Distro, any node can take the record.",
-        "共识引擎和槽位要先选出继任者；Distro 的任何节点都可以接管记录。",
+        "The consensus engines and the caches elect a successor first. In Distro, any node can take the record.",
+        "共识引擎和两种缓存要先选出继任者；Distro 的任何节点都可以接管记录。",
     ],
 ];
 const SPLIT: [[&str; 2]; 3] = [
     ["A split", "网络分区"],
     ["n1 in the minority", "n1 在少数派一侧"],
     [
-        "In Distro, one side is overruled. A primary writes until its lease ends. From five nodes on, one shard is wholly in the minority, which stops the whole cache.",
-        "Distro 有一侧的写入会被覆盖。主节点在租约到期前仍可写入。节点数不少于五个时，有一个分片整个落在少数派一侧，整个缓存随之停止。",
+        "In Distro, one side is overruled. A primary writes until its lease ends. In Slots, from five nodes on, one shard is wholly in the minority, which stops the whole cache. In Auto, such a shard stops only its own slots.",
+        "Distro 有一侧的写入会被覆盖。主节点在租约到期前仍可写入。在 Slots 中，节点数不少于五个时，有一个分片整个落在少数派一侧，整个缓存随之停止；在 Auto 中，这样的分片只影响自己的槽位。",
     ],
 ];
 const LINK: [[&str; 2]; 3] = [

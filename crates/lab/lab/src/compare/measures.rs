@@ -8,7 +8,7 @@ use super::{
 use crate::{
     play::{Played, Run},
     recorder::{Answer, Call},
-    trace::{EventKind, Fate, Message, Node, Outcome, Protocol, Text, Trace},
+    trace::{EventKind, Fate, Message, Node, Outcome, Text, Trace},
 };
 use base::Duration;
 use std::collections::BTreeSet;
@@ -17,6 +17,8 @@ use std::collections::BTreeSet;
 const PAUSE_MIN: Duration = Duration::from_millis(650);
 /// A side that writes for a smaller share of the fault counts as blocked.
 const BLOCKED_SHARE: f64 = 0.3;
+/// The share that the longest lease covers. A side that writes no more than that, and not at the end, is blocked too.
+const LEASE_SHARE: f64 = shards::LEASE.as_secs_f64() / (UNTIL.as_secs_f64() - FROM.as_secs_f64());
 
 /// The end of a call and its answer, if it has succeeded.
 fn success(call: &Call) -> Option<(Duration, &Answer)> {
@@ -146,7 +148,7 @@ fn stale_spans(reads: &[Call], all: &[Call]) -> Vec<Span> {
 fn undone(run: &Run) -> usize {
     let Some(node) = prevailing(&run.trace) else { return 0 };
     let held = held_values(&run.trace, node);
-    let is_own = |call: &Call| run.trace.protocol == Protocol::Slots && call.node == node;
+    let is_own = |call: &Call| run.trace.protocol.is_cache() && call.node == node;
     let acknowledged = run
         .calls
         .iter()
@@ -186,10 +188,16 @@ fn held_values(trace: &Trace, node: Node) -> BTreeSet<&str> {
     values.flat_map(|values| values.split(' ')).collect()
 }
 
+fn is_blocked(side: &Side) -> bool {
+    let end = UNTIL.as_secs_f64();
+    let stays_refused = side.write.iter().any(|(from, until, _)| (*from..=*until).contains(&end));
+    side.writes.median < if stays_refused { LEASE_SHARE } else { BLOCKED_SHARE }
+}
+
 /// The result of a cell in a few words.
 fn summary(names: &[Text], sides: &[Side], lost: Spread) -> Text {
     let writing: Vec<(&Text, &Side)> =
-        names.iter().zip(sides).filter(|(_, it)| it.writes.median >= BLOCKED_SHARE).collect();
+        names.iter().zip(sides).filter(|(_, it)| !is_blocked(it)).collect();
     let pause = writing.iter().map(|(_, side)| 1.0 - side.writes.median).fold(0.0, f64::max)
         * (UNTIL - FROM).as_secs_f64();
     let (en, zh) = match writing[..] {

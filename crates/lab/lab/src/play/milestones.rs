@@ -2,11 +2,11 @@
 
 use crate::{
     recorder::{News, Recorder},
-    state::{describe_record, describe_role},
+    state::{describe_ranges, describe_record, describe_role},
     story::Setup,
     trace::{
         Event, EventKind, Health, Listing, Message, Node, Process,
-        Protocol::{self, Distro, Gossip, Slots},
+        Protocol::{self, Auto, Distro, Gossip, Slots},
     },
 };
 
@@ -14,10 +14,11 @@ use crate::{
 const LOGS: &[Protocol] = &[Protocol::RAFT, Protocol::PAXOS, Protocol::ZAB];
 const LOGS_AND_DISTRO: &[Protocol] = &[Protocol::RAFT, Protocol::PAXOS, Protocol::ZAB, Distro];
 const LOGS_AND_SLOTS: &[Protocol] = &[Protocol::RAFT, Protocol::PAXOS, Protocol::ZAB, Slots];
-const ALL: &[Protocol] = &[Protocol::RAFT, Protocol::PAXOS, Protocol::ZAB, Distro, Gossip, Slots];
+const ALL: &[Protocol] =
+    &[Protocol::RAFT, Protocol::PAXOS, Protocol::ZAB, Distro, Gossip, Slots, Auto];
 
 /// The words after `until` that name an event, and the clusters that have it.
-pub(crate) const MILESTONES: [(&str, &[Protocol]); 17] = [
+pub(crate) const MILESTONES: [(&str, &[Protocol]); 19] = [
     ("sent", ALL),
     ("arrived", ALL),
     ("stopped", ALL),
@@ -30,11 +31,13 @@ pub(crate) const MILESTONES: [(&str, &[Protocol]); 17] = [
     ("skipped", LOGS),
     ("hidden", &[Distro]),
     ("learned", &[Gossip]),
-    ("primary", &[Slots]),
-    ("replica", &[Slots]),
-    ("suspected", &[Slots]),
-    ("failed", &[Slots]),
+    ("primary", &[Slots, Auto]),
+    ("replica", &[Slots, Auto]),
+    ("suspected", &[Slots, Auto]),
+    ("failed", &[Slots, Auto]),
     ("voted", &[Slots]),
+    ("claimed", &[Slots, Auto]),
+    ("hot", &[Auto]),
 ];
 
 /// `until WORD [SUBJECT] [at NODE]`.
@@ -142,6 +145,10 @@ fn milestone(event: &Event, has_arrived: bool, protocol: Protocol) -> Option<Mil
         EventKind::Opinion { about, state: Health::Fail } => {
             ("failed", about.to_string(), format!("marks {about} as failed"))
         }
+        EventKind::Slots { ranges } if !ranges.is_empty() => {
+            ("claimed", node.to_string(), format!("claims {}", describe_ranges(ranges)))
+        }
+        EventKind::Hot { key: Some(key) } => ("hot", key.clone(), format!("has the hot key {key}")),
         EventKind::Vote { candidate, term } => {
             ("voted", candidate.to_string(), format!("votes for {candidate} epoch={term}"))
         }

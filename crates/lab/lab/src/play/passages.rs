@@ -152,7 +152,7 @@ fn node_sentence(protocol: Protocol, kind: &EventKind, node: Node) -> Option<(St
                 let [en, zh] = protocol.term_words();
                 (format!("leads {en} {term}"), format!("成为{zh} {term} 的 Leader"))
             }
-            ("primary", epoch) => {
+            ("primary", epoch) if role.phase.is_none() => {
                 (format!("is a primary in epoch {epoch}"), format!("成为主节点，纪元 {epoch}"))
             }
             _ => return None,

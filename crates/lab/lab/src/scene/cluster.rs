@@ -1,8 +1,14 @@
 //! Whole machines in a `sim::World`: nodes, and stores beside them.
 //!
-//! `logs`, `registry` and `stores` each add the clients and the events of one protocol.
+//! `logs`, `registry`, `stores` and `auto` each add the clients and the events of one protocol.
 
-use super::{Scene, around, logs::Logs, registry::Registry, stores::Stores};
+use super::{
+    Scene, around,
+    auto::{self, Auto},
+    logs::Logs,
+    registry::Registry,
+    stores::Stores,
+};
 use crate::{
     recorder::{Label, Recorder},
     story::{Operation, ProcessChange, Request, Setup},
@@ -44,6 +50,7 @@ pub(super) struct Cluster {
     pub(super) logs: Logs,
     pub(super) registry: Registry,
     pub(super) stores: Stores,
+    pub(super) auto: Auto,
 }
 
 pub(super) enum Timer {
@@ -51,6 +58,8 @@ pub(super) enum Timer {
     Beat(usize),
     /// The client of this call to a store stops waiting.
     StoreTimeout(usize),
+    /// The next reads of the step `load` are due.
+    Load,
 }
 
 impl Cluster {
@@ -59,23 +68,32 @@ impl Cluster {
         // The first leader is `n1`, whatever the seed.
         let first = world.leader().filter(|_| setup.protocol != Protocol::Slots).unwrap_or(0);
         let founders = (0..setup.founders).map(|machine| (first + machine) % setup.founders);
-        let machines = founders.chain(setup.founders..setup.machines).collect();
+        let mut machines = founders.chain(setup.founders..setup.machines).collect();
+        let mut stores = Stores::default();
+        if setup.protocol == Protocol::Auto {
+            (machines, stores.nodes) = auto::name_stores(&world, setup)?;
+        } else if setup.protocol == Protocol::Slots {
+            stores.nodes.clone_from(&setup.nodes);
+            stores.nodes.sort_by_key(|node| (node.letter, setup.machine(*node)));
+        }
         (setup.founders..setup.machines).for_each(|_| world.add_machine(setup.founders));
         world.settings_mut().latency = around(setup.latency);
         world.take_tapped();
         let commit = world.host(first).map_or(0, |host| host.probe().applied.0);
-        let (names, cut, leaving, http_calls, timers, registry, stores) = Default::default();
+        let (names, cut, leaving, http_calls, timers, registry, auto) = Default::default();
         let recorder = Recorder::new(world.now(), &setup.nodes, setup.latency);
         let (setup, logs) = (setup.clone(), Logs::after(commit, setup.key()));
         #[rustfmt::skip]
         let mut cluster = Self {
-            setup, world, recorder, machines, names, cut, leaving, http_calls, http_calls_made: 0, timers, logs, registry, stores,
+            setup, world, recorder, machines, names, cut, leaving, http_calls, http_calls_made: 0, timers, logs, registry, stores, auto,
         };
         for machine in 0..cluster.setup.machines {
             cluster.set_latency(machine, machine, LOOPBACK_TIME);
             cluster.observe_node(machine);
         }
-        cluster.observe_stores();
+        if cluster.setup.protocol == Protocol::Slots {
+            cluster.observe_buses();
+        }
         cluster.observe_processes();
         Ok(cluster)
     }
@@ -138,6 +156,7 @@ impl Cluster {
                 Tapped::Arrived(number) => self.recorder.arrived(number),
                 Tapped::NodeRan(machine) => self.observe_node(self.story_machine(machine)),
                 Tapped::BusRan(store) => self.observe_store(store),
+                Tapped::StoreRan(store) => self.observe_shard(store),
                 Tapped::NodeReplied { call, response } => {
                     self.http_calls.remove(&call).expect("one reply for each call")(self, response);
                 }
@@ -162,7 +181,7 @@ impl Cluster {
 
     fn forget_memory(&mut self, node: Node) {
         match self.setup.protocol {
-            Protocol::Slots => self.observe_lease(node, None),
+            Protocol::Slots | Protocol::Auto => self.observe_lease(node, None),
             Protocol::Consensus(_) => self.forget_role(node),
             Protocol::Distro | Protocol::Gossip => {}
         }
@@ -171,6 +190,9 @@ impl Cluster {
 
     fn observe_node(&mut self, machine: usize) {
         let node = Node::new(machine);
+        if self.setup.protocol == Protocol::Auto {
+            return self.observe_map(node);
+        }
         let host = self.world.host(self.machines[machine]);
         let Some(host) = host.filter(|_| self.setup.protocol != Protocol::Slots) else { return };
         self.names.insert(host.id(), node);
@@ -185,12 +207,13 @@ impl Cluster {
 
     /// Sender, receiver, label and size of a message. `None` if it does not belong to the story.
     fn label(&mut self, message: TappedMessage) -> Option<((Node, Node), Label, usize)> {
-        let stores = |from, to| (self.setup.store_name(from), self.setup.store_name(to));
+        let stores = |from: usize, to: usize| (self.stores.nodes[from], self.stores.nodes[to]);
         match message {
             TappedMessage::Frame { .. } if self.setup.protocol == Protocol::Slots => None,
             TappedMessage::Frame { from, to, bytes } => {
                 let ends = (Node::new(self.story_machine(from)), Node::new(self.story_machine(to)));
                 let label = match host::message_in_frame(&bytes)?.payload {
+                    payload if self.setup.protocol == Protocol::Auto => auto::label_peer(&payload),
                     PeerPayload::Naming(message) => self.label_registry(&message.inspect()?),
                     _ if !self.setup.protocol.is_consensus() => None,
                     PeerPayload::Consensus(message) => {
@@ -214,7 +237,10 @@ impl Cluster {
                 Some((ends, self.label_bus(ends, &bytes), bytes.len()))
             }
             TappedMessage::Replication { from, to, bytes } => {
-                Some((stores(from, to), super::stores::label_replication(&bytes), bytes.len()))
+                let ends = stores(from, to);
+                let label = self.label_move(ends, &bytes);
+                let label = label.unwrap_or_else(|| super::stores::label_replication(&bytes));
+                Some((ends, label, bytes.len()))
             }
         }
     }
@@ -259,7 +285,7 @@ impl Cluster {
 
 /// Starts the founders on a fast network, and waits until all serve.
 fn form(setup: &Setup) -> Option<World> {
-    let mut world = if setup.protocol == Protocol::Slots {
+    let mut world = if setup.protocol.is_cache() {
         World::with_cache(setup.seed, setup.cache_layout(), false)
     } else {
         let mut settings = WorldSettings::default();
@@ -271,7 +297,7 @@ fn form(setup: &Setup) -> Option<World> {
     world.settings_mut().disk = DISK_TIME;
     let has_formed = |world: &World| {
         let stores_serve = || world.is_cache_settled() && world.is_replicated();
-        world.is_ready() && (setup.protocol != Protocol::Slots || stores_serve())
+        world.is_ready() && (!setup.protocol.is_cache() || stores_serve())
     };
     while !has_formed(&world) {
         world.run(SETTLE_TIME / 5);
@@ -297,6 +323,7 @@ impl Scene for Cluster {
         match self.timers.pop().expect("it is due").1 {
             Timer::Beat(registration) => self.beat(registration),
             Timer::StoreTimeout(call) => self.store_replied(call, None),
+            Timer::Load => self.send_load(),
         }
         true
     }
@@ -339,7 +366,7 @@ impl Scene for Cluster {
 
     fn send(&mut self, Request { client, operation }: &Request, routine: bool) {
         match (operation, self.setup.protocol) {
-            (_, Protocol::Slots) => self.send_to_store(client, operation, routine),
+            (_, Protocol::Slots | Protocol::Auto) => self.send_to_store(client, operation, routine),
             (Operation::Write(changes), Protocol::Consensus(_)) => {
                 self.publish(client, changes, routine)
             }
@@ -352,11 +379,15 @@ impl Scene for Cluster {
 
     fn is_settled(&self) -> bool {
         let serves = |machine: &usize| self.world.host(*machine).is_none_or(|host| host.is_ready());
-        self.world.is_replicated() && self.machines.iter().all(serves)
+        let all_run = self.machines.iter().all(|machine| self.world.host(*machine).is_some());
+        let awaits_map = self.setup.protocol == Protocol::Auto && all_run;
+        self.world.is_replicated()
+            && self.machines.iter().all(serves)
+            && (!awaits_map || self.world.is_cache_settled())
     }
 
     fn syncs(&self) -> u64 {
-        if self.setup.protocol == Protocol::Slots {
+        if self.setup.protocol.is_cache() {
             self.world.store_syncs()
         } else {
             self.world.node_syncs()

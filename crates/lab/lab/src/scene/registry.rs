@@ -131,7 +131,9 @@ impl Cluster {
                     callers.entry(name).or_default().call(this.world.now(), list, means, dead)
                 });
             }
-            Operation::Announce => unreachable!("only `cluster gossip` has this step"),
+            Operation::Announce | Operation::Move { .. } | Operation::Load { .. } => {
+                unreachable!("a registry has no such step")
+            }
         }
     }
 

@@ -16,6 +16,8 @@ const REDIRECTS_MAX: usize = 3;
 
 #[derive(Default)]
 pub(super) struct Stores {
+    /// The name of each store of the world.
+    pub(super) nodes: Vec<Node>,
     names: BTreeMap<StoreId, Node>,
     /// The slots that each store claims, and the end of its lease.
     claims: BTreeMap<Node, (SlotSet, Option<Time>)>,
@@ -34,12 +36,21 @@ struct Command {
     redirects: usize,
 }
 
+impl Stores {
+    /// Number of a store in the world.
+    pub(super) fn number(&self, node: Node) -> usize {
+        self.nodes.iter().position(|known| *known == node).expect("a store of the story")
+    }
+}
+
 impl Cluster {
     pub(super) fn send_to_store(&mut self, client: &Client, operation: &Operation, routine: bool) {
         let (key, written) = match operation {
             Operation::Write(changes) => (&changes[0].0, changes[0].1.clone()),
             Operation::Read { key, .. } => (key, None),
-            _ => unreachable!("`cluster slots` has no such step"),
+            Operation::Move { slots, to } => return self.request_move(client, *slots, *to),
+            Operation::Load { key, percent } => return self.set_load(key, *percent),
+            _ => unreachable!("a cache has no such step"),
         };
         let text = written
             .as_ref()
@@ -64,7 +75,7 @@ impl Cluster {
         let id = self.recorder.request(&server, text.clone(), written.clone(), *routine);
         self.world.call_store(
             self.world_machine(client.node),
-            self.setup.store(node),
+            self.stores.number(node),
             id as u64,
             text,
         );
@@ -87,7 +98,7 @@ impl Cluster {
             ["-MOVED", slot, address] => {
                 let store =
                     self.setup.cache_layout().store_at(address.parse().expect("an address"));
-                let owner = self.setup.store_name(store);
+                let owner = self.stores.nodes[store];
                 self.recorder
                     .answer(id, Answer::new(Outcome::Refused, format!("MOVED {slot} {owner}")));
                 self.stores.owners.insert(route, owner);
@@ -109,12 +120,11 @@ impl Cluster {
         self.recorder.answer(id, answer);
     }
 
-    pub(super) fn observe_stores(&mut self) {
-        let stores =
-            0..if self.setup.protocol == Protocol::Slots { self.setup.nodes.len() } else { 0 };
+    pub(super) fn observe_buses(&mut self) {
+        let stores = 0..self.stores.nodes.len();
         for store in stores.clone() {
             let id = self.world.read_bus(store, Bus::id).expect("all stores run at the start");
-            self.stores.names.insert(id, self.setup.store_name(store));
+            self.stores.names.insert(id, self.stores.nodes[store]);
         }
         stores.for_each(|store| self.observe_store(store));
     }
@@ -123,7 +133,7 @@ impl Cluster {
         let state =
             self.world.read_bus(store, |bus| (bus.nodes(), bus.candidacy(), bus.write_lease()));
         let Some((members, candidacy, lease)) = state else { return };
-        let node = self.setup.store_name(store);
+        let node = self.stores.nodes[store];
         for NodeDescription { id, flags, primary, config_epoch, slots, .. } in members {
             let about = self.stores.names[&id];
             if about != node {
@@ -146,23 +156,24 @@ impl Cluster {
                 (None, None) => Role::new("primary", Some(config_epoch)),
             };
             self.recorder.update(node, EventKind::Role(role), false);
-            if self.stores.claims.get(&node).is_none_or(|(claimed, _)| *claimed != slots) {
-                self.recorder.update(
-                    node,
-                    EventKind::Slots { ranges: slots.ranges().collect() },
-                    false,
-                );
-                self.stores.claims.insert(node, (slots, None));
-            }
+            self.observe_claim(node, slots);
         }
         self.observe_lease(node, lease);
+    }
+
+    pub(super) fn observe_claim(&mut self, node: Node, slots: SlotSet) {
+        if self.stores.claims.get(&node).is_none_or(|(claimed, _)| *claimed != slots) {
+            let ranges = slots.ranges().collect();
+            self.recorder.update(node, EventKind::Slots { ranges }, false);
+            self.stores.claims.insert(node, (slots, None));
+        }
     }
 
     /// Records a lease, and checks that no other store has one for any of these slots.
     pub(super) fn observe_lease(&mut self, node: Node, lease: Option<Instant>) {
         let (until, now) = (lease.map(|end| self.story_time(node, end)), self.recorder.time());
         let (slots, known) = &self.stores.claims[&node];
-        if until == *known {
+        if until.is_some() && until == *known {
             return;
         }
         let rival = self.stores.claims.iter().find(|(other, (theirs, end))| {
@@ -172,11 +183,9 @@ impl Cluster {
             format!("one writer: at {now}, {node} and {rival} have leases for one slot")
         }));
         self.stores.claims.entry(node).and_modify(|(_, known)| *known = until);
-        self.recorder.update(
-            node,
-            EventKind::Timer { until, full: Time(sim::NODE_TIMEOUT * 4 / 5) },
-            true,
-        );
+        let is_auto = self.setup.protocol == Protocol::Auto;
+        let full = Time(if is_auto { shards::LEASE } else { sim::NODE_TIMEOUT * 4 / 5 });
+        self.recorder.update(node, EventKind::Timer { until, full }, true);
     }
 
     /// Whether a message is a write for a replica that has been promoted since, and has closed the connection.
@@ -224,12 +233,17 @@ fn health(flags: NodeFlags) -> Health {
     }
 }
 
+/// The values of the `SET` commands in a stream.
+pub(super) fn set_values(lines: &[&str]) -> Vec<String> {
+    // In RESP, a line with its length precedes each argument.
+    let sets = lines.windows(5).filter(|command| command[0].eq_ignore_ascii_case("SET"));
+    sets.map(|command| command[4].to_owned()).collect()
+}
+
 pub(super) fn label_replication(bytes: &[u8]) -> Label {
     let text = String::from_utf8_lossy(bytes);
     let lines: Vec<&str> = text.lines().collect();
-    // In RESP, a line with its length precedes each argument.
-    let sets = lines.windows(5).filter(|command| command[0].eq_ignore_ascii_case("SET"));
-    let values: Vec<String> = sets.map(|command| command[4].to_owned()).collect();
+    let values = set_values(&lines);
     if !values.is_empty() {
         Label::new("SET", Weight::Notable).carrying(&values)
     } else if text.starts_with("REDIS") {

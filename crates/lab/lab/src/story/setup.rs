@@ -75,11 +75,13 @@ impl Setup {
         if !self.nodes.is_empty() {
             return Err("a story has only one cluster: remove this line".to_owned());
         }
-        let protocols = [Engine::ALL.map(Engine::name), ["distro", "gossip", "slots"]].concat();
+        let protocols =
+            [&Engine::ALL.map(Engine::name)[..], &["distro", "gossip", "slots", "auto"]].concat();
         self.protocol = match words.one_of("a protocol", &protocols)? {
             "distro" => Protocol::Distro,
             "gossip" => Protocol::Gossip,
             "slots" => Protocol::Slots,
+            "auto" => Protocol::Auto,
             engine => Protocol::Consensus(engine.parse()?),
         };
         let size = words.next("the number of nodes")?;
@@ -88,7 +90,7 @@ impl Setup {
         };
         let (founders, spares) = match (self.protocol, size.split_once('+')) {
             (Protocol::Gossip, _) => (count(size, GOSSIP_NODES)?, 0),
-            (Protocol::Slots, None) => {
+            (Protocol::Slots, None) | (Protocol::Auto, _) => {
                 return count(size, STORE_MACHINES).map(|it| self.pair_stores(it));
             }
             (Protocol::Slots, Some((primaries, replicas))) => {
@@ -103,10 +105,14 @@ impl Setup {
         Ok(())
     }
 
-    /// Gives each machine a primary, and the replica of the next machine's primary.
+    /// Gives each machine a primary, and the replica of the next machine's primary. In the mode `auto`, the planner
+    /// decides whose replica the second store is.
     fn pair_stores(&mut self, machines: usize) {
         (self.founders, self.machines) = (machines, machines);
-        let replica = |machine| Node { letter: 'r', index: (machine + 1) % machines };
+        let replica = |machine| match self.protocol {
+            Protocol::Auto => Node { letter: 's', index: machine },
+            _ => Node { letter: 'r', index: (machine + 1) % machines },
+        };
         self.nodes = (0..machines).flat_map(|it| [Node::new(it), replica(it)]).collect();
     }
 
@@ -152,6 +158,7 @@ impl Setup {
             Operation::Register { instance, .. } | Operation::Deregister(instance) => {
                 self.names.extend([instance.clone()])
             }
+            Operation::Load { key, .. } => self.names.extend([key.clone()]),
             _ => {}
         }
         if self.names.len() > NAMES_MAX {
@@ -170,7 +177,7 @@ impl Setup {
         self.key.as_deref().unwrap_or(match self.protocol {
             Protocol::Consensus(_) | Protocol::Gossip => "value",
             Protocol::Distro => "X",
-            Protocol::Slots => "order:9",
+            Protocol::Slots | Protocol::Auto => "order:9",
         })
     }
 
@@ -183,21 +190,12 @@ impl Setup {
         self.nodes.iter().copied().filter(move |node| self.machine(*node) == machine)
     }
 
-    /// Number of a store in the simulator.
-    pub(crate) fn store(&self, node: Node) -> usize {
-        self.machine(node) + if node.letter == 'r' { self.machines } else { 0 }
-    }
-
-    pub(crate) fn store_name(&self, store: usize) -> Node {
-        let mut nodes = self.nodes.iter().copied();
-        nodes.find(|node| self.store(*node) == store).expect("each store has a name")
-    }
-
     pub(crate) fn cache_layout(&self) -> CacheLayout {
         CacheLayout {
             machines: self.machines,
             stores_per_machine: self.nodes.len() / self.machines,
             clients: 0,
+            auto: (self.protocol == Protocol::Auto).then(shards::Policy::default),
             persist: store::Persist::Everysec,
             ..CacheLayout::default()
         }

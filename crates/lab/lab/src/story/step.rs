@@ -25,6 +25,7 @@ const COMMON: [&str; 13] = [
 ];
 const OF_CLIENTS: [&str; 6] = ["client", "write", "read", "every", "count", "slow-disk"];
 const OF_REGISTRY: [&str; 5] = ["register", "deregister", "list", "call", "crash"];
+const OF_AUTO: [&str; 2] = ["move", "load"];
 const OF_GOSSIP: [&str; 2] = ["announce", "sweep"];
 
 #[derive(Clone, Debug, PartialEq)]
@@ -103,6 +104,16 @@ pub(crate) enum Operation {
     Call(Resilience),
     /// A node changes its own record, which gossip then spreads.
     Announce,
+    /// An operator moves these slots, first and last, to the shard of a store.
+    Move {
+        slots: (u16, u16),
+        to: Node,
+    },
+    /// From now on, reads of a key take this share of a core.
+    Load {
+        key: String,
+        percent: u64,
+    },
 }
 
 /// What a caller does about failures.
@@ -175,7 +186,9 @@ impl Step {
                 Self::Every(interval, Request::read(verb, words, setup)?)
             }
             "write" | "read" | "announce" => Self::Request(Request::read(verb, words, setup)?),
-            _ if OF_REGISTRY.contains(&verb) => Self::Request(Request::read(verb, words, setup)?),
+            _ if OF_REGISTRY.contains(&verb) || OF_AUTO.contains(&verb) => {
+                Self::Request(Request::read(verb, words, setup)?)
+            }
             _ => Self::Fault(Fault::read(verb, words, &setup.nodes)?),
         })
     }
@@ -221,6 +234,7 @@ fn verbs(protocol: Protocol) -> Vec<&'static str> {
             [&COMMON[..], &OF_CLIENTS, &OF_REGISTRY].concat()
         }
         Protocol::Slots => [&COMMON[..], &OF_CLIENTS].concat(),
+        Protocol::Auto => [&COMMON[..], &OF_CLIENTS, &OF_AUTO].concat(),
         Protocol::Gossip => [&COMMON[..], &OF_GOSSIP].concat(),
     }
 }
@@ -273,6 +287,12 @@ impl Request {
             let client = Client { id: instance.clone(), node: setup.nodes[0] };
             return Ok(Self { client, operation: Operation::Crash(instance) });
         }
+        if verb == "load" {
+            let (key, share) = (words.name("a key")?, words.next("a share such as `20%`")?);
+            let percent = words::number(share.trim_end_matches('%'), "a percentage", 0..=100)?;
+            let client = Client { id: key.clone(), node: setup.nodes[0] };
+            return Ok(Self { client, operation: Operation::Load { key, percent } });
+        }
         let client = read_client(words, setup)?;
         let instance = |words: &mut Words<'_>| {
             let name = words.optional(|words| words.name("an instance"))?;
@@ -296,10 +316,20 @@ impl Request {
                 Operation::Call(Resilience { cache, retry, breaker })
             }
             "announce" => Operation::Announce,
+            "move" => Operation::Move { slots: read_slots(words)?, to: words.node(&setup.nodes)? },
             _ => unreachable!("`{verb}` is in no list of verbs"),
         };
         Ok(Self { client, operation })
     }
+}
+
+/// Reads `SLOT` or `FIRST-LAST`.
+fn read_slots(words: &mut Words<'_>) -> Result<(u16, u16), String> {
+    let range = words.next("slots such as `0-99`")?;
+    let (first, last) = range.split_once('-').unwrap_or((range, range));
+    let slot = |word, min| words::number(word, "a slot", min..=u64::from(shards::SLOTS - 1));
+    let first = slot(first, 0)?;
+    Ok((first as u16, slot(last, first)? as u16))
 }
 
 /// Reads `[VALUE]` or `KEY VALUE…`.

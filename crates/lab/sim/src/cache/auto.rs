@@ -234,6 +234,12 @@ impl World {
         self.hang(store, Thread::Store, duration);
     }
 
+    /// Adds to the CPU time that a running store measures. Commands themselves take none in the simulator.
+    pub fn add_cpu_time(&mut self, store: usize, time: Duration) {
+        let used = &self.process(store).cpu_time;
+        used.set(used.get() + time);
+    }
+
     /// Number of error replies and lost connections of all clients so far.
     #[must_use]
     pub fn cache_errors(&self) -> usize {

@@ -185,7 +185,7 @@ impl World {
     pub fn is_replicated(&self) -> bool {
         (0..self.cache.stores.len()).all(|store| {
             let status = |store| self.probe_store(store).map(|probe| probe.replication);
-            let Some(primary) = self.primary_of(store) else { return true };
+            let Some(primary) = status(store).and(self.primary_of(store)) else { return true };
             status(store).zip(status(primary)).is_some_and(|(replica, primary)| {
                 replica.is_replica && replica.has_synced && replica.offset == primary.offset
             })

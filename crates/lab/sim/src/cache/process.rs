@@ -10,14 +10,16 @@ use keyspace::ClientId;
 use shards::StoreName;
 use slots::{Bus, LinkId, NodeAddress, NodesFile};
 use std::{
+    cell::Cell,
     collections::{BTreeMap, VecDeque},
     net::SocketAddr,
+    rc::Rc,
     sync::Arc,
     task::Waker,
 };
 use store::{
-    BusHost, DiskJob, DiskReport, DiskWorker, Encoding, Facts, Input, Membership, Save, Setup,
-    StoreHost, ToNode,
+    BusHost, DiskJob, DiskReport, DiskWorker, Encoding, Facts, Input, Membership, ResourceUsage,
+    Save, Setup, StoreHost, ToNode,
 };
 
 /// After a pause, the threads of a process resume within this time, in any order.
@@ -71,6 +73,8 @@ pub(super) struct Process {
     pub suspension: Option<(Suspension, Duration)>,
     /// Time that the store's clock has missed.
     pub missed: Duration,
+    /// CPU time that the store's thread seems to have used.
+    pub cpu_time: Rc<Cell<Duration>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -169,7 +173,13 @@ impl World {
         let port = layout.address(store).port();
         let membership = bus.as_ref().map(|bus| Membership::Bus(bus.shared().clone()));
         let membership = membership.or(state.name.map(Membership::Shards));
+        let cpu_time = Rc::new(Cell::new(Duration::ZERO));
+        let used = cpu_time.clone();
         let mut setup = Setup {
+            read_usage: Rc::new(move || ResourceUsage {
+                user_time: used.get(),
+                ..Default::default()
+            }),
             facts: Facts { port, redis_version: "7.2.4", ..Facts::default() },
             primary_login: layout.login(),
             files: layout
@@ -186,7 +196,7 @@ impl World {
         #[rustfmt::skip]
         let process = Process {
             host, bus, worker, mail, jobs, reports, commands, inbox, primary_inbox, bus_inbox, clients, primary, bus_links,
-            unsent, accounts, due, hangs, turn, suspension, missed, to_node,
+            unsent, accounts, due, hangs, turn, suspension, missed, to_node, cpu_time,
         };
         process
     }

@@ -6,7 +6,7 @@ use super::{
     links::{End, Packet},
     process::{StoreEvent, Thread},
 };
-use crate::{Fault, world::World};
+use crate::{Fault, Tapped, world::World};
 use base::{Duration, Instant, Now};
 use host::Arrival;
 use keyspace::ClientId;
@@ -54,6 +54,8 @@ impl World {
         // A command may have changed the bus.
         if self.cache.layout.auto.is_none() {
             self.carry_out_bus(store);
+        } else {
+            self.tap.report(Tapped::StoreRan(store));
         }
         if self.cache.layout.login {
             self.process_host_outputs(self.cache.stores[store].machine);

@@ -19,6 +19,8 @@ pub enum Tapped {
     NodeRan(usize),
     /// The cluster bus of this store has processed an event.
     BusRan(usize),
+    /// This store has ended a turn, in the mode `auto`.
+    StoreRan(usize),
     /// A call of [`World::call_node`] has ended; without a response if the process has ended.
     NodeReplied { call: u64, response: Option<http::Response<Bytes>> },
     /// A call of [`World::call_store`] has ended; without a reply if its connection was closed.

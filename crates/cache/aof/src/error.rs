@@ -31,8 +31,8 @@ pub enum Error {
     },
     /// The caller needs a mark, but the keys have none.
     #[error(
-        "its files have keys of another mode, which the mode `auto` would delete: keep that mode, or copy the keys \
-         with a client"
+        "its files have keys of another mode, which a cache with replicas or shards would delete: start that mode, and \
+         move the keys with `trine backup`"
     )]
     Unmarked,
     /// An RDB snapshot is damaged, or contains something that the cache does not support.

@@ -16,6 +16,7 @@ mod orders;
 mod redirect;
 mod settings;
 mod shard;
+mod single;
 mod topology;
 mod traffic;
 

@@ -14,6 +14,7 @@ mod refused;
 mod replication;
 mod save;
 mod script;
+mod sentinel;
 mod slowlog;
 mod state;
 mod tracking;
@@ -57,7 +58,7 @@ impl Context<'_, '_> {
     }
 }
 
-const FAMILIES: [&[(&str, Handler)]; 17] = [
+const FAMILIES: [&[(&str, Handler)]; 18] = [
     acl::COMMANDS,
     client::COMMANDS,
     cluster::COMMANDS,
@@ -71,6 +72,7 @@ const FAMILIES: [&[(&str, Handler)]; 17] = [
     replication::COMMANDS,
     save::COMMANDS,
     script::COMMANDS,
+    sentinel::COMMANDS,
     slowlog::COMMANDS,
     state::COMMANDS,
     tracking::COMMANDS,

@@ -172,7 +172,7 @@ impl StoreState {
         let lifetime = self.run_internally(&[b"pttl", key]);
         let lifetime = lifetime.strip_prefix(b":").unwrap_or_default().trim_ascii_end();
         let lifetime = if lifetime.starts_with(b"-") { b"0" } else { lifetime };
-        let restore: &[u8] = if self.cluster.is_some() { b"RESTORE-ASKING" } else { b"RESTORE" };
+        let restore: &[u8] = if self.is_sharded() { b"RESTORE-ASKING" } else { b"RESTORE" };
         let mut words = vec![restore, key, lifetime, payload];
         words.extend(replaces.then_some(&b"REPLACE"[..]));
         commands.add(&words);

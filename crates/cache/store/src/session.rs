@@ -282,7 +282,7 @@ impl Session {
         }
         if let Some(database) = other_database(args)
             && self.user.is_some()
-            && state.cluster.is_none()
+            && !state.is_sharded()
         {
             // Some clients ignore any error of `SELECT`, and would go on in database 0. For example, Laravel then flushes its job
             // queue. So this precedes all other checks, and the queue of a transaction.

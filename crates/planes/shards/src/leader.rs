@@ -74,7 +74,8 @@ impl Shards {
             return differs
                 .then(|| Command::SetVoters { expected, voters: self.members.voters.clone() });
         };
-        // After `trine cluster recover`, the majority will never answer. The operator has declared it dead.
+        // The majority will never answer. After `trine cluster recover`, the operator has declared it dead. One of two
+        // voters has applied its own removal before it has agreed to the new list, and confirms nothing since.
         let is_lost = !is_majority(former, |node| !self.members.removed.contains(&node));
         let knows = |node| {
             node == self.me

@@ -114,12 +114,20 @@ pub struct Policy {
     pub replace_after: Duration,
     /// What the planner evens out.
     pub balance: Balance,
+    /// Whether the cache has only one shard, for clients without support for Redis Cluster.
+    pub is_single: bool,
+}
+
+impl Policy {
+    pub(crate) fn shards_max(self) -> usize {
+        if self.is_single { 1 } else { SHARDS_MAX.into() }
+    }
 }
 
 impl Default for Policy {
     fn default() -> Self {
-        let (acks, balance) = Default::default();
-        Self { replicas: 1, acks, replace_after: Duration::from_secs(600), balance }
+        let (acks, balance, is_single) = Default::default();
+        Self { replicas: 1, acks, replace_after: Duration::from_secs(600), balance, is_single }
     }
 }
 

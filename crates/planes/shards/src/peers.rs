@@ -140,6 +140,10 @@ impl Shards {
         if !self.is_caught_up {
             return;
         }
+        // The leader does not wait for a removed voter to learn the new list.
+        if self.members.removed.contains(&self.me) {
+            return;
+        }
         let (now, is_alone) = (self.now.instant, self.is_alone());
         let confirm = |claim| self.voter.confirm(now, &self.map, claim, is_alone);
         let grants = claims.into_iter().filter_map(confirm).collect();

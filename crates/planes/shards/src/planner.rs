@@ -108,7 +108,7 @@ impl Cluster<'_> {
         // If the nodes disagree, the strictest setting is the safe one.
         let policies = self.nodes_of(cache).map(|(.., stores)| stores.policy);
         let policy = policies.max_by_key(|it| (it.acks as u8, it.replicas))?;
-        let room = usize::from(SHARDS_MAX) - self.map.shards.len();
+        let room = policy.shards_max().min(usize::from(SHARDS_MAX) - self.map.shards.len());
         let groups = self.spares(cache).form_groups(usize::from(policy.replicas) + 1, room);
         let is_due = self.is_complete && !groups.is_empty();
         let action = Action::Create { cache: cache.clone(), policy, groups };

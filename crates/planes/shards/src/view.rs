@@ -53,6 +53,14 @@ impl View {
         shard.capacity(|node| Some(&self.nodes.get(&node)?.stores))
     }
 
+    /// The only shard of the cache of `node`, if that cache is for clients without support for Redis Cluster.
+    #[must_use]
+    pub fn single_shard(&self, node: NodeId) -> Option<(ShardId, &Shard)> {
+        let cache = &self.nodes.get(&node)?.stores.cache;
+        let mut shards = self.map.shards_of(cache);
+        shards.next().filter(|(_, it)| self.map.policy(it).is_single && shards.next().is_none())
+    }
+
     /// Whether the node of a store is up and does not stop.
     #[must_use]
     pub fn is_available(&self, store: StoreName) -> bool {

@@ -268,16 +268,18 @@ impl BoundServer {
             expect: settings.expect,
             secret: settings.secret.clone(),
             token: settings.token.clone(),
-            cache: self.settings.cache.cluster == CacheCluster::Single && !self.cache.is_empty(),
+            cache: self.settings.cache.cluster == CacheCluster::Single
+                && !self.cache.is_empty()
+                && shards.is_none(),
             stores: self.settings.cache.cluster == CacheCluster::Manual || shards.is_some(),
             shards,
         })
     }
 
-    /// The stores as clients reach them, in the mode `auto`. `host` is the advertised host of the node.
+    /// The stores as clients reach them, if the cache has a map. `host` is the advertised host of the node.
     async fn node_stores(&self, host: &str) -> Result<Option<shards::NodeStores>, StartError> {
-        let CacheSettings { cluster, bus, shards, .. } = &self.settings.cache;
-        let Some(first) = self.cache.first().filter(|_| *cluster == CacheCluster::Auto) else {
+        let CacheSettings { bus, shards, .. } = &self.settings.cache;
+        let Some(first) = self.cache.first().filter(|_| self.settings.cache.has_map()) else {
             return Ok(None);
         };
         let mut ip =

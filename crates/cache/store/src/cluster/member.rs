@@ -55,6 +55,8 @@ pub enum Membership {
     Bus(Arc<ClusterBus>),
     /// The mode `auto`, in which the store has this name.
     Shards(StoreName),
+    /// The mode `single` with replicas. The map can later give the cache more shards.
+    Single(StoreName),
 }
 
 /// The source of slot map, lease and role.
@@ -71,6 +73,8 @@ pub(crate) struct Member {
     pub authority: Authority,
     pub view: Arc<ClusterView>,
     pub endpoint: PreferredEndpoint,
+    /// Whether clients see a standalone server, in the mode `single` with replicas.
+    pub is_standalone: bool,
     /// Sequence number of the last `CLUSTER` command that has run on the bus.
     pub last_command: u64,
     /// Number of `CLUSTER` commands whose changes are durable.
@@ -112,6 +116,11 @@ impl Member {
             Authority::Bus(_) => None,
             Authority::Node(shard) => Some(shard),
         }
+    }
+
+    /// Host of a store for the clients of Sentinel, which always need one.
+    pub fn sentinel_host(&self, node: &ShardNode) -> String {
+        self.endpoint.host(node).unwrap_or_else(|| ip(node))
     }
 
     /// Whether the owner of this slot is about to change.
@@ -266,9 +275,10 @@ impl StoreState {
 impl Store {
     /// Makes the store a member of a cluster.
     pub fn join_cluster(&mut self, membership: Membership, endpoint: PreferredEndpoint) {
+        let is_standalone = matches!(membership, Membership::Single(_));
         let (view, authority) = match membership {
             Membership::Bus(bus) => (bus.view(), Authority::Bus(bus)),
-            Membership::Shards(name) => {
+            Membership::Shards(name) | Membership::Single(name) => {
                 let shard = ShardMember::new(name, &self.state.facts.run_id);
                 let view = ClusterView::of_map(shard.topology.slot_map(false), 0);
                 (view, Authority::Node(Box::new(shard)))
@@ -278,6 +288,7 @@ impl Store {
             authority,
             view,
             endpoint,
+            is_standalone,
             last_command: 0,
             commands_done: 0,
             commanders: Vec::new(),
@@ -288,7 +299,7 @@ impl Store {
             writers: Vec::new(),
         };
         self.state.cluster = Some(member);
-        self.state.keyspace.is_in_cluster = true;
+        self.state.keyspace.is_in_cluster = !is_standalone;
     }
 
     /// Ends the writes of a turn. Returns the clients that have written in this turn.

@@ -24,6 +24,10 @@ pub(crate) enum Redirect {
     /// The owner of the slot is about to change, and commands have waited long enough.
     Moving,
     NoReplica,
+    /// A write to a standalone store that does not lead.
+    ReadOnly,
+    /// A read from a standalone store that has neither a lease nor the keys of a primary.
+    Stale,
     /// `MOVED` or `ASK`, with the slot and the address of the other store.
     Other(&'static str, u16, String),
 }
@@ -37,6 +41,10 @@ impl From<Redirect> for CommandError {
             Redirect::TryAgain => "TRYAGAIN Multiple keys request during rehashing of slot".into(),
             Redirect::Moving => "TRYAGAIN Slot is moving to another shard".into(),
             Redirect::NoReplica => "NOREPLICAS Not enough good replicas to write.".into(),
+            Redirect::ReadOnly => READ_ONLY.into(),
+            Redirect::Stale => {
+                "MASTERDOWN This store may lack keys: ask SENTINEL for the master".into()
+            }
             Redirect::Other(kind, slot, address) => {
                 Self::Other(format!("{kind} {slot} {address}").into())
             }
@@ -101,6 +109,11 @@ impl Session {
         state: &mut StoreState,
     ) -> Result<Option<u16>, Redirect> {
         let StoreState { cluster: Some(member), keyspace, .. } = state else { return Ok(None) };
+        if member.is_standalone {
+            let access = (!request.keys.is_empty() && !request.has_channels, request.access.writes);
+            member.check_standalone(self.caller.client, access, keyspace.now().instant)?;
+            return Ok(None);
+        }
         request.access.asking |= self.asking == Asking::Present;
         // The stream of the primary can bring the end of a move sooner than the map.
         let is_current =
@@ -139,6 +152,9 @@ impl Member {
         let map = &self.view.map;
         let access = KeyAccess { slot, writes: true, asking: true, ..KeyAccess::default() };
         match map.route(access, || KeysPresent::All) {
+            Route::Moved(_) | Route::SlotUnassigned if self.is_standalone => {
+                Some(Redirect::ReadOnly)
+            }
             Route::Moved(node) => Some(Redirect::Other("MOVED", slot, self.endpoint.address(node))),
             Route::SlotUnassigned => Some(Redirect::SlotUnassigned),
             Route::ClusterDown => Some(Redirect::ClusterDown),

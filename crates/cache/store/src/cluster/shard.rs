@@ -349,7 +349,7 @@ impl StoreState {
 impl Store {
     /// Carries out an order of the node.
     pub fn obey_node(&mut self, Order { number, run, view, duty }: Order) {
-        let position = self.state.position();
+        let (position, primary) = (self.state.position(), self.state.single_primary());
         let Some(member) = &mut self.state.cluster else { return };
         let Authority::Node(shard) = &mut member.authority else { return };
         if run != shard.run {
@@ -367,6 +367,7 @@ impl Store {
                 ClusterView::of_map(shard.topology.slot_map(has_keys), member.view.number + 1);
             self.state.keyspace.own_slots(&own.map(|shard| shard.slot_set()).unwrap_or_default());
             self.state.report_changes(ClientId::default());
+            self.state.follow_single(primary);
             self.follow_slot_map(view);
         }
         self.do_duty();

@@ -152,7 +152,7 @@ fn values(context: &Context<'_, '_>) -> BTreeMap<&'static str, String> {
     values.insert("appendonly", yes_no(sync.is_some()));
     values.insert("appendfsync", sync.unwrap_or("no").to_owned());
     values.insert("save", String::new());
-    values.insert("cluster-enabled", yes_no(state.cluster.is_some()));
+    values.insert("cluster-enabled", yes_no(state.is_sharded()));
     values.extend(state.cluster.iter().flat_map(Member::settings));
     values
 }

@@ -18,7 +18,7 @@ const REASONS: &[(&[&str], &str)] = &[
     (&["config"], "it is not available: settings belong to the settings file of Trine"),
     (&["shutdown", "debug", "monitor", "lolwut", "pfdebug", "pfselftest"], "it is not supported"),
     (
-        &["client", "command", "latency", "memory", "object", "pubsub", "slowlog"],
+        &["client", "command", "latency", "memory", "object", "pubsub", "sentinel", "slowlog"],
         "it needs a subcommand",
     ),
 ];

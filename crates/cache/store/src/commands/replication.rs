@@ -191,8 +191,14 @@ fn report_login(context: &mut Context<'_, '_>) {
 
 /// `REPLICAOF HOST PORT` or `REPLICAOF NO ONE`
 fn follow(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    if context.state.cluster.is_some() {
+    if context.state.is_sharded() {
         return Err("ERR REPLICAOF not allowed in cluster mode.".into());
+    }
+    if context.state.cluster.is_some() {
+        return Err(
+            "ERR Trine assigns the roles of a cache with replicas: use `trine cache failover`"
+                .into(),
+        );
     }
     let primary = if context.is_word(1, "no") && context.is_word(2, "one") {
         None

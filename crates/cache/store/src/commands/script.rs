@@ -90,7 +90,7 @@ fn run(
     let Context { session, state, args, reply } = context;
     let mut flags = state.scripts.flags(script).unwrap_or_default();
     check_flags(flags, only_reads)?;
-    if flags.refuses_cluster && state.cluster.is_some() {
+    if flags.refuses_cluster && state.is_sharded() {
         return Err("ERR Can not run script on cluster, 'no-cluster' flag is set.".into());
     }
     if flags.are_declared && !flags.is_read_only {

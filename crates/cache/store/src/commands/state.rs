@@ -79,7 +79,7 @@ fn reset(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 fn select(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     if context.integer(1)? != 0 {
         let in_cluster = "ERR SELECT is not allowed in cluster mode";
-        return Err(if context.state.cluster.is_some() { in_cluster } else { NO_DATABASE }.into());
+        return Err(if context.state.is_sharded() { in_cluster } else { NO_DATABASE }.into());
     }
     context.reply.ok();
     Ok(())

@@ -159,6 +159,8 @@ fn check_slot(
         Redirect::ClusterDown => {
             "ERR Script attempted to execute a command while the cluster is down"
         }
+        Redirect::ReadOnly if !has_written => READ_ONLY,
+        Redirect::ReadOnly | Redirect::Stale => "ERR Script ran on a store that is no master",
         // A client that repeats the script would repeat its writes.
         Redirect::Moving if has_written => "ERR Script attempted to access a slot that is moving",
         Redirect::Moving => "TRYAGAIN Script attempted to access a slot that is moving",

@@ -37,7 +37,7 @@ impl Cluster<'_> {
         let fit = |shards: &usize| {
             by_node.values().map(|it| it.min(shards)).sum::<usize>() >= shards * stores
         };
-        Size { policy, shards: (1..).take_while(fit).count().max(1), stores }
+        Size { policy, shards: (1..=policy.shards_max()).take_while(fit).count().max(1), stores }
     }
 
     pub(super) fn resize(&self, cache: &Arc<str>, size: Size, spares: Spares) -> Option<Step> {

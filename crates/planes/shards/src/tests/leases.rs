@@ -125,6 +125,16 @@ fn last_survivor_leads_once_the_others_are_removed() {
     assert_eq!(world.shard(0).stores, [store_of(N2)]);
 }
 
+/// `trine cluster remove --force`: the node runs on, and never learns the new list of voters.
+#[test]
+fn removed_voter_of_two_confirms_nothing() {
+    let mut world = cluster(2);
+    world.isolate(N1);
+    (world.leader, world.voters, world.removed) = (Some(N2), [N2].into(), [N1].into());
+    world.run(secs(30));
+    assert_eq!(world.lease_holder(0), Some(store_of(N2)));
+}
+
 #[test]
 fn hung_store_alone_loses_its_lease() {
     let mut world = World::new(0, &[2], crate::Policy::default(), 0);

@@ -149,6 +149,7 @@ fn run(seed: u64) -> World {
         replicas: 1 + rng.below(2) as u8,
         acks: [Acks::Primary, Acks::Replica, Acks::Replica][rng.below(3) as usize],
         replace_after: [secs(2), secs(600)][rng.below(2) as usize],
+        is_single: false,
     };
     let mut world = World::new(seed, &stores, policy, DRIFT_MAX);
     world.run(secs(rng.below(5)));

@@ -108,8 +108,10 @@ pub(crate) struct StoreContext {
     pub(crate) metrics: Arc<CacheMetrics>,
     /// `None` outside of the mode `manual`.
     pub(crate) cluster: Option<Arc<ClusterBus>>,
-    /// `None` outside of the mode `auto`.
+    /// `None` unless the cache has a map.
     pub(crate) node: Option<NodeMail>,
+    /// Whether the mode is `single`.
+    pub(crate) is_single: bool,
     pub(crate) endpoint: PreferredEndpoint,
     /// `None` if the keys are only in memory.
     pub(crate) files: Option<FileSettings>,
@@ -363,7 +365,8 @@ fn create_store(context: &mut StoreContext) -> Option<StoreHost> {
     }
     let (clock, connections_max) = (context.clock, context.permits.total_max);
     let bus = context.cluster.clone().map(Membership::Bus);
-    let node = context.node.as_ref().map(|node| Membership::Shards(node.name));
+    let of_name = if context.is_single { Membership::Single } else { Membership::Shards };
+    let node = context.node.as_ref().map(|node| of_name(node.name));
     let setup = Setup {
         facts: context.facts.clone(),
         settings: context.settings.store,

@@ -2,7 +2,7 @@
 
 use super::RunningServer;
 use crate::{
-    CacheCluster, Settings,
+    Settings,
     accept::ConnectionPermits,
     peer::PeerContext,
     phase::Phase,
@@ -52,7 +52,7 @@ impl RunningServer {
             let context = self.store_context(number, address.port(), settings, tls, permits);
             let (state, metrics) = (context.state.subscribe(), context.metrics.clone());
             let bus = settings.cache.bus.of_store(number);
-            let peers = (settings.cache.cluster == CacheCluster::Auto).then(|| peers.clone());
+            let peers = settings.cache.has_map().then(|| peers.clone());
             let (task, access) =
                 CacheTask::new(number, listener, context, store_settings.clone(), bus, peers);
             stores.push(access);
@@ -99,6 +99,7 @@ impl RunningServer {
             metrics: Arc::default(),
             cluster: None,
             node: None,
+            is_single: settings.cache.shards.policy.is_single,
             endpoint: settings.cache.bus.endpoint,
             files: directory.map(|directory| FileSettings { directory, persist }),
             primary_login: settings.cache.primary_login.clone(),

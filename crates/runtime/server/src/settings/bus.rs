@@ -74,7 +74,7 @@ impl BusSettings {
         flags: &Flags,
         cluster: &ClusterSettings,
     ) -> Result<Self, SettingsError> {
-        if !matches!(cache.cluster, CacheCluster::Manual | CacheCluster::Auto) {
+        if cache.cluster != CacheCluster::Manual && !cache.has_map() {
             return Ok(Self::default());
         }
         let node_timeout = time("cache-node-timeout", &flags.cache_node_timeout())?;

@@ -6,6 +6,7 @@ use super::{
 };
 use keyspace::EvictionPolicy;
 use serde::Deserialize;
+use shards::Policy;
 use std::{net::SocketAddr, path::Path};
 
 /// Lowest allowed memory limit per store. An empty store already needs half a megabyte.
@@ -19,7 +20,7 @@ pub enum CacheCluster {
     /// There is no cache.
     #[default]
     Off,
-    /// This node owns all slots. One node of a cluster can run such a cache.
+    /// One store has all keys, for clients without cluster support. With --cache-replicas, other nodes can take over.
     Single,
     /// The stores of all nodes share the slots. Trine places the shards and their replicas, and fails over.
     Auto,
@@ -106,7 +107,7 @@ pub struct CacheSettings {
     pub is_optional: bool,
     /// Settings of the cluster bus. `CacheCluster::Auto` uses only the announced addresses.
     pub bus: BusSettings,
-    /// Only used with `CacheCluster::Auto`.
+    /// Only used if [`Self::has_map`].
     pub shards: ShardSettings,
 }
 
@@ -162,15 +163,25 @@ fn check_effect(mode: CacheCluster, flags: &Flags) -> Result<(), SettingsError> 
         let (section, key) = row.key();
         Some(format!("{section}.{key}"))
     };
-    let is_sharded = matches!(mode, CacheCluster::Auto | CacheCluster::Manual);
+    let has_map = has_map(mode, flags.cache_replicas.unwrap_or(0));
     let rules = [
         (Needs::RedisCluster, mode == CacheCluster::Manual, "manual"),
         (Needs::Auto, mode == CacheCluster::Auto, "auto"),
-        (Needs::Shards, is_sharded, "auto or manual"),
+        (Needs::Replicas, has_map || mode == CacheCluster::Single, "single or auto"),
+        (Needs::Map, has_map, "auto, or single with replicas"),
+        (
+            Needs::Shards,
+            has_map || mode == CacheCluster::Manual,
+            "auto, manual, or single with replicas",
+        ),
         (Needs::Cache, mode != CacheCluster::Off, "single, auto or manual"),
     ];
     let mut broken = rules.into_iter().filter(|(_, has_effect, _)| !has_effect);
     broken.find_map(|(needs, _, modes)| Some(no_effect(&given(needs)?, modes))).map_or(Ok(()), Err)
+}
+
+fn has_map(mode: CacheCluster, replicas: u8) -> bool {
+    mode == CacheCluster::Auto || mode == CacheCluster::Single && replicas > 0
 }
 
 /// Error for a setting that has an effect only in other modes of the cache.
@@ -181,6 +192,12 @@ fn no_effect(key: &str, modes: &str) -> SettingsError {
 }
 
 impl CacheSettings {
+    /// Whether the plane `shards` gives the stores their roles.
+    pub(crate) fn has_map(&self) -> bool {
+        let Policy { is_single, replicas, .. } = self.shards.policy;
+        has_map(self.cluster, if is_single { replicas } else { 0 })
+    }
+
     /// # Errors
     /// If persistence is requested although the node has no data directory, or if another setting
     /// is invalid.
@@ -240,6 +257,8 @@ mod tests {
             ("[cache]\nmax_memory = '1GiB'", "cache.max_memory"),
             ("[listen]\nredis = '127.0.0.1:6379'", "listen.redis"),
             ("[cache]\ncluster = 'single'\nbus_allow = ['10.0.0.0/8']", "cache.bus_allow"),
+            ("[cache]\ncluster = 'single'\nzone = 'a'", "cache.zone"),
+            ("[cache]\ncluster = 'manual'\nreplicas = 1", "cache.replicas"),
             ("[cache]\ncluster = 'single'\nannounce_ip = '10.0.0.1'", "cache.announce_ip"),
         ] {
             let error = resolve(text).expect_err(text);

@@ -1,6 +1,6 @@
 //! Settings for the cache in the mode `auto`.
 
-use super::{Flags, SettingsError, time};
+use super::{Flags, SettingsError, cache::CacheCluster, time};
 use serde::Deserialize;
 use shards::{Acks, Balance, Policy};
 use std::sync::Arc;
@@ -34,7 +34,7 @@ pub enum CacheBalance {
     Off,
 }
 
-/// Checked settings of the mode `auto`.
+/// Checked settings of the mode `auto`, and of `single` with replicas.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ShardSettings {
     /// Nodes with the same name form one cache.
@@ -53,7 +53,9 @@ impl ShardSettings {
             CacheAcks::Primary => Acks::Primary,
             CacheAcks::Replica => Acks::Replica,
         };
-        let (replicas, least) = (flags.cache_replicas(), u8::from(acks == Acks::Replica));
+        let is_single = flags.cache_cluster() == CacheCluster::Single;
+        let replicas = flags.cache_replicas.unwrap_or((!is_single).into());
+        let least = u8::from(acks == Acks::Replica);
         if !(least..=REPLICAS_MAX).contains(&replicas) {
             let problem = format!(
                 "it is out of range for this --cache-acks: choose {least} to {REPLICAS_MAX}"
@@ -71,7 +73,7 @@ impl ShardSettings {
         Ok(Self {
             name: label("cache.name", &flags.cache_name(), NAME_BYTES_MAX)?,
             zone: zone.transpose()?.unwrap_or_default(),
-            policy: Policy { replicas, acks, replace_after, balance },
+            policy: Policy { replicas, acks, replace_after, balance, is_single },
         })
     }
 }

@@ -170,7 +170,7 @@ mod tests {
         LogReader::default().apply(&mut keyspace, &old).unwrap();
         let states = long_list().into_iter().map(|change| {
             LogReader::default().apply(&mut keyspace, &change.commands).unwrap();
-            let view = keyspace.view_key(b"k").unwrap();
+            let view = keyspace.view_key(b"k", 0).unwrap();
             (view.kind, view.len, keyspace.len(), keyspace.expiring())
         });
         assert_eq!(

@@ -83,7 +83,7 @@ impl Cluster {
         self
     }
 
-    /// Gives all nodes a cache in the mode `auto`, with these further flags.
+    /// Gives all nodes a cache with these flags. Its mode is `auto` unless they name one.
     pub fn with_cache(mut self, flags: &'static str) -> Self {
         self.cache_flags = Some(flags);
         self
@@ -130,7 +130,10 @@ impl Cluster {
         let mut program =
             netns.as_ref().map_or(Vec::new(), |netns| vec!["ip", "netns", "exec", netns]);
         program.push(node.program.to_str().expect("plain text"));
-        let cache = |flags| format!("--cache-cluster auto --listen-redis {ip}:0 {flags}");
+        let cache = |flags: &str| {
+            let mode = if flags.contains("--cache-cluster") { "" } else { "--cache-cluster auto" };
+            format!("{mode} --listen-redis {ip}:0 {flags}")
+        };
         let cache = self.cache_flags.map(cache).unwrap_or_default();
         let line = format!(
             "server --auth off --listen-api {ip}:{API_PORT} --listen-peer {ip}:{PEER_PORT} {cluster_flags} {cache}"

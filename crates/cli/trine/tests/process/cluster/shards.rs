@@ -1,6 +1,7 @@
 //! The cache in the mode `auto`. Its stores get new ports at each start, so every restart also changes addresses.
 
 mod backup;
+mod single;
 
 use super::nodes::Cluster;
 use crate::harness::{http, redis::Connection, wait_for, wait_until};

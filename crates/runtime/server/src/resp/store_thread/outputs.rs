@@ -46,7 +46,9 @@ impl Loop {
                 Output::Migrate(request) => drop(self.requests.migrations.send(request)),
                 Output::Node(mail) => self.context.node.as_ref().expect("it has orders").send(mail),
                 Output::Answer(id, reply) => {
-                    drop(self.operators.remove(&id).map(|it| it.send(reply)))
+                    if let Some(operator) = self.operators.remove(&id) {
+                        drop(operator.send(reply));
+                    }
                 }
                 Output::StartDisk(worker) => self.start_disk(*worker, outlet)?,
                 Output::Disk(job) => {

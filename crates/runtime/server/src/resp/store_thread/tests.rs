@@ -30,6 +30,7 @@ fn context(server: &RunningServer) -> StoreContext {
         metrics: Arc::default(),
         cluster: None,
         node: None,
+        is_single: false,
         endpoint: PreferredEndpoint::Ip,
         files: None,
         primary_login: None,

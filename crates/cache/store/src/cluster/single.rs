@@ -1,0 +1,92 @@
+//! The mode `single` with replicas: one shard of the plane `shards`, whose stores look like standalone servers.
+//!
+//! Clients are never redirected. They find the primary with `SENTINEL`, and learn of a new one as they would from Redis
+//! Sentinel: by the message `+switch-master`, and because their connections close.
+
+use super::{Member, Redirect};
+use crate::state::StoreState;
+use base::Instant;
+use keyspace::{ClientId, Subscription};
+use shards::StoreName;
+
+impl Member {
+    /// Checks a command of a client. `access` says whether it has keys, and whether it writes.
+    pub(super) fn check_standalone(
+        &mut self,
+        client: ClientId,
+        (has_keys, writes): (bool, bool),
+        now: Instant,
+    ) -> Result<(), Redirect> {
+        let map = &self.view.map;
+        let is_replica = map.primary.is_some();
+        let has_lease = !is_replica && map.has_slots() && self.view.has_lease(now);
+        if !writes {
+            return if !has_keys || is_replica || has_lease {
+                Ok(())
+            } else {
+                Err(Redirect::Stale)
+            };
+        }
+        if !has_lease {
+            return Err(Redirect::ReadOnly);
+        }
+        if self.lacks_replica() {
+            return Err(Redirect::NoReplica);
+        }
+        self.add_writer(client);
+        Ok(())
+    }
+}
+
+impl StoreState {
+    /// Whether clients must use this store as a member of a Redis Cluster.
+    pub fn is_sharded(&self) -> bool {
+        self.cluster.as_ref().is_some_and(|member| !member.is_standalone)
+    }
+
+    /// The primary of the only shard, by the present map.
+    pub(super) fn single_primary(&self) -> Option<StoreName> {
+        let topology = &self.shard()?.topology;
+        Some(topology.view.single_shard(topology.me.node)?.1.primary?.store)
+    }
+
+    /// Follows a new map. `former` is the result of [`Self::single_primary`] before it.
+    pub(super) fn follow_single(&mut self, former: Option<StoreName>) {
+        let present = self.single_primary();
+        let Some(member) = &mut self.cluster else { return };
+        let Some(topology) = member.shard().map(|shard| &shard.topology) else { return };
+        let (me, view) = (topology.me, topology.view.clone());
+        let address = |store| {
+            let node = topology.node(store);
+            format!("{} {}", member.sentinel_host(&node), node.address.port)
+        };
+        let switch = former.zip(present).filter(|(former, present)| former != present);
+        let addresses = switch.map(|(former, present)| [former, present].map(address).join(" "));
+        let Some(cache) = view.nodes.get(&me.node).map(|node| &node.stores.cache) else { return };
+        if view.map.caches.contains_key(cache) {
+            member.is_standalone = view.single_shard(me.node).is_some();
+            self.keyspace.is_in_cluster = !member.is_standalone;
+        }
+        let Some(addresses) = addresses else { return };
+        let message = format!("{cache} {addresses}");
+        self.keyspace.pubsub.publish(Subscription::Channel, b"+switch-master", message.as_bytes());
+        if former == Some(me) {
+            self.close_former_clients();
+        }
+    }
+
+    /// Subscribers stay: published messages reach every store, and some wait for `+switch-master`.
+    fn close_former_clients(&mut self) {
+        let runs_script = self.scripts.client();
+        for session in self.sessions.values_mut().flatten() {
+            let client = session.caller.client;
+            if session.store.is_none()
+                && session.subscriptions.is_empty()
+                && runs_script != Some(client)
+            {
+                session.close();
+                self.killed.push(client);
+            }
+        }
+    }
+}

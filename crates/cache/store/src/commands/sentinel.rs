@@ -1,0 +1,134 @@
+//! The `SENTINEL` commands with which clients find the primary, in the mode `single` with replicas. Every store answers
+//! from its map, so each is also a sentinel. The name of the *master* is that of the cache.
+//!
+//! Source: <https://redis.io/docs/latest/develop/reference/sentinel-clients/>.
+
+use super::{Context, Handler};
+use keyspace::{CommandError, Reply};
+use shards::StoreName;
+use slots::ShardNode;
+
+pub(super) const COMMANDS: &[(&str, Handler)] = &[
+    ("sentinel|get-master-addr-by-name", address),
+    ("sentinel|master", master),
+    ("sentinel|masters", masters),
+    ("sentinel|replicas", replicas),
+    ("sentinel|sentinels", sentinels),
+    ("sentinel|slaves", replicas),
+];
+
+const NO_SENTINEL: &str =
+    "ERR only the mode single with --cache-replicas of 1 or more answers SENTINEL";
+
+type Fields = Vec<(&'static str, String)>;
+
+/// The cache in the terms of Sentinel.
+struct Group {
+    name: String,
+    /// Host and port of the primary.
+    address: [String; 2],
+    master: Fields,
+    replicas: Vec<Fields>,
+    /// All other stores of the cache, spares included.
+    sentinels: Vec<Fields>,
+}
+
+/// `None` until the cache has its first primary.
+fn group(context: &Context<'_, '_>) -> Result<Option<Group>, CommandError> {
+    let member = context.state.cluster.as_ref().filter(|it| it.is_standalone);
+    let (member, own) = member.zip(context.state.shard()).ok_or(CommandError::from(NO_SENTINEL))?;
+    let (topology, view) = (&own.topology, &own.topology.view);
+    let Some((_, shard)) = view.single_shard(topology.me.node) else { return Ok(None) };
+    let Some(primary) = shard.primary.map(|it| topology.node(it.store)) else { return Ok(None) };
+    let address = |node: &ShardNode| [member.sentinel_host(node), node.address.port.to_string()];
+    let describe = |name: String, node: &ShardNode, flags: &str, more: Fields| {
+        let [ip, port] = address(node);
+        let (id, flags) = (node.id.to_string(), flags.to_owned());
+        let common = [("name", name), ("ip", ip), ("port", port), ("runid", id), ("flags", flags)];
+        common.into_iter().chain(more).collect::<Fields>()
+    };
+    let replica = |store: StoreName| {
+        let (node, [host, port]) = (topology.node(store), address(&primary));
+        let is_down = node.failed || node.is_loading;
+        let status = ("master-link-status", if is_down { "err" } else { "ok" }.to_owned());
+        let more = vec![("master-host", host), ("master-port", port), status];
+        let flags = if is_down { "s_down,slave" } else { "slave" };
+        describe(address(&node).join(":"), &node, flags, more)
+    };
+    let sentinel = |store: StoreName| {
+        let node = topology.node(store);
+        let flags = if view.is_available(store) { "sentinel" } else { "s_down,sentinel" };
+        describe(node.id.to_string(), &node, flags, Vec::new())
+    };
+    let nodes = view.nodes.iter().filter(|(_, node)| node.stores.cache == shard.cache);
+    let others =
+        nodes.flat_map(|(id, node)| node.stores.names(*id)).filter(|it| *it != topology.me);
+    let sentinels: Vec<Fields> = others.map(sentinel).collect();
+    let replicas: Vec<Fields> = shard.replicas().map(replica).collect();
+    let more = vec![
+        ("config-epoch", shard.epoch.0.to_string()),
+        ("num-slaves", replicas.len().to_string()),
+        ("num-other-sentinels", sentinels.len().to_string()),
+        ("quorum", (view.map.voters.current.len() / 2 + 1).to_string()),
+    ];
+    let (name, flags) =
+        (shard.cache.to_string(), if primary.failed { "s_down,o_down,master" } else { "master" });
+    let master = describe(name.clone(), &primary, flags, more);
+    Ok(Some(Group { name, address: address(&primary), master, replicas, sentinels }))
+}
+
+/// The group that the command names.
+fn find(context: &Context<'_, '_>) -> Result<Option<Group>, CommandError> {
+    Ok(group(context)?.filter(|group| group.name.as_bytes() == &context.args[2]))
+}
+
+fn named(context: &Context<'_, '_>) -> Result<Group, CommandError> {
+    find(context)?.ok_or_else(|| "ERR No such master with that name".into())
+}
+
+fn write_fields(reply: &mut Reply<'_>, fields: &Fields) {
+    reply.map(fields.len());
+    for (name, value) in fields {
+        reply.bulk(name.as_bytes());
+        reply.bulk(value.as_bytes());
+    }
+}
+
+fn write_list(reply: &mut Reply<'_>, list: &[Fields]) {
+    reply.array(list.len());
+    list.iter().for_each(|fields| write_fields(reply, fields));
+}
+
+/// `SENTINEL GET-MASTER-ADDR-BY-NAME NAME`
+fn address(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    match find(context)? {
+        Some(group) => {
+            context.reply.array(2);
+            group.address.iter().for_each(|part| context.reply.bulk(part.as_bytes()));
+        }
+        None => context.reply.null_array(),
+    }
+    Ok(())
+}
+
+/// `SENTINEL MASTER NAME`
+fn master(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    named(context).map(|group| write_fields(&mut context.reply, &group.master))
+}
+
+/// `SENTINEL MASTERS`
+fn masters(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    let masters = group(context)?.map(|group| group.master);
+    write_list(&mut context.reply, masters.as_slice());
+    Ok(())
+}
+
+/// `SENTINEL REPLICAS NAME`
+fn replicas(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    named(context).map(|group| write_list(&mut context.reply, &group.replicas))
+}
+
+/// `SENTINEL SENTINELS NAME`
+fn sentinels(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    named(context).map(|group| write_list(&mut context.reply, &group.sentinels))
+}

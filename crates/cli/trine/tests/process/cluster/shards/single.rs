@@ -1,0 +1,84 @@
+//! The mode `single` with replicas.
+
+use super::{Cluster, Connection, ask, await_sync, json, started};
+use crate::harness::{wait_for, wait_until};
+use std::net::{SocketAddr, TcpStream};
+
+/// Finds the primary as a client of Sentinel does, and waits until it accepts a write.
+fn primary(sentinel: SocketAddr) -> (SocketAddr, Connection) {
+    wait_for("a primary", || {
+        let mut sentinel = Connection::open(sentinel);
+        sentinel.ask("sentinel get-master-addr-by-name default").filter(|it| it == "*2")?;
+        let [_, host, _, port] = [(); 4].map(|()| sentinel.receive());
+        let address = format!("{}:{}", host?, port?).parse().ok()?;
+        TcpStream::connect(address).ok()?;
+        let mut connection = Connection::open(address);
+        connection.ask("set probe 1").filter(|it| it == "+OK").map(|_| (address, connection))
+    })
+}
+
+fn node_at(cluster: &Cluster, store: SocketAddr) -> usize {
+    (0..3).find(|node| cluster.api(*node).ip() == store.ip()).expect("a node has this address")
+}
+
+#[test]
+fn single_fails_over_twice_and_clients_follow_by_sentinel() {
+    let mut cluster = started("--cache-cluster single --cache-replicas 2 --cache-acks replica");
+    for round in 1..=2 {
+        let (address, mut client) = primary(cluster.stores()[0]);
+        assert_eq!(client.ask(&format!("mset a{round} 1 b{round} 2")).as_deref(), Some("+OK"));
+        let replica = cluster.stores().into_iter().find(|it| *it != address).expect("a replica");
+        let mut reader = Connection::open(replica);
+        assert_eq!(reader.ask("exists a1 b1").as_deref(), Some(":2"));
+        assert!(reader.ask("set a1 0").is_some_and(|it| it.starts_with("-READONLY")));
+        let node = node_at(&cluster, address);
+        cluster.kill(node);
+        let (_, mut client) = primary(replica);
+        assert_eq!(client.ask("exists a1 b1 a2 b2"), Some(format!(":{}", 2 * round)));
+        cluster.start(node);
+        await_sync(&mut cluster);
+    }
+}
+
+#[test]
+fn handover_of_single_closes_clients_and_tells_subscribers() {
+    let cluster = started("--cache-cluster single --cache-replicas 1");
+    let map = json(&cluster, 0, "cache shards");
+    assert_eq!(
+        [&map["shards"], &map["spares"]].map(|it| it.as_array().map(Vec::len)),
+        [Some(1); 2]
+    );
+    let (former, mut client) = primary(cluster.stores()[0]);
+    let script = "eval \"redis.call('set','x',1) return redis.call('incr','y')\" 0";
+    assert_eq!(client.ask(script).as_deref(), Some(":1"));
+    assert!(client.ask("replicaof no one").is_some_and(|it| it.contains("trine cache failover")));
+    let errors = cluster.stores().into_iter().filter_map(|it| Connection::open(it).ask("exists y"));
+    assert_eq!(errors.filter(|it| it.starts_with("-MASTERDOWN")).count(), 1, "the spare");
+    let mut subscriber = Connection::open(former);
+    subscriber.send("subscribe +switch-master").expect("it is open");
+    while subscriber.receive().expect("a confirmation") != ":1" {}
+
+    json(&cluster, 0, "cache failover 0");
+    wait_until("the client is closed", || client.ask("ping").is_none());
+    let (next, mut client) = primary(former);
+    let message =
+        format!("default {} {} {} {}", former.ip(), former.port(), next.ip(), next.port());
+    while subscriber.receive().expect("the message") != message {}
+    assert_eq!(client.ask("incr y").as_deref(), Some(":2"));
+}
+
+#[test]
+fn rolling_restart_turns_single_into_auto() {
+    let mut cluster = started("--cache-cluster single --cache-replicas 1");
+    assert_eq!(primary(cluster.stores()[0]).1.ask("mset a 1 b 2").as_deref(), Some("+OK"));
+    cluster = cluster.with_cache("");
+    for node in 0..3 {
+        cluster.terminate(node);
+        cluster.start(node);
+        await_sync(&mut cluster);
+    }
+    wait_until("another shard has slots", || {
+        json(&cluster, 0, "cache shards")["shards"][1]["slots"][0].is_array()
+    });
+    assert_eq!(["incr a", "incr b"].map(|it| ask(&cluster, it)), [":2", ":3"]);
+}

@@ -12,6 +12,7 @@ import time
 
 from nodes import processes
 from scenarios.addresses import addresses
+from scenarios.adoption import adoption
 from scenarios.failovers import failovers, our_replica_migrates, stock_replica_migrates
 from scenarios.life import life
 from scenarios.tools import tools
@@ -19,7 +20,7 @@ from scenarios.unsupported import unsupported
 
 SCENARIOS = {
     scenario.__name__: scenario
-    for scenario in (life, tools, failovers, our_replica_migrates, stock_replica_migrates, unsupported, addresses)
+    for scenario in (life, tools, failovers, our_replica_migrates, stock_replica_migrates, unsupported, addresses, adoption)
 }
 
 
@@ -41,7 +42,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("servers", nargs="+", metavar="SERVER", help="binary of Redis or Valkey")
     parser.add_argument("--only", action="append", choices=SCENARIOS, help="run this scenario; can be repeated (default: all)")
-    parser.add_argument("--quick", action="store_const", dest="only", const=["life"], help="the same as --only life")
+    parser.add_argument("--quick", action="store_const", dest="only", const=["life", "adoption"], help="run only life and adoption")
     arguments = parser.parse_args()
     for binary in arguments.servers:
         for name in arguments.only or SCENARIOS:

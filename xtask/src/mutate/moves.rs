@@ -1,4 +1,4 @@
-//! Each rule of the moves of slots in the cache mode `auto`, left out.
+//! Each rule of the moves of slots and of the adoption in the cache mode `auto`, left out.
 
 use super::{
     Edit, Mutation,
@@ -13,6 +13,16 @@ const IMPORT: &str = "crates/cache/store/src/cluster/moves/import.rs";
 const CANCELLED: &str = "promoted.zip(self.moves.of(id))";
 
 pub const MUTATIONS: &[Mutation] = &[
+    Mutation {
+        name: "switch-consent-before-fsync",
+        edits: &[Edit {
+            file: "crates/cache/store/src/cluster/switch.rs",
+            text: "|end| *end <= durable",
+            replacement: "|_| durable < u64::MAX",
+        }],
+        test: Sim("cache_switch", "adopted_keys_survive_a_power_loss"),
+        finding: "panicked",
+    },
     Mutation {
         name: "move-keeps-old-keys",
         edits: &[Edit {

@@ -4,7 +4,8 @@
 //! stores, and the store's thread runs `CLUSTER` commands on the bus. For all other commands, the store's thread checks
 //! the slot and the write lease in a [`ClusterView`], which needs no lock.
 //!
-//! In the mode `auto`, the node takes the place of the bus (`shard.rs`).
+//! In the mode `auto`, the node takes the place of the bus (`shard.rs`). A running store can pass from one to the other
+//! (`switch.rs`).
 
 mod bus;
 mod bus_host;
@@ -17,6 +18,7 @@ mod redirect;
 mod settings;
 mod shard;
 mod single;
+mod switch;
 mod topology;
 mod traffic;
 

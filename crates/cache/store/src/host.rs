@@ -101,6 +101,7 @@ impl StoreHost {
             store.join_cluster(membership.clone(), *endpoint);
         }
         if setup.files.is_none() {
+            store.state.choose_authority(None);
             store.state.begin_at(None);
         }
         Self {
@@ -222,6 +223,7 @@ impl StoreHost {
         }
         let has_work = self.phase != Phase::Idle
             || self.resumable().next().is_some()
+            || self.store.awaits_quiet() && !self.replies.holds_any()
             || self.full_syncs.can_send(&self.replies);
         let at_once = has_work.then_some(Instant::START);
         [at_once, self.store.deadline(), self.files.deadline()].into_iter().flatten().min()
@@ -282,11 +284,14 @@ impl StoreHost {
     /// Passes the changes of the turn to the disk and the replicas. Snapshots follow, so they match the end of the log.
     fn write(&mut self, now: Instant) {
         self.phase = Phase::Written;
+        let holds_replies = self.replies.holds_any();
+        self.store.advance_switch(holds_replies);
         if let Err(error) = self.files.write(&mut self.store, now, &mut self.outputs) {
             self.phase = Phase::Failed;
             return self.outputs.push_back(Output::Failed(error));
         }
         self.store.sync_import(|| self.files.sync(&mut self.outputs));
+        self.store.answer_switch(holds_replies, || self.files.sync(&mut self.outputs));
         self.full_syncs.begin(&mut self.store, &mut self.outputs);
         self.store.send_export();
     }
@@ -295,6 +300,7 @@ impl StoreHost {
         self.phase = Phase::Confirmed;
         let disk = self.files.durability();
         self.store.confirm_import((!disk.has_failed).then_some(disk.durable));
+        self.store.confirm_switch(if disk.has_failed { 0 } else { disk.durable });
         self.replies.confirm(&mut self.store, disk, now);
         self.full_syncs.send(&mut self.store, &mut self.replies, &mut self.outputs);
     }

@@ -196,6 +196,11 @@ impl Replication {
         }
     }
 
+    /// Whether the store has a user and a password for a primary.
+    pub fn has_login(&self) -> bool {
+        self.login.is_some()
+    }
+
     /// Closes a connection at once, without sending its remaining output.
     pub fn abort(&mut self, client: ClientId) {
         self.dropped.push(client);

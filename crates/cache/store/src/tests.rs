@@ -9,3 +9,5 @@ mod replication;
 mod rights;
 mod script_limits;
 mod web_pages;
+
+const NAME: shards::StoreName = shards::StoreName { node: base::NodeId(1), number: 1 };

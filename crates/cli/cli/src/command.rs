@@ -6,6 +6,7 @@ mod backup;
 mod cache;
 mod cache_moves;
 mod cache_shards;
+mod cache_switch;
 mod cluster;
 mod completion;
 mod config;

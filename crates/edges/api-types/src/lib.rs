@@ -10,6 +10,7 @@ mod cache_backup;
 mod cache_layout;
 mod cache_shards;
 mod cache_stores;
+mod cache_switch;
 mod cache_warnings;
 mod cause;
 mod config_archive;
@@ -57,6 +58,7 @@ pub use cache_shards::{
     purpose_name, store_name,
 };
 pub use cache_stores::{CacheStore, MovingKeys, StoreHealth, StoreNumbers, StoreRole};
+pub use cache_switch::{CacheSwitch, CacheSwitches};
 pub use cause::{
     Advice, CallerCause, Cause, ConfigCause, EventGap, Finding, ListedCause, LockCause,
     MissingCause, Time, Trigger,

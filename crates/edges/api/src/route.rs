@@ -13,15 +13,15 @@ use crate::op::{self, node::health::Health};
 use api_types::{
     Acquisition, Agreement, AnonymousClients, BeatResult, CacheBatch, CacheBatchResult,
     CacheExport, CacheKey, CacheKeys, CacheOwners, CachePlan, CacheShards, CacheSlots, CacheStatus,
-    CacheValue, Cluster, Config, ConfigHistory, ConfigListeners, ConfigPlan, ConfigSummary,
-    Credentials, Drain, DrainEvent, Explanation, Grant, GrayUpdate, GrayVersion, History, HotKeys,
-    ImportResult, Instance, InstanceUpdate, JoinTokenOptions, Leadership, List, ListenerCounts,
-    Load, Lock, Me, Namespace, NamespaceConsistency, NamespaceUpdate, NewJoinToken, PasswordChange,
-    PastChange, Perspectives, PlannedChange, ProvidedInstances, Rebalance, RebalanceResult,
-    Registration, RegistrationResult, Reload, Renewal, Repair, Role, Rollout, RolloutStart,
-    Service, ServiceList, ServiceUpdate, ShardChange, ShardFailover, ShardPromotion, SlotMoveStart,
-    Status, SubscriberCounts, Subscribers, Token, TopicEvent, User, UserUpdate, Verification,
-    Warnings, WriteResult,
+    CacheSwitches, CacheValue, Cluster, Config, ConfigHistory, ConfigListeners, ConfigPlan,
+    ConfigSummary, Credentials, Drain, DrainEvent, Explanation, Grant, GrayUpdate, GrayVersion,
+    History, HotKeys, ImportResult, Instance, InstanceUpdate, JoinTokenOptions, Leadership, List,
+    ListenerCounts, Load, Lock, Me, Namespace, NamespaceConsistency, NamespaceUpdate, NewJoinToken,
+    PasswordChange, PastChange, Perspectives, PlannedChange, ProvidedInstances, Rebalance,
+    RebalanceResult, Registration, RegistrationResult, Reload, Renewal, Repair, Role, Rollout,
+    RolloutStart, Service, ServiceList, ServiceUpdate, ShardChange, ShardFailover, ShardPromotion,
+    SlotMoveStart, Status, SubscriberCounts, Subscribers, Token, TopicEvent, User, UserUpdate,
+    Verification, Warnings, WriteResult,
 };
 use description::{probe, route};
 use http::Method;
@@ -351,6 +351,15 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::DELETE, "/v1/cache/drains/{}", op::cache::shards::end_drain)
         .summary("Give the stores of a drained node back to the planner; repeat until the map shows it")
         .returns::<CacheShards>(),
+    route(Method::POST, "/v1/cache/adopt", op::cache::shards::adopt)
+        .summary("Begin to change the cache of this node from the mode manual to auto")
+        .returns::<CacheSwitches>(),
+    route(Method::POST, "/v1/cache/release", op::cache::shards::release)
+        .summary("Begin to change the cache of this node from the mode auto to manual")
+        .returns::<CacheSwitches>(),
+    route(Method::GET, "/v1/cache/switches", op::cache::shards::switches)
+        .summary("Show the outcome of the last change between the modes manual and auto")
+        .returns::<CacheSwitches>(),
     route(Method::GET, "/v1/cache/plan", op::cache::shards::steps)
         .summary("List the next steps of the cache's planner")
         .returns::<CachePlan>(),

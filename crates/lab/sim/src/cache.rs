@@ -25,7 +25,7 @@ use crate::world::{Endpoint, World, WorldSettings, machine_address, seeded};
 use base::{Duration, Instant};
 use clients::CacheClient;
 use laws::Laws;
-use links::{End, Link, Packet};
+use links::{End, Link, Packet, Port};
 use process::{SimStore, StoreEvent};
 use std::collections::{BTreeMap, BTreeSet};
 use store::{Persist, StoreProbe};
@@ -47,6 +47,8 @@ pub struct CacheLayout {
     pub has_files: bool,
     /// `Some` for the mode `auto`, in which the nodes place the shards.
     pub auto: Option<shards::Policy>,
+    /// With `auto`: whether the stores have buses, which assign the slots until the map adopts the cache.
+    pub is_adoptable: bool,
     /// Whether clients and replicas log in.
     pub login: bool,
     /// Whether the clock of a store counts while it is suspended, as `CLOCK_BOOTTIME` does.
@@ -63,6 +65,7 @@ impl Default for CacheLayout {
             persist,
             has_files: true,
             auto: None,
+            is_adoptable: false,
             login: false,
             counts_suspension: true,
         }
@@ -158,7 +161,7 @@ impl World {
     /// Sends a command to a store, on a new connection from the machine `from`. [`crate::Tapped::StoreReplied`] follows
     /// with the number `call`, unless the store stays silent.
     pub fn call_store(&mut self, from: usize, store: usize, call: u64, command: &str) {
-        let link = self.dial_store(End::Caller { machine: from, call }, store, false);
+        let link = self.dial_store(End::Caller { machine: from, call }, store, Port::Clients);
         self.send_packet(link, 1, Packet::Bytes(format!("{command}\r\n").into_bytes()));
     }
 
@@ -212,6 +215,10 @@ impl CacheLayout {
     #[must_use]
     pub fn stores(&self) -> usize {
         self.machines * self.stores_per_machine
+    }
+
+    fn has_bus(&self) -> bool {
+        self.auto.is_none() || self.is_adoptable
     }
 
     /// Primary of a store in a new cluster; `None` if the store is a primary itself.

@@ -1,8 +1,8 @@
 //! The entries that change the map. An entry that does not fit the map any more changes nothing.
 
 use crate::{
-    Cause, Goals, Lineage, Map, Move, MoveReport, Obstacle, Policy, Position, Primary, Ranges,
-    SHARDS_MAX, Shard, ShardId, StoreName, Voters,
+    Cause, Decision, Goals, Lineage, Map, Move, MoveReport, Obstacle, Policy, Position, Primary,
+    Ranges, SHARDS_MAX, Shard, ShardId, StoreName, Veto, Voters,
 };
 use base::{LogIndex, NodeId};
 use serde::{Deserialize, Serialize};
@@ -84,6 +84,22 @@ pub enum Command {
         /// Wall clock of the proposing node, in milliseconds since 1970.
         unix_ms: u64,
     },
+    /// Opens a switch of a cache to the mode that it does not have.
+    BeginSwitch {
+        /// Name of the cache.
+        cache: Arc<str>,
+        /// Version of the map.
+        expected: LogIndex,
+        /// All stores of the cache.
+        stores: BTreeSet<StoreName>,
+    },
+    /// Ends a switch, if it is still open.
+    EndSwitch {
+        /// Log index of the entry that has opened it.
+        id: LogIndex,
+        /// The result of the stores' answers.
+        decision: Decision,
+    },
 }
 
 /// A shard of a new cache.
@@ -112,7 +128,12 @@ impl Map {
     /// Applies the entry at `index`. Returns whether the map has changed.
     pub(crate) fn apply(&mut self, index: LogIndex, command: Command) -> bool {
         let result = match command {
-            Command::Create { cache, policy, shards } => self.create(index, cache, policy, shards),
+            Command::Create { cache, policy, shards } => {
+                let shard = |NewShard { lineage, slots, stores }| {
+                    Shard::new(index, cache.clone(), lineage, vec![slots], stores)
+                };
+                self.create(&cache, policy, shards.into_iter().map(shard))
+            }
             Command::SetPolicy { cache, expected, policy } => {
                 let present = self.caches.get_mut(&cache).filter(|_| expected == self.version);
                 present.map(|present| *present = policy)
@@ -138,22 +159,28 @@ impl Map {
                 .then(|| self.goals = Goals { version: index, ..goals }),
             Command::BeginMove { expected, moved } => self.begin_move(index, expected, moved),
             Command::EndMove { report, unix_ms } => self.end_move(index, report, unix_ms),
+            Command::BeginSwitch { cache, expected, stores } => {
+                (expected == self.version).then(|| self.begin_switch(index, cache, stores))
+            }
+            Command::EndSwitch { id, decision } => self.end_switch(index, id, decision),
         };
-        result.map(|()| self.version = index).is_some()
+        if result.is_some() {
+            self.version = index;
+            self.switches.end(index, Err(Veto::MapChanged.into()));
+        }
+        result.is_some()
     }
 
-    fn create(
+    pub(crate) fn create(
         &mut self,
-        index: LogIndex,
-        cache: Arc<str>,
+        cache: &Arc<str>,
         policy: Policy,
-        new: Vec<NewShard>,
+        mut shards: impl Iterator<Item = Shard>,
     ) -> Option<()> {
         let mut next = self.clone();
-        for NewShard { lineage, slots, stores } in new {
-            next.add(Shard::new(index, cache.clone(), lineage, vec![slots], stores))?;
-        }
-        next.caches.insert(cache, policy).is_none().then(|| *self = next)
+        shards.try_for_each(|shard| next.add(shard))?;
+        next.switches.released.remove(cache);
+        next.caches.insert(cache.clone(), policy).is_none().then(|| *self = next)
     }
 
     fn add(&mut self, shard: Shard) -> Option<()> {
@@ -216,7 +243,7 @@ impl Voters {
 }
 
 impl Shard {
-    fn new(
+    pub(crate) fn new(
         version: LogIndex,
         cache: Arc<str>,
         lineage: Lineage,

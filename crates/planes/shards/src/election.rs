@@ -88,7 +88,9 @@ impl Election {
         });
         let (best, cause) = match best {
             Some(_) if may_find_better => return None,
-            Some(best) if shard.primary.is_none() => (best, Cause::First),
+            Some(best) if shard.floor.is_none() => (best, Cause::First),
+            // The shard is adopted, and its floor is the final position of its primary on the bus.
+            Some(best) if shard.primary.is_none() => (best, Cause::Handover),
             Some(best) => (best, Cause::Failover),
             None if self.awaited.is_empty() || self.accepts_loss => {
                 (all.iter().max()?, Cause::Loss)

@@ -26,6 +26,10 @@ pub(crate) struct Leader {
 impl Shards {
     pub(crate) fn plan(&mut self) {
         let (now, version) = (self.now.instant, self.map.version);
+        // Any entry would cancel a switch.
+        if self.map.switches.open().is_some() {
+            return;
+        }
         let is_used = !self.view.nodes.is_empty() || !self.map.shards.is_empty();
         let Some(mut leader) = self.leading.take_if(|leader| {
             let is_due = |(at, old)| old != version || now.since(at) >= PROPOSE_AGAIN;

@@ -13,6 +13,7 @@
 //! | `primary.rs` | the node of a primary | the handover to a replica |
 //! | `election.rs` | the nodes of a failed shard | its next primary |
 //! | `stores.rs` | every node with stores | the [`Order`] for each of them |
+//! | `switch.rs` | the consensus leader | when a cache passes from the cluster bus to the map, or back |
 //! | `statistics.rs` | voters | which shards are too full or too busy |
 //! | `planner.rs`, `placement.rs` | the consensus leader | where stores and slots should be. No failover depends on it |
 //!
@@ -56,6 +57,7 @@ mod shards;
 mod statistics;
 mod stores;
 mod surface;
+mod switch;
 #[cfg(test)]
 mod tests;
 mod view;
@@ -77,5 +79,9 @@ pub use request::{Refusal, Reply, Request};
 pub use shards::{Settings, Shards};
 pub use statistics::{HOT_KEY_BYTES_MAX, HotSlot, LISTED_SLOTS_MAX, Load, SlotLoad};
 pub use surface::{Effect, Input, Member, Members, Notice, Output};
+pub use switch::{
+    AdoptedShard, BusMember, Cancellation, Consent, Decision, Mode, Released, Switch, Switches,
+    Veto,
+};
 pub use view::{NodeView, View};
 pub use voter::SILENCE;

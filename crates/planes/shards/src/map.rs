@@ -1,6 +1,6 @@
 //! The map: which shard has which slots, and which stores hold it.
 
-use crate::{Moves, NodeStores};
+use crate::{Moves, NodeStores, Switches};
 use base::{Duration, LogIndex, NodeId};
 use serde::{Deserialize, Serialize};
 use slots::SlotSet;
@@ -119,6 +119,11 @@ pub struct Policy {
 }
 
 impl Policy {
+    /// The policy for a new cache. If its nodes disagree, the strictest setting is the safe one.
+    pub(crate) fn strictest<'a>(nodes: impl Iterator<Item = &'a NodeStores>) -> Option<Self> {
+        nodes.map(|node| node.policy).max_by_key(|it| (it.acks as u8, it.replicas))
+    }
+
     pub(crate) fn shards_max(self) -> usize {
         if self.is_single { 1 } else { SHARDS_MAX.into() }
     }
@@ -289,6 +294,8 @@ pub struct Map {
     pub moves: Moves,
     /// What the planner is working towards.
     pub goals: Goals,
+    /// Changes between the modes `manual` and `auto`.
+    pub switches: Switches,
 }
 
 impl Map {
@@ -312,6 +319,11 @@ impl Map {
         self.shards_of(cache).find(|(_, shard)| has_it(shard))
     }
 
+    /// Whether these stores take their slots from their buses.
+    pub(crate) fn is_manual(&self, stores: &NodeStores) -> bool {
+        stores.has_bus && !self.caches.contains_key(&stores.cache)
+    }
+
     /// The policy of a shard's cache.
     #[must_use]
     pub fn policy(&self, shard: &Shard) -> Policy {
@@ -327,6 +339,7 @@ impl Map {
 
     pub(crate) fn is_valid(&self) -> bool {
         self.shards.iter().all(|(id, shard)| *id < SHARDS_MAX && shard.is_valid())
+            && self.switches.is_valid()
             && self.moves.open.values().all(|open| self.is_possible(open))
             && self.moves.ended.iter().all(|ended| are_ranges(&ended.moved.slots))
     }

@@ -1,7 +1,8 @@
 //! Messages between the nodes. Any of them may be lost.
 
 use crate::{
-    Epoch, KeyState, Load, Map, Publication, Run, ShardId, StoreName, announcement::ShardBits,
+    Consent, Epoch, KeyState, Load, Map, Publication, Run, ShardId, StoreName, Veto,
+    announcement::ShardBits,
 };
 use base::{Lane, LogIndex};
 use serde::{Deserialize, Serialize};
@@ -41,6 +42,8 @@ pub(crate) enum Body {
     Published { bytes: usize },
     /// Tells a voter the load of a primary.
     Load { shard: ShardId, load: Load },
+    /// Gives the leader the answer of a store to a switch.
+    Switch { id: LogIndex, store: u8, answer: Box<Result<Consent, Veto>> },
 }
 
 /// A primary whose store is responsive.
@@ -76,6 +79,7 @@ impl Message {
             Body::Publish(_) => "Publish",
             Body::Published { .. } => "Published",
             Body::Load { .. } => "Load",
+            Body::Switch { .. } => "Switch",
         }
     }
 
@@ -89,7 +93,9 @@ impl Message {
     #[must_use]
     pub fn lane(&self) -> Lane {
         match self.body {
-            Body::Changes { .. } | Body::Publish(_) | Body::Load { .. } => Lane::Bulk,
+            Body::Changes { .. } | Body::Publish(_) | Body::Load { .. } | Body::Switch { .. } => {
+                Lane::Bulk
+            }
             Body::Version
             | Body::Fetch
             | Body::Renew { .. }

@@ -1,7 +1,9 @@
 //! What a node and one of its stores tell each other. An order describes the whole wanted state, so only the newest counts.
 
-use crate::{Acks, Epoch, Lineage, MoveReport, Position, Run, StoreName, View};
-use base::Instant;
+use crate::{
+    Acks, Consent, Epoch, Lineage, Mode, MoveReport, Position, Run, StoreName, Veto, View,
+};
+use base::{Instant, LogIndex};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,6 +21,8 @@ pub struct Order {
     pub view: Arc<View>,
     /// The role of the store.
     pub duty: Duty,
+    /// The mode of its cache. `None` until the node knows that its map is current.
+    pub mode: Option<Mode>,
 }
 
 /// Role of a store.
@@ -100,6 +104,8 @@ pub struct Report {
     pub replicas: BTreeMap<StoreName, ReplicaReport>,
     /// `Some` if its move should end.
     pub moved: Option<MoveReport>,
+    /// Its answer to the open switch with this id.
+    pub switch: Option<Box<(LogIndex, Result<Consent, Veto>)>>,
 }
 
 /// A replica, as its primary sees it.

@@ -69,6 +69,9 @@ impl Shards {
                 self.statistics.record(now, &self.map, (shard, load), capacity);
                 self.view_is_old = true;
             }
+            Body::Switch { id, store, answer } => {
+                self.count_answer(id, StoreName { node: from, number: store }, *answer)
+            }
             Body::Publish(publications) => self.deliver(from, publications),
             Body::Published { bytes } => self.confirm_publications(from, bytes),
         }
@@ -79,7 +82,7 @@ impl Shards {
             map.shards.entry(*id).or_insert_with(|| shard.clone());
         }
         if since <= self.map.version && map.is_valid() {
-            self.adopt(map);
+            self.take_map(map);
         }
     }
 

@@ -105,9 +105,9 @@ impl Cluster<'_> {
     }
 
     fn create(&self, cache: &Arc<str>) -> Option<Step> {
-        // If the nodes disagree, the strictest setting is the safe one.
-        let policies = self.nodes_of(cache).map(|(.., stores)| stores.policy);
-        let policy = policies.max_by_key(|it| (it.acks as u8, it.replicas))?;
+        let nodes = || self.nodes_of(cache).map(|(.., stores)| stores);
+        // Stores with buses have keys of their own, which only an adoption keeps.
+        let policy = Policy::strictest(nodes()).filter(|_| !nodes().any(|it| it.has_bus))?;
         let room = policy.shards_max().min(usize::from(SHARDS_MAX) - self.map.shards.len());
         let groups = self.spares(cache).form_groups(usize::from(policy.replicas) + 1, room);
         let is_due = self.is_complete && !groups.is_empty();

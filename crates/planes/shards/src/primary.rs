@@ -8,8 +8,8 @@
 //!    still be applied, and the writes since would be lost.
 
 use crate::{
-    Cause, Command, Epoch, Leading, Map, MoveReport, Primary, Report, Shard, ShardChange, ShardId,
-    StoreName, in_sync::InSync, lease::Lease,
+    Cause, Command, Epoch, Leading, Map, Mode, MoveReport, Primary, Report, Shard, ShardChange,
+    ShardId, StoreName, in_sync::InSync, lease::Lease,
 };
 use base::{Duration, Instant, LogIndex, Now};
 use std::collections::BTreeSet;
@@ -169,7 +169,9 @@ impl Leadership {
             acks: map.policy(shard).acks,
             awaited: listed.chain(self.in_sync.keeping_up()).collect(),
             has_replica: !shard.in_sync.is_empty(),
-            holds_writes: self.handover.is_some() || self.proposals.successor.is_some(),
+            holds_writes: self.handover.is_some()
+                || self.proposals.successor.is_some()
+                || map.mode(&shard.cache) == Mode::Releasing,
             has_leader,
         })
     }

@@ -37,6 +37,11 @@ pub enum Request {
         /// False gives its stores back to the planner.
         is_draining: bool,
     },
+    /// Begin to change the mode of this node's cache.
+    Switch {
+        /// True for `auto`, false for `manual`.
+        is_adoption: bool,
+    },
 }
 
 /// Reply to a [`Request`].
@@ -82,6 +87,21 @@ pub enum Refusal {
     /// Without the node, the cache could not accept writes.
     #[error("too few nodes would be left for the cache")]
     TooFewNodes,
+    /// A switch concerns the cache of the node that receives the request.
+    #[error("this node has no stores in the mode `manual` or `auto`, or more than 32")]
+    NoStores,
+    /// There is nothing to switch.
+    #[error("the cache has this mode already")]
+    SameMode,
+    /// A switch needs a quiet map.
+    #[error("slots are moving, or another change of the mode is running")]
+    Changing,
+    /// A switch needs a bus in each store.
+    #[error("a node of the cache does not have the setting `--cache-cluster manual`")]
+    NoBus,
+    /// A switch needs the consent of each store.
+    #[error("a node of the cache is down")]
+    NodeDown,
 }
 
 impl Shards {
@@ -101,6 +121,7 @@ impl Shards {
             Request::Move { slots, to } => self.request_move(slots, to),
             Request::Drain { node, is_draining } => self.drain(node, is_draining),
             Request::HandOver { shard, to } => self.request_handover(shard, to),
+            Request::Switch { is_adoption } => self.request_switch(is_adoption),
             Request::AcceptLoss(shard) => self.accept_loss(shard),
         };
         result.map_or_else(Reply::Refused, Reply::Begun)

@@ -5,9 +5,11 @@ use base::{LogIndex, Row};
 use serde::{Serialize, de::DeserializeOwned};
 use std::sync::Arc;
 
-/// One row with everything except the shards.
+/// One row with everything except shards and switches.
 const HEAD: u8 = 0;
 const SHARDS: u8 = 1;
+/// One row, from the first switch on.
+const SWITCHES: u8 = 2;
 /// First byte of each value.
 const VERSION: u8 = 1;
 
@@ -24,8 +26,8 @@ fn decode<T: DeserializeOwned>(row: &Row) -> Result<T, String> {
 }
 
 impl Map {
-    /// The rows that the entry at `index` has changed. `removed` is the shard that it has removed, if any.
-    pub(crate) fn rows_of(&self, index: LogIndex, removed: Option<ShardId>) -> Vec<Row> {
+    /// The rows that the entry at `index` has changed. `before` has the shards that existed before it.
+    pub(crate) fn rows_of(&self, index: LogIndex, before: &[ShardId]) -> Vec<Row> {
         let shards = self.shards.iter().filter(|(_, shard)| shard.version == index);
         let shards = shards.map(|(id, shard)| row(SHARDS, &id.to_be_bytes(), &(id, shard)));
         let head = row(
@@ -33,9 +35,11 @@ impl Map {
             b"map",
             &(self.version, &self.voters, &self.caches, &self.moves, &self.goals),
         );
+        let switches = self.switches.last.as_ref().map(|_| row(SWITCHES, b"all", &self.switches));
+        let removed = before.iter().filter(|id| !self.shards.contains_key(id));
         let removed =
             removed.map(|id| Row { table: SHARDS, key: id.to_be_bytes().to_vec(), value: None });
-        [head].into_iter().chain(shards).chain(removed).collect()
+        [head].into_iter().chain(switches).chain(shards).chain(removed).collect()
     }
 
     pub(crate) fn restore(&mut self, row: &Row) -> Result<(), String> {
@@ -45,6 +49,7 @@ impl Map {
                 let (id, shard): (ShardId, Arc<Shard>) = decode(row)?;
                 self.shards.insert(id, shard);
             }
+            SWITCHES => self.switches = decode(row)?,
             _ => return Err("the table is unknown: start the build that wrote it".to_owned()),
         }
         Ok(())

@@ -9,6 +9,7 @@ use crate::{
     message::Body,
     statistics::Statistics,
     stores::LocalStore,
+    switch::Poll,
     voter::Voter,
 };
 use base::{Duration, HybridTime, Instant, LogIndex, NodeId, Now, Rng, Row};
@@ -90,6 +91,8 @@ pub struct Shards {
     pub(crate) leader: Option<NodeId>,
     /// `None` unless this node is the consensus leader.
     pub(crate) leading: Option<Leader>,
+    /// `None` unless this node is the leader, and a switch is open.
+    pub(crate) poll: Option<Poll>,
     /// `None` while the cluster has no cache in this mode.
     next_tick: Option<Instant>,
     pub(crate) last_renewal: Instant,
@@ -104,10 +107,11 @@ impl Shards {
     /// Creates the plane of a starting node.
     #[must_use]
     pub fn new(me: NodeId, settings: Settings, now: Now, rng: Rng) -> Self {
-        let view = Arc::new(View { is_starting: settings.stores.is_some(), ..View::default() });
+        let is_starting = settings.stores.as_ref().is_some_and(|stores| !stores.has_bus);
+        let view = Arc::new(View { is_starting, ..View::default() });
         Self {
             me,
-            phase: if view.is_starting { Phase::Starting } else { Phase::Running },
+            phase: if settings.stores.is_some() { Phase::Starting } else { Phase::Running },
             outputs: view.is_starting.then(|| Output::Publish(view.clone())).into_iter().collect(),
             settings,
             now,
@@ -128,6 +132,7 @@ impl Shards {
             statistics: Statistics::default(),
             leader: None,
             leading: None,
+            poll: None,
             next_tick: None,
             last_renewal: now.instant,
             last_gossip: now.instant,
@@ -143,9 +148,9 @@ impl Shards {
             Input::Restore(rows) => return self.restore(&rows),
             Input::Reset => return self.applied = Map::default(),
             Input::Applied if self.applied.version <= self.map.version => return,
-            Input::Restored | Input::Applied => self.adopt(self.applied.clone()),
+            Input::Restored | Input::Applied => self.take_map(self.applied.clone()),
             Input::CaughtUp => {
-                self.adopt(self.applied.clone());
+                self.take_map(self.applied.clone());
                 self.is_caught_up = true;
             }
             Input::Leader(leader) => {
@@ -171,10 +176,9 @@ impl Shards {
 
     /// Applies a committed entry. [`Input::Applied`] must follow.
     pub fn apply(&mut self, index: LogIndex, command: Command) -> plane::Applied<Reply> {
-        let removed =
-            if let Command::RemoveShard { shard, .. } = command { Some(shard) } else { None };
+        let before: Vec<ShardId> = self.applied.shards.keys().copied().collect();
         let has_changed = self.applied.apply(index, command);
-        let rows = if has_changed { self.applied.rows_of(index, removed) } else { Vec::new() };
+        let rows = if has_changed { self.applied.rows_of(index, &before) } else { Vec::new() };
         plane::Applied { outcome: Reply::Applied, rows }
     }
 
@@ -200,7 +204,7 @@ impl Shards {
         let mut view = View { map: self.map.clone(), ..View::default() };
         for (node, Peer { is_up, announcement, .. }) in &self.peers {
             let Announcement { stores, is_leaving, failures } = announcement;
-            if let Some(stores) = stores.clone() {
+            if let Some(stores) = stores.clone().filter(|stores| !self.map.is_manual(stores)) {
                 view.nodes
                     .insert(*node, NodeView { stores, is_up: *is_up, is_leaving: *is_leaving });
             }
@@ -216,7 +220,7 @@ impl Shards {
             self.statistics.shards.iter().filter(|(id, _)| self.map.shards.contains_key(id));
         view.hot_slots =
             reported.filter_map(|(id, it)| Some((*id, it.hot_slot.clone()?))).collect();
-        view.is_starting = self.phase == Phase::Starting;
+        view.is_starting = self.is_starting();
         view
     }
 
@@ -230,11 +234,19 @@ impl Shards {
     }
 
     /// Switches to a map, if it is newer.
-    pub(crate) fn adopt(&mut self, map: Map) {
+    pub(crate) fn take_map(&mut self, map: Map) {
         if map.version <= self.map.version {
             return;
         }
+        let was_manual = self.is_manual();
         let before = mem::replace(&mut self.map, Arc::new(map));
+        if was_manual != self.is_manual() {
+            self.effect(Effect::Notice(if was_manual {
+                Notice::Adopted
+            } else {
+                Notice::Released
+            }));
+        }
         self.view_is_old = true;
         self.postpone_balancing(&before);
         if self.is_caught_up {
@@ -308,6 +320,7 @@ impl Shards {
         loop {
             self.watch_primaries();
             self.refresh_view();
+            self.coordinate_switch();
             self.plan();
             self.run_elections();
             self.direct_stores();
@@ -326,9 +339,9 @@ impl Shards {
 
     fn tick(&mut self) {
         let now = self.now.instant;
+        let announced = self.peers.values().flat_map(|peer| &peer.announcement.stores);
         let is_used = self.map.version > LogIndex(0)
-            || self.settings.stores.is_some()
-            || self.peers.values().any(|peer| peer.announcement.stores.is_some());
+            || announced.chain(&self.settings.stores).any(|stores| !stores.has_bus);
         let Some(due) = self.next_tick.or(is_used.then_some(now)).filter(|due| *due <= now) else {
             return;
         };
@@ -362,6 +375,7 @@ impl Shards {
     fn advance_phase(&mut self) {
         let now = self.now.instant;
         let next = match self.phase {
+            Phase::Starting if self.is_caught_up && self.is_manual() => Phase::Running,
             Phase::Starting if self.can_vote() && self.are_stores_ready() => Phase::Running,
             Phase::Leaving(until) if until <= now || !self.has_handovers() => {
                 self.effect(Effect::Left);
@@ -369,8 +383,16 @@ impl Shards {
             }
             Phase::Starting | Phase::Running | Phase::Leaving(_) | Phase::Left => self.phase,
         };
-        self.view_is_old |= self.view.is_starting != (next == Phase::Starting);
         self.phase = next;
+        self.view_is_old |= self.view.is_starting != self.is_starting();
+    }
+
+    fn is_manual(&self) -> bool {
+        self.settings.stores.as_ref().is_some_and(|stores| self.map.is_manual(stores))
+    }
+
+    fn is_starting(&self) -> bool {
+        self.phase == Phase::Starting && !self.is_manual()
     }
 
     fn can_vote(&self) -> bool {

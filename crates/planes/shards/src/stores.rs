@@ -82,6 +82,9 @@ impl Shards {
 
     pub(crate) fn take_report(&mut self, number: u8, report: Report) {
         let (now, name) = (self.now.instant, self.name(number));
+        if let Some((leader, (id, answer))) = self.leader.zip(report.switch.as_deref().cloned()) {
+            self.send(leader, Body::Switch { id, store: number, answer: Box::new(answer) });
+        }
         let store = self.stores.entry(number).or_default();
         if store.report.run != report.run {
             *store = LocalStore::default();
@@ -145,11 +148,12 @@ impl Shards {
     }
 
     pub(crate) fn direct_stores(&mut self) {
-        let mut stores = std::mem::take(&mut self.stores);
+        let (mut stores, mode) = (std::mem::take(&mut self.stores), self.mode());
         for (number, store) in &mut stores {
             let duty = self.duty(self.name(*number), store);
-            let is_known =
-                |order: &Order| order.duty == duty && Arc::ptr_eq(&order.view, &self.view);
+            let is_known = |order: &Order| {
+                order.duty == duty && order.mode == mode && Arc::ptr_eq(&order.view, &self.view)
+            };
             if !store.needs_report && store.order.as_ref().is_some_and(is_known) {
                 continue;
             }
@@ -157,7 +161,7 @@ impl Shards {
             let holds_writes = matches!(&duty, Duty::Lead(leading) if leading.holds_writes);
             store.held_from = store.held_from.or(Some(next)).filter(|_| holds_writes);
             let order =
-                Order { number: next, run: store.report.run, view: self.view.clone(), duty };
+                Order { number: next, run: store.report.run, view: self.view.clone(), duty, mode };
             self.effect(Effect::Order(*number, Box::new(order.clone())));
             (store.order, store.needs_report) = (Some(order), false);
         }

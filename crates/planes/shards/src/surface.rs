@@ -137,6 +137,10 @@ pub enum Notice {
     Moved(EndedMove),
     /// The planner on this node has begun a step.
     Planned(Step),
+    /// The map has the cache of this node, whose setting is `manual`.
+    Adopted,
+    /// The map has given the cache of this node to the buses.
+    Released,
     /// Published messages were not sent to this node, because it has not confirmed the earlier ones.
     PublicationsDropped(NodeId),
 }

@@ -45,6 +45,7 @@ fn rng(seed: u64) -> Rng {
 fn node_stores(count: u8, policy: Policy) -> NodeStores {
     let ports = (0..count).map(|number| 6379 + u16::from(number)).collect();
     NodeStores {
+        has_bus: false,
         cache: "main".into(),
         zone: "".into(),
         ip: None,

@@ -18,6 +18,7 @@ mod open_votes;
 mod owner_changes;
 mod receive;
 mod restore;
+mod seal;
 mod search;
 mod send;
 mod settings;
@@ -98,6 +99,9 @@ pub struct Bus {
     lease_start: Instant,
     /// Whether this store has replaced its primary, and delays writes until it has its first lease.
     awaits_lease: bool,
+    sealed: Option<u64>,
+    /// Whether the bus has started beside a running store, whose clients are waiting.
+    is_reopened: bool,
     report: StoreReport,
     /// Time at which the latest `StoreReport` arrived.
     reported: Instant,
@@ -161,6 +165,8 @@ impl Bus {
             voters_len: (0, now.instant),
             lease_start: now.instant,
             awaits_lease: false,
+            sealed: file.and_then(|file| file.sealed),
+            is_reopened: false,
             report: StoreReport { offset: 0, primary_contact: None, paused_until: None },
             reported: now.instant,
             traffic: Traffic::default(),
@@ -240,7 +246,7 @@ impl Bus {
 
     /// Ends a call: proceeds with elections, then outputs the changed nodes file before the messages that depend on it.
     fn finish(&mut self) {
-        if core::mem::take(&mut self.changes.election) {
+        if core::mem::take(&mut self.changes.election) && self.sealed.is_none() {
             self.proceed_with_failover();
         }
         if core::mem::take(&mut self.changes.broadcast) {

@@ -23,6 +23,8 @@ pub struct NodesFile {
     pub open_votes: Vec<SavedVote>,
     /// Stores whose claims the store acts on, beginning with itself. Empty in a file of another server. Redis ignores them.
     pub trusted: Vec<StoreId>,
+    /// The label of [`crate::Bus::seal`]. Redis ignores it.
+    pub sealed: Option<u64>,
 }
 
 /// A vote in the nodes file.
@@ -113,6 +115,7 @@ impl NodesFile {
                 "lastVoteEpoch" => self.last_vote_epoch = line::epoch(value)?,
                 "openVote" => self.open_votes.push(line::vote(value)?),
                 "trusted" => self.trusted.push(line::parse_id(value)?),
+                "sealed" => self.sealed = Some(line::epoch(value)?),
                 _ => {}
             }
         }
@@ -132,6 +135,7 @@ impl fmt::Display for NodesFile {
             write!(f, " openVote {primary}/{candidate}/{epoch}")?;
         }
         self.trusted.iter().try_for_each(|id| write!(f, " trusted {id}"))?;
+        self.sealed.iter().try_for_each(|label| write!(f, " sealed {label}"))?;
         writeln!(f)
     }
 }

@@ -27,6 +27,12 @@ impl StoreId {
         Self(bytes)
     }
 
+    /// The bytes of the id.
+    #[must_use]
+    pub fn to_bytes(self) -> [u8; 20] {
+        self.0
+    }
+
     /// Parses 40 lower-case hexadecimal digits. The order of ids is the order of their digits.
     #[must_use]
     pub fn parse(digits: &[u8]) -> Option<Self> {

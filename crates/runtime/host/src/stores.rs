@@ -45,6 +45,12 @@ impl StoreInboxes {
 }
 
 impl Host {
+    /// Whether the node announces stores, and so exchanges mail with them.
+    #[must_use]
+    pub fn has_stores(&self) -> bool {
+        !self.stores.0.is_empty()
+    }
+
     /// `waker` is woken when there is mail for the store with this number.
     pub fn listen_store(&self, store: u8, waker: Waker) {
         self.stores.of(store).signal.listen(waker);

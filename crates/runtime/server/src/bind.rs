@@ -276,10 +276,12 @@ impl BoundServer {
         })
     }
 
-    /// The stores as clients reach them, if the cache has a map. `host` is the advertised host of the node.
+    /// The stores as clients reach them, if the map can have them. `host` is the advertised host of the node.
     async fn node_stores(&self, host: &str) -> Result<Option<shards::NodeStores>, StartError> {
         let CacheSettings { bus, shards, .. } = &self.settings.cache;
-        let Some(first) = self.cache.first().filter(|_| self.settings.cache.has_map()) else {
+        let has_bus = self.settings.cache.cluster == CacheCluster::Manual;
+        let Some(first) = self.cache.first().filter(|_| has_bus || self.settings.cache.has_map())
+        else {
             return Ok(None);
         };
         let mut ip =
@@ -304,10 +306,12 @@ impl BoundServer {
             ports: self.cache.iter().zip(StoreNumber::all(u16::MAX)).map(port).collect(),
             memory_mib: u32::try_from(memory.bytes_max >> 20).unwrap_or(u32::MAX),
             policy: shards.policy,
+            has_bus,
         };
         let problem = "it is too long: set a shorter announce_hostname in [cache]".to_owned();
         let too_long = StartError::System { resource: "a host name for the cache", problem };
-        if stores.fit() { Ok(Some(stores)) } else { Err(too_long) }
+        // Stores with buses also work unannounced. They only cannot be adopted.
+        if stores.fit() || has_bus { Ok(stores.fit().then_some(stores)) } else { Err(too_long) }
     }
 }
 

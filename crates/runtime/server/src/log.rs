@@ -177,6 +177,10 @@ fn log_shards(notice: shards::Notice, names: &Names) {
         shards::Notice::Planned(step) => {
             tracing::info!(step = step.describe(|node| names.of(node)), "cache step begun");
         }
+        shards::Notice::Adopted => tracing::warn!(
+            "cache runs in the mode `auto`, although the setting is `manual`: change the setting, or run `trine cache release`"
+        ),
+        shards::Notice::Released => tracing::info!("cache released to the mode `manual`"),
         shards::Notice::PublicationsDropped(node) => tracing::warn!(
             member = names.of(node),
             "published messages of the cache dropped: this node receives them too slowly"

@@ -21,6 +21,7 @@ mod store_thread;
 mod task;
 mod turn_meter;
 
+pub(crate) use bus::NODES_FILE;
 pub(crate) use metrics::CacheMetrics;
 pub(crate) use operators::pass_operator_requests;
 pub(crate) use store_thread::{CacheListener, FileSettings, StoreContext, StoreThread};

@@ -1,12 +1,13 @@
 //! The cluster bus of a store. It is shared by the store's thread and the *bus task*, which runs the connections to other stores.
 
 use super::LinkTraffic;
-use base::{Instant, Now};
+use base::{Instant, Network, Now};
 use slots::{
     Bus, Command, CommandError, HEADER_BYTES, Keys, Output, Publication, SlotMap, StoreReport,
 };
 use std::{
     collections::VecDeque,
+    net::IpAddr,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicU64, AtomicUsize, Ordering},
@@ -92,6 +93,7 @@ struct State {
 /// The cluster bus of a store, shared by the store's thread and the bus task, which runs the connections to other stores.
 pub struct ClusterBus {
     state: Mutex<State>,
+    allowed: Vec<Network>,
     /// Wakes the bus task.
     task: Waker,
     /// Total size of the Pub/Sub messages from other stores that this store has not taken yet.
@@ -102,15 +104,21 @@ pub struct ClusterBus {
 
 impl ClusterBus {
     /// Wraps a bus so that two threads can share it. `task` is woken whenever the store's thread has changed the bus.
-    pub(crate) fn new(bus: Bus, task: Waker) -> Self {
+    pub(crate) fn new(bus: Bus, allowed: Vec<Network>, task: Waker) -> Self {
         let view = ClusterView::new(&bus, 0);
         let state = State { bus, view, commands: 0, report: None, published_bytes: 0 };
         Self {
             state: Mutex::new(state),
+            allowed,
             task,
             received_bytes: AtomicUsize::default(),
             traffic: LinkTraffic::default(),
         }
+    }
+
+    /// Whether the bus may exchange messages with this address.
+    pub(crate) fn allows(&self, address: IpAddr) -> bool {
+        self.allowed.iter().any(|network| network.contains(address.to_canonical()))
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

@@ -86,12 +86,13 @@ pub enum BusRefusal {
     NotAllowed,
     /// There are too many connections.
     TooMany,
+    /// The map has adopted the store, or is about to.
+    Sealed,
 }
 
 /// The cluster bus of one store, as a state machine.
 pub struct BusHost {
     bus: Arc<ClusterBus>,
-    allowed: Vec<Network>,
     links: BTreeSet<LinkId>,
     /// Outputs that were taken from the bus.
     pending: VecDeque<Output>,
@@ -109,8 +110,7 @@ impl BusHost {
     #[must_use]
     pub fn new(now: Instant, bus: Bus, allowed: Vec<Network>, waker: Waker) -> Self {
         Self {
-            bus: Arc::new(ClusterBus::new(bus, waker)),
-            allowed,
+            bus: Arc::new(ClusterBus::new(bus, allowed, waker)),
             links: BTreeSet::new(),
             pending: VecDeque::new(),
             commands_done: 0,
@@ -133,13 +133,15 @@ impl BusHost {
     /// # Errors
     /// If the caller must close it.
     pub fn accept(&mut self, now: Now, peer: IpAddr, local: IpAddr) -> Result<LinkId, BusRefusal> {
-        if !self.allows(peer) {
+        if !self.bus.allows(peer) {
             return Err(BusRefusal::NotAllowed);
         }
         if self.links.len() >= LINKS_MAX {
             return Err(BusRefusal::TooMany);
         }
-        let link = self.bus.step(|bus| bus.link_accepted(now, peer, local));
+        let accept =
+            |bus: &mut Bus| bus.sealed().is_none().then(|| bus.link_accepted(now, peer, local));
+        let link = self.bus.step(accept).ok_or(BusRefusal::Sealed)?;
         self.links.insert(link);
         Ok(link)
     }
@@ -155,7 +157,7 @@ impl BusHost {
             BusInput::Closed(link) => self.close(now, link),
             BusInput::Saved => self.is_saving = false,
             BusInput::Nodes(mut machines) => {
-                machines.retain(|ip| self.allows(*ip));
+                machines.retain(|ip| self.bus.allows(*ip));
                 self.bus.step(|bus| bus.search(now, &machines));
             }
         }
@@ -186,6 +188,9 @@ impl BusHost {
 
     fn tick(&mut self, now: Now) {
         self.bus.tick(now);
+        if self.bus.read(Bus::sealed).is_some() {
+            return;
+        }
         // Clients can change the timeout with `CONFIG SET`.
         let (node_timeout, is_urgent) =
             self.bus.read(|bus| (bus.settings().node_timeout, bus.needs_report()));
@@ -216,7 +221,7 @@ impl BusHost {
                 self.is_saving = true;
                 BusOutput::Save { text, sync }
             }
-            Output::Connect { link, address } if self.allows(address.ip()) => {
+            Output::Connect { link, address } if self.bus.allows(address.ip()) => {
                 self.links.insert(link);
                 BusOutput::Connect(link, address)
             }
@@ -239,7 +244,7 @@ impl BusHost {
             Output::Log(level, text) => BusOutput::Notice(BusNotice::Line(level, text)),
             Output::SlotMapChanged => BusOutput::Order(Order::Map(self.bus.publish_slot_map())),
             Output::Follow { primary, address } => match address.ip {
-                Some(ip) if !self.allows(ip) => {
+                Some(ip) if !self.bus.allows(ip) => {
                     let address = NodeAddress { ip: None, ..address };
                     self.pending.push_front(Output::Follow { primary, address });
                     BusOutput::Notice(BusNotice::NotFollowed(primary, ip))
@@ -249,6 +254,8 @@ impl BusHost {
                     BusOutput::Order(Order::Follow { primary, address })
                 }
             },
+            Output::Sealed => BusOutput::Order(Order::Sealed),
+            Output::Reopened => BusOutput::Order(Order::Reopened(self.bus.publish_slot_map())),
             Output::Lead => BusOutput::Order(Order::Lead),
             Output::DeleteKeys(slots) => BusOutput::Order(Order::DeleteKeys(slots)),
             Output::PauseWrites(until) => BusOutput::Order(Order::PauseWrites(until)),
@@ -260,10 +267,6 @@ impl BusHost {
             }
             Output::Publish { .. } => BusOutput::Notice(BusNotice::PublicationDropped),
         })
-    }
-
-    fn allows(&self, address: IpAddr) -> bool {
-        self.allowed.iter().any(|network| network.contains(address.to_canonical()))
     }
 
     fn close(&mut self, now: Now, link: LinkId) {

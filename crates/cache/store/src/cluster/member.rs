@@ -1,6 +1,6 @@
 //! State that a store keeps as a member of a cluster.
 
-use super::{ClusterBus, ClusterView, moves::SlotPause, shard::ShardMember};
+use super::{ClusterBus, ClusterView, moves::SlotPause, shard::ShardMember, switch::Switcher};
 use crate::{Store, state::StoreState};
 use base::{Instant, Now};
 use keyspace::{ClientId, CommandError, KeyLocation, command::Command};
@@ -51,8 +51,8 @@ pub(crate) fn ip(node: &ShardNode) -> String {
 /// The kind of cluster that a store belongs to.
 #[derive(Clone)]
 pub enum Membership {
-    /// The mode `manual`: a Redis Cluster with this bus.
-    Bus(Arc<ClusterBus>),
+    /// The mode `manual`: a Redis Cluster with this bus. The store has this name if the map adopts it.
+    Bus(Arc<ClusterBus>, StoreName),
     /// The mode `auto`, in which the store has this name.
     Shards(StoreName),
     /// The mode `single` with replicas. The map can later give the cache more shards.
@@ -71,6 +71,8 @@ const NO_BUS: &str = "ERR Trine assigns the slots and roles of this cache itself
 /// The store as a member of a cluster.
 pub(crate) struct Member {
     pub authority: Authority,
+    /// `None` without a bus.
+    pub switcher: Option<Box<Switcher>>,
     pub view: Arc<ClusterView>,
     pub endpoint: PreferredEndpoint,
     /// Whether clients see a standalone server, in the mode `single` with replicas.
@@ -235,6 +237,11 @@ impl Member {
         has_lease
     }
 
+    /// Whether a reply of this turn confirms a write or a `CLUSTER` command.
+    pub fn has_unconfirmed(&self) -> bool {
+        !self.writers.is_empty() || !self.commanders.is_empty()
+    }
+
     /// Records that a reply to `client` in this turn confirms a write. The reply is sent only if the write lease is
     /// still valid at the end of the turn.
     pub fn add_writer(&mut self, client: ClientId) {
@@ -276,9 +283,13 @@ impl Store {
     /// Makes the store a member of a cluster.
     pub fn join_cluster(&mut self, membership: Membership, endpoint: PreferredEndpoint) {
         let is_standalone = matches!(membership, Membership::Single(_));
-        let (view, authority) = match membership {
-            Membership::Bus(bus) => (bus.view(), Authority::Bus(bus)),
-            Membership::Shards(name) | Membership::Single(name) => {
+        let (name, switcher) = match membership {
+            Membership::Bus(bus, name) => (name, Some(Box::new(Switcher::new(bus, name)))),
+            Membership::Shards(name) | Membership::Single(name) => (name, None),
+        };
+        let (view, authority) = match switcher.as_deref().and_then(Switcher::open_bus) {
+            Some(bus) => (bus.view(), Authority::Bus(bus.clone())),
+            None => {
                 let shard = ShardMember::new(name, &self.state.facts.run_id);
                 let view = ClusterView::of_map(shard.topology.slot_map(false), 0);
                 (view, Authority::Node(Box::new(shard)))
@@ -286,6 +297,7 @@ impl Store {
         };
         let member = Member {
             authority,
+            switcher,
             view,
             endpoint,
             is_standalone,

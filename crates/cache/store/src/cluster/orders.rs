@@ -45,12 +45,19 @@ pub enum Order {
     Report,
     /// The changes of this many `CLUSTER` commands are durable.
     CommandsDone(u64),
+    /// The bus is sealed, also after a restart.
+    Sealed,
+    /// The bus decides again, beginning with this slot map.
+    Reopened(Arc<ClusterView>),
 }
 
 impl Store {
     /// Carries out an order.
     pub fn obey(&mut self, order: Order) {
         match order {
+            Order::Reopened(view) => drop(self.return_to_bus(view)),
+            _ if self.state.shard().is_some() => {}
+            Order::Sealed => self.state.note_seal(),
             Order::Map(view) => self.follow_slot_map(view),
             Order::Follow { primary, address } => {
                 if let Some(member) = &mut self.state.cluster {

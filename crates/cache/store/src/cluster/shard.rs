@@ -11,7 +11,7 @@
 
 use super::{
     Authority, ClusterView, load::Measured, move_request::MoveRequest, moves::Transfer,
-    topology::Topology,
+    switch::Switcher, topology::Topology,
 };
 use crate::{
     Store, ToNode,
@@ -29,12 +29,24 @@ use shards::{
 use std::{collections::VecDeque, fmt, mem, sync::Arc};
 
 /// Commands wait this long for a lease, before they are refused.
-const LEASE_WAIT: Duration = Duration::from_secs(1);
+pub(super) const LEASE_WAIT: Duration = Duration::from_secs(1);
 /// The backlog takes up to this part of the memory limit, so that a replica can restart under load without a full sync.
 const BACKLOG_SHARE: usize = 16;
 const BACKLOG_BYTES: (usize, usize) = (1 << 20, 64 << 20);
 /// End of the id of every stream, which tells it from a random one.
 const ID_SUFFIX: &str = "00000000";
+
+/// The role of a store that waits for its orders.
+pub(super) const NO_PRIMARY: (String, u16, Upstream) = (String::new(), 0, Upstream::None);
+
+/// The first 64 bits of a random id in hexadecimal digits.
+fn number_in(id: &str) -> Option<u64> {
+    u64::from_str_radix(id.get(..16)?, 16).ok()
+}
+
+pub(super) fn run_of(run_id: &str) -> Run {
+    number_in(run_id).expect("an id")
+}
 
 fn stream_id(Position { lineage, epoch, .. }: Position) -> String {
     format!("{lineage:016x}{:016x}{ID_SUFFIX}", epoch.0)
@@ -106,7 +118,7 @@ impl ShardMember {
     /// `run_id` is the random id of this run, in hexadecimal digits.
     pub fn new(me: StoreName, run_id: &str) -> Self {
         Self {
-            run: run_id.get(..16).and_then(|it| u64::from_str_radix(it, 16).ok()).expect("an id"),
+            run: run_of(run_id),
             topology: Topology { me, view: Arc::default() },
             order: Default::default(),
             leading: None,
@@ -261,7 +273,24 @@ impl StoreState {
         }
         let share = self.keyspace.memory_limit().0.unwrap_or(usize::MAX) / BACKLOG_SHARE;
         self.replication.backlog.bytes_max = share.clamp(BACKLOG_BYTES.0, BACKLOG_BYTES.1);
-        self.change_role(Some((String::new(), 0, Upstream::None)));
+        self.change_role(Some(NO_PRIMARY));
+    }
+
+    /// Begins to wait for orders, with the stream that the store had on the bus as epoch 0. A primary and its replicas
+    /// derive the same lineage from its id.
+    pub(super) fn continue_bus_stream(&mut self) {
+        self.flush_log();
+        let Replication { id, former, backlog, .. } = &mut self.replication;
+        if let Some(lineage) = number_in(id) {
+            (*id, *former) = (stream_id(Position { lineage, epoch: LogIndex(0), offset: 0 }), None);
+            backlog.is_active = true;
+        }
+        self.begin_at(None);
+        if let Some(shard) = self.shard_mut() {
+            (shard.has_run, shard.awaits_successor) = (true, true);
+        }
+        self.set_terms(None);
+        self.follow_lease();
     }
 
     /// Holds commands for a moment while this store is named as primary but has no lease. It does the same until its
@@ -348,14 +377,21 @@ impl StoreState {
 
 impl Store {
     /// Carries out an order of the node.
-    pub fn obey_node(&mut self, Order { number, run, view, duty }: Order) {
+    pub fn obey_node(&mut self, order: Order) {
+        if order.run != run_of(&self.state.facts.run_id) {
+            return;
+        }
+        let now = self.state.now.instant;
+        let applies = self.state.switcher_mut().is_none_or(|it| it.take_order(&order, now));
+        let Order { number, view, duty, .. } = order;
         let (position, primary) = (self.state.position(), self.state.single_primary());
         let Some(member) = &mut self.state.cluster else { return };
         let Authority::Node(shard) = &mut member.authority else { return };
-        if run != shard.run {
-            return;
+        (shard.order.0, shard.wants_report) = (number, true);
+        if !applies {
+            return self.deliver();
         }
-        (shard.order, shard.wants_report) = ((number, duty), true);
+        shard.order.1 = duty;
         let is_new =
             !Arc::ptr_eq(&mem::replace(&mut shard.topology.view, view), &shard.topology.view);
         let own = shard.shard().map(|(_, shard)| shard.clone());
@@ -379,7 +415,7 @@ impl Store {
         let Some(shard) = self.state.shard() else { return };
         let may_change = shard.is_loaded && !self.is_running_script();
         let (led, refused) = (shard.lease().map(|(epoch, _)| epoch), shard.refused);
-        let (mut terms, mut upstream) = (None, (String::new(), 0, Upstream::None));
+        let (mut terms, mut upstream) = (None, NO_PRIMARY);
         match shard.order.1.clone() {
             Duty::Wait => {}
             Duty::Follow(store, epoch) => {
@@ -417,7 +453,9 @@ impl Store {
 
     /// The next message for the node, at the end of a turn. `holds_replies` says whether any reply is still waiting.
     pub fn take_node_mail(&mut self, holds_replies: bool) -> Option<ToNode> {
-        let shard = self.state.shard_mut()?;
+        let Some(shard) = self.state.shard_mut() else {
+            return self.state.take_bus_report().map(ToNode::Report);
+        };
         let mail = shard.take_publications().map(ToNode::Publish);
         let mail = mail.or_else(|| shard.successions.pop_front().map(ToNode::Succession));
         if let Some(mail) = mail.or_else(|| shard.request.take().map(ToNode::Request)) {
@@ -456,6 +494,7 @@ impl Store {
             is_final,
             replicas: online(replication).collect(),
             moved: shard.transfer.as_ref().and_then(Transfer::report),
+            switch: self.state.switcher().and_then(Switcher::answer),
         })
     }
 }

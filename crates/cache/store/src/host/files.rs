@@ -85,11 +85,14 @@ impl Files {
         }
         let (read_bytes, cut_bytes) = (recovery.progress().total, recovery.cut_bytes());
         let mark = recovery.mark().and_then(Mark::parse);
-        if mark.is_none() && store.state.shard().is_some() && !store.state.keyspace.is_empty() {
+        // A store that has crashed right after sealing its bus has not consented, and returns to the bus.
+        let needs_mark = store.state.shard().is_some() && store.state.switcher().is_none();
+        if mark.is_none() && needs_mark && !store.state.keyspace.is_empty() {
             return Err(Error::Unmarked);
         }
         // An error here, such as a full disk, is not fatal: the store serves the keys that it has read, and refuses writes.
         let writer = recovery.finish(setup.rng.next_u64() as u32);
+        store.state.choose_authority(mark.and_then(|mark| mark.0));
         store.end_loading();
         store.state.begin_at(mark.and_then(|mark| mark.0));
         store.do_duty();

@@ -38,7 +38,10 @@ impl TestStore {
         let allowed = vec!["127.0.0.1".parse().expect("a network")];
         let bus = BusHost::new(Now::START.instant, bus, allowed, Waker::noop().clone());
         let mut clients = Store::new(Now::START, Rng::from_seed([9; 32]), Facts::default());
-        clients.join_cluster(crate::Membership::Bus(bus.shared().clone()), PreferredEndpoint::Ip);
+        clients.join_cluster(
+            crate::Membership::Bus(bus.shared().clone(), super::NAME),
+            PreferredEndpoint::Ip,
+        );
         let client = clients.connect("127.0.0.1:50000", "127.0.0.1:7010");
         Self { bus, clients, client }
     }

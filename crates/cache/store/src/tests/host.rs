@@ -192,7 +192,8 @@ fn unsaved_cluster_command_delays_only_its_client() {
     let address = NodeAddress { ip: None, port: 1, plain_port: 0, bus_port: 2 };
     let bus = Bus::new(slots::Settings::new(address), None, Now::START, Rng::from_seed([2; 32]));
     let mut bus = BusHost::new(Now::START.instant, bus, Vec::new(), Waker::noop().clone());
-    let cluster = Some((crate::Membership::Bus(bus.shared().clone()), Default::default()));
+    let cluster =
+        Some((crate::Membership::Bus(bus.shared().clone(), super::NAME), Default::default()));
     let mut machine = Machine::new(Setup { cluster, ..Setup::default() });
     let (operator, other) = (machine.connect(), machine.connect());
     machine.ask(operator, "cluster addslots 1\r\nping");

@@ -1,6 +1,6 @@
 //! `trine cache info|get|set|scan|hot|slots|restart`. The commands for shards have their own module.
 
-use super::{cache_moves, cache_shards, lock::millis};
+use super::{cache_moves, cache_shards, cache_switch, lock::millis};
 use crate::{
     client::{Call, Client},
     options::duration,
@@ -75,6 +75,10 @@ pub(crate) enum Verb {
         #[arg(long, value_name = "SHARD")]
         to: u16,
     },
+    /// Change a running cache from the mode manual to auto, with its keys, slots and replicas
+    Adopt,
+    /// Change a running cache from the mode auto to manual; its nodes need --cache-cluster manual
+    Release,
     /// Take the stores of a node out of all shards, without a loss, and wait until that is done
     Drain {
         /// Name or id of the node, as shown by `trine cluster members`
@@ -156,6 +160,8 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::Move { slots, to } => cache_moves::move_slots(client, slots, to).await?,
         Verb::Drain { node, cancel } => cache_moves::run_drain(client, &node, cancel).await?,
         Verb::Promote { shard, .. } => cache_shards::promote(client, shard).await?,
+        Verb::Adopt => cache_switch::run(client, "adopt").await?,
+        Verb::Release => cache_switch::run(client, "release").await?,
         Verb::Restart { store } => restart(client, format, &store).await?,
     }
     Ok(())

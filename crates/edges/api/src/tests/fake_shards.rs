@@ -55,6 +55,7 @@ fn shard(group: &str, slots: (u16, u16)) -> Shard {
 
 fn node(NodeId(number): NodeId) -> NodeView {
     let stores = NodeStores {
+        has_bus: false,
         cache: "default".into(),
         zone: "".into(),
         ip: Some([10, 0, 0, number as u8].into()),

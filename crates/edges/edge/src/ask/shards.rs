@@ -15,6 +15,8 @@ requests! {
         { Reply::Begun(version) => Ok(version), Reply::Refused(why) => Err(why) }
     Drain { node: NodeId, is_draining: bool } -> Result<Epoch, Refusal>
         { Reply::Begun(version) => Ok(version), Reply::Refused(why) => Err(why) }
+    Switch { is_adoption: bool } -> Result<Epoch, Refusal>
+        { Reply::Begun(version) => Ok(version), Reply::Refused(why) => Err(why) }
     AcceptLoss { shard: ShardId } [Request::AcceptLoss(shard)] -> Result<Epoch, Refusal>
         { Reply::Begun(epoch) => Ok(epoch), Reply::Refused(why) => Err(why) }
 }

@@ -4,7 +4,7 @@ use super::{
     SimDirectory,
     clients::KEYS,
     laws::{Content, is_same_shard, key_slot},
-    links::End,
+    links::{End, Port},
     process::Thread,
 };
 use crate::{Fault, world::World};
@@ -32,9 +32,26 @@ impl World {
                 ports: addresses.map(|address| address.port()).collect(),
                 memory_mib: 1024,
                 policy,
+                has_bus: self.cache.layout.is_adoptable,
             };
             self.machines[machine].set_stores(stores);
         }
+    }
+
+    /// Gives the stores of a cache in the mode `auto` new buses, from their next start on, as the setting `manual` does.
+    pub fn add_buses(&mut self) {
+        self.cache.layout.is_adoptable = true;
+        self.cache.layout.auto.into_iter().for_each(|policy| self.set_cache_policy(policy));
+        for store in &mut self.cache.stores {
+            (store.nodes, store.nodes_cached) = Default::default();
+        }
+    }
+
+    /// Whether the map assigns the slots.
+    #[must_use]
+    pub fn is_auto(&self) -> bool {
+        self.shards().is_some_and(|view| !view.map.caches.is_empty())
+            || !self.cache.layout.has_bus()
     }
 
     /// Number of a store on its node.
@@ -50,8 +67,9 @@ impl World {
 
     /// Name of the store that has opened a connection through the peer port.
     pub(super) fn dialing_store(&self, link: u64) -> Option<StoreName> {
-        let End::Store(store) = self.cache.links.get(&link)?.ends[0] else { return None };
-        self.cache.layout.auto.and(self.cache.stores[store].name)
+        let link = self.cache.links.get(&link).filter(|link| link.port == Port::Peer)?;
+        let End::Store(store) = link.ends[0] else { return None };
+        self.cache.stores[store].name
     }
 
     pub(crate) fn pass_orders(&mut self, machine: usize, host: &Host) {
@@ -166,6 +184,7 @@ impl World {
         };
         (0..self.machines.len()).all(|machine| self.shards_at(machine).is_some_and(agrees))
             && newest.map.shards.values().all(is_whole)
+            && newest.map.switches.open().is_none()
             && newest.map.moves.open.is_empty()
             && newest.map.goals.resizing.is_empty()
     }

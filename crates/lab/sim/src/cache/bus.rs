@@ -2,7 +2,7 @@
 
 use super::{
     laws,
-    links::{End, Packet},
+    links::{End, Packet, Port},
     process::{StoreEvent, Thread},
 };
 use crate::world::{Tapped, World};
@@ -30,8 +30,10 @@ impl World {
             (Packet::Open, Some(id), _) => process.bus().step(now, BusInput::Opened(id)),
             (Packet::Open, None, Some(End::Store(peer))) if peer != store => {
                 let (peer, local) = (layout.address(peer).ip(), layout.address(store).ip());
-                let id = process.bus().accept(now, peer, local).expect("a store");
-                process.bus_links.insert(id, link);
+                match process.bus().accept(now, peer, local) {
+                    Ok(id) => drop(process.bus_links.insert(id, link)),
+                    Err(_) => self.send_packet_from(store, link, Packet::Close),
+                }
             }
             (Packet::Bytes(frame), Some(id), _) => {
                 let message = Message::decode(&frame).expect("own messages are valid");
@@ -69,7 +71,7 @@ impl World {
                     let link = self.dial_store(
                         End::Store(store),
                         self.cache.layout.store_at(address),
-                        true,
+                        Port::Bus,
                     );
                     self.process(store).bus_links.insert(id, link);
                 }

@@ -2,7 +2,7 @@
 
 use super::{
     CacheEvent,
-    links::{End, Packet},
+    links::{End, Packet, Port},
 };
 use crate::world::{QueuedEvent, World};
 use base::Duration;
@@ -79,7 +79,8 @@ impl World {
         let any = self.rng.below(self.cache.stores.len() as u64) as usize;
         let store = self.cache.clients[client].owners.get(&write.key).copied().unwrap_or(any);
         let known = self.cache.clients[client].links.get(&store).copied();
-        let link = known.unwrap_or_else(|| self.dial_store(End::Client(client), store, false));
+        let link =
+            known.unwrap_or_else(|| self.dial_store(End::Client(client), store, Port::Clients));
         self.cache.clients[client].links.insert(store, link);
         self.cache.clients[client].request = Some((write, link));
         self.cache.links.get_mut(&link).expect("it is open").write = Some(write);

@@ -155,7 +155,7 @@ impl World {
     /// Whether all stores run, agree on roles and slots, and serve clients.
     #[must_use]
     pub fn is_cache_settled(&self) -> bool {
-        if self.cache.layout.auto.is_some() {
+        if self.is_auto() {
             return self.are_shards_settled();
         }
         let view = |bus: &Bus| {
@@ -163,7 +163,7 @@ impl World {
                 .nodes()
                 .into_iter()
                 .map(|node| (node.id, node.primary, node.slots, node.config_epoch));
-            bus.info().cluster_ok.then(|| facts.collect::<Vec<_>>())
+            (bus.info().cluster_ok && bus.sealed().is_none()).then(|| facts.collect::<Vec<_>>())
         };
         let mut views =
             (0..self.cache.stores.len()).map(|store| self.read_bus(store, view).flatten());
@@ -173,7 +173,7 @@ impl World {
     /// The primary of a replica.
     #[must_use]
     pub fn primary_of(&self, store: usize) -> Option<usize> {
-        if self.cache.layout.auto.is_some() {
+        if self.is_auto() {
             return self.shard_primary(store).filter(|primary| *primary != store);
         }
         let primary = self.read_bus(store, |bus| bus.slot_map().primary)??;

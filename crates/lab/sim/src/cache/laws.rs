@@ -200,7 +200,8 @@ impl Laws {
         let owner = |key| map.owner("default", key_slot(key)).map(|(_, shard)| shard.lineage);
         let owners: Vec<_> = (0..KEYS).map(owner).collect();
         for it in self.acknowledged.values_mut() {
-            if self.owners.1.get(it.write.key).is_some_and(|old| *old != owners[it.write.key]) {
+            let old = self.owners.1.get(it.write.key).copied().flatten();
+            if old.zip(owners[it.write.key]).is_some_and(|(old, new)| old != new) {
                 it.stream.clear();
             }
         }

@@ -22,10 +22,19 @@ pub(super) enum End {
     },
 }
 
+/// The port at which a connection reaches a store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Port {
+    Clients,
+    Bus,
+    /// The peer port of its node.
+    Peer,
+}
+
 /// A connection. `ends[0]` has opened it.
 pub(super) struct Link {
     pub ends: [End; 2],
-    is_bus: bool,
+    pub port: Port,
     /// For each end, whether its process has ended.
     is_dead: [bool; 2],
     /// Last scheduled arrival at each end. Later packets must not arrive before it.
@@ -43,7 +52,7 @@ impl Link {
             return None;
         };
         let bytes = bytes.clone();
-        Some(if self.is_bus {
+        Some(if self.port == Port::Bus {
             TappedMessage::Bus { from, to, bytes }
         } else {
             TappedMessage::Replication { from, to, bytes }
@@ -53,11 +62,11 @@ impl Link {
 
 impl World {
     /// Opens a connection. `Packet::Open` or `Packet::Close` follows.
-    pub(super) fn dial_store(&mut self, from: End, store: usize, is_bus: bool) -> u64 {
+    pub(super) fn dial_store(&mut self, from: End, store: usize, port: Port) -> u64 {
         self.cache.links_opened += 1;
         let (id, ends) = (self.cache.links_opened, [from, End::Store(store)]);
         let link =
-            Link { ends, is_bus, is_dead: [false; 2], last_arrival: [self.now; 2], write: None };
+            Link { ends, port, is_dead: [false; 2], last_arrival: [self.now; 2], write: None };
         self.cache.links.insert(id, link);
         self.send_packet(id, 1, Packet::Open);
         id
@@ -100,7 +109,7 @@ impl World {
     }
 
     pub(super) fn deliver_packet(&mut self, id: u64, end: usize, packet: Packet) {
-        let Some(&Link { ends, is_bus, is_dead, .. }) = self.cache.links.get(&id) else { return };
+        let Some(&Link { ends, port, is_dead, .. }) = self.cache.links.get(&id) else { return };
         if is_dead[end] {
             return;
         }
@@ -117,7 +126,7 @@ impl World {
                     self.send_packet(id, 0, Packet::Open);
                 }
                 let process = self.process(store);
-                if is_bus {
+                if port == Port::Bus {
                     process.bus_inbox.push_back((id, packet));
                     return self.run_in(store, Thread::Bus, Duration::ZERO);
                 } else if end == 1 {

@@ -43,7 +43,7 @@ pub(super) struct SimStore {
 
 pub(super) struct Process {
     pub host: StoreHost,
-    /// `None` in the mode `auto`. The thread of the bus then passes `to_node` on.
+    /// `None` in the mode `auto`. The thread of the bus also passes `to_node` on.
     pub bus: Option<BusHost>,
     pub to_node: VecDeque<ToNode>,
     pub worker: Option<Box<DiskWorker>>,
@@ -161,17 +161,21 @@ impl World {
             NodeAddress { ip: Some(ip), port, plain_port: 0, bus_port: port + BUS_PORT_OFFSET };
         let settings =
             slots::Settings { node_timeout: NODE_TIMEOUT, ..slots::Settings::new(address) };
-        let file = NodesFile::parse(state.nodes_cached.as_bytes()).expect("own nodes file");
-        let bus = Bus::new(settings, Some(&file), now, self.rng.fork());
+        let text = Some(state.nodes_cached.as_bytes()).filter(|text| !text.is_empty());
+        let file = text.map(|text| NodesFile::parse(text).expect("own nodes file"));
+        let bus = Bus::new(settings, file.as_ref(), now, self.rng.fork());
         let allowed = vec!["10.0.0.0/8".parse().expect("a network")];
         BusHost::new(now.instant, bus, allowed, Waker::noop().clone())
     }
 
     fn new_process(&mut self, store: usize, now: Now) -> Process {
-        let bus = self.cache.layout.auto.is_none().then(|| self.new_bus(store, now));
+        let bus = self.cache.layout.has_bus().then(|| self.new_bus(store, now));
         let (layout, state) = (self.cache.layout, &self.cache.stores[store]);
         let port = layout.address(store).port();
-        let membership = bus.as_ref().map(|bus| Membership::Bus(bus.shared().clone()));
+        let membership = bus
+            .as_ref()
+            .zip(state.name)
+            .map(|(bus, name)| Membership::Bus(bus.shared().clone(), name));
         let membership = membership.or(state.name.map(Membership::Shards));
         let cpu_time = Rc::new(Cell::new(Duration::ZERO));
         let used = cpu_time.clone();
@@ -265,10 +269,14 @@ impl World {
         }
         match event {
             StoreEvent::Run(Thread::Store, _) => self.run_turn(store),
-            StoreEvent::Run(Thread::Bus, _) if self.cache.layout.auto.is_some() => {
-                self.pass_to_node(store)
+            StoreEvent::Run(Thread::Bus, _) => {
+                if self.process(store).bus.is_some() {
+                    self.run_bus(store);
+                }
+                if self.cache.layout.auto.is_some() {
+                    self.pass_to_node(store);
+                }
             }
-            StoreEvent::Run(Thread::Bus, _) => self.run_bus(store),
             StoreEvent::Run(Thread::Disk, _) => self.run_store_disk(store),
             StoreEvent::NodesSaved { text, sync } => self.save_nodes_file(store, text, sync),
             StoreEvent::Save(save) => self.continue_save(store, save),

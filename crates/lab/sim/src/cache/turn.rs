@@ -3,7 +3,7 @@
 use super::{
     Suspension,
     laws::Content,
-    links::{End, Packet},
+    links::{End, Packet, Port},
     process::{StoreEvent, Thread},
 };
 use crate::{Fault, Tapped, world::World};
@@ -52,7 +52,7 @@ impl World {
         let deadline = if has_input { Some(Instant::START) } else { process.host.deadline() };
         self.run_at(store, Thread::Store, deadline);
         // A command may have changed the bus.
-        if self.cache.layout.auto.is_none() {
+        if self.process(store).bus.is_some() {
             self.carry_out_bus(store);
         } else {
             self.tap.report(Tapped::StoreRan(store));
@@ -145,6 +145,7 @@ impl World {
     }
 
     fn carry_out_next(&mut self, store: usize, now: Instant) -> Option<()> {
+        let is_announced = self.cache.layout.auto.is_some();
         match self.process(store).host.poll(now)? {
             Output::Send(client, reply) => {
                 let bytes = reply.bytes().to_vec();
@@ -165,6 +166,7 @@ impl World {
                 let remote = request.address.parse().expect("an address");
                 self.ask_node(store, remote, Arrival::CacheAccount(request));
             }
+            Output::Node(_) if !is_announced => {}
             Output::Node(mail) => {
                 self.process(store).to_node.push_back(mail);
                 let delay = self.random_up_to(STEP_TIME_MAX);
@@ -205,6 +207,8 @@ impl World {
         if let Some(link) = self.process(store).primary.take() {
             self.send_packet(link, 1, Packet::Close);
         }
+        let port =
+            if let LinkRequest::ConnectStore(_) = request { Port::Peer } else { Port::Clients };
         let target = match request {
             LinkRequest::Close => return,
             LinkRequest::Connect(host, port) => Some(
@@ -214,8 +218,7 @@ impl World {
         };
         match target {
             Some(target) => {
-                self.process(store).primary =
-                    Some(self.dial_store(End::Store(store), target, false))
+                self.process(store).primary = Some(self.dial_store(End::Store(store), target, port))
             }
             None => self.process(store).primary_inbox.push_back(Packet::Close),
         }

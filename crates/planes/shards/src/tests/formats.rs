@@ -46,7 +46,7 @@ fn announcements_keep_their_encoding() {
     format.check(DIRECTORY, &all);
 }
 
-/// Each value is a map that consists of one row: the head, or a shard.
+/// Each value is a map that consists of one row: the head, a shard, or the switches.
 #[test]
 fn rows_keep_their_encoding() {
     let format: Format<Map> = Format {
@@ -54,7 +54,7 @@ fn rows_keep_their_encoding() {
         version_at: 0,
         encode: |map| {
             let index = map.shards.values().next().map_or(LogIndex(0), |shard| shard.version);
-            encode_row(map.rows_of(index, None).pop().unwrap())
+            encode_row(map.rows_of(index, &[]).pop().unwrap())
         },
         decode: |bytes| {
             let mut map = Map::default();
@@ -70,6 +70,9 @@ fn rows_keep_their_encoding() {
         ..Map::default()
     };
     let shard = |it: Shard| Map { shards: [(300, Arc::new(it))].into(), ..Map::default() };
+    let switches = |switches| Map { switches, ..Map::default() };
     let all = samples().into_iter().map(head).chain(samples().into_iter().map(shard));
+    let all =
+        all.chain(samples().into_iter().map(switches).filter(|it| it.switches.last.is_some()));
     format.check(DIRECTORY, &all.collect::<Vec<_>>());
 }

@@ -173,6 +173,7 @@ impl Store {
             return None;
         }
         let report = Report {
+            switch: None,
             run: self.run,
             order: self.order.0,
             key_state: match self.position() {

@@ -70,7 +70,7 @@ impl Meter {
         let nodes = (1..=nodes).map(|id| (NodeId(id), member.clone())).collect();
         let members = Members { nodes, voters: map.voters.all(), ..Members::default() };
         let mut plane = Shards::new(me, Settings { stores, expect: None }, Now::START, rng(0));
-        plane.adopt(map);
+        plane.take_map(map);
         let mut meter = Self { plane, now: Now::START.after(UPTIME), sent_bytes: 0 };
         meter.step(Input::Members(members));
         meter.step(Input::CaughtUp);

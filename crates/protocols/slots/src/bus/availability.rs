@@ -27,7 +27,8 @@ impl Bus {
     pub(super) fn update_availability(&mut self) {
         let now = self.now.instant;
         let is_primary = self.members.me().is_primary();
-        if is_primary && !self.availability.ok && now.since(self.started) < RESTART_DELAY {
+        let has_restarted = !self.is_reopened && now.since(self.started) < RESTART_DELAY;
+        if is_primary && !self.availability.ok && has_restarted {
             return;
         }
         let in_majority = self.members.has_majority();

@@ -96,6 +96,9 @@ impl Bus {
     /// # Errors
     /// If the present state does not allow the command. The command has changed nothing then.
     pub fn run(&mut self, now: Now, command: Command, keys: Keys) -> Result<bool, CommandError> {
+        if self.sealed.is_some() {
+            return Err(CommandError::Sealed);
+        }
         self.begin(now);
         let mut changed = true;
         let result = match command {

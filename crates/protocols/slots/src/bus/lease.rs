@@ -108,7 +108,10 @@ impl Bus {
     pub(super) fn needs_lease_ping(&self, id: StoreId) -> bool {
         let member = &self.members[id];
         let voters = self.members.me().is_voter() && member.is_voter();
-        voters && self.is_ping_due(member, self.settings.node_timeout / 5)
+        // All voters reopen at once, so their first answers are unconfirmed.
+        let is_urgent = self.is_reopened && self.awaits_lease;
+        let interval = if is_urgent { Duration::ZERO } else { self.settings.node_timeout / 5 };
+        voters && self.is_ping_due(member, interval)
     }
 
     /// Answers a ping. The flags of the answer decide whether it extends the write lease of the receiver.

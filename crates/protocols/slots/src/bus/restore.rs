@@ -79,6 +79,7 @@ impl Bus {
             current_epoch: self.current_epoch,
             last_vote_epoch: self.last_vote_epoch,
             open_votes: self.open_votes.saved(),
+            sealed: self.sealed,
         }
     }
 

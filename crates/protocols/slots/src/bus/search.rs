@@ -41,6 +41,9 @@ impl Bus {
 
     /// Looks for lost stores on these machines, at the bus ports that stores have had so far. Ends the previous search.
     pub fn search(&mut self, now: Now, machines: &[IpAddr]) {
+        if self.sealed.is_some() {
+            return;
+        }
         self.begin(now);
         for link in core::mem::take(&mut self.search.probes).into_keys() {
             self.disconnect(Some(link));

@@ -72,6 +72,10 @@ pub enum Output {
     PauseWrites(Instant),
     /// Accept writes again, after `PauseWrites`.
     ResumeWrites,
+    /// The bus is sealed, and gives no more instructions.
+    Sealed,
+    /// The bus decides about slots and role again.
+    Reopened,
     /// Send a message to the subscribers of this store.
     Publish {
         /// Channel and content.

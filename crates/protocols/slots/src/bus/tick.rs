@@ -17,6 +17,9 @@ impl Bus {
     pub fn tick(&mut self, now: Now) {
         self.begin(now);
         self.next_tick = now.instant.after(INTERVAL);
+        if self.sealed.is_some() {
+            return;
+        }
         self.ticks += 1;
         self.forgotten.retain(|_, end| now.instant < *end);
         self.count_voters();

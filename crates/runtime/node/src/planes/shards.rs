@@ -37,7 +37,9 @@ impl Plane for Shards {
             | Command::RemoveShard { .. }
             | Command::SetGoals(_)
             | Command::BeginMove { .. }
-            | Command::EndMove { .. } => PROTOCOL,
+            | Command::EndMove { .. }
+            | Command::BeginSwitch { .. }
+            | Command::EndSwitch { .. } => PROTOCOL,
         }
     }
 
@@ -154,7 +156,9 @@ fn journal_event(notice: &shards::Notice, names: &Names) -> Option<(Vec<ShardId>
         shards::Notice::Planned(ref step) => {
             (step.action.shards(), ShardEvent::Planned(step.describe(|node| names.of(node))))
         }
-        shards::Notice::PublicationsDropped(_) => return None,
+        shards::Notice::Adopted
+        | shards::Notice::Released
+        | shards::Notice::PublicationsDropped(_) => return None,
     })
 }
 
@@ -171,6 +175,8 @@ fn journal_cause(notice: &shards::Notice) -> journal::Cause {
         }
         shards::Notice::Waiting { .. }
         | shards::Notice::Planned(_)
+        | shards::Notice::Adopted
+        | shards::Notice::Released
         | shards::Notice::PublicationsDropped(_) => journal::Cause::Timer,
     }
 }

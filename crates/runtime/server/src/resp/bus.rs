@@ -3,6 +3,7 @@
 mod link;
 mod nodes_file;
 
+pub(crate) use nodes_file::NODES_FILE;
 pub(super) use nodes_file::NodesFileError;
 
 use super::{Mailbox, notices::NoticeLog};
@@ -148,6 +149,7 @@ impl BusTask {
         };
         let Some(count) = self.rejected.record() else { return };
         match refusal {
+            BusRefusal::Sealed => {}
             BusRefusal::NotAllowed => tracing::warn!(
                 %peer,
                 count,

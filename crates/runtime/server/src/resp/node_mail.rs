@@ -26,7 +26,7 @@ enum Request {
 /// The store's end.
 #[derive(Clone)]
 pub(crate) struct NodeMail {
-    pub(super) name: StoreName,
+    number: u8,
     host: Arc<Host>,
     requests: UnboundedSender<Request>,
     published: Budget,
@@ -41,7 +41,7 @@ impl NodeMail {
         number: u8,
     ) -> (Self, impl Future<Output = ()>) {
         let (requests, mut receiver) = unbounded_channel();
-        let (name, node) = (StoreName { node: host.id(), number }, host.clone());
+        let node = host.clone();
         let task = async move {
             let mut connection = JoinSet::new();
             while let Some(request) = receiver.recv().await {
@@ -60,7 +60,7 @@ impl NodeMail {
                 }
             }
         };
-        (Self { name, host, requests, published: Budget::new(host::PUBLISHED_BYTES_MAX) }, task)
+        (Self { number, host, requests, published: Budget::new(host::PUBLISHED_BYTES_MAX) }, task)
     }
 
     pub(super) fn send(&self, mail: ToNode) {
@@ -88,6 +88,6 @@ impl NodeMail {
     }
 
     pub(super) fn take(&self) -> Option<store::Input<'static>> {
-        self.host.take_store_mail(self.name.number)
+        self.host.take_store_mail(self.number)
     }
 }

@@ -106,9 +106,10 @@ pub(crate) struct StoreContext {
     /// Time for which the client of a closing connection may make no progress with the remaining output.
     pub(crate) close_timeout: base::Duration,
     pub(crate) metrics: Arc<CacheMetrics>,
+    pub(crate) name: shards::StoreName,
     /// `None` outside of the mode `manual`.
     pub(crate) cluster: Option<Arc<ClusterBus>>,
-    /// `None` unless the cache has a map.
+    /// `None` unless the map has the cache, or can adopt it.
     pub(crate) node: Option<NodeMail>,
     /// Whether the mode is `single`.
     pub(crate) is_single: bool,
@@ -364,9 +365,9 @@ fn create_store(context: &mut StoreContext) -> Option<StoreHost> {
         );
     }
     let (clock, connections_max) = (context.clock, context.permits.total_max);
-    let bus = context.cluster.clone().map(Membership::Bus);
+    let bus = context.cluster.clone().map(|bus| Membership::Bus(bus, context.name));
     let of_name = if context.is_single { Membership::Single } else { Membership::Shards };
-    let node = context.node.as_ref().map(|node| of_name(node.name));
+    let node = context.node.as_ref().map(|_| of_name(context.name));
     let setup = Setup {
         facts: context.facts.clone(),
         settings: context.settings.store,

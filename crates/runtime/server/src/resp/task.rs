@@ -58,7 +58,8 @@ pub(crate) struct CacheTask {
     /// Whether the store is a member of a Redis Cluster. It then runs regardless of the caches of
     /// other nodes.
     is_member: bool,
-    /// The way to the stores of other nodes, in the mode `auto`.
+    has_bus: bool,
+    /// The way to the stores of other nodes, if the map has the cache or can adopt it.
     peers: Option<PeerContext>,
     store: Option<RunningStore>,
     /// Mailbox of the running store, for requests of operators.
@@ -82,7 +83,7 @@ impl CacheTask {
         bus: BusSettings,
         peers: Option<PeerContext>,
     ) -> (Self, StoreAccess) {
-        let (address, is_member) = (listener.address, listener.bus.is_some() || peers.is_some());
+        let (address, has_bus) = (listener.address, listener.bus.is_some());
         let listener = Some(listener);
         let mailbox = watch::Sender::new(None);
         let (sender, restarts) = mpsc::channel(1);
@@ -95,7 +96,8 @@ impl CacheTask {
             context,
             settings,
             bus,
-            is_member,
+            is_member: has_bus || peers.is_some(),
+            has_bus,
             peers,
             store: None,
             mailbox,
@@ -162,7 +164,7 @@ impl CacheTask {
             Some(listener) => listener,
             None => CacheListener::bind(self.address)?,
         };
-        if self.is_member && self.peers.is_none() && listener.bus.is_none() {
+        if self.has_bus && listener.bus.is_none() {
             listener = listener.with_bus(self.bus.port)?;
         }
         let bus = listener.bus.take().map(|bus| self.prepare_bus(bus)).transpose()?;

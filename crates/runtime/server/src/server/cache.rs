@@ -14,6 +14,7 @@ use crate::{
     spawn::spawn,
     tls::acceptor::ClientTls,
 };
+use shards::StoreName;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 use store::Facts;
 use tokio::{sync::watch, task::JoinHandle};
@@ -52,7 +53,7 @@ impl RunningServer {
             let context = self.store_context(number, address.port(), settings, tls, permits);
             let (state, metrics) = (context.state.subscribe(), context.metrics.clone());
             let bus = settings.cache.bus.of_store(number);
-            let peers = settings.cache.has_map().then(|| peers.clone());
+            let peers = self.host.has_stores().then(|| peers.clone());
             let (task, access) =
                 CacheTask::new(number, listener, context, store_settings.clone(), bus, peers);
             stores.push(access);
@@ -97,6 +98,7 @@ impl RunningServer {
             permits: permits.clone(),
             close_timeout: settings.limits.close_timeout,
             metrics: Arc::default(),
+            name: StoreName { node: self.host.id(), number: number.get() },
             cluster: None,
             node: None,
             is_single: settings.cache.shards.policy.is_single,

@@ -107,7 +107,7 @@ pub struct CacheSettings {
     pub is_optional: bool,
     /// Settings of the cluster bus. `CacheCluster::Auto` uses only the announced addresses.
     pub bus: BusSettings,
-    /// Only used if [`Self::has_map`].
+    /// Only used if [`Self::has_map`], or after an adoption.
     pub shards: ShardSettings,
 }
 
@@ -163,17 +163,13 @@ fn check_effect(mode: CacheCluster, flags: &Flags) -> Result<(), SettingsError> 
         let (section, key) = row.key();
         Some(format!("{section}.{key}"))
     };
-    let has_map = has_map(mode, flags.cache_replicas.unwrap_or(0));
+    // The map can adopt a cache in the mode `manual`.
+    let is_manual = mode == CacheCluster::Manual;
+    let has_map = is_manual || has_map(mode, flags.cache_replicas.unwrap_or(0));
     let rules = [
-        (Needs::RedisCluster, mode == CacheCluster::Manual, "manual"),
-        (Needs::Auto, mode == CacheCluster::Auto, "auto"),
-        (Needs::Replicas, has_map || mode == CacheCluster::Single, "single or auto"),
-        (Needs::Map, has_map, "auto, or single with replicas"),
-        (
-            Needs::Shards,
-            has_map || mode == CacheCluster::Manual,
-            "auto, manual, or single with replicas",
-        ),
+        (Needs::RedisCluster, is_manual, "manual"),
+        (Needs::Auto, is_manual || mode == CacheCluster::Auto, "auto"),
+        (Needs::Shards, has_map, "auto, manual, or single with replicas"),
         (Needs::Cache, mode != CacheCluster::Off, "single, auto or manual"),
     ];
     let mut broken = rules.into_iter().filter(|(_, has_effect, _)| !has_effect);
@@ -258,7 +254,6 @@ mod tests {
             ("[listen]\nredis = '127.0.0.1:6379'", "listen.redis"),
             ("[cache]\ncluster = 'single'\nbus_allow = ['10.0.0.0/8']", "cache.bus_allow"),
             ("[cache]\ncluster = 'single'\nzone = 'a'", "cache.zone"),
-            ("[cache]\ncluster = 'manual'\nreplicas = 1", "cache.replicas"),
             ("[cache]\ncluster = 'single'\nannounce_ip = '10.0.0.1'", "cache.announce_ip"),
         ] {
             let error = resolve(text).expect_err(text);

@@ -10,10 +10,6 @@ pub(super) const SECTIONS: [&str; 6] = ["listen", "cache", "dns", "tls", "log", 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Needs {
     Cache,
-    /// `single` or `auto`.
-    Replicas,
-    /// `auto`, or `single` with replicas.
-    Map,
     /// Like `Map`, or `manual`.
     Shards,
     RedisCluster,

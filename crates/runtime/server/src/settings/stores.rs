@@ -4,6 +4,7 @@ use super::{
     SettingsError,
     cache::{CacheCluster, CacheSettings},
 };
+use slots::NodesFile;
 use std::{
     fmt,
     path::{Path, PathBuf},
@@ -45,7 +46,7 @@ impl fmt::Display for StoreNumber {
 
 /// # Errors
 /// If the number of stores conflicts with other settings, or if the data directory has files of
-/// more stores than are configured.
+/// more stores than are configured, or of another mode.
 pub(super) fn check(cache: &CacheSettings, data: Option<&Path>) -> Result<(), SettingsError> {
     let invalid = |problem| Err(SettingsError::Value { name: "cache-stores", problem });
     let CacheSettings { stores, bus, .. } = cache;
@@ -75,7 +76,22 @@ pub(super) fn check(cache: &CacheSettings, data: Option<&Path>) -> Result<(), Se
             directory.display()
         ));
     }
+    let directories =
+        data.into_iter().flat_map(|data| StoreNumber::all(*stores).map(|it| it.directory(data)));
+    let mut nodes_files = directories.map(|directory| directory.join(crate::resp::NODES_FILE));
+    if let Some(path) = nodes_files.find(|path| cache.has_map() && is_in_redis_cluster(path)) {
+        let problem = format!(
+            "{} belongs to a Redis Cluster, whose keys this mode would not keep: choose manual, and run `trine cache adopt`",
+            path.display()
+        );
+        return Err(SettingsError::Value { name: "cache-cluster", problem });
+    }
     Ok(())
+}
+
+fn is_in_redis_cluster(nodes_file: &Path) -> bool {
+    let file = files::read_unlinked(nodes_file).ok().and_then(|it| NodesFile::parse(&it).ok());
+    file.is_some_and(|it| it.sealed.is_none() && it.nodes.iter().any(|node| !node.slots.is_empty()))
 }
 
 /// Finds the highest-numbered store above `stores` that still has files in the data directory.

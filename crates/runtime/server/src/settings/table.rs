@@ -66,19 +66,19 @@ settings! {
     /// Run this many stores, each with a thread and a port; several need the mode auto or manual
     cache_stores: u16, flag "COUNT", shown "1; with auto: 2", needs Cache;
     /// Keep this many replicas of each shard, on other nodes
-    cache_replicas: u8, flag "COUNT", shown "1; with single: 0", needs Replicas;
+    cache_replicas: u8, flag "COUNT", shown "1; with single: 0", needs Cache;
     /// Choose who must have a write to the cache before it is acknowledged
-    cache_acks: CacheAcks = "primary", flag "WHO", needs Map;
+    cache_acks: CacheAcks = "primary", flag "WHO", needs Shards;
     /// Choose what the cache evens out by moving slots
     cache_balance: CacheBalance = "load", flag "WHAT", needs Auto;
     /// Keep the stores of a shard apart from other nodes of this zone
-    cache_zone: String, flag "NAME", needs Map;
+    cache_zone: String, flag "NAME", needs Shards;
     /// Form one cache with the nodes that have the same name here
     #[arg(skip)]
-    cache_name: String = "default", needs Map;
+    cache_name: String = "default", needs Shards;
     /// Give the places of a node to spare stores after it has been down for this time
     #[arg(skip)]
-    cache_replace_after: String = "10m", needs Map;
+    cache_replace_after: String = "10m", needs Shards;
     /// Suspect another store of a Redis Cluster after this time without an answer
     cache_node_timeout: String = "15s", flag "TIME", needs RedisCluster;
     /// Choose when writes to the cache become durable

@@ -9,7 +9,8 @@ use crate::{
 };
 use access::{Action, Resource};
 use api_types::{
-    CachePlan, CacheShards, ShardChange, ShardFailover, ShardPromotion, SlotMoveStart, store_name,
+    CachePlan, CacheShards, CacheSwitches, ShardChange, ShardFailover, ShardPromotion,
+    SlotMoveStart, store_name,
 };
 use edge::{Right, Unavailable, ask};
 use shards::{Epoch, Refusal, SLOTS, ShardId, StoreName, View};
@@ -76,6 +77,30 @@ fn drain(name: String, is_draining: bool) -> Plan {
             show_map(cx, "the drain has not changed", it)
         })
     })
+}
+
+pub(crate) fn adopt(_: &mut HttpRequest) -> Result<Plan, Problem> {
+    Ok(switch(true))
+}
+
+pub(crate) fn release(_: &mut HttpRequest) -> Result<Plan, Problem> {
+    Ok(switch(false))
+}
+
+/// The response has the version from before the switch, even if that has already ended.
+fn switch(is_adoption: bool) -> Plan {
+    Plan::new(Right::To(Action::Write, Resource::Server), move |_| {
+        Step::ask(ask::shards::Switch { is_adoption }, |_, answer| {
+            let version = answer.map_err(|why| refusal("the mode has not changed", why))?.0;
+            json(&CacheSwitches { version, last: None })
+        })
+    })
+}
+
+pub(crate) fn switches(_: &mut HttpRequest) -> Result<Plan, Problem> {
+    Ok(Plan::new(Right::To(Action::Read, Resource::Server), |cx| {
+        json(&CacheSwitches::of(&cx.views.shards().map, &cx.names()))
+    }))
 }
 
 /// Answers a request whose effect the map will show.
@@ -170,6 +195,11 @@ fn refusal(what: &str, why: Refusal) -> Problem {
         Refusal::Failed(_) => {
             "wait for its failover; `trine cluster warnings` shows what prevents it"
         }
+        Refusal::NoStores => "send the command to a node of the cache",
+        Refusal::SameMode => "`trine cache info` shows the cache",
+        Refusal::Changing => "repeat the command when `trine cache plan` shows no step",
+        Refusal::NoBus => "restart the nodes with it, one at a time; that does not change the mode",
+        Refusal::NodeDown => "start or remove it; `trine cluster members` shows it",
         Refusal::Retiring(_) => "choose another shard",
         Refusal::TooFewNodes => "add a node first",
         Refusal::NoSuccessor(_) | Refusal::Unreplicated(_) => {

@@ -19,6 +19,9 @@ pub enum CommandError {
     /// `REPLICAS` with the id of a replica.
     #[error("The specified node is not a master")]
     NotPrimary,
+    /// Any command while the bus is sealed. Redis has no such error.
+    #[error("The cache is changing its mode: see `trine cache shards`")]
+    Sealed,
     /// `FORGET` with the id of this store.
     #[error("I tried hard but I can't forget myself...")]
     ForgetMyself,

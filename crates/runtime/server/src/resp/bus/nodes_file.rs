@@ -9,7 +9,7 @@ use std::{
 };
 
 /// File name within the directory of the store, the same as in Redis.
-const NAME: &str = "nodes.conf";
+pub(crate) const NODES_FILE: &str = "nodes.conf";
 /// Interval at which a failed write is repeated.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -29,7 +29,7 @@ pub(super) struct NodesFileOnDisk {
 
 impl NodesFileOnDisk {
     pub(super) fn open(directory: &Path) -> Result<Self, NodesFileError> {
-        let path = directory.join(NAME);
+        let path = directory.join(NODES_FILE);
         let content = match files::read_unlinked(&path) {
             Ok(text) => Some(
                 NodesFile::parse(&text)

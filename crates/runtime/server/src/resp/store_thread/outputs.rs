@@ -44,7 +44,11 @@ impl Loop {
                 // These fail only when the server stops, or when the operator has given up.
                 Output::Account(request) => drop(self.requests.accounts.send(request)),
                 Output::Migrate(request) => drop(self.requests.migrations.send(request)),
-                Output::Node(mail) => self.context.node.as_ref().expect("it has orders").send(mail),
+                Output::Node(mail) => {
+                    if let Some(node) = &self.context.node {
+                        node.send(mail);
+                    }
+                }
                 Output::Answer(id, reply) => {
                     if let Some(operator) = self.operators.remove(&id) {
                         drop(operator.send(reply));

@@ -28,6 +28,7 @@ fn context(server: &RunningServer) -> StoreContext {
         permits: ConnectionPermits::new(&Limits::default()),
         close_timeout: Limits::default().close_timeout,
         metrics: Arc::default(),
+        name: shards::StoreName { node: base::NodeId(1), number: 1 },
         cluster: None,
         node: None,
         is_single: false,

@@ -1,0 +1,315 @@
+//! The store's part in a [`shards::Switch`] between its bus and the map. The keys stay in memory, and replicas continue
+//! their stream.
+//!
+//! ```text
+//!  Bus ─ adoption opens ─► Sealing ─ nodes file ─► Sealed ─ no reply waits ─► Map
+//!   ▲                                                                          │
+//!   └──────── nodes file ─ Reopening ◄─ adoption cancelled, or cache released ─┘
+//! ```
+//!
+//! The nodes file decides where a restarted store begins: with a sealed bus, it serves nothing until its node has a current map.
+
+use super::{
+    Authority, ClusterBus, ClusterView,
+    shard::{LEASE_WAIT, ShardMember, run_of},
+};
+use crate::{
+    Store,
+    pause::{Pause, PauseSource},
+    state::StoreState,
+};
+use base::{Instant, LogIndex};
+use shards::{BusMember, Consent, Mode, Order, Position, Report, StoreName, Switch, Veto};
+use slots::{Bus, NodeDescription, NodeFlags, SlotSet};
+use std::{mem, sync::Arc};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    Bus,
+    Sealing,
+    Sealed,
+    /// With the time at which the store has left its bus, if that was in this run.
+    Map(Option<Instant>),
+    Reopening {
+        is_released: bool,
+    },
+}
+
+/// A store that has a bus, whether or not it follows it.
+pub(crate) struct Switcher {
+    bus: Arc<ClusterBus>,
+    name: StoreName,
+    stage: Stage,
+    is_loaded: bool,
+    /// Whether the store has obeyed the newest order.
+    has_map: bool,
+    /// The newest order of the node.
+    order: Option<Order>,
+    wants_report: bool,
+    answer: Option<Answer>,
+}
+
+struct Answer {
+    switch: LogIndex,
+    result: Result<Consent, Veto>,
+    /// Position of the log that must be durable before the answer leaves.
+    awaited: Option<u64>,
+}
+
+impl Switcher {
+    pub fn new(bus: Arc<ClusterBus>, name: StoreName) -> Self {
+        let stage = if bus.read(Bus::sealed).is_some() { Stage::Map(None) } else { Stage::Bus };
+        Self {
+            bus,
+            name,
+            stage,
+            is_loaded: false,
+            has_map: false,
+            order: None,
+            wants_report: true,
+            answer: None,
+        }
+    }
+
+    /// The bus, if the store follows it.
+    pub fn open_bus(&self) -> Option<&Arc<ClusterBus>> {
+        (self.stage == Stage::Bus).then_some(&self.bus)
+    }
+
+    /// The open switch that this store has not answered yet.
+    fn question(&self) -> Option<&Switch> {
+        let order = self.order.as_ref().filter(|it| it.mode.is_some() && self.answer.is_none())?;
+        order.view.map.switches.open().filter(|switch| switch.stores.contains(&self.name))
+    }
+
+    /// The answer for the reports of the store.
+    pub fn answer(&self) -> Option<Box<(LogIndex, Result<Consent, Veto>)>> {
+        let answer = self.answer.as_ref().filter(|answer| answer.awaited.is_none())?;
+        Some(Box::new((answer.switch, answer.result.clone())))
+    }
+
+    /// Keeps an order. Returns whether its map and duty apply.
+    pub fn take_order(&mut self, order: &Order, now: Instant) -> bool {
+        let map = &order.view.map;
+        self.answer.take_if(|it| map.switches.open().is_none_or(|open| open.id != it.switch));
+        (self.order, self.wants_report) = (Some(order.clone()), true);
+        let Stage::Map(since) = self.stage else { return false };
+        // The slot map of the bus is better than one that lacks the owners of some slots.
+        let is_early = order.mode == Some(Mode::Auto)
+            && !self.has_map
+            && since.is_some_and(|since| now.since(since) < LEASE_WAIT)
+            && map.shards.values().any(|shard| shard.primary.is_none());
+        self.has_map = !is_early && !matches!(order.mode, Some(Mode::Manual | Mode::Adopting));
+        self.has_map
+    }
+
+    /// Whether the bus has never been part of a cluster.
+    fn is_unused(&self) -> bool {
+        matches!(&self.bus.read(Bus::nodes)[..], [alone] if alone.slots.is_empty())
+    }
+
+    fn myself(&self) -> NodeDescription {
+        let mut nodes = self.bus.read(Bus::nodes).into_iter();
+        nodes.find(|node| node.flags.any(NodeFlags::MYSELF)).expect("a bus knows its store")
+    }
+
+    /// Checked before the bus is sealed, so that a hopeless adoption disturbs no client.
+    fn check_bus(&self, switch: &Switch) -> Result<(), Veto> {
+        let (nodes, info) = self.bus.read(|bus| (bus.nodes(), bus.info()));
+        let (members, stores) = (nodes.len() as u32, switch.stores.len() as u32);
+        if members != stores {
+            return Err(Veto::OtherMembers { members, stores });
+        }
+        if !info.cluster_ok
+            || nodes.iter().any(|node| node.flags.any(NodeFlags::PFAIL | NodeFlags::FAIL))
+        {
+            return Err(Veto::Unhealthy);
+        }
+        let is_moving = nodes.iter().any(|it| !it.migrating.is_empty() || !it.importing.is_empty());
+        if is_moving { Err(Veto::Migrating) } else { Ok(()) }
+    }
+
+    /// The nodes file of a release that has followed the seal.
+    fn released_file(&self) -> Option<slots::NodesFile> {
+        let (id, sealed) = self.bus.read(|bus| (bus.id(), bus.sealed()));
+        let releases = self.order.as_ref()?.view.map.switches.released.values();
+        releases.filter(|it| Some(it.index.0) > sealed).find_map(|it| it.nodes_file(id))
+    }
+}
+
+impl StoreState {
+    pub fn switcher(&self) -> Option<&Switcher> {
+        self.cluster.as_ref()?.switcher.as_deref()
+    }
+
+    pub(super) fn switcher_mut(&mut self) -> Option<&mut Switcher> {
+        self.cluster.as_mut()?.switcher.as_deref_mut()
+    }
+
+    /// Called when the files are read. Keys with a position belong to the map, so a new bus must not claim their slots.
+    pub fn choose_authority(&mut self, position: Option<Position>) -> Option<()> {
+        let (now, switcher) = (self.now, self.switcher_mut()?);
+        switcher.is_loaded = true;
+        position.filter(|_| switcher.stage == Stage::Bus && switcher.is_unused())?;
+        switcher.bus.change(|bus| bus.seal(now, 0));
+        self.follow_map(None)
+    }
+
+    /// Keeps the slot map of the bus for redirects, but without its lease.
+    fn follow_map(&mut self, since: Option<Instant>) -> Option<()> {
+        let member = self.cluster.as_mut()?;
+        let switcher = member.switcher.as_mut()?;
+        switcher.stage = Stage::Map(since);
+        member.authority =
+            Authority::Node(Box::new(ShardMember::new(switcher.name, &self.facts.run_id)));
+        member.view = ClusterView::of_map(member.view.map.clone(), member.view.number);
+        (member.primary, member.next_role, member.lost_slots) = Default::default();
+        Some(())
+    }
+
+    pub(super) fn note_seal(&mut self) {
+        if let Some(switcher) = self.switcher_mut().filter(|it| it.stage == Stage::Sealing) {
+            switcher.stage = Stage::Sealed;
+            let pause = Pause { until: Instant::from_nanos(u64::MAX), only_writes: true };
+            self.set_pause(PauseSource::Failover, Some(pause));
+        }
+    }
+
+    /// The report of a store that follows its bus, if one is due. It has no position, so it wins no election.
+    pub(super) fn take_bus_report(&mut self) -> Option<Report> {
+        let switcher = self.cluster.as_mut()?.switcher.as_mut()?;
+        mem::take(&mut switcher.wants_report).then(|| Report {
+            run: run_of(&self.facts.run_id),
+            order: switcher.order.as_ref().map_or(0, |order| order.number),
+            switch: switcher.answer(),
+            ..Report::default()
+        })
+    }
+
+    fn consent(&self, switcher: &Switcher, switch: &Switch) -> Result<Consent, Veto> {
+        let NodeDescription { id, mut address, hostname, primary, mut slots, .. } =
+            switcher.myself();
+        if switch.is_adoption && switcher.stage == Stage::Map(None) {
+            return Err(Veto::Restarted);
+        } else if switch.is_adoption {
+            switcher.check_bus(switch)?;
+        } else if let Some(shard) = self.shard() {
+            if self.facts.login && !self.replication.has_login() {
+                return Err(Veto::NoLogin);
+            }
+            let ip = |store: &StoreName| shard.topology.node(*store).address.ip;
+            let refused = switch.stores.iter().filter_map(ip).find(|ip| !switcher.bus.allows(*ip));
+            refused.map_or(Ok(()), |ip| Err(Veto::NotAllowed(ip)))?;
+            address.ip = ip(&switcher.name);
+            slots =
+                shard.leading().and(shard.shard()).map(|(_, it)| it.slot_set()).unwrap_or_default();
+        }
+        let member = BusMember {
+            id: id.to_bytes(),
+            ip: address.ip,
+            ports: (address.port, address.bus_port),
+            hostname,
+            primary: primary.map(slots::StoreId::to_bytes),
+            slots: slots.ranges().collect(),
+        };
+        Ok(Consent { member, position: self.position() })
+    }
+}
+
+impl Store {
+    /// Whether the next step of a switch is due, as soon as no reply waits.
+    pub(crate) fn awaits_quiet(&self) -> bool {
+        let is_due = |it: &Switcher| {
+            it.stage == Stage::Sealed
+                || matches!(it.stage, Stage::Map(_)) && it.is_loaded && it.question().is_some()
+        };
+        self.state.switcher().is_some_and(is_due)
+            && !self.is_running_script()
+            && self.state.migration.is_none()
+            && self.state.cluster.as_ref().is_some_and(|member| !member.has_unconfirmed())
+    }
+
+    /// Takes the next step towards the mode of the last order. Called before the log of a turn is written.
+    pub(crate) fn advance_switch(&mut self, holds_replies: bool) -> Option<()> {
+        let (now, is_empty) = (self.state.now, self.state.keyspace.is_empty());
+        let is_quiet = !holds_replies && self.awaits_quiet();
+        let switcher = self.state.switcher_mut().filter(|switcher| switcher.is_loaded)?;
+        let (mode, version) = switcher.order.as_ref().map(|it| (it.mode, it.view.map.version))?;
+        match (switcher.stage, mode?) {
+            (Stage::Bus, Mode::Adopting) => {
+                if let Err(veto) = switcher.check_bus(switcher.question()?) {
+                    switcher.answer =
+                        Some(Answer { switch: version, result: Err(veto), awaited: Some(0) });
+                    return None;
+                }
+            }
+            // A new store joins a cache that is adopted already.
+            (Stage::Bus, Mode::Auto | Mode::Releasing) if is_empty && switcher.is_unused() => {}
+            (Stage::Sealed, _) if is_quiet => return self.leave_bus(),
+            (Stage::Map(_), mode @ (Mode::Manual | Mode::Adopting)) => {
+                let file = switcher.released_file();
+                return (mode == Mode::Manual || file.is_some()).then(|| {
+                    switcher.stage = Stage::Reopening { is_released: file.is_some() };
+                    switcher.bus.change(|bus| bus.reopen(now, file));
+                });
+            }
+            _ => return None,
+        }
+        switcher.stage = Stage::Sealing;
+        switcher.bus.change(|bus| bus.seal(now, version.0));
+        Some(())
+    }
+
+    fn leave_bus(&mut self) -> Option<()> {
+        self.state.follow_map(Some(self.state.now.instant))?;
+        self.state.continue_bus_stream();
+        self.obey_node(self.state.switcher()?.order.clone()?);
+        self.advance_switch(false)
+    }
+
+    pub(super) fn return_to_bus(&mut self, view: Arc<ClusterView>) -> Option<()> {
+        let member = self.state.cluster.as_mut()?;
+        let switcher = member.switcher.as_mut()?;
+        let Stage::Reopening { is_released } = switcher.stage else { return None };
+        switcher.stage = Stage::Bus;
+        (member.authority, member.view) = (Authority::Bus(switcher.bus.clone()), view.clone());
+        if is_released && view.map.primary.is_none() {
+            member.lose_slots(&self.state.keyspace.foreign_slots());
+        }
+        self.state.keyspace.own_slots(&SlotSet::all());
+        self.state.replication.asked_offset = None;
+        self.state.set_pause(PauseSource::Lease, None);
+        let pause = Pause { until: self.state.now.instant.after(LEASE_WAIT), only_writes: true };
+        self.state.set_pause(PauseSource::Failover, view.map.has_slots().then_some(pause));
+        self.state.change_role(view.map.primary.map(|_| super::shard::NO_PRIMARY));
+        if !is_released && self.state.switcher()?.is_unused() {
+            self.state.adopt_slots();
+        }
+        self.follow_slot_map(view);
+        Some(())
+    }
+
+    /// Answers the open switch. Called after the log of a turn is written. `sync` makes it durable, and returns its end.
+    pub(crate) fn answer_switch(
+        &mut self,
+        holds_replies: bool,
+        sync: impl FnOnce() -> u64,
+    ) -> Option<()> {
+        let switcher = self.state.switcher().filter(|_| !holds_replies && self.awaits_quiet())?;
+        let switch = switcher.question()?;
+        let result = self.state.consent(switcher, switch);
+        let end = if result.as_ref().is_ok_and(|it| it.position.is_some()) { sync() } else { 0 };
+        let answer = Answer { switch: switch.id, result, awaited: Some(end) };
+        self.state.switcher_mut()?.answer = Some(answer);
+        Some(())
+    }
+
+    /// Reports the answer if the log is durable far enough.
+    pub(crate) fn confirm_switch(&mut self, durable: u64) -> Option<()> {
+        let switcher = self.state.switcher_mut()?;
+        switcher.answer.as_mut()?.awaited.take_if(|end| *end <= durable)?;
+        switcher.wants_report = true;
+        self.state.shard_mut()?.wants_report = true;
+        Some(())
+    }
+}

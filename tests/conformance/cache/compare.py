@@ -100,7 +100,7 @@ def compare(ours, theirs, protocol, seed):
 def main(binary, *seeds):
     with tempfile.TemporaryDirectory() as scratch:
         trine, ours = start_ours(f"{scratch}/data", scratch)
-        other, theirs = start_theirs(binary, scratch, scratch, "--databases", "1")
+        other, theirs = start_theirs(binary, scratch, scratch)
         try:
             results = [compare(ours, theirs, protocol, int(seed)) for seed in seeds or [1] for protocol in (2, 3)]
         finally:

@@ -35,6 +35,11 @@ pub enum Error {
          move the keys with `trine backup`"
     )]
     Unmarked,
+    /// The caller has only database 0, but the files have keys in this one.
+    #[error(
+        "its files have keys in database {0}, and a sharded cache has only database 0: start the mode single, and move or delete them"
+    )]
+    OtherDatabase(keyspace::Database),
     /// An RDB snapshot is damaged, or contains something that the cache does not support.
     #[error("{file}: {source}")]
     Keys {

@@ -1,6 +1,7 @@
 //! The client that sends a command.
 
 use crate::{
+    databases::Database,
     reply::{Protocol, ReplyRoom},
     rights::Rights,
 };
@@ -39,6 +40,8 @@ impl Use {
 pub struct Caller {
     /// Connection that sent the command.
     pub client: ClientId,
+    /// The database that the client has selected.
+    pub database: Database,
     /// Protocol version for the reply.
     pub protocol: Protocol,
     /// Rights of the user. They are checked for each key when the command runs, also in transactions and scripts.
@@ -64,6 +67,7 @@ impl Caller {
     pub fn new(client: ClientId, rights: Arc<Rights>) -> Self {
         Self {
             client,
+            database: Database::FIRST,
             protocol: Protocol::V2,
             rights,
             may_wait: false,

@@ -126,7 +126,7 @@ impl Keyspace {
     /// Number of keys that have an expiry.
     #[must_use]
     pub fn expiring(&self) -> usize {
-        self.keys.expiring()
+        self.key_maps().map(|(_, keys)| keys.expiring()).sum()
     }
 
     /// Returns the memory limit, if there is one, and the eviction policy.
@@ -229,17 +229,26 @@ impl Keyspace {
 
     /// Evicts one key. Returns false if there is no key that the policy may evict.
     fn evict(&mut self) -> bool {
-        let Some(key) = self.choose_victim() else { return false };
+        let mut least = None;
+        self.in_all_databases(|keyspace| {
+            let victim = keyspace.choose_victim().map(|it| (it, keyspace.databases.selected));
+            least = least.take().into_iter().chain(victim).min();
+        });
+        let Some(((_, key), database)) = least else { return false };
         self.evicted_keys += 1;
-        self.remove_unasked(self.locate(&key), &key, Class::Evicted, "evicted")
+        self.in_database(database, |it| {
+            it.remove_unasked(it.locate(&key), &key, Class::Evicted, "evicted")
+        })
     }
 
-    fn choose_victim(&mut self) -> Option<Box<[u8]>> {
+    /// A key of the selected database, with its rank.
+    fn choose_victim(&mut self) -> Option<(u64, Box<[u8]>)> {
         let mut least: Option<(u64, Box<[u8]>)> = None;
         let mut compared = 0;
         for _ in 0..COMPARED_SEGMENTS {
             let (_, segment) = match self.eviction {
                 NoEviction => None,
+                policy if policy.needs_expiry() && self.keys.expiring() == 0 => None,
                 policy if policy.needs_expiry() => self.keys.random_expiring_segment(&mut self.rng),
                 _ => self.keys.random_segment(&mut self.rng),
             }?;
@@ -255,6 +264,6 @@ impl Keyspace {
                 break;
             }
         }
-        least.map(|(_, key)| key)
+        least
     }
 }

@@ -4,12 +4,12 @@
 //! event loop. A short pause separates two sweeps.
 
 use crate::{
-    key_map::{Cursor, KeyLocation},
+    key_map::{Cursor, KeyLocation, KeyMap},
     keyspace::Keyspace,
     observers::Class,
     segment::NEVER,
 };
-use base::{Duration, Instant};
+use base::{Duration, Instant, Now};
 
 /// Pause between two sweeps. Under normal load, expired keys are removed with at most this delay.
 const REST: Duration = Duration::from_millis(100);
@@ -26,6 +26,21 @@ pub(crate) struct Sweep {
     rest_until: Instant,
     /// Value of the store's change counter in the previous turn.
     changes: u64,
+}
+
+impl Sweep {
+    /// Forgets its place, because the keys are gone.
+    pub fn restart(&mut self) {
+        (self.at, self.slot) = (None, 0);
+    }
+
+    fn deadline(&self, keys: &KeyMap, now: Now) -> Option<Instant> {
+        if self.at.is_some() || self.slot > 0 {
+            return Some(now.instant);
+        }
+        let wait = Duration::from_millis(keys.next_expiry().saturating_sub(now.unix_ms));
+        (keys.next_expiry() != NEVER).then(|| now.instant.after(wait).max(self.rest_until))
+    }
 }
 
 impl Keyspace {
@@ -96,12 +111,9 @@ impl Keyspace {
         if self.is_replica {
             return None;
         }
-        if self.sweep.at.is_some() || self.sweep.slot > 0 {
-            return Some(self.now.instant);
-        }
-        let next = self.keys.next_expiry();
-        let wait = Duration::from_millis(next.saturating_sub(self.now.unix_ms));
-        (next != NEVER).then(|| self.now.instant.after(wait).max(self.sweep.rest_until))
+        let others =
+            self.databases.others().filter_map(|(_, keys, sweep)| sweep.deadline(keys, self.now));
+        others.chain(self.sweep.deadline(&self.keys, self.now)).min()
     }
 
     /// Removes some expired keys. The work per turn grows with the number of changes since the last turn,

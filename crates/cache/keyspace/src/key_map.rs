@@ -53,7 +53,7 @@ pub(crate) struct KeyMap {
 }
 
 /// Memory of a keyspace without keys.
-const EMPTY_SIZE: usize = SLOTS * (size_of::<Table<Value>>() + size_of::<u64>());
+pub(crate) const EMPTY_SIZE: usize = SLOTS * (size_of::<Table<Value>>() + size_of::<u64>());
 
 fn empty_groups() -> Vec<Group> {
     let group = || Group { tables: Arc::new(vec![Table::default(); GROUP]), len: 0 };
@@ -62,12 +62,16 @@ fn empty_groups() -> Vec<Group> {
 
 impl KeyMap {
     pub fn new(rng: &mut Rng) -> Self {
+        Self::with_hasher(KeyHasher::new(rng))
+    }
+
+    pub fn with_hasher(hasher: KeyHasher) -> Self {
         Self {
             groups: empty_groups(),
             earliest_expiry: vec![NEVER; SLOTS],
             next_expiry: NEVER,
             foreign: SlotSet::default(),
-            hasher: KeyHasher::new(rng),
+            hasher,
             len: 0,
             expiring: 0,
             heap_size: EMPTY_SIZE,

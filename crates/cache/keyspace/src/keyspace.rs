@@ -6,6 +6,7 @@ use crate::{
     call::Call,
     client::{Caller, ClientId},
     command::Command,
+    databases::Databases,
     error::CommandError,
     eviction::EvictionPolicy,
     expiry::Sweep,
@@ -27,7 +28,9 @@ const FREED_PARTS: usize = 64;
 
 /// Keys and values of one thread, and the commands that use them.
 pub struct Keyspace {
+    /// The keys of the selected database.
     pub(crate) keys: KeyMap,
+    pub(crate) databases: Databases,
     pub(crate) rng: Rng,
     /// Time of the current turn.
     pub(crate) now: Now,
@@ -74,6 +77,7 @@ impl Keyspace {
     pub fn new(now: Now, mut rng: Rng) -> Self {
         let mut keyspace = Self {
             keys: KeyMap::new(&mut rng),
+            databases: Databases::default(),
             rng,
             now,
             access: Access::default(),
@@ -116,7 +120,7 @@ impl Keyspace {
         let frees_all = self.is_loading && !self.is_replica;
         self.trash.free(if frees_all { usize::MAX } else { FREED_PARTS });
         if !self.is_loading {
-            self.sweep();
+            self.in_all_databases(Self::sweep);
             self.effects.end_group();
             self.shrink();
         }
@@ -130,10 +134,10 @@ impl Keyspace {
         [self.waiting.deadline(), self.expiry_deadline(), work].into_iter().flatten().min()
     }
 
-    /// Number of keys.
+    /// Number of keys in all databases.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.keys.len()
+        self.key_maps().map(|(_, keys)| keys.len()).sum()
     }
 
     /// Whether there are no keys.
@@ -151,7 +155,7 @@ impl Keyspace {
     /// Memory of keys and values in bytes.
     #[must_use]
     pub fn heap_size(&self) -> usize {
-        self.keys.heap_size()
+        self.keys.heap_size() + self.databases.heap_size
     }
 
     /// Computes the location of a key from its hash. The caller can use the result twice: to prefetch the key, and to run the
@@ -183,7 +187,8 @@ impl Keyspace {
         caller: &Caller,
         output: &mut Vec<u8>,
     ) -> bool {
-        let waiter = self.attempt(command, args, at, caller, output);
+        let waiter =
+            self.in_database(caller.database, |it| it.attempt(command, args, at, caller, output));
         let waits = waiter.is_some();
         waiter.into_iter().for_each(|waiter| self.waiting.add(waiter));
         waits
@@ -254,19 +259,23 @@ impl Keyspace {
     /// transaction.
     pub fn serve_waiting(&mut self) {
         self.effects.end_group();
-        while let Some(key) = self.waiting.take_ready() {
-            let at = self.locate(&key);
-            let mut served = 0;
-            // If the key has no elements left, the other clients keep waiting.
-            while self.entry(at, &key).is_some()
-                && let Some((ticket, client)) = self.waiting.next_client(&key, served)
-            {
-                served = ticket;
-                self.waiting.serve(Some(key.clone()));
-                self.run_again(client);
-                self.effects.end_group();
-                self.waiting.serve(None);
-            }
+        while let Some((database, key)) = self.waiting.take_ready() {
+            self.in_database(database, |keyspace| keyspace.serve_key(key));
+        }
+    }
+
+    fn serve_key(&mut self, key: Box<[u8]>) {
+        let at = self.locate(&key);
+        let mut served = 0;
+        // If the key has no elements left, the other clients keep waiting.
+        while self.entry(at, &key).is_some()
+            && let Some((ticket, client)) = self.waiting.next_client(&key, served)
+        {
+            served = ticket;
+            self.waiting.serve(Some(key.clone()));
+            self.run_again(client);
+            self.effects.end_group();
+            self.waiting.serve(None);
         }
     }
 
@@ -410,15 +419,22 @@ impl Keyspace {
     /// Removes all keys. This function writes nothing to the log; if a command such as `FLUSHALL`
     /// calls it, that command is logged.
     pub fn clear(&mut self) {
-        let watched: Vec<Box<[u8]>> = self.observers.watched_keys().map(Box::from).collect();
-        for key in watched {
-            if self.peek(self.locate(&key), &key).is_some() {
-                self.observers.touch(&key);
-            }
+        self.in_all_databases(Self::remove_all);
+        self.count_flush();
+    }
+
+    /// Removes all keys of the selected database. The caller reports that with [`Self::count_flush`].
+    pub(crate) fn remove_all(&mut self) {
+        if self.keys.len() > 0 {
+            self.touch_all();
+            self.trash.bytes += self.keys.heap_size();
+            self.keys.clear().for_each(|tables| self.trash.add(tables));
+            self.sweep.restart();
         }
+    }
+
+    pub(crate) fn count_flush(&mut self) {
         self.observers.record(None, true);
-        self.trash.bytes += self.keys.heap_size();
-        self.keys.clear().for_each(|tables| self.trash.add(tables));
         (self.changes, self.flushes) = (self.changes + 1, self.flushes + 1);
     }
 
@@ -563,9 +579,9 @@ impl Keyspace {
         (self.expired_keys, self.evicted_keys) = (0, 0);
     }
 
-    /// Number of keys in a hash slot.
+    /// Number of keys in a hash slot, in all databases.
     #[must_use]
     pub fn slot_len(&self, slot: u16) -> usize {
-        self.keys.slot_len(slot)
+        self.key_maps().map(|(_, keys)| keys.slot_len(slot)).sum()
     }
 }

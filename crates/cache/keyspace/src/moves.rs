@@ -33,7 +33,7 @@ impl Keyspace {
     /// The foreign slots that have keys.
     #[must_use]
     pub fn foreign_slots(&self) -> SlotSet {
-        self.keys.foreign.iter().filter(|slot| self.slot_len(*slot) > 0).collect()
+        self.keys.foreign.iter().filter(|slot| self.keys.slot_len(*slot) > 0).collect()
     }
 
     /// Removes all keys of slots, in a time that does not depend on their number. `version` is that of the map in which
@@ -77,13 +77,17 @@ impl Keyspace {
     /// Returns the present keys of slots, and records all their later effects for [`Self::exported`].
     pub fn begin_export(&mut self, slots: &SlotSet) -> SlotWriter {
         self.effects.export = Some(Box::new((slots.clone(), Vec::new())));
-        self.copy_slots(slots)
+        SlotWriter::new(&self.keys.slot_tables(slots))
     }
 
-    /// Returns the present keys of slots.
+    /// Returns the present keys of slots. Those of each database after the first follow a `SELECT`.
     #[must_use]
     pub fn copy_slots(&self, slots: &SlotSet) -> SlotWriter {
-        SlotWriter::new(&self.keys.slot_tables(slots))
+        let mut writer = SlotWriter::new(&self.keys.slot_tables(slots));
+        for (database, keys, _) in self.databases.others().filter(|(_, keys, _)| keys.len() > 0) {
+            writer.add_database(database, &keys.slot_tables(slots));
+        }
+        writer
     }
 
     /// Frees an unfinished copy step by step, because it may hold the last reference to many keys.

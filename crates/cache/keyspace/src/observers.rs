@@ -2,6 +2,7 @@
 
 use crate::{
     client::ClientId,
+    databases::{DATABASES, Database},
     pubsub::{PubSub, Subscription},
 };
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -36,9 +37,9 @@ pub(crate) enum Class {
 /// The setting `notify-keyspace-events`. It selects the key events to publish and the channels to publish them on.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EventSelection {
-    /// `K`: publish on `__keyspace@0__:KEY`.
+    /// `K`: publish on `__keyspace@DATABASE__:KEY`.
     pub by_key: bool,
-    /// `E`: publish on `__keyevent@0__:EVENT`.
+    /// `E`: publish on `__keyevent@DATABASE__:EVENT`.
     pub by_event: bool,
     /// Bit mask of the selected event classes. `LETTERS` lists the bits.
     pub(crate) classes: u16,
@@ -99,12 +100,16 @@ pub struct KeyChange {
     pub is_by_command: bool,
 }
 
+type Key = Box<[u8]>;
+
 #[derive(Debug, Default)]
 pub(crate) struct Observers {
+    /// The database that all keys in calls belong to.
+    pub selected: Database,
     /// Clients that watch a key for their transaction.
-    watched: BTreeMap<Box<[u8]>, BTreeSet<ClientId>>,
+    watched: [BTreeMap<Key, BTreeSet<ClientId>>; DATABASES],
     /// The keys of `watched` by client.
-    watched_by: BTreeMap<ClientId, Vec<Box<[u8]>>>,
+    watched_by: BTreeMap<ClientId, Vec<(Database, Key)>>,
     /// Clients whose transaction must fail, because a watched key has changed.
     touched: BTreeSet<ClientId>,
     pub events: EventSelection,
@@ -118,24 +123,26 @@ pub(crate) struct Observers {
 impl Observers {
     /// Whether `WATCH`, keyspace events and client-side caching are all unused. Checked for every write.
     pub fn is_idle(&self) -> bool {
-        self.watched.is_empty() && self.events.classes == 0 && !self.records_changes
+        self.watched_by.is_empty() && self.events.classes == 0 && !self.records_changes
     }
 
     pub fn watch(&mut self, client: ClientId, key: &[u8]) -> bool {
-        let is_new = self.watched.entry(key.into()).or_default().insert(client);
+        let is_new =
+            self.watched[self.selected.index()].entry(key.into()).or_default().insert(client);
         if is_new {
-            self.watched_by.entry(client).or_default().push(key.into());
+            self.watched_by.entry(client).or_default().push((self.selected, key.into()));
         }
         is_new
     }
 
     /// Ends all watches of a client. Returns whether one of the watched keys has changed.
     pub fn unwatch(&mut self, client: ClientId) -> bool {
-        for key in self.watched_by.remove(&client).unwrap_or_default() {
-            let clients = self.watched.get_mut(&key).expect("both maps have the same pairs");
+        for (database, key) in self.watched_by.remove(&client).unwrap_or_default() {
+            let watched = &mut self.watched[database.index()];
+            let clients = watched.get_mut(&key).expect("both maps have the same pairs");
             clients.remove(&client);
             if clients.is_empty() {
-                self.watched.remove(&key);
+                watched.remove(&key);
             }
         }
         self.touched.remove(&client)
@@ -143,12 +150,12 @@ impl Observers {
 
     /// Keys that any client watches.
     pub fn watched_keys(&self) -> impl Iterator<Item = &[u8]> {
-        self.watched.keys().map(AsRef::as_ref)
+        self.watched[self.selected.index()].keys().map(AsRef::as_ref)
     }
 
     /// Records that a key has changed, so that transactions which watch this key will fail.
     pub fn touch(&mut self, key: &[u8]) {
-        if let Some(clients) = self.watched.get(key) {
+        if let Some(clients) = self.watched[self.selected.index()].get(key) {
             self.touched.extend(clients);
         }
     }
@@ -177,14 +184,14 @@ impl Observers {
         if self.events.by_key {
             pubsub.publish(
                 Subscription::Channel,
-                &[b"__keyspace@0__:", key].concat(),
+                &[format!("__keyspace@{}__:", self.selected).as_bytes(), key].concat(),
                 event.as_bytes(),
             );
         }
         if self.events.by_event {
             pubsub.publish(
                 Subscription::Channel,
-                format!("__keyevent@0__:{event}").as_bytes(),
+                format!("__keyevent@{}__:{event}", self.selected).as_bytes(),
                 key,
             );
         }

@@ -8,6 +8,7 @@ use crate::{
     call::{Call, parse_float},
     client::{Caller, ClientId},
     command::Command,
+    databases::{DATABASES, Database},
     error::CommandError,
     key_map::KeyLocation,
     reply::Reply,
@@ -69,12 +70,14 @@ struct Queue {
 
 #[derive(Debug, Default)]
 pub(crate) struct Waiting {
+    /// The database that all keys in calls belong to.
+    pub selected: Database,
     waiters: BTreeMap<ClientId, (Ticket, Waiter)>,
     last_ticket: Ticket,
-    by_key: BTreeMap<Box<[u8]>, Queue>,
+    by_key: [BTreeMap<Box<[u8]>, Queue>; DATABASES],
     deadlines: BTreeSet<(Instant, ClientId)>,
     /// Keys that have changed, and may have elements now.
-    ready: VecDeque<Box<[u8]>>,
+    ready: VecDeque<(Database, Box<[u8]>)>,
     /// The changed key for which the command of a waiting client is running again. `None` at all other times.
     served: Option<Box<[u8]>>,
     /// Replies for clients that have stopped waiting.
@@ -90,7 +93,7 @@ impl Waiting {
         let client = waiter.caller.client;
         self.last_ticket += 1;
         for key in &waiter.wait.keys {
-            let queue = self.by_key.entry(key.clone()).or_default();
+            let queue = self.by_key[waiter.caller.database.index()].entry(key.clone()).or_default();
             queue.clients.insert(self.last_ticket, client);
         }
         self.deadlines.extend(waiter.wait.deadline.map(|deadline| (deadline, client)));
@@ -100,11 +103,12 @@ impl Waiting {
     /// Removes a client that stops waiting.
     pub fn remove(&mut self, client: ClientId) -> Option<Waiter> {
         let (ticket, waiter) = self.waiters.remove(&client)?;
+        let by_key = &mut self.by_key[waiter.caller.database.index()];
         for key in &waiter.wait.keys {
-            if let Some(queue) = self.by_key.get_mut(key) {
+            if let Some(queue) = by_key.get_mut(key) {
                 queue.clients.remove(&ticket);
                 if queue.clients.is_empty() {
-                    self.by_key.remove(key);
+                    by_key.remove(key);
                 }
             }
         }
@@ -116,25 +120,31 @@ impl Waiting {
 
     /// Records that a key has changed, and may have elements now.
     pub fn signal(&mut self, key: &[u8]) {
-        if let Some(queue) = self.by_key.get_mut(key)
+        if let Some(queue) = self.by_key[self.selected.index()].get_mut(key)
             && !queue.is_ready
         {
             queue.is_ready = true;
-            self.ready.push_back(key.into());
+            self.ready.push_back((self.selected, key.into()));
         }
     }
 
-    pub fn take_ready(&mut self) -> Option<Box<[u8]>> {
-        let key = self.ready.pop_front()?;
-        if let Some(queue) = self.by_key.get_mut(&key) {
+    /// Records that every key may have changed.
+    pub fn signal_all(&mut self) {
+        let keys: Vec<_> = self.by_key[self.selected.index()].keys().cloned().collect();
+        keys.iter().for_each(|key| self.signal(key));
+    }
+
+    pub fn take_ready(&mut self) -> Option<(Database, Box<[u8]>)> {
+        let (database, key) = self.ready.pop_front()?;
+        if let Some(queue) = self.by_key[database.index()].get_mut(&key) {
             queue.is_ready = false;
         }
-        Some(key)
+        Some((database, key))
     }
 
     /// Returns the next client in the queue of `key`: the one with the lowest ticket above `after`.
     pub fn next_client(&self, key: &[u8], after: Ticket) -> Option<(Ticket, ClientId)> {
-        let clients = &self.by_key.get(key)?.clients;
+        let clients = &self.by_key[self.selected.index()].get(key)?.clients;
         let (ticket, client) = clients.range((Bound::Excluded(after), Bound::Unbounded)).next()?;
         Some((*ticket, *client))
     }

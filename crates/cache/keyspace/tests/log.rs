@@ -113,7 +113,7 @@ fn encode(line: &str) -> String {
 fn stream_of_valkey_can_move_slots() {
     let stream = ["cluster setslot 5 node x", "cluster syncslots finish", "set a 1"].map(encode);
     let (mut copy, stream) = (store(1), stream.concat());
-    let mut reader = LogReader::of_primary();
+    let mut reader = LogReader::of_primary(keyspace::Database::FIRST);
     assert_eq!(reader.apply(&mut copy, stream.as_bytes()), Ok(stream.len()));
     assert_eq!(run(&mut copy, "get a"), "$1\r\n1\r\n");
     assert!(LogReader::default().apply(&mut copy, stream.as_bytes()).is_err(), "it is no effect");
@@ -157,7 +157,7 @@ fn relative_expiry_in_stream_counts_from_now() {
     copy.is_replica = true;
     let stream = ["set a 1 EX 10", "set b 1", "expire b 10", "setex c 10 1", "ping"].map(encode);
     let stream = stream.concat();
-    let mut reader = LogReader::of_primary();
+    let mut reader = LogReader::of_primary(keyspace::Database::FIRST);
     assert_eq!(reader.apply(&mut copy, stream.as_bytes()), Ok(stream.len()));
     for key in ["a", "b", "c"] {
         assert_eq!(run(&mut copy, &format!("pexpiretime {key}")), ":1010000\r\n");

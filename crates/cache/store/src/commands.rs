@@ -21,7 +21,6 @@ mod tracking;
 pub(crate) mod transaction;
 
 pub(crate) use config::Overrides;
-pub(crate) use state::NO_DATABASE;
 
 use crate::{session::Session, state::StoreState};
 use keyspace::{

@@ -312,14 +312,12 @@ impl StoreHost {
             return Some(Output::Abort(client));
         }
         let (store, holds_replies) = (&mut self.store, self.replies.holds_any());
-        let refused = |(client, database)| Notice::RefusedDatabase { client, database };
         None.or_else(|| store.state.account_requests.pop_front().map(Output::Account))
             .or_else(|| store.take_node_mail(holds_replies).map(Output::Node))
             .or_else(|| store.take_migration().map(Output::Migrate))
             .or_else(|| store.take_link_request().map(Output::Primary))
             .or_else(|| store.take_link_output().map(Output::ToPrimary))
             .or_else(|| store.take_replication_event().map(Notice::Replication).map(Output::Notice))
-            .or_else(|| store.state.refused_database.take().map(refused).map(Output::Notice))
             .or_else(|| {
                 let (level, line) = store.state.log.pop_front()?;
                 Some(Output::Notice(Notice::Script(level, line)))

@@ -12,7 +12,7 @@ use crate::{
     state::StoreState,
 };
 use base::{Duration, Instant};
-use keyspace::{Caller, ClientId, CommandError, OwnedArguments, Reply, Rights, command};
+use keyspace::{Caller, ClientId, CommandError, Database, OwnedArguments, Reply, Rights, command};
 
 /// Maximum size of the encoded keys of one command.
 const BYTES_MAX: usize = 1 << 30;
@@ -50,6 +50,7 @@ pub struct MigrationResult {
 #[derive(Debug)]
 pub(crate) struct Migration {
     client: ClientId,
+    source: Database,
     keys: Vec<Box<[u8]>>,
     keeps_keys: bool,
     /// Number of setup commands (`AUTH`, `SELECT`) that are sent before the first `RESTORE`.
@@ -104,7 +105,8 @@ pub(crate) fn migrate(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     if !context.session.caller.may_wait {
         return Err("ERR MIGRATE is not available in transactions and scripts".into());
     }
-    keys.retain(|key| context.state.keyspace.contains(key));
+    let source = context.session.caller.database;
+    context.state.keyspace.in_database(source, |it| keys.retain(|key| it.contains(key)));
     if keys.is_empty() {
         context.reply.status("NOKEY");
         return Ok(());
@@ -116,7 +118,7 @@ pub(crate) fn migrate(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     commands.add(&[b"SELECT", database.to_string().as_bytes()]);
     let setup_len = commands.len;
     for key in &keys {
-        context.state.encode_key(key, replaces, &mut commands)?;
+        context.state.encode_key((source, key), replaces, &mut commands)?;
     }
     let timeout = u64::try_from(timeout).ok().filter(|timeout| *timeout > 0);
     let timeout = timeout.map_or(TIMEOUT, Duration::from_millis);
@@ -125,6 +127,7 @@ pub(crate) fn migrate(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     context.state.set_pause(PauseSource::Migration, Some(pause));
     context.state.migration = Some(Migration {
         client: context.session.caller.client,
+        source,
         keys: keys.into_iter().map(Box::from).collect(),
         keeps_keys,
         setup_len,
@@ -160,16 +163,16 @@ impl StoreState {
     /// Adds the command that creates a key in another store.
     fn encode_key(
         &mut self,
-        key: &[u8],
+        (source, key): (Database, &[u8]),
         replaces: bool,
         commands: &mut Commands,
     ) -> Result<(), CommandError> {
-        let dump = self.run_internally(&[b"dump", key]);
+        let dump = self.run_internally(source, &[b"dump", key]);
         // Extracts the payload from the RESP bulk string `$LENGTH\r\nPAYLOAD\r\n`.
         let payload =
             memchr::memchr(b'\n', &dump).and_then(|end| dump.get(end + 1..dump.len() - 2));
         let payload = payload.filter(|_| dump.starts_with(b"$")).ok_or(CommandError::TooLong)?;
-        let lifetime = self.run_internally(&[b"pttl", key]);
+        let lifetime = self.run_internally(source, &[b"pttl", key]);
         let lifetime = lifetime.strip_prefix(b":").unwrap_or_default().trim_ascii_end();
         let lifetime = if lifetime.starts_with(b"-") { b"0" } else { lifetime };
         let restore: &[u8] = if self.is_sharded() { b"RESTORE-ASKING" } else { b"RESTORE" };
@@ -183,11 +186,11 @@ impl StoreState {
     }
 
     /// Runs a command of the store with all rights, and returns its reply.
-    pub fn run_internally(&mut self, words: &[&[u8]]) -> Vec<u8> {
+    pub fn run_internally(&mut self, database: Database, words: &[&[u8]]) -> Vec<u8> {
         let command = command::find(words[0]).expect("the table contains all commands");
         let args: OwnedArguments = words.iter().copied().collect();
         let at = self.keyspace.locate_first(command, args.borrow());
-        let caller = Caller::new(ClientId::default(), Rights::all());
+        let caller = Caller { database, ..Caller::new(ClientId::default(), Rights::all()) };
         let mut output = Vec::new();
         self.keyspace.run(command, args.borrow(), at, &caller, &mut output);
         output
@@ -209,13 +212,13 @@ impl Store {
             return;
         }
         let Some(migration) = self.state.migration.take() else { return };
-        let Migration { client, keys, keeps_keys, setup_len } = migration;
+        let Migration { client, source, keys, keeps_keys, setup_len } = migration;
         let (setup, confirmed) = result.replies.split_at(setup_len.min(result.replies.len()));
         // This store may have become a replica since the request. Only a primary deletes keys.
         let is_replica = self.state.replication.link.is_some();
         if !keeps_keys && !is_replica && setup.iter().all(Result::is_ok) {
             for (key, _) in keys.iter().zip(confirmed).filter(|(_, reply)| reply.is_ok()) {
-                self.state.run_internally(&[b"unlink", key]);
+                self.state.run_internally(source, &[b"unlink", key]);
             }
             // `serve_waiting` also releases the deletions to the append-only file and the replicas. Without this call, they
             // would be sent only in a later turn.

@@ -27,7 +27,7 @@ use crate::{Store, pause::PauseSource, session::Waits, state::StoreState};
 use backlog::Backlog;
 use base::{Duration, Instant, Rng};
 use guards::Guards;
-use keyspace::{ClientId, write_command};
+use keyspace::{ClientId, Database, write_command};
 use link::Link;
 use shards::StoreName;
 use std::{
@@ -112,6 +112,8 @@ pub(crate) struct Replication {
     /// Previous id of the stream, and the offset up to which that id is still valid.
     pub former: Option<(String, u64)>,
     pub backlog: Backlog,
+    /// The database that the stream has selected at the end of the backlog.
+    pub database: Database,
     /// Newest bytes of the stream, which are not passed to replicas yet.
     unsent: Vec<u8>,
     /// Encoded changes that `flush_log` has already taken from the store. `Store::take_log`
@@ -159,6 +161,7 @@ impl Replication {
             rng,
             former: None,
             backlog: Backlog::default(),
+            database: Database::FIRST,
             unsent: Vec::new(),
             taken: Vec::new(),
             messages: Vec::new(),
@@ -230,7 +233,10 @@ impl Replication {
     /// Appends `log` to the stream, followed by the Pub/Sub messages in `self.messages`.
     fn feed_log(&mut self, log: &[u8]) {
         let messages = mem::take(&mut self.messages);
-        if (!log.is_empty() || !messages.is_empty()) && mem::take(&mut self.needs_select) {
+        if (!log.is_empty() || !messages.is_empty())
+            && mem::take(&mut self.needs_select)
+            && !log.starts_with(b"*2\r\n$6\r\nSELECT")
+        {
             self.feed(b"*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n");
         }
         self.feed(log);
@@ -293,6 +299,7 @@ impl StoreState {
         if replication.writes_stream() {
             let log = replication.taken.split_off(start);
             replication.feed_log(&log);
+            replication.database = keyspace.log_database();
             replication.taken.extend_from_slice(&log);
         }
     }
@@ -355,6 +362,7 @@ impl StoreState {
             None => {
                 self.replication.link = None;
                 self.replication.change_id();
+                self.keyspace.reselect_in_log();
                 self.keyspace.is_replica = false;
                 if !fits_stream {
                     self.replication.former = None;

@@ -56,6 +56,8 @@ pub(crate) struct Running {
     pub ignores_memory_limit: bool,
     /// Slot of the first key that the script has used. Only set in a cluster.
     pub slot: Option<u16>,
+    /// The database of its last command. A `SELECT` in a script does not affect its client.
+    pub database: Option<keyspace::Database>,
     /// Whether the script may use keys of several slots.
     pub allows_slots: bool,
     /// Next input for the interpreter: the reply to the script's last command.
@@ -241,6 +243,7 @@ impl Scripts {
             is_read_only: flags.is_read_only,
             ignores_memory_limit: flags.ignores_memory_limit,
             slot: None,
+            database: None,
             allows_slots: flags.allows_slots || !flags.are_declared,
             next: None,
             command: None,

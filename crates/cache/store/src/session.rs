@@ -2,7 +2,7 @@
 
 use crate::{
     accounts::DEFAULT_USER,
-    commands::{self, Context, NO_DATABASE},
+    commands::{self, Context},
     input::Unhandled,
     scripts::continue_script,
     state::StoreState,
@@ -11,8 +11,8 @@ use crate::{
 };
 use base::{Instant, Now, Reservation};
 use keyspace::{
-    Arguments, Caller, ClientId, CommandError, KeyLocation, OwnedArguments, Protocol, Reply,
-    ReplyRoom, Rights, Subscription,
+    Arguments, Caller, ClientId, CommandError, Database, KeyLocation, OwnedArguments, Protocol,
+    Reply, ReplyRoom, Rights, Subscription,
     command::{Command, Flag},
     request::{REQUEST_BYTES_MAX, RequestLimits},
 };
@@ -265,6 +265,7 @@ impl Session {
         let now = state.keyspace.now().instant;
         let client = self.caller.client;
         self.asking != Asking::Next
+            && (self.caller.database == Database::FIRST || !state.is_sharded())
             && state.cluster.as_mut().is_some_and(|member| member.serves(client, command, at, now))
     }
 
@@ -279,16 +280,6 @@ impl Session {
         if is_http(args) {
             self.close();
             return Ok(());
-        }
-        if let Some(database) = other_database(args)
-            && self.user.is_some()
-            && !state.is_sharded()
-        {
-            // Some clients ignore any error of `SELECT`, and would go on in database 0. For example, Laravel then flushes its job
-            // queue. So this precedes all other checks, and the queue of a transaction.
-            state.refused_database = Some((self.address.clone(), database));
-            self.close();
-            return Err(NO_DATABASE.into());
         }
         self.asking = if self.asking == Asking::Next { Asking::Present } else { Asking::No };
         let command = self.admit(args).map_err(|error| self.reject(args, error, state))?;
@@ -564,12 +555,6 @@ pub(crate) fn first_caller(client: ClientId, state: &StoreState) -> Caller {
     let output_budget = Some(state.output_budget.clone());
     let rights = if state.facts.login { Arc::default() } else { Rights::all() };
     Caller { may_wait: true, output_budget, ..Caller::new(client, rights) }
-}
-
-/// The database that a `SELECT` names, unless it is 0.
-fn other_database(args: Arguments<'_>) -> Option<i64> {
-    let number = args.get(1).filter(|_| args.len() == 2 && args[0].eq_ignore_ascii_case(b"select"));
-    std::str::from_utf8(number?).ok()?.parse().ok().filter(|number| *number != 0)
 }
 
 /// Whether a line belongs to an HTTP request. As in Redis, such a connection is closed before the HTTP body is read,

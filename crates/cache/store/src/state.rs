@@ -134,8 +134,6 @@ pub(crate) struct StoreState {
     pub connection_memory: Budget,
     /// Log lines that scripts have written.
     pub log: VecDeque<(LogLevel, String)>,
-    /// Address of the last client that was closed because of `SELECT`, and the database that it has named.
-    pub refused_database: Option<(Arc<str>, i64)>,
 }
 
 impl StoreState {
@@ -172,7 +170,6 @@ impl StoreState {
             anonymous_memory: Budget::new(ANONYMOUS_MEMORY_MAX),
             connection_memory: Budget::new(CONNECTION_MEMORY_MAX),
             log: VecDeque::new(),
-            refused_database: None,
         }
     }
 
@@ -219,6 +216,7 @@ impl StoreState {
         let started = self.timing.time();
         let state = [("redis-ver", self.facts.redis_version), ("redis-bits", "64")];
         let snapshot = self.keyspace.snapshot(dialect, &[&state, about].concat());
+        self.keyspace.reselect_in_log();
         self.timing.latest_snapshot = self.timing.time().since(started);
         snapshot
     }

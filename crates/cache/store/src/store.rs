@@ -516,19 +516,20 @@ mod tests {
     }
 
     #[test]
-    fn select_of_other_database_closes_connection() {
-        for start in ["ping", "multi"] {
-            let mut clients = clients(false);
-            let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
-            clients.receive(client, format!("set job 1\r\n{start}\r\n").as_bytes());
-            clients.begin_turn(Now::START);
-            clients.receive(client, b"select 1\r\nflushdb\r\nexec\r\n");
-            let error: &[u8] = b"-ERR DB index is out of range\r\n";
-            assert_eq!(clients.take_output(), Some((client, error)));
-            assert_eq!(clients.take_output(), Some((client, &[][..])), "it is closed");
-            assert_eq!(clients.state.refused_database, Some(("10.0.0.9:1".into(), 1)));
-            assert_eq!(clients.status().keys, 1);
-        }
+    fn eviction_takes_the_oldest_keys_of_any_database() {
+        let mut clients = clients(false);
+        let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
+        let fill = |database| {
+            let sets = (0..1000).map(|key| format!("set {key} {key:0100}\r\n"));
+            format!("select {database}\r\n{}", sets.collect::<String>())
+        };
+        clients.receive(client, fill(1).as_bytes());
+        let limit = clients.state.keyspace.heap_size();
+        clients.limit_memory(limit, EvictionPolicy::AllKeysLru);
+        clients.begin_turn(Now::START.after(Duration::from_secs(600)));
+        clients.receive(client, fill(2).as_bytes());
+        let (_, newest, _) = clients.state.keyspace.database_sizes().last().expect("keys");
+        assert!(newest > 950 && clients.status().keys < 1050, "{newest}");
     }
 
     #[test]

@@ -7,6 +7,7 @@
 use crate::{
     arguments::Arguments,
     command::Command,
+    databases::Database,
     reply::{Protocol, Reply},
 };
 use slots::SlotSet;
@@ -17,6 +18,14 @@ const EXEC: &[u8] = b"*1\r\n$4\r\nEXEC\r\n";
 #[derive(Debug, Default)]
 pub(crate) struct Effects {
     pub has_reader: bool,
+    /// The database of the running command.
+    pub selected: Database,
+    /// The database that a reader has selected: at the end of `log`, at `group`, and before `log`.
+    logged: Database,
+    at_group: Database,
+    pub taken: Database,
+    /// Whether a reader may be in another database than `logged`.
+    needs_select: bool,
     /// Whether a script has turned off the recording of effects with `redis.set_repl`. Applies to the current command.
     pub is_suppressed: bool,
     /// Encoded effects that no reader has taken yet.
@@ -103,10 +112,28 @@ impl Effects {
     /// Counts `effects` more effects in the current group. When the group gets its second effect,
     /// inserts `MULTI` at the start of the group.
     fn begin(&mut self, effects: usize) {
+        if self.selected != self.logged || self.needs_select {
+            self.write_select();
+        }
         if self.group_len < 2 && self.group_len + effects > 1 {
             self.log.splice(self.group..self.group, MULTI.iter().copied());
         }
         self.group_len += effects;
+    }
+
+    /// As in Redis 7.0, the first `SELECT` of a transaction precedes its `MULTI`.
+    #[cold]
+    fn write_select(&mut self) {
+        (self.logged, self.needs_select) = (self.selected, false);
+        write_command(&mut self.log, [b"SELECT", self.selected.to_string().as_bytes()].into_iter());
+        if self.group_len == 0 {
+            self.end_group();
+        }
+    }
+
+    /// Writes a `SELECT` before the next effect.
+    pub fn reselect(&mut self) {
+        self.needs_select = true;
     }
 
     /// Ends the current group of effects. Appends `EXEC` if the group has more than one effect.
@@ -114,7 +141,7 @@ impl Effects {
         if self.group_len > 1 {
             self.log.extend_from_slice(EXEC);
         }
-        self.group = self.log.len();
+        (self.group, self.at_group) = (self.log.len(), self.logged);
         self.group_len = 0;
     }
 
@@ -132,7 +159,7 @@ impl Effects {
     pub fn take(&mut self, log: &mut Vec<u8>) {
         log.extend_from_slice(&self.log[..self.group]);
         self.log.drain(..self.group);
-        self.group = 0;
+        (self.group, self.taken) = (0, self.at_group);
     }
 }
 

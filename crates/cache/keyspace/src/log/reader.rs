@@ -4,6 +4,7 @@ use crate::{
     arguments::{Arguments, OwnedArguments, Span},
     client::{Caller, ClientId},
     command,
+    databases::Database,
     keyspace::Keyspace,
     moves::DROP_SLOTS,
     pubsub::Subscription,
@@ -71,10 +72,18 @@ impl Default for LogReader {
 
 impl LogReader {
     /// Creates a reader for the stream that a primary sends to its replicas. Besides effects, it contains published
-    /// messages, `PING`, and requests for the offset.
+    /// messages, `PING`, and requests for the offset. The stream continues in `database`.
     #[must_use]
-    pub fn of_primary() -> Self {
-        Self { is_stream: true, ..Self::default() }
+    pub fn of_primary(database: Database) -> Self {
+        let mut reader = Self { is_stream: true, ..Self::default() };
+        reader.caller.database = database;
+        reader
+    }
+
+    /// The database that the log has selected at [`Self::offset`].
+    #[must_use]
+    pub fn database(&self) -> Database {
+        self.caller.database
     }
 
     /// Whether the primary has requested the offset (`REPLCONF GETACK`) since the last call.
@@ -162,11 +171,6 @@ impl LogReader {
     }
 
     fn run(&mut self, keyspace: &mut Keyspace, args: Arguments<'_>) -> Result<(), LogError> {
-        // A log that Redis has written begins with `SELECT 0`. A store has only this database, so
-        // the command is skipped.
-        if args[0].eq_ignore_ascii_case(b"select") && args.get(1) == Some(b"0") {
-            return Ok(());
-        }
         if self.is_stream && self.accept_message(keyspace, args) {
             return Ok(());
         }
@@ -177,6 +181,16 @@ impl LogReader {
             command: describe(args),
             error: String::from_utf8_lossy(error).trim().to_owned(),
         };
+        if args[0].eq_ignore_ascii_case(b"select") {
+            let database = args.get(1).and_then(Database::parse);
+            self.caller.database =
+                database.ok_or_else(|| refused(b"the cache has the databases 0 to 15"))?;
+            // The store may later append to this very log.
+            if self.caller.database != Database::FIRST {
+                keyspace.effects.reselect();
+            }
+            return Ok(());
+        }
         let command = command::find(&args[0]).filter(|command| command.is_built());
         let command = command.ok_or_else(|| refused(b"the cache does not support this command"))?;
         let at = keyspace.locate_first(command, args);

@@ -1,6 +1,7 @@
 //! Writes the keys of some slots as commands.
 
 use crate::{
+    databases::Database,
     double::format_double,
     log::write_command,
     segment::{Entry, NEVER, Segment, Stored},
@@ -18,6 +19,8 @@ const PART_BYTES: usize = 64 * 1024;
 /// The keys of some slots at one moment. Each item has whole commands, which create these keys in a store without them.
 pub struct SlotWriter {
     segments: IntoSegments<Value>,
+    /// The databases after the current one.
+    databases: Vec<(Database, IntoSegments<Value>)>,
     segment: Arc<Segment<Value>>,
     /// Number of completely written keys of the segment.
     written: usize,
@@ -28,13 +31,33 @@ pub struct SlotWriter {
 impl SlotWriter {
     pub(super) fn new(tables: &[Table<Value>]) -> Self {
         let (segment, written, cursor) = Default::default();
-        Self { segments: IntoSegments::new(tables), segment, written, cursor }
+        Self {
+            segments: IntoSegments::new(tables),
+            databases: Vec::new(),
+            segment,
+            written,
+            cursor,
+        }
+    }
+
+    pub(super) fn add_database(&mut self, database: Database, tables: &[Table<Value>]) {
+        self.databases.push((database, IntoSegments::new(tables)));
+    }
+
+    /// Writes a `SELECT` to `log` if the segment begins another database.
+    fn next_segment(&mut self, log: &mut Vec<u8>) -> Option<Arc<Segment<Value>>> {
+        self.segments.next().or_else(|| {
+            let database;
+            (database, self.segments) = self.databases.pop()?;
+            write_command(log, [b"SELECT", database.to_string().as_bytes()].into_iter());
+            self.next_segment(log)
+        })
     }
 }
 
 impl Part for SlotWriter {
     fn free(mut self: Box<Self>, trash: &mut Trash) {
-        if self.segments.next().is_some() {
+        if self.next_segment(&mut Vec::new()).is_some() {
             trash.add(*self);
         }
     }
@@ -47,7 +70,7 @@ impl Iterator for SlotWriter {
         let mut part = Vec::new();
         while part.len() < PART_BYTES {
             if self.written == self.segment.len() {
-                let Some(segment) = self.segments.next() else { break };
+                let Some(segment) = self.next_segment(&mut part) else { break };
                 (self.segment, self.written) = (segment, 0);
             } else if !write_entry(&self.segment.entry(self.written), &mut self.cursor, &mut part) {
                 (self.written, self.cursor) = (self.written + 1, ReadCursor::default());

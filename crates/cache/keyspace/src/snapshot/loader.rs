@@ -1,4 +1,4 @@
-use crate::{keyspace::Keyspace, segment::NEVER, value::Value};
+use crate::{databases::Database, keyspace::Keyspace, segment::NEVER, value::Value};
 use rdb::{Error, Event, FileError, FileReader, KeyFacts};
 
 /// Maximum number of auxiliary fields. Redis writes about ten.
@@ -72,7 +72,10 @@ fn accept(
         }
         Event::KeyEnd => {
             if let Some((key, facts, value)) = current.take() {
-                load(keyspace, &key, facts, &value)?;
+                let database =
+                    i64::try_from(facts.database).ok().and_then(|it| Database::new(it).ok());
+                let database = database.ok_or(Error::Unsupported("databases above 15"))?;
+                keyspace.in_database(database, |keyspace| load(keyspace, &key, facts, &value))?;
             }
         }
     }

@@ -1,5 +1,6 @@
 use crate::{
-    key_map::{GROUP, Tables},
+    databases::Database,
+    key_map::{GROUP, KeyMap, Tables},
     keyspace::Keyspace,
     segment::{Entry, NEVER, Segment},
     table::{IntoSegments, ReadCursor, Table},
@@ -21,6 +22,8 @@ const PART_BYTES: usize = 64 * 1024;
 pub struct SnapshotWriter {
     /// Tables that remain to be written, in groups of neighbouring slots. The last group in the vector is written next.
     tables: Vec<Tables>,
+    /// The databases after the current one. The last is written next.
+    databases: Vec<DatabaseCopy>,
     /// Segments of the current group that remain to be written.
     segments: IntoSegments<Value>,
     /// The current segment.
@@ -36,16 +39,38 @@ pub struct SnapshotWriter {
     announces_length: bool,
 }
 
+#[derive(Clone)]
+struct DatabaseCopy {
+    database: Database,
+    len: usize,
+    expiring: usize,
+    tables: Vec<Tables>,
+}
+
+impl DatabaseCopy {
+    fn new(database: Database, keys: &KeyMap) -> Self {
+        Self { database, len: keys.len(), expiring: keys.expiring(), tables: keys.tables() }
+    }
+
+    /// Writes its header, and returns its tables in reverse order.
+    fn begin(self, file: &mut FileWriter) -> Vec<Tables> {
+        file.begin_keys(self.database.index(), self.len, self.expiring);
+        self.tables.into_iter().rev().collect()
+    }
+}
+
 impl Keyspace {
     /// Begins a file with all keys. `facts` are auxiliary fields for the reader, such as the version of the server.
     #[must_use]
     pub fn snapshot(&self, dialect: Dialect, facts: &[(&str, &str)]) -> SnapshotWriter {
         let mut file = FileWriter::new(dialect, facts);
-        file.begin_keys(self.len(), self.expiring());
-        let mut tables = self.keys.tables();
-        tables.reverse();
+        let others = self.databases.others().filter(|(_, keys, _)| keys.len() > 0);
+        let mut databases: Vec<_> =
+            others.map(|(it, keys, _)| DatabaseCopy::new(it, keys)).collect();
+        databases.reverse();
         SnapshotWriter {
-            tables,
+            tables: DatabaseCopy::new(self.databases.selected, &self.keys).begin(&mut file),
+            databases,
             segments: IntoSegments::new(&[]),
             segment: Arc::default(),
             written: 0,
@@ -81,7 +106,7 @@ impl SnapshotWriter {
             return Some(format!("${length}\r\n").into_bytes());
         }
         let mut file = self.file.take()?;
-        while self.find_key().is_some() {
+        while self.find_key(&mut file).is_some() {
             let entry = self.segment.entry(self.written);
             self.element = write_entry(&mut file, &entry, self.element, self.dialect);
             self.written += usize::from(self.element.is_none());
@@ -95,10 +120,11 @@ impl SnapshotWriter {
     }
 
     /// Advances to a segment that still has a key to write. Returns `None` if all keys are written.
-    fn find_key(&mut self) -> Option<()> {
+    fn find_key(&mut self, file: &mut FileWriter) -> Option<()> {
         while self.written == self.segment.len() {
             match self.segments.next() {
                 Some(segment) => (self.segment, self.written) = (segment, 0),
+                None if self.tables.is_empty() => self.tables = self.databases.pop()?.begin(file),
                 None => self.segments = IntoSegments::new(&self.tables.pop()?),
             }
         }

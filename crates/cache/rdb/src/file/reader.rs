@@ -13,6 +13,8 @@ const CHECKSUM_VERSION_MIN: u16 = 5;
 /// Metadata of a key.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct KeyFacts {
+    /// Number of its database.
+    pub database: u64,
     /// Unix time in milliseconds.
     pub expires_at: Option<u64>,
     /// Seconds since the last access.
@@ -208,9 +210,7 @@ impl FileReader {
     ) -> Result<(), Error> {
         self.key = input.string()?.into_owned();
         let value = ValueReader::new(number, self.is_valkey())?;
-        if self.database != 0 {
-            return Err(Error::Unsupported("databases other than 0"));
-        }
+        self.facts.database = self.database;
         accept(Event::Key(&self.key, value.kind(), std::mem::take(&mut self.facts)))?;
         self.part = Part::Value(value);
         Ok(())

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 /// Returns a file with a string, a sorted set and a hash.
 fn file(dialect: Dialect) -> Vec<u8> {
     let mut writer = FileWriter::new(dialect, &[("repl-offset", "7")]);
-    writer.begin_keys(3, 1);
+    writer.begin_keys(0, 3, 1);
     let hash = Form::hash(Some(1_000), dialect);
     let field = |name, expires_at| Element::Field { name, value: b"v", expires_at };
     let values: [(&[u8], Form, &[Element<'_>]); 3] = [

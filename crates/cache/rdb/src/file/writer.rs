@@ -30,9 +30,11 @@ impl FileWriter {
         Self { output, digest: CRC.digest() }
     }
 
-    /// Writes the number of keys and of keys that expire, so that the reader can allocate its hash tables.
-    pub fn begin_keys(&mut self, keys: usize, expiring: usize) {
-        self.output.extend_from_slice(&[code::DATABASE, 0, code::SIZES]);
+    /// Begins a database. Writes the number of keys and of keys that expire, so that the reader can allocate its hash tables.
+    pub fn begin_keys(&mut self, database: usize, keys: usize, expiring: usize) {
+        self.output.push(code::DATABASE);
+        write_length(&mut self.output, database as u64);
+        self.output.push(code::SIZES);
         write_length(&mut self.output, keys as u64);
         write_length(&mut self.output, expiring as u64);
     }

@@ -7,7 +7,7 @@ use crate::{
     state::StoreState,
 };
 use base::Instant;
-use keyspace::{ClientId, CommandError, Reply, Subscription};
+use keyspace::{ClientId, CommandError, Database, Reply, Subscription};
 use slots::{Publication, SlotSet, StoreId, StoreReport};
 use std::sync::Arc;
 
@@ -211,7 +211,7 @@ impl StoreState {
     pub fn delete_keys(&mut self, slot: u16, max: usize) -> usize {
         let keys: Vec<Box<[u8]>> = self.keyspace.slot_keys(slot).take(max).map(Box::from).collect();
         for key in &keys {
-            self.run_internally(&[b"unlink", key]);
+            self.run_internally(Database::FIRST, &[b"unlink", key]);
         }
         self.keyspace.serve_waiting();
         keys.len()

@@ -6,7 +6,7 @@ use crate::{
     state::{READ_ONLY, StoreState},
 };
 use keyspace::{
-    Arguments, CommandError, Keyspace,
+    Arguments, CommandError, Database, Keyspace,
     command::{Command, Flag},
 };
 use slots::{KeyAccess, KeysPresent, Route, ShardNode};
@@ -24,6 +24,8 @@ pub(crate) enum Redirect {
     /// The owner of the slot is about to change, and commands have waited long enough.
     Moving,
     NoReplica,
+    /// The client has selected another database before the cache became sharded.
+    Database,
     /// A write to a standalone store that does not lead.
     ReadOnly,
     /// A read from a standalone store that has neither a lease nor the keys of a primary.
@@ -41,6 +43,7 @@ impl From<Redirect> for CommandError {
             Redirect::TryAgain => "TRYAGAIN Multiple keys request during rehashing of slot".into(),
             Redirect::Moving => "TRYAGAIN Slot is moving to another shard".into(),
             Redirect::NoReplica => "NOREPLICAS Not enough good replicas to write.".into(),
+            Redirect::Database => "ERR this cache is sharded now, and has only database 0".into(),
             Redirect::ReadOnly => READ_ONLY.into(),
             Redirect::Stale => {
                 "MASTERDOWN This store may lack keys: ask SENTINEL for the master".into()
@@ -113,6 +116,9 @@ impl Session {
             let access = (!request.keys.is_empty() && !request.has_channels, request.access.writes);
             member.check_standalone(self.caller.client, access, keyspace.now().instant)?;
             return Ok(None);
+        }
+        if self.caller.database != Database::FIRST && !request.keys.is_empty() {
+            return Err(Redirect::Database);
         }
         request.access.asking |= self.asking == Asking::Present;
         // The stream of the primary can bring the end of a move sooner than the map.

@@ -21,7 +21,7 @@ use crate::{
 };
 use base::{Duration, Instant, LogIndex};
 use edge::ShardProgress;
-use keyspace::{ClientId, CommandError, Subscription};
+use keyspace::{ClientId, CommandError, Database, Subscription};
 use shards::{
     Acks, Duty, Epoch, KeyState, Leading, Order, PUBLISHED_BYTES_MAX, Position, Publication,
     ReplicaReport, Report, Request, Run, StoreName, Succession,
@@ -59,26 +59,27 @@ fn parse_stream_id(id: &str) -> Option<(u64, Epoch)> {
     Some((number(lineage)?, LogIndex(number(epoch)?)))
 }
 
-/// The position of the keys, as the files record it.
+/// The position of the keys, as the files record it, and the database in which the stream continues there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Mark(pub Option<Position>);
+pub(crate) struct Mark(pub Option<Position>, pub Database);
 
 impl Mark {
     pub fn parse(text: &str) -> Option<Self> {
         let Some((id, offset)) = text.split_once(' ') else {
-            return (text == "none").then_some(Self(None));
+            return (text == "none").then_some(Self(None, Database::FIRST));
         };
         let (lineage, epoch) = parse_stream_id(id)?;
-        Some(Self(Some(Position { lineage, epoch, offset: offset.parse().ok()? })))
+        let (offset, database) = offset.split_once(' ').unwrap_or((offset, "0"));
+        let position = Position { lineage, epoch, offset: offset.parse().ok()? };
+        Some(Self(Some(position), Database::parse(database.as_bytes())?))
     }
 }
 
 impl fmt::Display for Mark {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0 {
-            Some(position) => write!(f, "{} {}", stream_id(position), position.offset),
-            None => f.write_str("none"),
-        }
+        let Self(Some(position), database) = *self else { return f.write_str("none") };
+        write!(f, "{} {}", stream_id(position), position.offset)?;
+        if database == Database::FIRST { Ok(()) } else { write!(f, " {database}") }
     }
 }
 
@@ -235,7 +236,7 @@ impl StoreState {
 
     /// `None` outside of the mode `auto`.
     pub fn mark(&self) -> Option<Mark> {
-        self.shard().map(|_| Mark(self.position()))
+        self.shard().map(|_| Mark(self.position(), self.replication.database))
     }
 
     /// Lag of the replicas, and progress of a move. Empty unless the store leads a shard.
@@ -345,7 +346,7 @@ impl StoreState {
             self.update_recording();
             // These are keys of another shard.
             if !self.keyspace.is_empty() {
-                self.run_internally(&[b"flushall", b"async"]);
+                self.run_internally(Database::FIRST, &[b"flushall", b"async"]);
             }
         }
         true

@@ -6,7 +6,7 @@
 use super::{Member, Redirect};
 use crate::state::StoreState;
 use base::Instant;
-use keyspace::{ClientId, Subscription};
+use keyspace::{ClientId, Database, Subscription};
 use shards::StoreName;
 
 impl Member {
@@ -42,6 +42,13 @@ impl StoreState {
     /// Whether clients must use this store as a member of a Redis Cluster.
     pub fn is_sharded(&self) -> bool {
         self.cluster.as_ref().is_some_and(|member| !member.is_standalone)
+    }
+
+    /// Checks that clients can reach all keys that the store has loaded.
+    pub fn check_databases(&self) -> Result<(), aof::Error> {
+        let mut used = self.keyspace.database_sizes().map(|(database, ..)| database);
+        let hidden = used.find(|database| self.is_sharded() && *database != Database::FIRST);
+        hidden.map_or(Ok(()), |database| Err(aof::Error::OtherDatabase(database)))
     }
 
     /// The primary of the only shard, by the present map.

@@ -167,13 +167,14 @@ fn describe(session: &Session, context: &Context<'_, '_>) -> String {
     }
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     format!(
-        "id={} addr={} laddr={} name={} age={} idle={} flags={flags} db=0 sub={} psub={} ssub={} multi={queued} cmd={} user={} lib-name={} lib-ver={} resp={}\n",
+        "id={} addr={} laddr={} name={} age={} idle={} flags={flags} db={} sub={} psub={} ssub={} multi={queued} cmd={} user={} lib-name={} lib-ver={} resp={}\n",
         session.caller.client.0,
         session.address,
         session.local_address,
         text(&session.name),
         seconds(session.connected),
         seconds(session.last_active),
+        session.caller.database,
         count(Subscription::Channel),
         count(Subscription::Pattern),
         count(Subscription::Shard),

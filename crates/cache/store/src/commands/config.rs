@@ -138,7 +138,8 @@ fn values(context: &Context<'_, '_>) -> BTreeMap<&'static str, String> {
         WITHOUT_EFFECT.iter().map(|(name, value)| (*name, (*value).to_owned())).collect();
     values.extend(state.overrides.clone());
     values.extend(NUMBERS.iter().map(|number| (number.name, (number.get)(state).to_string())));
-    values.insert("databases", "1".to_owned());
+    let databases = if state.is_sharded() { 1 } else { keyspace::DATABASES };
+    values.insert("databases", databases.to_string());
     values.insert("maxclients", state.usage().connections_max.to_string());
     let (limit, policy) = state.keyspace.memory_limit();
     values.insert("maxmemory", limit.unwrap_or(0).to_string());

@@ -29,7 +29,7 @@ const SECTIONS: &[Section] = &[
     (COMMAND_STATISTICS, command_statistics),
     ("Errorstats", errors),
     ("Cluster", |_| lines([("cluster_enabled", "1".to_owned())])),
-    ("Keyspace", |context| lines(keyspace(context))),
+    ("Keyspace", keyspace),
 ];
 
 /// `INFO [SECTION...]`
@@ -213,11 +213,8 @@ fn errors(context: &Context<'_, '_>) -> String {
     lines(counts.map(|(code, count)| (format!("errorstat_{code}"), format!("count={count}"))))
 }
 
-fn keyspace(context: &Context<'_, '_>) -> Fields {
-    let keys = context.state.keyspace.len();
-    let expires = context.state.keyspace.expiring();
-    if keys == 0 {
-        return Vec::new();
-    }
-    vec![("db0", format!("keys={keys},expires={expires},avg_ttl=0"))]
+fn keyspace(context: &Context<'_, '_>) -> String {
+    lines(context.state.keyspace.database_sizes().map(|(database, keys, expires)| {
+        (format!("db{database}"), format!("keys={keys},expires={expires},avg_ttl=0"))
+    }))
 }

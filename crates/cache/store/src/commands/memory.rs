@@ -29,7 +29,11 @@ fn usage(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         }
         _ => return Err(CommandError::Syntax),
     }
-    match context.state.keyspace.key_size(&context.args[2]) {
+    match context
+        .state
+        .keyspace
+        .in_database(context.session.caller.database, |it| it.key_size(&context.args[2]))
+    {
         Some(size) => context.reply.integer(size as i64),
         None => context.reply.null(),
     }

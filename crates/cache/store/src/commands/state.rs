@@ -5,10 +5,7 @@ use crate::{
     accounts::DEFAULT_USER,
     session::{Asking, Replies, first_caller},
 };
-use keyspace::{CommandError, Protocol};
-
-/// Answer to a `SELECT` of another database than 0.
-pub(crate) const NO_DATABASE: &str = "ERR DB index is out of range";
+use keyspace::{CommandError, Database, Protocol};
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("ping", ping),
@@ -75,12 +72,13 @@ fn reset(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `SELECT NUMBER` accepts only database 0.
+/// `SELECT NUMBER`
 fn select(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    if context.integer(1)? != 0 {
-        let in_cluster = "ERR SELECT is not allowed in cluster mode";
-        return Err(if context.state.is_sharded() { in_cluster } else { NO_DATABASE }.into());
+    let number = context.integer(1)?;
+    if number != 0 && context.state.is_sharded() {
+        return Err("ERR SELECT is not allowed in cluster mode".into());
     }
+    context.session.caller.database = Database::new(number)?;
     context.reply.ok();
     Ok(())
 }

@@ -144,7 +144,8 @@ fn watch(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     }
     check_names(context.session.watched_bytes, context.args.iter_from(1), "watched keys")?;
     for key in context.args.iter_from(1) {
-        if context.state.keyspace.watch(context.session.caller.client, key) {
+        let caller = &context.session.caller;
+        if context.state.keyspace.in_database(caller.database, |it| it.watch(caller.client, key)) {
             context.session.watched_bytes += name_bytes(key);
         }
     }

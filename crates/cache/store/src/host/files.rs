@@ -90,11 +90,13 @@ impl Files {
         if mark.is_none() && needs_mark && !store.state.keyspace.is_empty() {
             return Err(Error::Unmarked);
         }
+        store.state.check_databases()?;
         // An error here, such as a full disk, is not fatal: the store serves the keys that it has read, and refuses writes.
         let writer = recovery.finish(setup.rng.next_u64() as u32);
         store.state.choose_authority(mark.and_then(|mark| mark.0));
         store.end_loading();
         store.state.begin_at(mark.and_then(|mark| mark.0));
+        store.state.replication.database = mark.map(|mark| mark.1).unwrap_or_default();
         store.do_duty();
         let keys = store.state.keyspace.len() as u64;
         outputs.push_back(Output::Notice(Notice::Loaded { keys, read_bytes, cut_bytes }));

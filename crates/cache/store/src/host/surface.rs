@@ -213,13 +213,6 @@ pub enum Notice {
     BaseFailed(aof::Error),
     /// A replica or the primary has connected or disconnected.
     Replication(ReplicationEvent),
-    /// A client was closed, because it has selected another database than 0.
-    RefusedDatabase {
-        /// Address of the client.
-        client: Arc<str>,
-        /// Number of the database.
-        database: i64,
-    },
     /// A script has called `redis.log`.
     Script(LogLevel, String),
 }

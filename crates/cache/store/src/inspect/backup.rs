@@ -168,6 +168,13 @@ impl StoreState {
         while !commands.is_empty() {
             let (args, length) =
                 read_command(commands, &mut spans).ok().flatten().ok_or_else(invalid)?;
+            commands = &commands[length..];
+            if &args[0] == b"SELECT" && self.is_sharded() {
+                let why = "the backup has keys outside of database 0, which only the mode single can take";
+                return Err(KeysRefusal::Failed(why.to_owned()));
+            } else if &args[0] == b"SELECT" {
+                continue;
+            }
             let mut slots = keys_of(args).ok_or_else(invalid)?.map(slots::slot);
             let slot =
                 slots.next().filter(|first| slots.all(|it| it == *first)).ok_or_else(invalid)?;
@@ -176,7 +183,6 @@ impl StoreState {
                     "slot {slot} is moving, or belongs to another store"
                 )));
             }
-            commands = &commands[length..];
         }
         Ok(())
     }

@@ -4,7 +4,7 @@
 use super::{ReplicationEvent, transfer::Transfer};
 use crate::{Store, persistence::SaveRequest, state::StoreState};
 use base::{Duration, Instant};
-use keyspace::{ClientId, LogError, LogReader, write_command};
+use keyspace::{ClientId, Database, LogError, LogReader, write_command};
 use shards::{Epoch, StoreName};
 use slots::StoreId;
 use std::mem;
@@ -456,7 +456,10 @@ impl StoreState {
                 let next_id =
                     id.filter(|id| *id != self.replication.id).map(|id| (id.to_owned(), start));
                 let event = ReplicationEvent::Continued(link.endpoint());
-                link.state = State::Streaming(Box::new(Stream { next_id, ..Stream::new() }));
+                link.state = State::Streaming(Box::new(Stream {
+                    next_id,
+                    ..Stream::new(self.replication.database)
+                }));
                 link.has_synced = true;
                 link.last_failure.clear();
                 self.replication.events.push_back(event);
@@ -490,6 +493,7 @@ impl StoreState {
         persistence.loading = Some(transfer.progress());
         if is_complete {
             let (id, offset) = (mem::take(&mut transfer.id), transfer.offset);
+            replication.database = transfer.database()?;
             self.end_transfer(id, offset);
         }
         Ok(is_complete)
@@ -505,7 +509,7 @@ impl StoreState {
         if let Some(link) = &mut replication.link {
             (link.has_synced, link.can_continue) = (true, true);
             link.last_failure.clear();
-            link.state = State::Streaming(Box::new(Stream::new()));
+            link.state = State::Streaming(Box::new(Stream::new(replication.database)));
             link.send_offset(offset, now);
             let (primary, keys) = (link.endpoint(), self.keyspace.len());
             replication.events.push_back(ReplicationEvent::Synced { primary, keys });
@@ -524,7 +528,7 @@ impl StoreState {
             stream.read += read;
             stream.read -= applied;
         }
-        stream.applied = stream.reader.offset();
+        (stream.applied, replication.database) = (stream.reader.offset(), stream.reader.database());
         let wants_offset = stream.reader.take_offset_request();
         let rest = stream.read;
         replication.backlog.push(&link.input[..applied]);
@@ -553,7 +557,7 @@ impl StoreState {
 }
 
 impl Stream {
-    fn new() -> Self {
-        Self { reader: LogReader::of_primary(), read: 0, applied: 0, next_id: None }
+    fn new(database: Database) -> Self {
+        Self { reader: LogReader::of_primary(database), read: 0, applied: 0, next_id: None }
     }
 }

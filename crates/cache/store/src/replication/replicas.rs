@@ -1,9 +1,9 @@
 //! The replicas of this store. Here, "the file" is the RDB file with all keys that a replica receives in a full synchronisation.
 
-use super::{ReplicationEvent, new_id};
+use super::{ReplicationEvent, new_id, transfer::STREAM_DATABASE};
 use crate::{Store, pause::PauseSource, state::StoreState};
 use base::{Duration, Instant};
-use keyspace::{ClientId, Dialect, Reply, SnapshotWriter, write_command};
+use keyspace::{ClientId, Database, Dialect, Reply, SnapshotWriter, write_command};
 use std::mem;
 
 /// A replica is disconnected after it has been inactive for this long, as in Redis.
@@ -207,7 +207,12 @@ impl Store {
         let client = *client;
         replica.state = ReplicaState::Receiving;
         replica.last_message = state.now.instant;
-        let mut snapshot = state.snapshot(dialect, &[]);
+        // A replica passes its stream on unchanged, so it cannot add a `SELECT`.
+        let database = Some(state.replication.database)
+            .filter(|it| *it != Database::FIRST)
+            .map(|it| it.to_string());
+        let fact = database.as_deref().map(|database| (STREAM_DATABASE, database));
+        let mut snapshot = state.snapshot(dialect, fact.as_slice());
         state.replication.needs_select = true;
         state.replication.counts.full += 1;
         let (id, offset) = (&state.replication.id, state.replication.backlog.end);

@@ -2,9 +2,11 @@
 
 use super::link::Failure;
 use crate::persistence::Loading;
-use keyspace::{Keyspace, Loader};
+use keyspace::{Database, Keyspace, Loader};
 use std::fmt;
 
+/// Auxiliary field with the database in which the stream continues after the file.
+pub(super) const STREAM_DATABASE: &str = "repl-stream-db";
 /// Length of the mark: a random text that follows the file if the primary has not announced the file's length.
 const MARK_BYTES: usize = 40;
 
@@ -39,6 +41,13 @@ impl Transfer {
     pub fn new(id: &str, offset: u64) -> Self {
         let (end, loader) = (None, Loader::default());
         Self { id: id.to_owned(), offset, end, loader, received: 0, total: 0 }
+    }
+
+    /// The database in which the stream begins.
+    pub fn database(&self) -> Result<Database, Failure> {
+        let text = self.loader.fact(STREAM_DATABASE).unwrap_or("0");
+        Database::parse(text.as_bytes())
+            .ok_or_else(|| Failure::unsupported(&"its stream uses a database above 15"))
     }
 
     pub fn has_begun(&self) -> bool {

@@ -76,7 +76,9 @@ fn call(
     let mut output = Vec::new();
     let args = command.borrow();
     let caller = session.caller.clone();
-    session.caller.protocol = protocol;
+    let selected = state.scripts.running.as_ref().and_then(|running| running.database);
+    (session.caller.protocol, session.caller.database) =
+        (protocol, selected.unwrap_or(caller.database));
     (session.caller.may_wait, session.caller.is_script) = (false, true);
     match admit(session, state, args) {
         Ok(command) => {
@@ -89,6 +91,9 @@ fn call(
             commands::resolve(args).into_iter().for_each(|it| state.timing.count_rejection(it));
             Reply::new(&mut output, protocol).error(&error);
         }
+    }
+    if let Some(running) = &mut state.scripts.running {
+        running.database = Some(session.caller.database);
     }
     session.caller = caller;
     state.errors.observe_script_call(&output);

@@ -38,7 +38,12 @@ impl TestStore {
     }
 
     /// All keys with their values and expiry times.
-    fn content(&mut self) -> Vec<String> {
+    fn content(&mut self) -> Vec<Vec<String>> {
+        (0..3).rev().map(|database| self.content_of(database)).collect()
+    }
+
+    fn content_of(&mut self, database: u8) -> Vec<String> {
+        self.ask(&format!("select {database}"));
         let keys = self.ask("keys *");
         let keys = keys.lines().skip(1).filter(|line| !line.starts_with('$'));
         let mut content: Vec<String> = keys.map(|key| self.value(key)).collect();
@@ -164,7 +169,7 @@ impl Pair {
 
 fn random_command(rng: &mut Rng) -> String {
     let (key, number) = (rng.below(5), rng.below(20));
-    match rng.below(14) {
+    match rng.below(19) {
         0 => format!("incr n{key}"),
         1 => format!("lpush l{key} {number} x"),
         2 => format!("zincrby z{key} 1.5 m{number}"),
@@ -180,6 +185,11 @@ fn random_command(rng: &mut Rng) -> String {
             "eval \"redis.call('incr','n{key}') redis.call('sadd','s{key}',math.random())\" 0"
         ),
         12 => format!("hsetex h{key} px {} fields 1 f{number} v", number * 100 + 1),
+        13 => format!("select {}", number % 3),
+        14 => format!("move l{key} {}", number % 3),
+        15 => format!("copy z{key} z0 db {} replace", number % 3),
+        16 => format!("swapdb {} {}", key % 3, number % 3),
+        17 => format!("multi\r\nincr n{key}\r\nselect {}\r\nincr n{key}\r\nexec", number % 3),
         _ => format!("publish c {number}"),
     }
 }

@@ -4,7 +4,7 @@
 //! To record the replies of a real server, start an empty Redis server and set `REDIS` to its address:
 //!
 //! ```sh
-//! redis-server --port 7000 --save "" --databases 1 &
+//! redis-server --port 7000 --save "" &
 //! REDIS=127.0.0.1:7000 UPDATE_GOLDENFILES=1 cargo test -p store --test conversations strings -- --test-threads 1
 //! ```
 #![allow(missing_docs, clippy::disallowed_methods)] // the address of a real server comes from the environment
@@ -21,7 +21,7 @@ testkit::scripts! {
         channels connections strings transactions
         set numbers ranges subsequences keys expiry scan bits bitfields hyperloglog valkey wrong_types
         sorting scripting script_libraries long_scripts tracking pauses slow_log
-        hashes field_expiry sets collection_events
+        hashes field_expiry sets collection_events databases
     }
     Conversation::new() => {
         dumps dumps_of_redis_8 dumps_of_valkey slots slot_stats

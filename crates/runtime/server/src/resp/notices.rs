@@ -29,16 +29,6 @@ impl NoticeLog {
             Notice::DumpFailed(error) => tracing::warn!(%error, "dump of the cache not written"),
             Notice::BaseFailed(error) => tracing::warn!(%error, "log of the cache not shortened"),
             Notice::Replication(event) => write_replication(event),
-            Notice::RefusedDatabase { client, database } => {
-                let Some(count) = self.refused.record() else { return };
-                tracing::warn!(
-                    %client,
-                    database,
-                    count,
-                    "cache connection closed after SELECT: only database 0 exists, and the client would go on in it. \
-                     Configure the client for database 0, with a prefix for its keys"
-                );
-            }
             Notice::Script(LogLevel::Debug | LogLevel::Verbose, line) => {
                 tracing::debug!(line, "script logged")
             }

@@ -74,7 +74,12 @@ pub fn flush(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     if !is_valid {
         return Err(CommandError::Syntax);
     }
-    call.keyspace.clear();
+    if call.name == "flushall" {
+        call.keyspace.clear();
+    } else {
+        call.keyspace.remove_all();
+        call.keyspace.count_flush();
+    }
     call.reply.ok();
     Ok(())
 }

@@ -1,12 +1,15 @@
-//! `RENAME`, `RENAMENX` and `COPY`.
+//! `RENAME`, `RENAMENX`, `COPY`, `MOVE` and `SWAPDB`.
 
 use crate::{
     call::Call,
+    databases::Database,
     error::CommandError,
     object::Object,
     observers::Class,
     segment::{Content, INLINE_MAX, Stored},
 };
+
+const SAME_OBJECT: &str = "ERR source and destination objects are the same";
 
 pub fn rename(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     rename_if(call, true)?;
@@ -21,50 +24,63 @@ pub fn renamenx(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn rename_if(call: &mut Call<'_, '_>, replaces: bool) -> Result<bool, CommandError> {
-    let (from, to) = (call.arg(1)?, call.arg(2)?);
+    let to = (call.caller.database, call.arg(2)?);
+    transfer(call, to, replaces, ["rename_from", "rename_to"]).ok_or(CommandError::NoSuchKey)
+}
+
+/// Gives the value of the first argument to another key. Returns whether it has moved, or `None` if there is none.
+fn transfer(
+    call: &mut Call<'_, '_>,
+    (database, to): (Database, &[u8]),
+    replaces: bool,
+    events: [&'static str; 2],
+) -> Option<bool> {
+    let from = call.args.get(1)?;
     let to_at = call.keyspace.locate(to);
     let keyspace = &mut *call.keyspace;
-    let Some(entry) = keyspace.entry(call.at, from) else { return Err(CommandError::NoSuchKey) };
+    let entry = keyspace.entry(call.at, from)?;
     let expires_at = entry.expires_at;
     // A short string is copied. A long string has its own allocation, which is moved to the new key.
     let short = match entry.value {
         Stored::Bytes(value) if value.len() <= INLINE_MAX => value.to_vec(),
         _ => Vec::new(),
     };
-    if from == to || (!replaces && keyspace.peek(to_at, to).is_some()) {
-        return Ok(false);
+    if (call.caller.database, from) == (database, to)
+        || !replaces && keyspace.in_database(database, |it| it.contains(to))
+    {
+        return Some(false);
     }
     let content = match keyspace.keys.remove(call.at, from).flatten() {
         Some(object) => Content::Object(object),
         None => Content::Bytes(&short),
     };
-    keyspace.set(to_at, to, content, expires_at);
-    keyspace.changed(from, Class::Generic, "rename_from");
-    keyspace.changed(to, Class::Generic, "rename_to");
-    Ok(true)
+    keyspace.in_database(database, |it| it.set(to_at, to, content, expires_at));
+    keyspace.changed(from, Class::Generic, events[0]);
+    keyspace.in_database(database, |it| it.changed(to, Class::Generic, events[1]));
+    Some(true)
 }
 
 pub fn copy(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let (from, to) = (call.arg(1)?, call.arg(2)?);
-    let mut replaces = false;
+    let (mut replaces, mut target) = (false, call.caller.database);
     let mut number = 3;
     while number < call.args.len() {
         if call.is_word(number, "REPLACE") {
             replaces = true;
         } else if call.is_word(number, "DB") && number + 1 < call.args.len() {
             number += 1;
-            if call.integer(number)? != 0 {
-                return Err("ERR DB index is out of range".into());
-            }
+            target = database(call, number)?;
         } else {
             return Err(CommandError::Syntax);
         }
         number += 1;
     }
-    if from == to {
-        return Err("ERR source and destination objects are the same".into());
+    if target != call.caller.database {
+        check_databases(call, "ERR Copying to another database is not allowed in cluster mode")?;
+    } else if from == to {
+        return Err(SAME_OBJECT.into());
     }
-    let is_copied = copy_if(call, from, to, replaces)?;
+    let is_copied = copy_if(call, from, (target, to), replaces)?;
     call.reply.integer(i64::from(is_copied));
     Ok(())
 }
@@ -72,7 +88,7 @@ pub fn copy(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 fn copy_if(
     call: &mut Call<'_, '_>,
     from: &[u8],
-    to: &[u8],
+    (database, to): (Database, &[u8]),
     replaces: bool,
 ) -> Result<bool, CommandError> {
     let to_at = call.keyspace.locate(to);
@@ -82,7 +98,7 @@ fn copy_if(
         Stored::Object(value) => value.heap_size(),
     });
     keyspace.ensure_memory(size)?;
-    if !replaces && keyspace.peek(to_at, to).is_some() {
+    if !replaces && keyspace.in_database(database, |it| it.contains(to)) {
         return Ok(false);
     }
     let Some(entry) = keyspace.entry(call.at, from) else { return Ok(false) };
@@ -95,13 +111,43 @@ fn copy_if(
         }
         Stored::Object(value) => Content::Object(value.clone()),
     };
-    keyspace.set(to_at, to, content, expires_at);
-    keyspace.changed(to, Class::Generic, "copy_to");
+    keyspace.in_database(database, |keyspace| {
+        keyspace.set(to_at, to, content, expires_at);
+        keyspace.changed(to, Class::Generic, "copy_to");
+    });
     Ok(true)
 }
 
-/// Refuses `MOVE` and `SWAPDB`, because a store has only one database.
-pub fn other_database(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let name = call.name.to_uppercase();
-    Err(CommandError::Other(format!("ERR {name} is not allowed in cluster mode").into()))
+/// `MOVE KEY DATABASE`
+pub fn move_key(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
+    check_databases(call, "ERR MOVE is not allowed in cluster mode")?;
+    let database = database(call, 2)?;
+    if database == call.caller.database {
+        return Err(SAME_OBJECT.into());
+    }
+    let is_moved = transfer(call, (database, call.arg(1)?), false, ["move_from", "move_to"]);
+    call.reply.integer(i64::from(is_moved == Some(true)));
+    Ok(())
+}
+
+/// `SWAPDB DATABASE DATABASE`
+pub fn swapdb(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
+    check_databases(call, "ERR SWAPDB is not allowed in cluster mode")?;
+    let number = |number| call.integer(number).ok().filter(|it| i32::try_from(*it).is_ok());
+    let one = number(1).ok_or("ERR invalid first DB index")?;
+    let other = number(2).ok_or("ERR invalid second DB index")?;
+    call.keyspace.swap_databases(Database::new(one)?, Database::new(other)?);
+    call.reply.ok();
+    Ok(())
+}
+
+fn database(call: &Call<'_, '_>, number: usize) -> Result<Database, CommandError> {
+    Database::new(call.integer(number)?)
+}
+
+/// A sharded store still replays the log from the time when it was not sharded.
+fn check_databases(call: &Call<'_, '_>, error: &'static str) -> Result<(), CommandError> {
+    let keyspace = &call.keyspace;
+    let is_replay = keyspace.is_loading || keyspace.is_replica;
+    if keyspace.is_in_cluster && !is_replay { Err(error.into()) } else { Ok(()) }
 }

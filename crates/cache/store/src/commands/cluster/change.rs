@@ -30,7 +30,7 @@ fn run(context: &mut Context<'_, '_>, command: Command) -> Result<bool, CommandE
         // `CLUSTER RESET` on a replica deletes all keys. They are deleted at once, because a
         // deletion spread over several turns could also remove keys that are written after the
         // reset.
-        context.state.run_internally(&[b"flushall"]);
+        context.state.run_internally(keyspace::Database::FIRST, &[b"flushall"]);
     }
     context.state.clear_regained_slots();
     Ok(changed)

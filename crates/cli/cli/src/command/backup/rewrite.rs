@@ -24,6 +24,8 @@ pub(super) struct Rewriter {
     /// The beginning of a command.
     input: Vec<u8>,
     value: Option<Value>,
+    /// Number of the database, unless it is 0.
+    database: Option<Vec<u8>>,
     changes: Vec<Change>,
 }
 
@@ -31,6 +33,7 @@ pub(super) struct Rewriter {
 #[derive(Default)]
 struct Value {
     key: Vec<u8>,
+    database: Option<Vec<u8>>,
     is_hash: bool,
     /// Commands that are in no change yet, and their size.
     commands: Vec<OwnedArguments>,
@@ -66,15 +69,25 @@ impl Rewriter {
         if !self.input.is_empty() {
             return Err(LogError::Malformed);
         }
-        Ok(self.value.take().map(Value::finish).into_iter().collect())
+        self.select(None);
+        Ok(mem::take(&mut self.changes))
+    }
+
+    fn select(&mut self, database: Option<Vec<u8>>) {
+        self.changes.extend(self.value.take().map(Value::finish));
+        self.database = database;
     }
 
     fn accept(&mut self, args: Arguments<'_>, length: usize) -> Option<()> {
+        if &args[0] == b"SELECT" {
+            return args.get(1).map(|database| self.select(Some(database.to_vec())));
+        }
         let key = args.get(1)?;
         self.changes.extend(self.value.take_if(|value| value.key != key).map(Value::finish));
         let is_hash = &args[0] == b"HSET";
         let value = self.value.get_or_insert_with(|| Value {
             key: key.to_vec(),
+            database: self.database.clone(),
             is_hash,
             ..Value::default()
         });
@@ -92,6 +105,16 @@ impl Rewriter {
 }
 
 impl Value {
+    /// Each change begins and ends in database 0, so that any changes can form a batch.
+    fn change(&self, slot: u16, mut body: Vec<u8>) -> Change {
+        let Some(database) = &self.database else { return Change { slot, commands: body } };
+        let mut commands = Vec::new();
+        write(&mut commands, &[b"SELECT", database]);
+        commands.append(&mut body);
+        write(&mut commands, &[b"SELECT", b"0"]);
+        Change { slot, commands }
+    }
+
     /// Writes the waiting commands, for another key.
     fn drain(&mut self, key: &[u8], commands: &mut Vec<u8>) {
         for command in self.commands.drain(..) {
@@ -123,7 +146,7 @@ impl Value {
         self.drain(&name, &mut commands);
         write(&mut commands, &[b"PEXPIRE", &name, TEMPORARY_MS]);
         self.temporary = Some(name);
-        Change { slot, commands }
+        self.change(slot, commands)
     }
 
     fn finish(mut self) -> Change {
@@ -142,7 +165,7 @@ impl Value {
         if let Some(time) = &self.expires_at {
             write(&mut commands, &[b"PEXPIREAT", &key, time]);
         }
-        Change { slot: slot(&key), commands }
+        self.change(slot(&key), commands)
     }
 }
 
@@ -177,6 +200,24 @@ mod tests {
             states.collect::<Vec<_>>(),
             [("string", 3, 2, 1), ("string", 3, 2, 1), ("list", 3, 1, 0)]
         );
+    }
+
+    #[test]
+    fn keys_return_to_their_databases() {
+        let [mut source, mut target] =
+            [1, 2].map(|it| Keyspace::new(Now::START, Rng::from_seed([it; 32])));
+        let (mut log, mut rewriter) = (Vec::new(), Rewriter::new(7));
+        for (database, key) in [(b"0", b"k"), (b"3", b"k"), (b"9", b"k"), (b"9", b"l")] {
+            write(&mut log, &[b"SELECT", database]);
+            write(&mut log, &[b"RPUSH", key, database]);
+        }
+        LogReader::default().apply(&mut source, &log).unwrap();
+        let backup = source.copy_slots(&(0..keyspace::SLOTS as u16).collect());
+        let mut changes: Vec<_> = backup.flat_map(|part| rewriter.push(&part).unwrap()).collect();
+        changes.extend(rewriter.finish().unwrap());
+        let batch: Vec<u8> = changes.into_iter().rev().flat_map(|it| it.commands).collect();
+        LogReader::default().apply(&mut target, &batch).unwrap();
+        assert!(target.len() == 4 && target.database_sizes().eq(source.database_sizes()));
     }
 
     #[test]

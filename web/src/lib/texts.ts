@@ -117,6 +117,7 @@ export const texts = {
   'warning.join_ignored': ['{nodes} is the only member of its cluster, although join names {addresses}', 'join 中配置了 {addresses}，但 {nodes} 仍是集群的唯一成员'],
   'warning.join_missing': ['{nodes} would form a new cluster after a loss of its disk: add other nodes to its setting join', '{nodes} 丢失磁盘后会组建新集群：请在其 join 配置中加入其他节点'],
   'warning.cache_silent': ['The cache on {nodes} does not answer', '{nodes} 上的缓存没有应答'],
+  'warning.cache_memory_low': ['{stores}: 80 % of cache.max_memory is used, and cache.eviction is off', '{stores} 已使用 cache.max_memory 的 80%，且未启用 cache.eviction'],
   'warning.cache_down': ['Clients of the cache receive CLUSTERDOWN from {stores}', '缓存实例 {stores} 向客户端返回 CLUSTERDOWN'],
   'warning.cache_loading': ['A store of the cache still loads its keys', '有缓存实例仍在加载数据'],
   'warning.cache_disk_failing': ['A store of the cache cannot write to its disk, and refuses writes', '有缓存实例无法写盘，正在拒绝写入'],

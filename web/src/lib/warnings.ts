@@ -6,8 +6,8 @@ import { texts } from './texts'
 
 /** Clients of the cache receive errors. The worst comes first. */
 const CACHE_OUTAGES = ['cache-down', 'cache-silent', 'slots-unassigned', 'shard-down', 'owner-down', 'lease-missing', 'shard-read-only', 'cache-disk-failing', 'cache-loading']
-/** Everything works, but would not after the loss of one node. */
-const CACHE_RISKS = ['primaries-on-one-node', 'replica-missing', 'replica-link-down', 'store-down', 'cache-on-one-node',
+/** Everything works, but would not after the loss of one node, or with more keys. */
+const CACHE_RISKS = ['cache-memory-low', 'primaries-on-one-node', 'replica-missing', 'replica-link-down', 'store-down', 'cache-on-one-node',
   'replicas-lacking', 'no-failover', 'too-few-nodes', 'voters-in-one-zone', 'shard-in-one-zone', 'cache-settings-differ', 'hot-slot', 'move-postponed', 'spare-stores']
 const RISKS = ['two-voters', 'join-missing', ...CACHE_RISKS]
 

@@ -35,6 +35,9 @@ pub enum Error {
          move the keys with `trine backup`"
     )]
     Unmarked,
+    /// The caller cannot use the settings that it keeps beside the keys.
+    #[error("{0}")]
+    Settings(String),
     /// The caller has only database 0, but the files have keys in this one.
     #[error(
         "its files have keys in database {0}, and a sharded cache has only database 0: start the mode single, and move or delete them"

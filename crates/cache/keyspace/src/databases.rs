@@ -6,12 +6,16 @@
 use crate::{
     CommandError, Keyspace,
     expiry::Sweep,
-    key_map::{EMPTY_SIZE, KeyMap},
+    key_map::{Cursor, EMPTY_SIZE, KeyMap},
+    segment::NEVER,
 };
 use std::{collections::BTreeMap, fmt, mem};
 
 /// Number of databases, as by default in Redis.
 pub const DATABASES: usize = 16;
+
+/// Number of keys from which the mean time to live is estimated.
+const SAMPLED_KEYS: usize = 256;
 
 /// Number of a database, below [`DATABASES`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -142,6 +146,21 @@ impl Keyspace {
     pub fn database_sizes(&self) -> impl Iterator<Item = (Database, usize, usize)> {
         let used = self.key_maps().filter(|(_, keys)| keys.len() > 0);
         used.map(|(database, keys)| (database, keys.len(), keys.expiring()))
+    }
+
+    /// Estimates the mean time to live of the expiring keys of a database, in milliseconds. 0 if the sample has none.
+    #[must_use]
+    pub fn mean_lifetime(&self, database: Database) -> u64 {
+        let (mut sum, mut count) = (0, 0);
+        for (_, keys) in self.key_maps().filter(|(it, _)| *it == database) {
+            keys.scan(Cursor::START, SAMPLED_KEYS, |entry| {
+                if (self.now.unix_ms..NEVER).contains(&entry.expires_at) {
+                    (sum, count) =
+                        (sum + u128::from(entry.expires_at - self.now.unix_ms), count + 1);
+                }
+            });
+        }
+        sum.checked_div(count).unwrap_or(0) as u64
     }
 
     /// Makes the log name the database of its next write, because a reader begins there, or comes from another log.

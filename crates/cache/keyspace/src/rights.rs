@@ -19,9 +19,10 @@ use std::sync::Arc;
 /// commands could expose other accounts, and the same accounts give access to the registry and the
 /// config center.
 ///
-/// The `ACL` commands read or change accounts. The other commands can make the store connect to a new primary. The store
+/// `MONITOR` shows the data of all users. The `ACL` commands read or change accounts. The other commands can make the store connect to a new primary. The store
 /// would send that primary the password of the replication account (setting `primary_user`).
-const ADMINISTRATOR_COMMANDS: [&str; 10] = [
+const ADMINISTRATOR_COMMANDS: [&str; 11] = [
+    "monitor",
     "acl|deluser",
     "acl|dryrun",
     "acl|getuser",
@@ -75,6 +76,12 @@ impl Rights {
             let text =
                 format!("NOPERM only a user with the role ROLE_ADMIN may run '{}'", command.name);
             return Err(CommandError::Other(text.into()));
+        }
+        let selects_events = command.name == "config|set"
+            && args.len() == 4
+            && args[2].eq_ignore_ascii_case(b"notify-keyspace-events");
+        if selects_events && self.selectors.iter().any(|it| it.selects_events) {
+            return Ok(());
         }
         let mut denial = None;
         for selector in self.selectors.iter().filter(|it| it.allows_command(command)) {

@@ -20,7 +20,7 @@ mod state;
 mod tracking;
 pub(crate) mod transaction;
 
-pub(crate) use config::Overrides;
+pub(crate) use config::{Overrides, configure};
 
 use crate::{session::Session, state::StoreState};
 use keyspace::{

@@ -85,7 +85,12 @@ impl StoreHost {
     /// the [`DiskWorker`].
     pub fn restart(&mut self, now: Now, mut rng: Rng) {
         let store = self.store.successor(now, rng.fork(), facts(&self.setup, &mut rng));
+        let role = store.state.replication.link.as_ref().map(|link| (link.host.clone(), link.port));
         *self = Self::around(store, rng, self.setup.clone());
+        // The present role is newer than that of the settings.
+        if self.setup.cluster.is_none() {
+            self.store.follow(role);
+        }
     }
 
     fn around(mut store: Store, rng: Rng, setup: Setup) -> Self {
@@ -100,6 +105,12 @@ impl StoreHost {
         if let Some((membership, endpoint)) = &setup.cluster {
             store.join_cluster(membership.clone(), *endpoint);
         }
+        let (phase, output) =
+            match store.state.load_config(&setup.config, setup.config_directory.clone()) {
+                Ok(lines) if lines.is_empty() => (Phase::Idle, None),
+                Ok(lines) => (Phase::Idle, Some(Output::Notice(Notice::Overridden(lines)))),
+                Err(why) => (Phase::Failed, Some(Output::Failed(aof::Error::Settings(why)))),
+            };
         if setup.files.is_none() {
             store.state.choose_authority(None);
             store.state.begin_at(None);
@@ -108,10 +119,10 @@ impl StoreHost {
             files: Files::new(setup.files.clone(), &mut store, rng),
             store,
             setup,
-            phase: Phase::Idle,
+            phase,
             full_syncs: FullSyncs::default(),
             replies: Replies::default(),
-            outputs: VecDeque::new(),
+            outputs: output.into_iter().collect(),
         }
     }
 
@@ -218,6 +229,9 @@ impl StoreHost {
     /// Time at which [`Input::Wake`] is due.
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
+        if !self.outputs.is_empty() {
+            return Some(Instant::START);
+        }
         if self.files.is_stalled() || self.phase == Phase::Failed {
             return None;
         }
@@ -284,6 +298,9 @@ impl StoreHost {
     /// Passes the changes of the turn to the disk and the replicas. Snapshots follow, so they match the end of the log.
     fn write(&mut self, now: Instant) {
         self.phase = Phase::Written;
+        while self.store.must_rewrite_config() {
+            self.outputs.extend(self.store.rewrite_config().map(Output::Notice));
+        }
         let holds_replies = self.replies.holds_any();
         self.store.advance_switch(holds_replies);
         if let Err(error) = self.files.write(&mut self.store, now, &mut self.outputs) {
@@ -292,6 +309,9 @@ impl StoreHost {
         }
         self.store.sync_import(|| self.files.sync(&mut self.outputs));
         self.store.answer_switch(holds_replies, || self.files.sync(&mut self.outputs));
+        if self.store.follow_disk(self.files.progress()) {
+            self.files.sync(&mut self.outputs);
+        }
         self.full_syncs.begin(&mut self.store, &mut self.outputs);
         self.store.send_export();
     }
@@ -318,6 +338,7 @@ impl StoreHost {
             .or_else(|| store.take_link_request().map(Output::Primary))
             .or_else(|| store.take_link_output().map(Output::ToPrimary))
             .or_else(|| store.take_replication_event().map(Notice::Replication).map(Output::Notice))
+            .or_else(|| store.state.take_memory_warning().map(Output::Notice))
             .or_else(|| {
                 let (level, line) = store.state.log.pop_front()?;
                 Some(Output::Notice(Notice::Script(level, line)))

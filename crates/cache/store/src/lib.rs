@@ -14,12 +14,14 @@
 mod accounts;
 mod cluster;
 mod commands;
+mod config_file;
 mod error_counts;
 mod host;
 mod inline;
 mod input;
 mod inspect;
 mod migration;
+mod monitor;
 mod pause;
 mod persistence;
 mod pushes;
@@ -33,6 +35,7 @@ mod subscriptions;
 mod tests;
 mod timing;
 mod tracking;
+mod trends;
 
 pub use accounts::{
     AccountInput, AccountOperation, AccountOutput, AccountReply, AccountRequest, AccountSession,
@@ -43,6 +46,7 @@ pub use cluster::{
     Membership, Order, PreferredEndpoint, SEARCH_INTERVAL,
 };
 pub use commands::command_table;
+pub use config_file::{CONFIG_FILE, check_config};
 pub use host::{
     DiskJob, DiskOutput, DiskReport, DiskWorker, Encoding, Input, Notice, Output, Part, Persist,
     Reply, Save, Settings, Setup, Source, StoreHost, StoreProbe, StoreStatus, ToNode,

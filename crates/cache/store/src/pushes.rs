@@ -1,4 +1,4 @@
-//! Output that is no reply: messages of channels, and invalidations of `CLIENT TRACKING`.
+//! Output that is no reply: messages of channels, lines of `MONITOR`, and invalidations of `CLIENT TRACKING`.
 //!
 //! One command can cause a push for each subscription. So all receivers share the bytes of a long message, and a client whose
 //! pushes do not fit into the output budget is disconnected, which tells it that it has missed some.
@@ -9,7 +9,7 @@ use crate::{
     tracking::{ForgottenKeys, Invalidation},
 };
 use keyspace::{ClientId, Message, Protocol, Reply, SMALL_REPLY_BYTES_MAX, Subscription, Use};
-use std::{collections::BTreeMap, ops::Range, sync::Arc};
+use std::{collections::BTreeMap, mem, ops::Range, sync::Arc};
 
 /// A part of the output from this size on may belong to several clients; see [`Store::take_output_range`].
 pub const SHARED_BYTES_MIN: usize = 1024;
@@ -36,6 +36,21 @@ impl Store {
         self.state.tracking.enforce_limit();
         while let Some(Invalidation { client, keys }) = self.state.tracking.messages.pop_front() {
             self.invalidate(client, &keys, turn);
+        }
+        if !self.state.monitors.lines.is_empty() || self.state.monitors.has_gap {
+            self.push_monitor_lines(turn);
+        }
+    }
+
+    fn push_monitor_lines(&mut self, turn: &mut PushTurn) {
+        let monitors = &mut self.state.monitors;
+        let (lines, has_gap) = (mem::take(&mut monitors.lines), mem::take(&mut monitors.has_gap));
+        for client in monitors.clients.clone() {
+            if has_gap {
+                self.drop_receiver(client);
+            } else {
+                self.push(client, turn, 0, |_, output| output.extend_from_slice(&lines));
+            }
         }
     }
 

@@ -14,11 +14,13 @@
 //! the old primary can continue without a full synchronisation.
 
 mod backlog;
+mod durable;
 mod guards;
 mod link;
 mod replicas;
 mod transfer;
 
+pub(crate) use durable::{DiskWait, LogProgress};
 pub use link::LinkRequest;
 pub(crate) use link::Upstream;
 pub(crate) use replicas::{FullSync, Replica, ReplicaState, ReplicaWait};
@@ -138,6 +140,8 @@ pub(crate) struct Replication {
     /// While every change must be confirmed at once: the offset after the last request.
     pub asked_offset: Option<u64>,
     pub waits: Vec<ReplicaWait>,
+    /// The files after the last turn.
+    log: Option<LogProgress>,
     /// Whether replicas have sent offsets that are not handled yet.
     pub has_offsets: bool,
     /// Connection to the primary. `None` if this store is a primary.
@@ -175,6 +179,7 @@ impl Replication {
             wants_offsets: false,
             asked_offset: None,
             waits: Vec::new(),
+            log: None,
             has_offsets: false,
             link: None,
             link_requests: VecDeque::new(),

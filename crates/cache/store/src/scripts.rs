@@ -2,6 +2,7 @@
 
 mod calls;
 mod flags;
+mod replay;
 mod shares;
 
 pub(crate) use calls::continue_script;
@@ -73,6 +74,7 @@ pub(crate) struct Scripts {
     seed: u64,
     /// The Lua interpreter. `None` until a script needs it.
     interpreter: Option<Interpreter>,
+    pub of_primary: replay::PrimaryScripts,
     pub clock: Clock,
     pub settings: ScriptSettings,
     shares: Shares,
@@ -98,6 +100,7 @@ impl Scripts {
             clock: Rc::new(Instant::default),
             settings: ScriptSettings::default(),
             shares: Shares::default(),
+            of_primary: replay::PrimaryScripts::default(),
             transaction_start: None,
             last_slow_client: ClientId::default(),
             gives_way: false,

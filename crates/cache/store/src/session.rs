@@ -125,6 +125,8 @@ pub(crate) struct Session {
     pub tracking: Option<Box<TrackingOptions>>,
     /// Whether the client is a replica that has requested the replication stream.
     pub is_replica: bool,
+    /// Whether the client has sent `MONITOR`.
+    pub is_monitor: bool,
     /// The store at the other end, if its node has proved that it belongs to the cluster.
     pub store: Option<shards::StoreName>,
     /// Whether the connection has ended while its script was running.
@@ -160,6 +162,7 @@ impl Session {
             replies: Replies::On,
             tracking: None,
             is_replica: false,
+            is_monitor: false,
             store: None,
             is_disconnected: false,
             closing: false,
@@ -219,6 +222,7 @@ impl Session {
             && command.is_built()
             && self.is_plain()
             && !state.is_busy
+            && state.monitors.clients.is_empty()
             && !state.refuses_commands()
             && (state.cluster.is_none() || self.is_served(command, at, state))
         {
@@ -346,7 +350,16 @@ impl Session {
         output: &mut Vec<u8>,
     ) {
         let (start, started) = (output.len(), state.timing.begin(command, args.len()));
-        if let Err(error) = self.execute_unmeasured(command, args, at, state, output) {
+        // A script precedes its commands, and `EXEC` follows them.
+        let is_script = command.has(Flag::SkipMonitor);
+        if is_script {
+            state.show_monitors(self, command, args);
+        }
+        let result = self.execute_unmeasured(command, args, at, state, output);
+        if !is_script {
+            state.show_monitors(self, command, args);
+        }
+        if let Err(error) = result {
             output.truncate(start);
             Reply::new(output, self.protocol()).error(&error);
         }
@@ -403,8 +416,12 @@ impl Session {
         state: &mut StoreState,
         output: &mut Vec<u8>,
     ) -> Result<(), CommandError> {
+        commands::check_built(command)?;
         if let Some(handler) = commands::handler(command) {
             self.caller.rights.check(command, args)?;
+            if command.name.starts_with("cluster|") && !state.answers_as_cluster() {
+                return Err("ERR This instance has cluster support disabled".into());
+            }
             commands::check_size(command, args)?;
             // Most of these commands have effects, so their room is that of a write.
             let budget = state.output_budget.clone();
@@ -425,7 +442,10 @@ impl Session {
         if self.transaction.is_some() && command.has(Flag::NoMulti) {
             return Err("ERR Command not allowed inside a transaction".into());
         }
-        commands::check_built(command)?;
+        // Redis would queue it, so it must not abort the transaction. Sentinel relies on that.
+        if self.transaction.is_none() {
+            commands::check_built(command)?;
+        }
         if self.user.is_none() && !command.has(Flag::NoAuth) {
             return Err(CommandError::from("NOAUTH Authentication required."));
         }
@@ -539,6 +559,9 @@ impl Session {
         let client = self.caller.client;
         self.end_tracking(state);
         state.keyspace.forget_client(client);
+        if mem::take(&mut self.is_monitor) {
+            state.monitors.clients.remove(&client);
+        }
         state.forget_replica(client);
         state.forget_importer(client);
         state.replication.waits.retain(|wait| wait.client != client);

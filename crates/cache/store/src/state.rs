@@ -4,8 +4,10 @@ use crate::{
     accounts::AccountRequest,
     cluster::Member,
     commands::Overrides,
+    config_file::Config,
     error_counts::ErrorCounts,
     migration::{Migration, MigrationRequest, MigrationResult},
+    monitor::Monitors,
     pause::{Pause, PauseSource},
     persistence::Persistence,
     replication::Replication,
@@ -13,6 +15,7 @@ use crate::{
     session::Session,
     timing::Timing,
     tracking::Tracking,
+    trends::Trends,
 };
 use base::{Budget, Duration, Instant, Now};
 use keyspace::{
@@ -56,6 +59,8 @@ pub struct Facts {
     pub process_id: u32,
     /// Whether clients must log in.
     pub login: bool,
+    /// Whether a store that has all keys describes itself as a Redis Cluster.
+    pub answers_as_cluster: bool,
 }
 
 /// Resources that `INFO` shows.
@@ -104,6 +109,9 @@ pub(crate) struct StoreState {
     pub errors: ErrorCounts,
     /// Values from `CONFIG SET` for the Redis settings that Trine accepts but ignores.
     pub overrides: Overrides,
+    pub config: Config,
+    pub monitors: Monitors,
+    pub trends: Trends,
     pub persistence: Persistence,
     pub replication: Replication,
     pub scripts: Scripts,
@@ -152,6 +160,9 @@ impl StoreState {
             read_usage: Rc::new(ResourceUsage::default),
             errors: ErrorCounts::default(),
             overrides: Overrides::new(),
+            config: Config::default(),
+            monitors: Monitors::default(),
+            trends: Trends::default(),
             persistence: Persistence::default(),
             replication: Replication::new(seed),
             scripts: Scripts::new(seed),

@@ -163,6 +163,7 @@ impl Store {
     pub fn begin_turn(&mut self, now: Now) {
         self.discard_output();
         self.state.now = now;
+        self.state.follow_trends();
         self.state.has_pause_ended |= mem::take(&mut self.state.scripts.gives_way);
         self.state.follow_lease();
         if self.state.scripts.running.is_some() {

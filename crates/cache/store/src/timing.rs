@@ -279,7 +279,7 @@ fn shorten(args: Arguments<'_>) -> Vec<Vec<u8>> {
 }
 
 /// Returns the number of leading arguments that cannot contain a password. The slow log hides all further arguments.
-fn count_public_arguments(args: Arguments<'_>) -> usize {
+pub(crate) fn count_public_arguments(args: Arguments<'_>) -> usize {
     let markers: &[&str] = match args[0].to_ascii_lowercase().as_slice() {
         b"auth" | b"hello" | b"migrate" => &["auth", "auth2"],
         b"acl" => &["setuser"],

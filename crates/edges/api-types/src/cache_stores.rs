@@ -81,6 +81,9 @@ pub struct StoreNumbers {
     pub keys: u64,
     /// Memory of keys and values.
     pub memory_bytes: u64,
+    /// Part of its memory limit that is in use, in percent. Absent unless writes fail at the limit, with `noeviction`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub full_percent: Option<u64>,
     /// Offset up to which a primary has written the replication stream, or a replica has applied it.
     pub offset: u64,
     /// Whether the store refuses commands with keys, because it considers its Redis Cluster down.

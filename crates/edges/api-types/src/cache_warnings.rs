@@ -40,6 +40,16 @@ impl Warning {
             let text = format!("replica {} receives no changes from its primary", store.name);
             found.push(Self::of_stores("replica-link-down", &[store], text, INFO));
         }
+        let full: Vec<_> =
+            matching(|it| it.full_percent >= Some(edge::CacheStatus::MEMORY_WARNING_PERCENT))
+                .collect();
+        if !full.is_empty() {
+            let text = format!(
+                "the memory of {} is at least 80 % full, and writes fail at the limit: raise cache.max_memory, or set cache.eviction",
+                names(&full)
+            );
+            found.push(Self::of_stores("cache-memory-low", &full, text, INFO));
+        }
         for (state, kind, text) in [
             (
                 CacheDisk::Failing,

@@ -174,6 +174,11 @@ pub struct CacheStatus {
 }
 
 impl CacheStatus {
+    /// From this part of its memory limit on, operators are warned about a store that evicts no keys.
+    pub const MEMORY_WARNING_PERCENT: u64 = 80;
+}
+
+impl CacheStatus {
     /// Whether the store has a write lease, or needs none.
     #[must_use]
     pub fn has_lease(&self, now: Instant) -> bool {

@@ -13,8 +13,12 @@ const PASSWORD: &str = "password-of-these-tests";
 const PATIENCE: Duration = Duration::from_secs(60);
 
 async fn start(listen: SocketAddr) -> RunningServer {
-    let cache =
-        CacheSettings { cluster: CacheCluster::Single, listen: Some(listen), ..Default::default() };
+    let cache = CacheSettings {
+        cluster: CacheCluster::Single,
+        listen: Some(listen),
+        answers_as_cluster: true,
+        ..Default::default()
+    };
     let settings = Settings { cache, ..Settings::in_memory(PASSWORD, Limits::default()) };
     let running = server::start(settings).await.expect("free ports");
     tokio::time::timeout(PATIENCE, running.ready()).await.expect("ready");

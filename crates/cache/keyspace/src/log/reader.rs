@@ -29,6 +29,9 @@ pub enum LogError {
     },
 }
 
+/// Handles `SCRIPT`, `EVAL` and `EVALSHA`, which only the logs of Redis 6 and older contain. The error says why it cannot.
+type RunScript<'a> = &'a mut dyn FnMut(&mut Keyspace, &Caller, Arguments<'_>) -> Result<(), String>;
+
 /// Applies a log to a store incrementally, as its bytes arrive.
 pub struct LogReader {
     caller: Caller,
@@ -121,13 +124,33 @@ impl LogReader {
     /// If the bytes are not valid commands, or if the store refuses a command. The reader never skips a command, so it cannot
     /// continue after an error.
     pub fn apply(&mut self, keyspace: &mut Keyspace, bytes: &[u8]) -> Result<usize, LogError> {
+        self.apply_with_scripts(keyspace, bytes, &mut |_, _, args| {
+            let changes_keys = !args[0].eq_ignore_ascii_case(b"script");
+            if changes_keys {
+                Err("only a replica runs the scripts of a log".to_owned())
+            } else {
+                Ok(())
+            }
+        })
+    }
+
+    /// Like [`Self::apply`], for a log that can contain scripts instead of their effects.
+    ///
+    /// # Errors
+    /// Also if `scripts` fails.
+    pub fn apply_with_scripts(
+        &mut self,
+        keyspace: &mut Keyspace,
+        bytes: &[u8],
+        scripts: RunScript<'_>,
+    ) -> Result<usize, LogError> {
         let time = mem::replace(&mut keyspace.now.unix_ms, 0);
         let mut done = 0;
         let result = loop {
             if bytes.get(done) == Some(&b'#') {
                 break Ok(done);
             }
-            match self.apply_next(keyspace, &bytes[done..]) {
+            match self.apply_next(keyspace, &bytes[done..], scripts) {
                 Ok(0) => break Ok(done),
                 Ok(length) => done += length,
                 Err(error) => break Err(error),
@@ -138,12 +161,17 @@ impl LogReader {
     }
 
     /// Returns the length of the command, or 0 if it is incomplete.
-    fn apply_next(&mut self, keyspace: &mut Keyspace, bytes: &[u8]) -> Result<usize, LogError> {
+    fn apply_next(
+        &mut self,
+        keyspace: &mut Keyspace,
+        bytes: &[u8],
+        scripts: RunScript<'_>,
+    ) -> Result<usize, LogError> {
         let length = parse(bytes, &mut self.progress, &mut self.spans)?;
         if length > 0 {
             let mut spans = mem::take(&mut self.spans);
             self.progress = Progress::default();
-            self.accept(keyspace, Arguments::new(bytes, &spans))?;
+            self.accept(keyspace, Arguments::new(bytes, &spans), scripts)?;
             self.skip(length as u64);
             spans.clear();
             self.spans = spans;
@@ -151,7 +179,12 @@ impl LogReader {
         Ok(length)
     }
 
-    fn accept(&mut self, keyspace: &mut Keyspace, args: Arguments<'_>) -> Result<(), LogError> {
+    fn accept(
+        &mut self,
+        keyspace: &mut Keyspace,
+        args: Arguments<'_>,
+        scripts: RunScript<'_>,
+    ) -> Result<(), LogError> {
         let name = &args[0];
         let is = |word: &[u8]| name.eq_ignore_ascii_case(word);
         if is(b"multi") && self.transaction.is_none() {
@@ -161,16 +194,23 @@ impl LogReader {
         if is(b"exec")
             && let Some(commands) = self.transaction.take()
         {
-            return commands.iter().try_for_each(|command| self.run(keyspace, command.borrow()));
+            return commands
+                .iter()
+                .try_for_each(|command| self.run(keyspace, command.borrow(), scripts));
         }
         if let Some(commands) = &mut self.transaction {
             commands.push(args.into());
             return Ok(());
         }
-        self.run(keyspace, args)
+        self.run(keyspace, args, scripts)
     }
 
-    fn run(&mut self, keyspace: &mut Keyspace, args: Arguments<'_>) -> Result<(), LogError> {
+    fn run(
+        &mut self,
+        keyspace: &mut Keyspace,
+        args: Arguments<'_>,
+        scripts: RunScript<'_>,
+    ) -> Result<(), LogError> {
         if self.is_stream && self.accept_message(keyspace, args) {
             return Ok(());
         }
@@ -190,6 +230,12 @@ impl LogReader {
                 keyspace.effects.reselect();
             }
             return Ok(());
+        }
+        if ["script", "eval", "evalsha"]
+            .iter()
+            .any(|it| args[0].eq_ignore_ascii_case(it.as_bytes()))
+        {
+            return scripts(keyspace, &self.caller, args).map_err(|why| refused(why.as_bytes()));
         }
         let command = command::find(&args[0]).filter(|command| command.is_built());
         let command = command.ok_or_else(|| refused(b"the cache does not support this command"))?;

@@ -10,6 +10,11 @@ use std::{fmt, sync::LazyLock};
 const ORDINARY_COMMANDS: &str = "+@all -@admin -@dangerous -randomkey -script|flush -function|flush -function|restore \
                                  +info +role +psync +replconf +sync +sort +sort_ro";
 
+/// Further rules for users who may read all keys, and for those who may also write them. Frameworks clear their caches
+/// with these commands, and queues list their workers.
+const READER_COMMANDS: &str = "+keys +randomkey";
+const OWNER_COMMANDS: &str = "+flushdb +flushall +swapdb +restore +config|get +client|list";
+
 /// Reason why a rule is invalid. The texts are those of Redis, if Redis refuses the rule too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RuleError {
@@ -34,6 +39,8 @@ pub struct Selector {
     keys: Patterns,
     /// Read access allows subscribing, and write access allows publishing.
     channels: Patterns,
+    /// Whether `CONFIG SET notify-keyspace-events` is allowed, which Spring sends at its start.
+    pub(super) selects_events: bool,
 }
 
 impl Selector {
@@ -44,7 +51,16 @@ impl Selector {
         static ORDINARY: LazyLock<Selector> =
             LazyLock::new(|| Selector::parse(ORDINARY_COMMANDS).expect("the rules are valid"));
         let keys: Patterns = patterns.into_iter().map(|(it, usage)| (it.into(), usage)).collect();
-        Self { commands: ORDINARY.commands.clone(), channels: keys.clone(), keys }
+        let has = |needed| keys.iter().any(|(it, usage)| &**it == "*" && usage.covers(needed));
+        let (reads_all, owns_all) = (has(Use::READ), has(Use::READ) && has(Use::WRITE));
+        let commands = ORDINARY.commands.clone();
+        let mut selector =
+            Self { commands, channels: keys.clone(), keys, selects_events: owns_all };
+        let further = [reads_all.then_some(READER_COMMANDS), owns_all.then_some(OWNER_COMMANDS)];
+        for rule in further.into_iter().flatten().flat_map(str::split_whitespace) {
+            selector.apply(rule).expect("the rules are valid");
+        }
+        selector
     }
 
     /// Parses rules that are separated by spaces. `Display` writes the same format.

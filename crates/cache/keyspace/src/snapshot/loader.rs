@@ -1,8 +1,8 @@
 use crate::{databases::Database, keyspace::Keyspace, segment::NEVER, value::Value};
 use rdb::{Error, Event, FileError, FileReader, KeyFacts};
 
-/// Maximum number of auxiliary fields. Redis writes about ten.
-const FACTS_MAX: usize = 1000;
+/// Maximum number of auxiliary fields. Redis writes about ten, and up to version 6 one for each script.
+const FACTS_MAX: usize = 1_000_000;
 
 /// Loads an RDB file into a store incrementally, as its bytes arrive.
 #[derive(Default)]
@@ -45,7 +45,12 @@ impl Loader {
     /// Returns an auxiliary field of the file, such as `repl-offset`.
     #[must_use]
     pub fn fact(&self, name: &str) -> Option<&str> {
-        self.facts.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
+        self.facts(name).next()
+    }
+
+    /// Returns all auxiliary fields with this name.
+    pub fn facts(&self, name: &str) -> impl Iterator<Item = &str> {
+        self.facts.iter().filter(move |(known, _)| known == name).map(|(_, value)| value.as_str())
     }
 }
 

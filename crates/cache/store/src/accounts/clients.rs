@@ -68,8 +68,10 @@ impl Session {
     /// receive data without sending commands. So such a connection must close if it loses any
     /// right.
     fn may_continue_with(&self, rights: &Rights) -> bool {
-        let receives_data =
-            self.is_replica || self.waits == Some(Waits::Key) || !self.subscriptions.is_empty();
+        let receives_data = self.is_replica
+            || self.is_monitor
+            || self.waits == Some(Waits::Key)
+            || !self.subscriptions.is_empty();
         !receives_data || rights.include(&self.caller.rights)
     }
 

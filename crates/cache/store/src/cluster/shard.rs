@@ -273,7 +273,9 @@ impl StoreState {
             self.replication.backlog.restart(position.offset);
         }
         let share = self.keyspace.memory_limit().0.unwrap_or(usize::MAX) / BACKLOG_SHARE;
-        self.replication.backlog.bytes_max = share.clamp(BACKLOG_BYTES.0, BACKLOG_BYTES.1);
+        if !self.config.has_backlog_size {
+            self.replication.backlog.bytes_max = share.clamp(BACKLOG_BYTES.0, BACKLOG_BYTES.1);
+        }
         self.change_role(Some(NO_PRIMARY));
     }
 

@@ -44,6 +44,11 @@ impl StoreState {
         self.cluster.as_ref().is_some_and(|member| !member.is_standalone)
     }
 
+    /// Whether `INFO` and `CLUSTER` describe a Redis Cluster.
+    pub fn answers_as_cluster(&self) -> bool {
+        self.is_sharded() || self.facts.answers_as_cluster
+    }
+
     /// Checks that clients can reach all keys that the store has loaded.
     pub fn check_databases(&self) -> Result<(), aof::Error> {
         let mut used = self.keyspace.database_sizes().map(|(database, ..)| database);

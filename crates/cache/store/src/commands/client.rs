@@ -162,6 +162,7 @@ fn describe(session: &Session, context: &Context<'_, '_>) -> String {
     flags.extend((!session.subscriptions.is_empty()).then_some('P'));
     flags.extend(session.tracking.is_some().then_some('t'));
     flags.extend(session.is_replica.then_some('S'));
+    flags.extend(session.is_monitor.then_some('O'));
     if flags.is_empty() {
         flags.push('N');
     }

@@ -31,6 +31,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("cluster|meet", change::meet),
     ("cluster|migrateslots", migrations::begin),
     ("cluster|myid", show::my_id),
+    ("cluster|myshardid", show::my_shard_id),
     ("cluster|nodes", show::nodes),
     ("cluster|replicas", show::replicas),
     ("cluster|replicate", change::replicate),

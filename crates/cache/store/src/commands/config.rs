@@ -11,8 +11,12 @@ use base::Duration;
 use keyspace::{CommandError, EventSelection, EvictionPolicy};
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
-pub(super) const COMMANDS: &[(&str, Handler)] =
-    &[("config|get", get), ("config|set", set), ("config|resetstat", reset_statistics)];
+pub(super) const COMMANDS: &[(&str, Handler)] = &[
+    ("config|get", get),
+    ("config|set", set),
+    ("config|rewrite", crate::config_file::rewrite),
+    ("config|resetstat", reset_statistics),
+];
 
 /// Redis settings that clients can change and read, but that have no effect in Trine. Most of them choose how Redis encodes small
 /// collections, and Trine has only one compact encoding. They are accepted because tools and tests set them.
@@ -104,7 +108,10 @@ const NUMBERS: [Number; 10] = [
         name: "repl-backlog-size",
         range: 16 * 1024..=1 << 40,
         get: |state| state.replication.backlog.bytes_max as i64,
-        set: |state, value| state.replication.backlog.bytes_max = value as usize,
+        set: |state, value| {
+            state.replication.backlog.bytes_max = value as usize;
+            state.config.has_backlog_size = true;
+        },
     },
     Number {
         name: "slowlog-log-slower-than",
@@ -132,8 +139,7 @@ const NUMBERS: [Number; 10] = [
 ];
 
 /// All settings with their present values.
-fn values(context: &Context<'_, '_>) -> BTreeMap<&'static str, String> {
-    let state = &context.state;
+fn values(state: &StoreState) -> BTreeMap<&'static str, String> {
     let mut values: BTreeMap<&'static str, String> =
         WITHOUT_EFFECT.iter().map(|(name, value)| (*name, (*value).to_owned())).collect();
     values.extend(state.overrides.clone());
@@ -153,7 +159,7 @@ fn values(context: &Context<'_, '_>) -> BTreeMap<&'static str, String> {
     values.insert("appendonly", yes_no(sync.is_some()));
     values.insert("appendfsync", sync.unwrap_or("no").to_owned());
     values.insert("save", String::new());
-    values.insert("cluster-enabled", yes_no(state.is_sharded()));
+    values.insert("cluster-enabled", yes_no(state.answers_as_cluster()));
     values.extend(state.cluster.iter().flat_map(Member::settings));
     values
 }
@@ -162,7 +168,7 @@ fn values(context: &Context<'_, '_>) -> BTreeMap<&'static str, String> {
 fn get(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let patterns: Vec<Vec<u8>> =
         context.args.iter_from(2).map(<[u8]>::to_ascii_lowercase).collect();
-    let mut found = values(context);
+    let mut found = values(context.state);
     found.retain(|name, _| {
         patterns.iter().any(|pattern| keyspace::matches_glob(pattern, name.as_bytes()))
     });
@@ -179,15 +185,28 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     if !context.args.len().is_multiple_of(2) {
         return Err(CommandError::Arity("config|set"));
     }
-    let known = values(context);
+    let pair = |number| (context.text(number).to_lowercase(), context.text(number + 1));
+    let pairs = (2..context.args.len()).step_by(2).map(pair).collect();
+    let changed = configure(context.state, pairs)?;
+    context.state.config.values.extend(changed);
+    context.reply.ok();
+    Ok(())
+}
+
+/// Changes all of these settings, or none. Returns those that can change while the store runs.
+pub(crate) fn configure(
+    state: &mut StoreState,
+    pairs: Vec<(String, String)>,
+) -> Result<Vec<(String, String)>, CommandError> {
+    let known = values(state);
     let mut events = None;
-    let mut serves_stale = context.state.replication.guards.serves_stale;
-    let mut limit = context.state.keyspace.memory_limit();
-    let mut overrides = context.state.overrides.clone();
+    let mut serves_stale = state.replication.guards.serves_stale;
+    let mut limit = state.keyspace.memory_limit();
+    let mut overrides = state.overrides.clone();
     let mut numbers: Vec<(&Number, i64)> = Vec::new();
-    let mut cluster = context.state.cluster.as_ref().and_then(Member::current_settings);
-    for number in (2..context.args.len()).step_by(2) {
-        let (name, value) = (context.text(number).to_lowercase(), context.text(number + 1));
+    let mut cluster = state.cluster.as_ref().and_then(Member::current_settings);
+    let mut changed = Vec::new();
+    for (name, value) in pairs {
         let failed = |reason: &str| {
             CommandError::Other(
                 format!("ERR CONFIG SET failed (possibly related to argument '{name}') - {reason}")
@@ -216,7 +235,7 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         {
             (row.set)(settings, &value).ok_or_else(|| failed("argument is invalid"))?;
         } else if let Some((name, _)) = WITHOUT_EFFECT.iter().find(|(known, _)| *known == name) {
-            overrides.insert(name, value);
+            overrides.insert(name, value.clone());
         } else if PRIMARY_LOGIN.contains(&name.as_str()) {
             return Err(failed(PRIMARY_LOGIN_ADVICE));
         } else if !known.contains_key(name.as_str()) {
@@ -226,22 +245,24 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             ));
         } else if known[name.as_str()] != value {
             return Err(failed("it needs a restart: change the settings of Trine"));
+        } else {
+            continue;
         }
+        changed.push((name, value));
     }
-    context.state.overrides = overrides;
-    context.state.replication.guards.serves_stale = serves_stale;
-    if let (Some(settings), Some(member)) = (cluster, &context.state.cluster) {
-        member.configure(context.state.now, settings);
+    state.overrides = overrides;
+    state.replication.guards.serves_stale = serves_stale;
+    if let (Some(settings), Some(member)) = (cluster, &state.cluster) {
+        member.configure(state.now, settings);
     }
     for (number, value) in numbers {
-        (number.set)(context.state, value);
+        (number.set)(state, value);
     }
-    context.state.keyspace.limit_memory(limit.0, limit.1);
+    state.keyspace.limit_memory(limit.0, limit.1);
     if let Some(events) = events {
-        context.state.keyspace.select_events(events);
+        state.keyspace.select_events(events);
     }
-    context.reply.ok();
-    Ok(())
+    Ok(changed)
 }
 
 /// Redis and Valkey settings that hold the user and password of a replica. The replica uses them to log in to its primary.

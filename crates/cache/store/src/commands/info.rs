@@ -3,11 +3,15 @@
 use super::{Context, Handler, replication};
 use crate::{
     persistence::{Persistence, SaveRequest, SaveStatus},
+    session::Session,
     timing::CommandStatistics,
 };
 use base::{Duration, Instant};
 use keyspace::{CommandError, Subscription, command};
-use std::fmt::{Display, Write as _};
+use std::{
+    env::consts::{ARCH, OS},
+    fmt::{Display, Write as _},
+};
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[("info", info)];
 
@@ -26,9 +30,12 @@ const SECTIONS: &[Section] = &[
     ("Stats", |context| lines(statistics(context))),
     ("Replication", |context| lines(replication::info(context))),
     ("CPU", |context| lines(cpu(context))),
+    ("Modules", |_| String::new()),
     (COMMAND_STATISTICS, command_statistics),
     ("Errorstats", errors),
-    ("Cluster", |_| lines([("cluster_enabled", "1".to_owned())])),
+    ("Cluster", |context| {
+        lines([("cluster_enabled", u8::from(context.state.answers_as_cluster()).to_string())])
+    }),
     ("Keyspace", keyspace),
 ];
 
@@ -65,7 +72,12 @@ fn server(context: &Context<'_, '_>) -> Fields {
     let uptime = now.instant.since(state.started.instant).as_secs();
     vec![
         ("redis_version", state.facts.redis_version.to_owned()),
-        ("redis_mode", "cluster".to_owned()),
+        (
+            "redis_mode",
+            if state.answers_as_cluster() { "cluster" } else { "standalone" }.to_owned(),
+        ),
+        ("os", format!("{OS} {ARCH}")),
+        ("io_threads_active", "0".to_owned()),
         ("server_name", "trine".to_owned()),
         ("trine_version", state.facts.version.to_owned()),
         ("arch_bits", usize::BITS.to_string()),
@@ -80,11 +92,17 @@ fn server(context: &Context<'_, '_>) -> Fields {
 
 fn clients(context: &Context<'_, '_>) -> Fields {
     let sessions = context.state.sessions.values().flatten();
-    let blocked = sessions.filter(|session| session.is_waiting()).count();
+    let count =
+        |is_counted: fn(&Session) -> bool| sessions.clone().filter(|it| is_counted(it)).count();
     vec![
-        ("connected_clients", context.state.sessions.len().to_string()),
+        (
+            "connected_clients",
+            (context.state.sessions.len() - count(|it| it.is_replica)).to_string(),
+        ),
         ("maxclients", context.state.usage().connections_max.to_string()),
-        ("blocked_clients", blocked.to_string()),
+        ("blocked_clients", count(Session::is_waiting).to_string()),
+        ("pubsub_clients", count(|it| !it.subscriptions.is_empty()).to_string()),
+        ("watching_clients", count(|it| it.watched_bytes > 0).to_string()),
         ("tracking_clients", context.state.tracking.counts()[0].to_string()),
     ]
 }
@@ -92,14 +110,43 @@ fn clients(context: &Context<'_, '_>) -> Fields {
 fn memory(context: &Context<'_, '_>) -> Fields {
     let used = context.state.keyspace.heap_size();
     let (limit, policy) = context.state.keyspace.memory_limit();
+    let (peak, resident) =
+        (used.max(context.state.trends.peak_bytes), context.state.usage().resident_bytes as usize);
+    let backlog = &context.state.replication.backlog;
     vec![
         ("used_memory", used.to_string()),
-        ("used_memory_rss", context.state.usage().resident_bytes.to_string()),
+        ("used_memory_human", human(used)),
+        ("used_memory_rss", resident.to_string()),
+        ("used_memory_rss_human", human(resident)),
+        ("used_memory_peak", peak.to_string()),
+        ("used_memory_peak_human", human(peak)),
+        ("used_memory_peak_perc", format!("{:.2}%", used as f64 * 100.0 / peak as f64)),
         ("used_memory_dataset", used.to_string()),
         ("number_of_cached_scripts", context.state.scripts.len().to_string()),
         ("maxmemory", limit.unwrap_or(0).to_string()),
+        ("maxmemory_human", human(limit.unwrap_or(0))),
         ("maxmemory_policy", policy.name().to_owned()),
+        ("number_of_functions", "0".to_owned()),
+        ("number_of_libraries", "0".to_owned()),
+        ("mem_fragmentation_ratio", format!("{:.2}", resident as f64 / used as f64)),
+        ("mem_fragmentation_bytes", (resident as i64 - used as i64).to_string()),
+        ("mem_replication_backlog", (backlog.end - backlog.start()).to_string()),
+        ("mem_aof_buffer", context.state.persistence.status.pending_bytes.to_string()),
+        ("mem_allocator", "libc".to_owned()),
+        ("active_defrag_running", "0".to_owned()),
     ]
+}
+
+/// A size as Redis shows it, such as `1.50M`.
+fn human(bytes: usize) -> String {
+    match (bytes.max(1).ilog2() / 10).min(5) as usize {
+        0 => format!("{bytes}B"),
+        unit => format!(
+            "{:.2}{}",
+            bytes as f64 / (1_u64 << (10 * unit)) as f64,
+            &"KMGTP"[unit - 1..unit]
+        ),
+    }
 }
 
 fn persistence(context: &Context<'_, '_>) -> Fields {
@@ -118,6 +165,7 @@ fn persistence(context: &Context<'_, '_>) -> Fields {
     let saved_ms = if dump.completed > 0 { dump.completed_ms } else { state.started.unix_ms };
     let mut fields = vec![
         ("loading", flag(loading.is_some())),
+        ("async_loading", "0".to_owned()),
         ("rdb_changes_since_last_save", (state.keyspace.changes() - changes_saved).to_string()),
         ("rdb_bgsave_in_progress", flag(dumping.is_some())),
         ("rdb_last_save_time", (saved_ms / 1000).to_string()),
@@ -156,6 +204,7 @@ fn persistence(context: &Context<'_, '_>) -> Fields {
 fn statistics(context: &Context<'_, '_>) -> Fields {
     let [_, keys, items, prefixes] = context.state.tracking.counts();
     let lookups = context.state.keyspace.lookups();
+    let [commands, input, output] = context.state.trends.rates;
     let syncs = context.state.replication.counts;
     let (traffic, pubsub) = (&context.state.traffic, &context.state.keyspace.pubsub);
     vec![
@@ -164,6 +213,10 @@ fn statistics(context: &Context<'_, '_>) -> Fields {
         ("total_commands_processed", traffic.commands.to_string()),
         ("total_net_input_bytes", traffic.input_bytes.to_string()),
         ("total_net_output_bytes", traffic.output_bytes.to_string()),
+        ("instantaneous_ops_per_sec", format!("{commands:.0}")),
+        ("instantaneous_input_kbps", format!("{:.2}", input / 1024.0)),
+        ("instantaneous_output_kbps", format!("{:.2}", output / 1024.0)),
+        ("pubsubshard_channels", pubsub.count(Subscription::Shard).to_string()),
         ("pubsub_channels", pubsub.count(Subscription::Channel).to_string()),
         ("pubsub_patterns", pubsub.count(Subscription::Pattern).to_string()),
         ("keyspace_hits", lookups.hits.to_string()),
@@ -175,6 +228,7 @@ fn statistics(context: &Context<'_, '_>) -> Fields {
         // Time for which the last snapshot blocked the store. In Redis, this is the duration of `fork`. Trine does not fork, but
         // keeps the field name for monitoring tools.
         ("latest_fork_usec", context.state.timing.latest_snapshot.as_micros().to_string()),
+        ("total_forks", "0".to_owned()),
         // Always 0, because each `MIGRATE` opens its own connection.
         ("migrate_cached_sockets", "0".to_owned()),
         ("sync_full", syncs.full.to_string()),
@@ -190,7 +244,14 @@ fn statistics(context: &Context<'_, '_>) -> Fields {
 fn cpu(context: &Context<'_, '_>) -> Fields {
     let usage = context.state.usage();
     let seconds = |time: Duration| format!("{:.6}", time.as_secs_f64());
-    vec![("used_cpu_sys", seconds(usage.system_time)), ("used_cpu_user", seconds(usage.user_time))]
+    vec![
+        ("used_cpu_sys", seconds(usage.system_time)),
+        ("used_cpu_user", seconds(usage.user_time)),
+        ("used_cpu_sys_children", seconds(Duration::ZERO)),
+        ("used_cpu_user_children", seconds(Duration::ZERO)),
+        ("used_cpu_sys_main_thread", seconds(usage.system_time)),
+        ("used_cpu_user_main_thread", seconds(usage.user_time)),
+    ]
 }
 
 /// Formats the section `Commandstats`. The durations are estimates: for fast commands, only some calls are timed.
@@ -215,6 +276,7 @@ fn errors(context: &Context<'_, '_>) -> String {
 
 fn keyspace(context: &Context<'_, '_>) -> String {
     lines(context.state.keyspace.database_sizes().map(|(database, keys, expires)| {
-        (format!("db{database}"), format!("keys={keys},expires={expires},avg_ttl=0"))
+        let lifetime = context.state.keyspace.mean_lifetime(database);
+        (format!("db{database}"), format!("keys={keys},expires={expires},avg_ttl={lifetime}"))
     }))
 }

@@ -15,10 +15,12 @@ const REASONS: &[(&[&str], &str)] = &[
     (&["acl"], "it is not supported: `ACL HELP` lists the supported subcommands"),
     (&["command|getkeysandflags"], "use `COMMAND GETKEYS`"),
     (&["failover"], "it is not available yet: use `REPLICAOF`"),
-    (&["config"], "it is not available: settings belong to the settings file of Trine"),
-    (&["shutdown", "debug", "monitor", "lolwut", "pfdebug", "pfselftest"], "it is not supported"),
+    (&["shutdown", "debug", "lolwut", "pfdebug", "pfselftest"], "it is not supported"),
     (
-        &["client", "command", "latency", "memory", "object", "pubsub", "sentinel", "slowlog"],
+        &[
+            "client", "command", "config", "latency", "memory", "object", "pubsub", "sentinel",
+            "slowlog",
+        ],
         "it needs a subcommand",
     ),
 ];

@@ -3,7 +3,7 @@
 
 use super::{Context, Handler};
 use crate::{
-    replication::{Replica, ReplicaState, ReplicaWait},
+    replication::{DiskWait, Replica, ReplicaState, ReplicaWait},
     session::Waits,
 };
 use base::{Duration, LogIndex};
@@ -21,6 +21,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("slaveof", follow),
     ("role", role),
     ("wait", wait),
+    ("waitaof", wait_for_disks),
 ];
 
 /// Checks that the user may read all keys, because a replica receives all keys.
@@ -110,13 +111,15 @@ fn admit_store(context: &mut Context<'_, '_>, value: &str) -> Result<(), Command
     Ok(())
 }
 
-/// `REPLCONF ACK OFFSET` has no reply.
+/// `REPLCONF ACK OFFSET [FACK OFFSET]` has no reply.
 fn accept_offset(context: &mut Context<'_, '_>, number: usize) -> Result<(), CommandError> {
     let offset = u64::try_from(context.integer(number)?).unwrap_or(0);
+    let durable = context.integer(number + 2).ok().filter(|_| context.is_word(number + 1, "fack"));
     let now = context.state.now.instant;
     let replication = &mut context.state.replication;
     if let Some(replica) = replication.replicas.get_mut(&context.session.caller.client) {
         (replica.offset, replica.last_message) = (offset, now);
+        replica.durable_offset = durable.and_then(|offset| u64::try_from(offset).ok());
         if replica.state == ReplicaState::Loading {
             replica.state = ReplicaState::Loaded;
         }
@@ -206,6 +209,7 @@ fn follow(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         let port = context.integer(2).ok().and_then(|port| u16::try_from(port).ok());
         Some((context.text(1), port.ok_or(CommandError::from("ERR Invalid master port"))?))
     };
+    context.state.config.has_role = true;
     if context.session.caller.may_wait {
         context.state.follow(primary);
     } else {
@@ -245,24 +249,50 @@ fn role(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// `WAIT REPLICAS TIMEOUT` returns the number of replicas that have applied all changes made before this command.
 fn wait(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let replicas = usize::try_from(context.integer(1)?).unwrap_or(0);
-    let timeout = u64::try_from(context.integer(2)?)
+    begin_wait(context, None)
+}
+
+/// `WAITAOF LOCAL REPLICAS TIMEOUT` returns whether these changes are on the own disk, and on how many disks of replicas.
+fn wait_for_disks(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    let is_needed = match context.integer(1)? {
+        local @ 0..=1 => local == 1,
+        _ => return Err("ERR value is out of range, value must between 0 and 1".into()),
+    };
+    if context.integer(2)? < 0 {
+        return Err("ERR value is out of range, must be positive".into());
+    }
+    if is_needed && context.state.persistence.sync.is_none() {
+        return Err(
+            "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.".into()
+        );
+    }
+    begin_wait(context, Some(DiskWait { is_needed, end: None }))
+}
+
+/// The last two arguments are the number of replicas and the timeout.
+fn begin_wait(context: &mut Context<'_, '_>, disk: Option<DiskWait>) -> Result<(), CommandError> {
+    let last = context.args.len() - 1;
+    let replicas = usize::try_from(context.integer(last - 1)?).unwrap_or(0);
+    let timeout = u64::try_from(context.integer(last)?)
         .map_err(|_| CommandError::from("ERR timeout is negative"))?;
     if context.state.replication.link.is_some() {
-        return Err("ERR WAIT cannot be used with replica instances. Please also note that writes to replicas are just local and are not propagated.".into());
+        let name = context.text(0).to_uppercase();
+        let text = format!(
+            "ERR {name} cannot be used with replica instances. Please also note that writes to replicas are just local and are not propagated."
+        );
+        return Err(CommandError::Other(text.into()));
     }
     context.state.flush_log();
-    let offset = context.state.replication.backlog.end;
-    let count = context.state.replicas_at(offset);
-    if count >= replicas || !context.session.caller.may_wait {
-        context.reply.integer(count as i64);
-        return Ok(());
+    let (client, offset) = (context.session.caller.client, context.state.replication.backlog.end);
+    let until =
+        (timeout > 0).then(|| context.state.now.instant.after(Duration::from_millis(timeout)));
+    let wait = ReplicaWait { client, replicas, offset, until, disk };
+    if wait.is_met(context.state) || !context.session.caller.may_wait {
+        wait.reply(context.state, &mut context.reply);
+    } else {
+        context.state.wait_for_replicas(wait);
+        context.session.waits = Some(Waits::Replicas);
     }
-    let now = context.state.now.instant;
-    let until = (timeout > 0).then(|| now.after(Duration::from_millis(timeout)));
-    let client = context.session.caller.client;
-    context.state.wait_for_replicas(ReplicaWait { client, replicas, offset, until });
-    context.session.waits = Some(Waits::Replicas);
     Ok(())
 }
 

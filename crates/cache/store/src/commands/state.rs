@@ -18,6 +18,11 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("readwrite", |context| set_reads_replica(context, false)),
     ("asking", asking),
     ("time", time),
+    ("monitor", crate::monitor::begin),
+    ("module|list", |context| {
+        context.reply.array(0);
+        Ok(())
+    }),
     ("function|flush", flush_functions),
 ];
 

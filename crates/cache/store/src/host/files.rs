@@ -7,7 +7,7 @@ use super::{
     DiskJob, DiskReport, DiskWorker, Notice, Output, Persist,
     worker::{Job, WorkerSetup},
 };
-use crate::{Store, cluster::Mark, persistence::SaveRequest};
+use crate::{Store, cluster::Mark, persistence::SaveRequest, replication::LogProgress};
 use aof::{Directory, Error, Recovery};
 use base::{Duration, Instant, Rng};
 use std::{collections::VecDeque, mem, sync::Arc};
@@ -118,6 +118,15 @@ impl Files {
         let Self::Open(log) = self else { return 0 };
         log.push(Job::Sync, outputs);
         log.end
+    }
+
+    /// `None` without files that take changes.
+    pub fn progress(&self) -> Option<LogProgress> {
+        let Self::Open(Log { end, durable, has_failed: false, is_replacing: false, .. }) = *self
+        else {
+            return None;
+        };
+        Some(LogProgress { end, durable })
     }
 
     pub fn take_report(&mut self, store: &mut Store, report: DiskReport) {

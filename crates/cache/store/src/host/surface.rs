@@ -25,6 +25,10 @@ pub struct Setup {
     pub primary_login: Option<(String, String)>,
     /// `None` if the keys are only in memory.
     pub files: Option<(Arc<dyn Directory>, Persist)>,
+    /// Lines as in `redis.conf`, for the settings that `CONFIG SET` and `REPLICAOF` change.
+    pub config: Vec<String>,
+    /// The place for the file of `CONFIG REWRITE`.
+    pub config_directory: Option<Arc<dyn Directory>>,
     /// `None` if the store is no member of a Redis Cluster, and therefore owns all slots.
     pub cluster: Option<(Membership, PreferredEndpoint)>,
     /// Measures commands and the slices of scripts, within a step. No promise about data depends on it.
@@ -42,6 +46,8 @@ impl Default for Setup {
             output_budget: Budget::new(usize::MAX),
             primary_login: None,
             files: None,
+            config: Vec::new(),
+            config_directory: None,
             cluster: None,
             stopwatch: Rc::new(Instant::default),
             read_usage: Rc::new(ResourceUsage::default),
@@ -213,6 +219,12 @@ pub enum Notice {
     BaseFailed(aof::Error),
     /// A replica or the primary has connected or disconnected.
     Replication(ReplicationEvent),
+    /// These lines of [`crate::CONFIG_FILE`] override the settings.
+    Overridden(Vec<String>),
+    /// `CONFIG REWRITE` has failed for this reason.
+    RewriteFailed(String),
+    /// The keys take this many percent of the memory limit, and the policy is `noeviction`.
+    MemoryLow(u64),
     /// A script has called `redis.log`.
     Script(LogLevel, String),
 }

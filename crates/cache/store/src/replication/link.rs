@@ -1,7 +1,7 @@
 //! The connection from a replica to its primary. Here, "the file" is the RDB file with all keys that the primary sends
 //! in a full synchronisation.
 
-use super::{ReplicationEvent, transfer::Transfer};
+use super::{ReplicationEvent, durable::DurableOffset, transfer::Transfer};
 use crate::{Store, persistence::SaveRequest, state::StoreState};
 use base::{Duration, Instant};
 use keyspace::{ClientId, Database, LogError, LogReader, write_command};
@@ -110,6 +110,7 @@ pub(crate) struct Link {
     /// Time at which data last arrived from the primary, or at which the last attempt to connect began.
     active_at: Instant,
     offset_sent_at: Instant,
+    pub(super) durable: DurableOffset,
     /// Time at which the store last received a part of the replication stream. `None` until the store has all keys of
     /// the primary.
     pub contact: Option<Instant>,
@@ -139,6 +140,7 @@ impl Link {
             output: Vec::new(),
             active_at: now,
             offset_sent_at: now,
+            durable: DurableOffset::default(),
             contact: None,
             down_since: now,
             has_synced: false,
@@ -196,7 +198,13 @@ impl Link {
 
     fn send_offset(&mut self, offset: u64, now: Instant) {
         self.offset_sent_at = now;
-        self.ask(&[b"REPLCONF", b"ACK", offset.to_string().as_bytes()]);
+        let offset = offset.to_string();
+        match self.durable.offset.map(|durable| durable.to_string()) {
+            Some(durable) => {
+                self.ask(&[b"REPLCONF", b"ACK", offset.as_bytes(), b"FACK", durable.as_bytes()])
+            }
+            None => self.ask(&[b"REPLCONF", b"ACK", offset.as_bytes()]),
+        }
     }
 }
 
@@ -267,7 +275,9 @@ impl Store {
             link.ask(&[b"REPLCONF", b"follow", format!("{}:{run}", epoch.0).as_bytes()]);
         } else if let Some((user, password)) = &replication.login {
             questions.insert(0, Question::Login);
-            link.ask(&[b"AUTH", user.as_bytes(), password.as_bytes()]);
+            // Redis 5 knows no users.
+            let user = Some(user.as_bytes()).filter(|_| user != crate::accounts::DEFAULT_USER);
+            link.ask(&[&[&b"AUTH"[..]], user.as_slice(), &[password.as_bytes()]].concat());
         }
         link.ask(&[b"PING"]);
         link.ask(&[b"REPLCONF", b"listening-port", facts.port.to_string().as_bytes()]);
@@ -471,7 +481,7 @@ impl StoreState {
 
     /// Loads the next part of the primary's RDB file. Returns true if the file is complete.
     fn receive_file(&mut self) -> Result<bool, Failure> {
-        let Self { replication, keyspace, persistence, .. } = self;
+        let Self { replication, keyspace, persistence, scripts, .. } = self;
         let Some(link) = &mut replication.link else { return Ok(false) };
         let State::Receiving(transfer) = &mut link.state else { return Ok(false) };
         if !transfer.has_begun() {
@@ -487,13 +497,15 @@ impl StoreState {
             persistence.requests.retain(|request| *request != SaveRequest::Base);
             // Marks the store as not synchronised, because a failover must not promote it while it
             // has only a part of the keys.
-            (link.has_synced, link.contact) = (false, None);
+            (link.has_synced, link.contact, link.durable) = Default::default();
         }
         let is_complete = transfer.receive(keyspace, &mut link.input)?;
         persistence.loading = Some(transfer.progress());
         if is_complete {
             let (id, offset) = (mem::take(&mut transfer.id), transfer.offset);
             replication.database = transfer.database()?;
+            scripts.of_primary = Default::default();
+            transfer.scripts().for_each(|text| scripts.of_primary.add(text.as_bytes()));
             self.end_transfer(id, offset);
         }
         Ok(is_complete)
@@ -519,10 +531,14 @@ impl StoreState {
 
     /// Runs the received commands, and passes them on to the replicas of this store.
     fn apply_stream(&mut self) -> Result<(), Failure> {
-        let Self { replication, keyspace, killed, .. } = self;
+        let Self { replication, keyspace, killed, scripts, .. } = self;
         let Some(link) = &mut replication.link else { return Ok(()) };
         let State::Streaming(stream) = &mut link.state else { return Ok(()) };
-        let result = stream.reader.apply(keyspace, &link.input[stream.read..]);
+        let result = stream.reader.apply_with_scripts(
+            keyspace,
+            &link.input[stream.read..],
+            &mut |keyspace, caller, args| scripts.replay(keyspace, caller, args),
+        );
         let applied = (stream.reader.offset() - stream.applied) as usize;
         if let Ok(read) = result {
             stream.read += read;

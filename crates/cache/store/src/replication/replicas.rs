@@ -51,6 +51,8 @@ pub(crate) struct Replica {
     pub accepts_mark: bool,
     /// Offset up to which the replica has applied the stream.
     pub offset: u64,
+    /// Offset up to which it has the stream on disk, if it reports that.
+    pub durable_offset: Option<u64>,
     pub last_message: Instant,
     /// Stream bytes written since the snapshot was taken. They are sent after the replica has loaded the file.
     pending: Vec<u8>,
@@ -68,6 +70,7 @@ impl Replica {
             is_tool: false,
             accepts_mark: false,
             offset: 0,
+            durable_offset: None,
             last_message: now,
             pending: Vec::new(),
         }
@@ -87,6 +90,31 @@ pub(crate) struct ReplicaWait {
     pub replicas: usize,
     pub offset: u64,
     pub until: Option<Instant>,
+    /// `Some` for `WAITAOF`, which counts only the replicas that have the offset on disk.
+    pub disk: Option<super::DiskWait>,
+}
+
+impl ReplicaWait {
+    fn count(&self, state: &StoreState) -> usize {
+        if self.disk.is_some() {
+            state.durable_replicas(self.offset)
+        } else {
+            state.replicas_at(self.offset)
+        }
+    }
+
+    pub fn is_met(&self, state: &StoreState) -> bool {
+        self.count(state) >= self.replicas
+            && self.disk.is_none_or(|disk| !disk.is_needed || state.is_durable(disk.end))
+    }
+
+    pub fn reply(&self, state: &StoreState, reply: &mut Reply<'_>) {
+        if let Some(disk) = self.disk {
+            reply.array(2);
+            reply.integer(state.is_durable(disk.end).into());
+        }
+        reply.integer(self.count(state) as i64);
+    }
 }
 
 /// RDB file that the caller must send to a replica in a full synchronisation.
@@ -149,6 +177,7 @@ impl Store {
         let replication = &mut state.replication;
         if replication.writes_stream() {
             replication.feed_log(&log[start..]);
+            replication.database = state.keyspace.log_database();
             // Uses the store's clock, which does not advance during a script. So, as in Redis, no
             // `PING` becomes due while a script runs.
             let now = state.keyspace.now().instant;
@@ -292,15 +321,15 @@ impl Store {
     pub(super) fn end_waits(&mut self, now: Instant) {
         let waits = mem::take(&mut self.state.replication.waits);
         for wait in waits {
-            let count = self.state.replicas_at(wait.offset);
-            if count < wait.replicas && wait.until.is_none_or(|until| until > now) {
+            if !wait.is_met(&self.state) && wait.until.is_none_or(|until| until > now) {
                 self.state.replication.waits.push(wait);
                 continue;
             }
             self.step(wait.client, |session, state, scratch, output| {
                 let protocol = session.protocol();
-                session
-                    .end_wait(output, |output| Reply::new(output, protocol).integer(count as i64));
+                session.end_wait(output, |output| {
+                    wait.reply(state, &mut Reply::new(output, protocol))
+                });
                 session.receive(&[], state, scratch, output);
             });
         }

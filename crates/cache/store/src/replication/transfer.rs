@@ -50,6 +50,11 @@ impl Transfer {
             .ok_or_else(|| Failure::unsupported(&"its stream uses a database above 15"))
     }
 
+    /// The scripts that Redis 5 and 6 put into the file.
+    pub fn scripts(&self) -> impl Iterator<Item = &str> {
+        self.loader.facts("lua")
+    }
+
     pub fn has_begun(&self) -> bool {
         self.end.is_some()
     }

@@ -1,5 +1,7 @@
 //! Tests of `StoreHost`, with a worker that runs only when the test lets it.
 
+mod applications;
+
 use crate::{
     BusHost, BusInput, BusOutput, DiskJob, DiskOutput, DiskWorker, Input, LinkRequest, Output,
     Persist, Setup, Source, StoreHost,

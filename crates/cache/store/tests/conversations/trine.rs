@@ -16,8 +16,13 @@ pub struct Trine {
 impl Trine {
     pub fn new() -> Self {
         let now = Now::START.after(Duration::from_secs(1_700_000_000));
-        let facts =
-            Facts { port: 7010, redis_version: "7.0.15", version: "0.1.0", ..Facts::default() };
+        let facts = Facts {
+            port: 7010,
+            redis_version: "7.0.15",
+            version: "0.1.0",
+            answers_as_cluster: true,
+            ..Facts::default()
+        };
         let store =
             StoreHost::new(now, Rng::from_seed([1; 32]), Setup { facts, ..Setup::default() });
         Self { store, ids: BTreeMap::new(), now, received: BTreeMap::new() }

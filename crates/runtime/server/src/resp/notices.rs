@@ -28,6 +28,16 @@ impl NoticeLog {
             Notice::DiskRecovered => tracing::info!("cache writes to disk again"),
             Notice::DumpFailed(error) => tracing::warn!(%error, "dump of the cache not written"),
             Notice::BaseFailed(error) => tracing::warn!(%error, "log of the cache not shortened"),
+            Notice::Overridden(lines) => tracing::warn!(
+                file = store::CONFIG_FILE,
+                values = lines.join(", "),
+                "values of CONFIG REWRITE override the settings: delete this file in the directory of the store to end that"
+            ),
+            Notice::RewriteFailed(error) => tracing::warn!(error, "CONFIG REWRITE failed"),
+            Notice::MemoryLow(percent) => tracing::warn!(
+                percent,
+                "memory of the cache nearly full, and writes fail at the limit: raise cache.max_memory, or set cache.eviction"
+            ),
             Notice::Replication(event) => write_replication(event),
             Notice::Script(LogLevel::Debug | LogLevel::Verbose, line) => {
                 tracing::debug!(line, "script logged")

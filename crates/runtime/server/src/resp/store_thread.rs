@@ -116,6 +116,7 @@ pub(crate) struct StoreContext {
     pub(crate) endpoint: PreferredEndpoint,
     /// `None` if the keys are only in memory.
     pub(crate) files: Option<FileSettings>,
+    pub(crate) config: Vec<String>,
     /// User and password for the primary, if the store becomes a replica.
     pub(crate) primary_login: Option<(String, String)>,
     /// Whether the cache runs. The thread changes it if the files cannot be used.
@@ -348,15 +349,16 @@ impl Loop {
 
 /// Creates the store, on its own thread. Returns `None` if its directory cannot be used.
 fn create_store(context: &mut StoreContext) -> Option<StoreHost> {
-    let mut files = None;
-    if let Some(FileSettings { directory: path, persist }) = &context.files
-        && let Some(persist) = persist.policy()
-    {
-        let directory = RealDirectory::new(path).inspect_err(|error| {
+    let open = |FileSettings { directory: path, .. }: &FileSettings| {
+        let directory = RealDirectory::new(path).map(|it| Arc::new(it) as Arc<dyn Directory>);
+        directory.inspect_err(|error| {
             refuse_files(context, &format_args!("{}: {error}", path.display()))
-        });
-        files = Some((Arc::new(directory.ok()?) as Arc<dyn Directory>, persist));
-    } else if let Some(FileSettings { directory, .. }) = &context.files
+        })
+    };
+    let config_directory = context.files.as_ref().map(open).transpose().ok()?;
+    let files =
+        config_directory.clone().zip(context.files.as_ref().and_then(|it| it.persist.policy()));
+    if let (None, Some(FileSettings { directory, .. })) = (&files, &context.files)
         && [aof::DUMP, "appendonlydir"].iter().any(|name| directory.join(name).exists())
     {
         tracing::warn!(
@@ -374,6 +376,8 @@ fn create_store(context: &mut StoreContext) -> Option<StoreHost> {
         output_budget: context.host.output_budget().clone(),
         primary_login: context.primary_login.clone(),
         files,
+        config: context.config.clone(),
+        config_directory,
         cluster: bus.or(node).map(|membership| (membership, context.endpoint)),
         stopwatch: Rc::new(move || clock.instant()),
         read_usage: Rc::new(move || {

@@ -91,6 +91,7 @@ impl RunningServer {
                 version: env!("CARGO_PKG_VERSION"),
                 process_id: std::process::id(),
                 login: true,
+                answers_as_cluster: settings.cache.answers_as_cluster,
             },
             settings: StoreSettings::of(settings),
             rng: self.rng.fork(),
@@ -104,6 +105,7 @@ impl RunningServer {
             is_single: settings.cache.shards.policy.is_single,
             endpoint: settings.cache.bus.endpoint,
             files: directory.map(|directory| FileSettings { directory, persist }),
+            config: settings.cache.config.clone(),
             primary_login: settings.cache.primary_login.clone(),
             state: watch::Sender::new(CacheState::Undecided),
         }

@@ -102,6 +102,10 @@ pub struct CacheSettings {
     pub listen: Option<SocketAddr>,
     /// User and password with which the cache logs in to its primary, if it is a replica.
     pub primary_login: Option<(String, String)>,
+    /// Lines of `redis.conf` that each store applies at its start.
+    pub config: Vec<String>,
+    /// Whether the mode `single` describes itself as a Redis Cluster.
+    pub answers_as_cluster: bool,
     /// Whether the node starts without a cache if the address cannot be opened. Otherwise the start
     /// fails.
     pub is_optional: bool,
@@ -119,6 +123,8 @@ impl Default for CacheSettings {
             persist: CachePersist::default(),
             listen: None,
             primary_login: None,
+            config: Vec::new(),
+            answers_as_cluster: false,
             is_optional: false,
             bus: BusSettings::default(),
             shards: ShardSettings::default(),
@@ -156,6 +162,25 @@ fn read_primary_login(flags: &Flags) -> Result<Option<(String, String)>, Setting
     Ok(Some((flags.cache_primary_user(), password.to_owned())))
 }
 
+/// # Errors
+/// If a store would refuse one of the lines.
+fn config_lines(flags: &Flags) -> Result<Vec<String>, SettingsError> {
+    let events = flags
+        .cache_events
+        .iter()
+        .map(|it| ("cache-events", format!("notify-keyspace-events \"{it}\"")));
+    let role = flags.cache_replica_of.iter().map(|address| {
+        let (host, port) = address.rsplit_once(':').unwrap_or((address, "6379"));
+        ("cache-replica-of", format!("replicaof {} {port}", host.trim_matches(['[', ']'])))
+    });
+    let others = flags.cache_config.iter().flatten().map(|line| ("cache.config", line.clone()));
+    let check = |(name, line): (_, String)| match store::check_config(&line) {
+        Ok(()) => Ok(line),
+        Err(why) => Err(SettingsError::Value { name, problem: format!("`{line}`: {why}") }),
+    };
+    others.chain(events).chain(role).map(check).collect()
+}
+
 /// Refuses a setting that has no effect in the chosen mode, because the operator probably expects another mode.
 fn check_effect(mode: CacheCluster, flags: &Flags) -> Result<(), SettingsError> {
     let given = |needs| {
@@ -170,6 +195,7 @@ fn check_effect(mode: CacheCluster, flags: &Flags) -> Result<(), SettingsError> 
         (Needs::RedisCluster, is_manual, "manual"),
         (Needs::Auto, is_manual || mode == CacheCluster::Auto, "auto"),
         (Needs::Shards, has_map, "auto, manual, or single with replicas"),
+        (Needs::Standalone, mode == CacheCluster::Single && !has_map, "single without replicas"),
         (Needs::Cache, mode != CacheCluster::Off, "single, auto or manual"),
     ];
     let mut broken = rules.into_iter().filter(|(_, has_effect, _)| !has_effect);
@@ -229,6 +255,8 @@ impl CacheSettings {
             persist,
             listen,
             primary_login: read_primary_login(flags)?,
+            config: config_lines(flags)?,
+            answers_as_cluster: flags.cache_answer_as_cluster(),
             ..Self::default()
         };
         settings.bus = BusSettings::resolve(&settings, flags, node)?;

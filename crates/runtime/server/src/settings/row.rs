@@ -13,6 +13,8 @@ pub(super) enum Needs {
     /// Like `Map`, or `manual`.
     Shards,
     RedisCluster,
+    /// `single` without replicas.
+    Standalone,
     Auto,
 }
 

@@ -87,7 +87,13 @@ settings! {
     cache_max_memory: String = "512MiB", flag "SIZE", needs Cache;
     /// Evict keys by this policy when the cache is full
     #[arg(value_parser = PossibleValuesParser::new(EvictionPolicy::names()))]
-    cache_eviction: String = "volatile-lru", flag "POLICY", needs Cache;
+    cache_eviction: String = "noeviction", flag "POLICY", needs Cache;
+    /// Publish these events of keys, as notify-keyspace-events does in Redis; for example Ex
+    cache_events: String, flag "LETTERS", needs Cache;
+    /// Make the cache a replica of this server, as REPLICAOF does
+    cache_replica_of: String, flag "HOST:PORT", needs Standalone;
+    /// Describe the mode single as a cluster of one store, for clients that know only Redis Cluster
+    cache_answer_as_cluster: bool = false, flag "BOOL", needs Standalone;
     /// Let clients of the cache run Lua scripts
     cache_scripts: bool = true, flag "BOOL", needs Cache;
     /// End a script of the cache with an error after this time; 0 means never
@@ -97,6 +103,9 @@ settings! {
     /// Read the password for the primary of the cache from this file
     cache_primary_password_file: PathBuf, flag "FILE", needs Cache;
 
+    /// Set at each start what CONFIG SET can change, as lines of redis.conf such as "slowlog-max-len 512"
+    #[arg(skip)]
+    cache_config: Vec<String>, needs Cache;
     /// Accept other stores of a Redis Cluster on this port, instead of the client port + 10000
     #[arg(skip)]
     cache_bus_port: u16, needs RedisCluster;

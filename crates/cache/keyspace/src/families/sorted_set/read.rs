@@ -59,14 +59,26 @@ pub(super) fn zrevrank(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn rank(call: &mut Call<'_, '_>, count: fn(usize, usize) -> usize) -> Result<(), CommandError> {
+    let with_score = match call.args.len() {
+        3 => false,
+        4 if call.is_word(3, "withscore") => true,
+        4 => return Err(CommandError::Syntax),
+        _ => return Err(CommandError::Arity(call.name)),
+    };
     let (hasher, member) = (call.keyspace.keys.hasher(), &call.args[2]);
     let set = call.keyspace.collection::<SortedSet>(call.at, &call.args[1])?;
     let rank = set.and_then(|set| {
         let score = set.score(hasher, member)?;
-        Some(count(set.rank(member, score), set.len()))
+        Some((count(set.rank(member, score), set.len()) as i64, score))
     });
     match rank {
-        Some(rank) => call.reply.integer(rank as i64),
+        Some((rank, score)) if with_score => {
+            call.reply.array(2);
+            call.reply.integer(rank);
+            call.reply.double(score);
+        }
+        Some((rank, _)) => call.reply.integer(rank),
+        None if with_score => call.reply.null_array(),
         None => call.reply.null(),
     }
     Ok(())

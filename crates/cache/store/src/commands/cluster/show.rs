@@ -80,6 +80,19 @@ pub(super) fn my_id(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
+/// `CLUSTER MYSHARDID`. Version 1 of the bus has no ids of shards, so there it is the id of the primary.
+pub(super) fn my_shard_id(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    let Some(member) = &context.state.cluster else { return single::my_id(context) };
+    let map = &member.view.map;
+    let lineage = member
+        .shard()
+        .and_then(|it| Some(it.topology.view.map.shard_of(it.topology.me)?.1.lineage));
+    let id = lineage
+        .map_or_else(|| map.primary.unwrap_or(map.me).to_string(), |it| format!("{it:040x}"));
+    context.reply.bulk(id.as_bytes());
+    Ok(())
+}
+
 /// `CLUSTER LINKS`
 pub(super) fn links(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let Context { state, reply, .. } = context;

@@ -20,6 +20,9 @@ pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreOverview) -> 
         StoreNumbers {
             keys: status.keys,
             memory_bytes: status.memory_bytes,
+            full_percent: (status.memory_bytes * 100)
+                .checked_div(status.memory_bytes_max)
+                .filter(|_| status.eviction == "noeviction"),
             offset: status.offset,
             cluster_down: status.is_cluster_down,
             lease_ms: lease.map(|end| end.since(cx.now.instant).as_millis() as u64),

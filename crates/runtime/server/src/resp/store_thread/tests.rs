@@ -30,6 +30,7 @@ fn context(server: &RunningServer) -> StoreContext {
         metrics: Arc::default(),
         name: shards::StoreName { node: base::NodeId(1), number: 1 },
         cluster: None,
+        config: Vec::new(),
         node: None,
         is_single: false,
         endpoint: PreferredEndpoint::Ip,

@@ -1,0 +1,170 @@
+//! Makes the effects of `CONFIG SET` and `REPLICAOF` last.
+//!
+//! A starting store applies lines in the syntax of `redis.conf`: first those of the operator's settings, then those of its
+//! own file, which `CONFIG REWRITE` writes. That file has only what clients have changed, so other settings stay in effect.
+
+use crate::{
+    Facts, Notice, Store,
+    cluster::ClusterRow,
+    commands::{self, Context},
+    inline,
+    session::Waits,
+    state::StoreState,
+};
+use aof::Directory;
+use base::{Now, Rng};
+use keyspace::{ClientId, CommandError};
+use std::{
+    collections::BTreeMap,
+    fmt::Write as _,
+    io::{self, ErrorKind, Read as _},
+    mem,
+    sync::Arc,
+};
+
+/// Name of the file, in the directory of the store.
+pub const CONFIG_FILE: &str = "rewritten.conf";
+const TEMPORARY_FILE: &str = "rewritten.conf.new";
+/// More than all settings together, each at the greatest length of a `CONFIG SET`.
+const FILE_BYTES_MAX: u64 = 256 << 20;
+const HEADER: &str = "# Written by CONFIG REWRITE. These values override the settings of Trine. Delete this file to end that.\n";
+
+#[derive(Default)]
+pub(crate) struct Config {
+    directory: Option<Arc<dyn Directory>>,
+    /// The values of the file, and those that clients have set since.
+    pub values: BTreeMap<String, String>,
+    /// Whether the role comes from the file or from a client.
+    pub has_role: bool,
+    /// Whether the size of the backlog was chosen, and must not follow the memory limit.
+    pub has_backlog_size: bool,
+    /// Clients that have sent `CONFIG REWRITE` in this turn, each with whether it waits for its reply.
+    rewriters: Vec<(ClientId, bool)>,
+}
+
+/// Checks a line for [`crate::Setup::config`].
+///
+/// # Errors
+/// Why a store would refuse it.
+pub fn check_config(line: &str) -> Result<(), String> {
+    Store::new(Now::START, Rng::from_seed([0; 32]), Facts::default()).state.apply_line(line)
+}
+
+/// `CONFIG REWRITE`. The file is written at the end of the turn, so it has the role that a transaction of Sentinel has set.
+pub(crate) fn rewrite(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    let Context { session, state, reply, .. } = context;
+    if state.config.directory.is_none() {
+        return Err("ERR The server is running without a config file: start it with --data".into());
+    }
+    state.config.rewriters.push((session.caller.client, session.caller.may_wait));
+    if session.caller.may_wait {
+        session.waits = Some(Waits::Save);
+    } else {
+        reply.ok();
+    }
+    Ok(())
+}
+
+fn read(directory: &dyn Directory) -> io::Result<String> {
+    match directory.open(CONFIG_FILE) {
+        Ok((file, _)) => io::read_to_string(file.take(FILE_BYTES_MAX)),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(String::new()),
+        Err(error) => Err(error),
+    }
+}
+
+fn write(directory: &dyn Directory, text: &str) -> io::Result<()> {
+    let mut file = directory.create(TEMPORARY_FILE)?;
+    file.append(text.as_bytes())?;
+    file.sync()?;
+    directory.rename(TEMPORARY_FILE, CONFIG_FILE)
+}
+
+impl StoreState {
+    /// Applies the operator's `lines`, and then the file. Returns the lines of the file.
+    pub fn load_config(
+        &mut self,
+        lines: &[String],
+        directory: Option<Arc<dyn Directory>>,
+    ) -> Result<Vec<String>, String> {
+        for line in lines {
+            self.apply_line(line).map_err(|why| format!("cache.config: `{line}`: {why}"))?;
+        }
+        let text = directory.as_deref().map(read).transpose();
+        let text = text.map_err(|error| format!("{CONFIG_FILE}: {error}"))?.unwrap_or_default();
+        self.config = Config {
+            directory,
+            has_backlog_size: self.config.has_backlog_size,
+            ..Config::default()
+        };
+        let lines = text
+            .lines()
+            .zip(1..)
+            .filter(|(line, _)| !line.trim().is_empty() && !line.starts_with('#'));
+        let apply = |(line, number): (&str, u32)| {
+            self.apply_line(line).map_err(|why| format!("{CONFIG_FILE}, line {number}: {why}"))?;
+            Ok(line.to_owned())
+        };
+        lines.map(apply).collect()
+    }
+
+    /// A role or a setting of the bus has no effect once the store runs in another mode.
+    fn apply_line(&mut self, line: &str) -> Result<(), String> {
+        let words = inline::split(line.as_bytes()).map_err(|error| error.to_string())?;
+        let words: Vec<_> = words.borrow().iter_from(0).map(String::from_utf8_lossy).collect();
+        match words.iter().map(|word| &**word).collect::<Vec<_>>()[..] {
+            ["replicaof", _, _] if self.cluster.is_some() => {}
+            ["replicaof", host, port] => {
+                let port = ([host, port] != ["no", "one"]).then(|| port.parse()).transpose();
+                let port = port.map_err(|_| "the port is no number up to 65535")?;
+                self.follow(port.map(|port| (host.to_owned(), port)));
+                self.config.has_role = true;
+            }
+            [name, _] if self.bus().is_none() && ClusterRow::find(name).is_some() => {}
+            [name, value] => {
+                let changed = commands::configure(self, vec![(name.to_owned(), value.to_owned())]);
+                self.config.values.extend(changed.map_err(|error| error.to_string())?);
+            }
+            _ => return Err("expected a name and one value".to_owned()),
+        }
+        Ok(())
+    }
+
+    fn config_text(&self) -> String {
+        let mut text = HEADER.to_owned();
+        for (name, value) in &self.config.values {
+            let _ = writeln!(text, "{name} \"{}\"", value.as_bytes().escape_ascii());
+        }
+        let _ = match &self.replication.link {
+            _ if !self.config.has_role => Ok(()),
+            Some(link) => writeln!(
+                text,
+                "replicaof \"{}\" {}",
+                link.host.as_bytes().escape_ascii(),
+                link.port
+            ),
+            None => writeln!(text, "replicaof no one"),
+        };
+        text
+    }
+}
+
+impl Store {
+    pub(crate) fn must_rewrite_config(&self) -> bool {
+        !self.state.config.rewriters.is_empty()
+    }
+
+    /// Writes the file, before the replies of the turn leave. After an error, a transaction gets no reply, because its `OK`
+    /// is already written.
+    pub(crate) fn rewrite_config(&mut self) -> Option<Notice> {
+        let result = write(self.state.config.directory.as_deref()?, &self.state.config_text());
+        for (client, waits) in mem::take(&mut self.state.config.rewriters) {
+            if waits {
+                self.end_save(client, result.is_err());
+            } else if result.is_err() {
+                self.drop_replies(&[client]);
+            }
+        }
+        result.err().map(|error| Notice::RewriteFailed(error.to_string()))
+    }
+}

@@ -1,0 +1,142 @@
+//! What Sentinel, dashboards and old primaries need of a store.
+
+use super::Machine;
+use crate::{CONFIG_FILE, Input, Output, Persist, Setup, StoreHost};
+use aof::RealDirectory;
+use base::{Duration, Now, Rng};
+use keyspace::write_command;
+use std::{fs, sync::Arc};
+use tempfile::TempDir;
+
+fn setup(directory: &TempDir, config: &[&str]) -> Setup {
+    let directory = Arc::new(RealDirectory::new(directory.path()).expect("a directory"));
+    let config = config.iter().map(ToString::to_string).collect();
+    Setup { config, config_directory: Some(directory), ..Setup::default() }
+}
+
+fn ask(machine: &mut Machine, commands: &str) -> String {
+    let client = machine.connect();
+    machine.ask(client, &commands.replace("; ", "\r\n"))
+}
+
+#[test]
+fn rewritten_values_win_and_other_settings_stay() {
+    let directory = TempDir::new().expect("a directory");
+    let mut machine = Machine::new(setup(&directory, &["slowlog-max-len 7"]));
+    let of_sentinel = "multi; replicaof 10.0.0.2 6379; config rewrite; exec";
+    ask(&mut machine, "config set notify-keyspace-events Ex activerehashing \"a'\\\"\\nport 1\"");
+    assert!(ask(&mut machine, of_sentinel).ends_with("*2 +OK +OK"));
+
+    let config = ["slowlog-max-len 9", "notify-keyspace-events A", "replicaof 10.0.0.3 1"];
+    let mut machine = Machine::new(setup(&directory, &config));
+    assert!(ask(&mut machine, "config get slowlog-max-len").ends_with(" 9"));
+    assert!(ask(&mut machine, "config get activerehashing").ends_with("a'\"\nport 1"));
+    assert!(ask(&mut machine, "role").contains("slave $8 10.0.0.2 :6379"));
+    assert_eq!(ask(&mut machine, "replicaof no one; config rewrite; ping"), "+OK +OK +PONG");
+
+    let mut machine = Machine::new(setup(&directory, &config));
+    assert!(ask(&mut machine, "config get notify*; role").contains("xE *3 $6 master"));
+}
+
+#[test]
+fn failed_rewrite_is_never_answered_with_ok() {
+    let directory = TempDir::new().expect("a directory");
+    let mut machine = Machine::new(setup(&directory, &[]));
+    fs::create_dir(directory.path().join(CONFIG_FILE)).expect("an obstacle");
+    assert!(ask(&mut machine, "config rewrite").starts_with("-ERR the file"));
+    assert_eq!(ask(&mut machine, "multi; config rewrite; exec"), "closed");
+}
+
+#[test]
+fn damaged_config_file_stops_the_store() {
+    let directory = TempDir::new().expect("a directory");
+    fs::write(directory.path().join(CONFIG_FILE), "# a\nmaxmemory much\n").expect("written");
+    let mut host = StoreHost::new(Now::START, Rng::from_seed([1; 32]), setup(&directory, &[]));
+    let Some(Output::Failed(error)) = host.poll(Now::START.instant) else { panic!("it runs") };
+    assert!(error.to_string().starts_with("rewritten.conf, line 2:"), "{error}");
+}
+
+#[test]
+fn refused_command_fails_only_when_it_runs() {
+    let mut machine = Machine::new(Setup::default());
+    let replies = ask(&mut machine, "multi; debug sleep 0; incr a; exec");
+    assert!(replies.ends_with("*2 -ERR unknown command 'debug': it is not supported :1"));
+    for wrong in ["debug", "nonsense", "config nonsense"] {
+        assert!(ask(&mut machine, &format!("multi; {wrong}; exec")).contains("-EXECABORT"));
+    }
+}
+
+#[test]
+fn store_without_cluster_is_standalone() {
+    let replies = ask(&mut Machine::new(Setup::default()), "info; cluster slots");
+    assert!(replies.contains("redis_mode:standalone") && replies.contains("cluster_enabled:0"));
+    assert!(replies.ends_with("-ERR This instance has cluster support disabled"));
+}
+
+#[test]
+fn monitor_sees_commands_but_no_passwords() {
+    let mut machine = Machine::new(Setup::default());
+    let monitor = machine.connect();
+    assert_eq!(machine.ask(monitor, "monitor"), "+OK");
+    ask(
+        &mut machine,
+        r#"select 2; config get port; set k "\n"; eval "redis.call('get','k')" 0; auth secret"#,
+    );
+    let lines = machine.take(monitor);
+    let lines: Vec<_> =
+        lines.split('+').filter_map(|it| Some(it.split_once(' ')?.1.trim())).collect();
+    let expected = [
+        r#"[2 10.0.0.9:1] "select" "2""#,
+        r#"[2 10.0.0.9:1] "set" "k" "\n""#,
+        r#"[2 10.0.0.9:1] "eval" "redis.call('get','k')" "0""#,
+        r#"[2 lua] "get" "k""#,
+        r#"[2 10.0.0.9:1] "auth" "(redacted)""#,
+    ];
+    assert_eq!(lines, expected);
+    ask(&mut machine, r#"eval "redis.call('echo', ('x'):rep(2^24))" 0"#);
+    assert_eq!(machine.take(monitor), "closed");
+}
+
+#[test]
+fn waitaof_ends_with_the_fsync_or_its_timeout() {
+    let directory = TempDir::new().expect("a directory");
+    let mut machine = Machine::on(&directory, Persist::Everysec);
+    let client = machine.connect();
+    assert_eq!(machine.ask(client, "set a 1\r\nwaitaof 0 0 0\r\nwaitaof 1 0 0"), "+OK *2 :0 :0");
+    machine.run_disk();
+    machine.step(Input::Wake);
+    assert_eq!(machine.ask(client, "waitaof 1 1 5"), "*2 :1 :0");
+    machine.now = machine.now.after(Duration::from_millis(5));
+    machine.step(Input::Wake);
+    assert_eq!(machine.take(client), "*2 :1 :0");
+}
+
+#[test]
+fn replica_runs_the_scripts_of_redis_6() {
+    let mut machine = Machine::new(Setup::default());
+    ask(&mut machine, "replicaof 10.0.0.2 6379");
+    machine.step(Input::Wake);
+    machine.step(Input::PrimaryOpened);
+    let file = machine.host.snapshot().next_part().expect("one part");
+    let greeting =
+        format!("+PONG\r\n+OK\r\n+OK\r\n-ERR\r\n+FULLRESYNC {:040} 0\r\n${}\r\n", 1, file.len());
+    let script =
+        "redis.call('set',KEYS[1],table.concat(redis.call('smembers','s'))..math.random(100))";
+    let id = lua::ScriptId::of(script.as_bytes());
+    let call = format!("evalsha {} 1 k", id.as_bytes().escape_ascii());
+    let mut stream = [greeting.into_bytes(), file].concat();
+    for command in
+        ["select 1", "sadd s c a b", &format!("script load {script}"), "multi", &call, "exec"]
+    {
+        write_command(&mut stream, command.split(' ').map(str::as_bytes));
+    }
+    machine.step(Input::FromPrimary(&stream));
+    assert_eq!(ask(&mut machine, "select 1; get k"), "+OK $5 abc18");
+}
+
+#[test]
+fn zrank_adds_the_score() {
+    let commands = "zadd z 1.5 a 2 b; zrevrank z a withscore; zrank z c withscore; zrank z a x";
+    let replies = ask(&mut Machine::new(Setup::default()), commands);
+    assert_eq!(replies, ":2 *2 :1 $3 1.5 *-1 -ERR syntax error");
+}

@@ -59,7 +59,7 @@ impl Load {
         self.slots.len() <= LISTED_SLOTS_MAX
             && self.hot_key.len() <= HOT_KEY_BYTES_MAX
             && fits(&self.total)
-            && self.slots.iter().all(|(_, load)| fits(load))
+            && self.slots.iter().all(|(slot, load)| *slot < SLOTS && fits(load))
     }
 }
 

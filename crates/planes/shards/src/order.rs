@@ -68,9 +68,9 @@ pub enum KeyState {
     Loading,
     /// It belongs to no stream: it is empty, or a full sync has not ended.
     Empty,
-    /// It has only what it has read from its files, which can lack the last writes.
+    /// It has read its files, which can lack the last writes, and has not caught up since.
     Restarted(Position),
-    /// It has written or received the stream in this run.
+    /// It has written the stream in this run, or has caught up with it.
     Running(Position),
 }
 

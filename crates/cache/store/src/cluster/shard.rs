@@ -93,7 +93,7 @@ pub(crate) struct ShardMember {
     /// The last epoch that it has refused to lead.
     refused: Option<Epoch>,
     is_loaded: bool,
-    /// Whether it has written or received a stream in this run.
+    /// Whether it has written a stream in this run, or has caught up with one.
     has_run: bool,
     /// Whether the slot map lets this store serve reads as a replica.
     has_keys: bool,
@@ -303,7 +303,7 @@ impl StoreState {
         let is_online = link.is_some_and(|link| link.is_online());
         let Some(member) = &mut self.cluster else { return };
         let Authority::Node(shard) = &mut member.authority else { return };
-        shard.has_run |= is_online;
+        shard.has_run |= link.is_some_and(|link| link.has_caught_up(self.replication.backlog.end));
         shard.awaits_successor &= !is_online;
         let waits =
             member.view.slots_len > 0 && !member.view.has_lease(now) || shard.awaits_successor;
@@ -501,3 +501,6 @@ impl Store {
         })
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -165,12 +165,19 @@ fn synchronise(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     if let Some(stream) = stream {
         replication.counts.partial += 1;
         // Another store also learns where the id begins. Until then its position belongs to the former epoch.
-        let start = context.session.store.and(replication.former.as_ref());
-        let start = start.map_or_else(String::new, |(_, offset)| format!(" {offset}"));
-        context.reply.status(&format!("CONTINUE {}{start}", replication.id));
+        // The present end tells a restarted store when it has regained the writes that it had confirmed.
+        let known = known.unwrap_or(0);
+        let start = replication.former.as_ref().map_or(known, |(_, offset)| *offset);
+        let offsets =
+            context.session.store.map(|_| format!(" {start} {}", known + stream.len() as u64));
+        context.reply.status(&format!(
+            "CONTINUE {}{}",
+            replication.id,
+            offsets.unwrap_or_default()
+        ));
         context.reply.output().extend_from_slice(&stream);
         let replica = replica(context);
-        (replica.state, replica.offset) = (ReplicaState::Online, known.unwrap_or(0));
+        (replica.state, replica.offset) = (ReplicaState::Online, known);
         return Ok(());
     }
     replication.counts.refused += u64::from(context.args[1] != *b"?");

@@ -88,6 +88,8 @@ struct Stream {
     applied: u64,
     /// Id of the primary's stream, and the offset at which it begins, while this store has not reached that offset.
     next_id: Option<(String, u64)>,
+    /// Offset of the primary when it has continued the stream; 0 if that is unknown.
+    first_end: u64,
 }
 
 impl std::fmt::Debug for Stream {
@@ -171,6 +173,11 @@ impl Link {
 
     pub fn is_online(&self) -> bool {
         matches!(self.state, State::Streaming(_))
+    }
+
+    /// Whether a store at this offset has all writes from before the present connection.
+    pub fn has_caught_up(&self, offset: u64) -> bool {
+        matches!(&self.state, State::Streaming(stream) if offset >= stream.first_end)
     }
 
     pub fn has_stopped(&self) -> bool {
@@ -463,11 +470,14 @@ impl StoreState {
             (Some("+CONTINUE"), id, start) if link.can_continue => {
                 let start = start.map_or(Ok(self.replication.backlog.end), str::parse);
                 let start = start.map_err(|_| "it has sent a malformed offset")?;
+                let first_end = words.next().map_or(Ok(0), str::parse);
+                let first_end = first_end.map_err(|_| "it has sent a malformed offset")?;
                 let next_id =
                     id.filter(|id| *id != self.replication.id).map(|id| (id.to_owned(), start));
                 let event = ReplicationEvent::Continued(link.endpoint());
                 link.state = State::Streaming(Box::new(Stream {
                     next_id,
+                    first_end,
                     ..Stream::new(self.replication.database)
                 }));
                 link.has_synced = true;
@@ -574,6 +584,12 @@ impl StoreState {
 
 impl Stream {
     fn new(database: Database) -> Self {
-        Self { reader: LogReader::of_primary(database), read: 0, applied: 0, next_id: None }
+        Self {
+            reader: LogReader::of_primary(database),
+            read: 0,
+            applied: 0,
+            next_id: None,
+            first_end: 0,
+        }
     }
 }

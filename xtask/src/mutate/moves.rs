@@ -50,8 +50,8 @@ pub const MUTATIONS: &[Mutation] = &[
             text: "target.floor = target.floor.max(Some(position));",
             replacement: "",
         }],
-        test: Sim("cache_moves", "store_without_the_moved_keys_is_not_promoted"),
-        finding: "succession",
+        test: Shards("moves", "commit_rules_out_a_replica_that_lacks_the_import"),
+        finding: "a candidate lacks imported keys",
     },
     Mutation {
         name: "move-survives-new-source",

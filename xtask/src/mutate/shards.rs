@@ -3,6 +3,7 @@
 use super::{Edit, Mutation, Test::Shards};
 
 const COMMAND: &str = "crates/planes/shards/src/command.rs";
+const ELECTION: &str = "crates/planes/shards/src/election.rs";
 const IN_SYNC: &str = "crates/planes/shards/src/in_sync.rs";
 const LEADER: &str = "crates/planes/shards/src/leader.rs";
 const LEASE: &str = "crates/planes/shards/src/lease.rs";
@@ -105,7 +106,7 @@ pub const MUTATIONS: &[Mutation] = &[
             text: "position.is_some_and(|position| position.reaches(floor))",
             replacement: "true",
         }],
-        test: Shards("failover", "empty_primary_waits_for_its_silent_replica"),
+        test: Shards("failover", "shard_whose_stores_are_all_empty_records_a_loss"),
         finding: "promoted below the floor",
     },
     Mutation {
@@ -115,8 +116,18 @@ pub const MUTATIONS: &[Mutation] = &[
             text: "(self.in_sync.contains(&store) || self.is_primary(store))",
             replacement: "true",
         }],
-        test: Shards("failover", "outdated_replica_leads_only_after_accept_loss"),
+        test: Shards("failover", "running_replica_off_the_list_does_not_lead"),
         finding: "promoted although not in sync",
+    },
+    Mutation {
+        name: "shards-restarted-store-does-not-wait",
+        edits: &[Edit {
+            file: ELECTION,
+            text: "if !may_lack_writes =>",
+            replacement: "if true =>",
+        }],
+        test: Shards("failover", "restarted_store_waits_for_a_silent_one_that_is_in_sync"),
+        finding: "a store leads without its last writes",
     },
     Mutation {
         name: "shards-listed-before-awaited",

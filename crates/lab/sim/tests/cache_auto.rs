@@ -143,6 +143,21 @@ fn power_loss_of_all_nodes_loses_nothing_durable() {
 }
 
 #[test]
+fn replica_whose_disk_had_failed_waits_for_its_primary() {
+    let mut world = start(12, CacheLayout { persist: Persist::Always, ..layout(Acks::Primary) });
+    let (primary, replica) = pair(&world);
+    for _ in 0..2000 {
+        world.fail_store_disk(replica);
+        world.run(Duration::from_millis(1));
+    }
+    (0..3).for_each(|machine| world.stop_machine(machine, POWER_LOSS));
+    (0..3).filter(|machine| *machine != primary % 3).for_each(|machine| world.power_on(machine));
+    world.run(seconds(20));
+    assert_eq!(world.shard_primary(replica), Some(primary));
+    assert_eq!(finish(world).lost, 0);
+}
+
+#[test]
 fn suspended_or_hung_primary_acknowledges_nothing() {
     let mut world = start(10, layout(Acks::Replica));
     for moment in [Some(Suspension::BeforeConfirmation), Some(Suspension::AfterConfirmation), None]

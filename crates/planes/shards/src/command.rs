@@ -118,7 +118,7 @@ pub struct NewShard {
 pub enum ShardChange {
     /// Replaces the stores. The primary must be among them.
     Place(Vec<StoreName>),
-    /// Replaces the list of the replicas that are in sync. Only the primary proposes this.
+    /// Replaces the list of the replicas that are in sync. Only the primary adds to it.
     SetInSync(BTreeSet<StoreName>),
     /// Begins a new epoch.
     Promote(Primary),

@@ -1,8 +1,13 @@
 //! Chooses the next primary of a shard, from the positions of its stores.
 //!
 //! Several nodes may do so at once. Their entries expect the same version, so only the first has an effect.
+//!
+//! A restarted store cannot know how many writes its files lack: its disk may have failed, or may still hold the keys from
+//! before a full sync. So it leads only after the primary and all listed replicas have answered.
 
-use crate::{Cause, KeyState, Primary, Run, SILENCE, Shard, StoreName, primary::PROPOSE_AGAIN};
+use crate::{
+    Cause, KeyState, Primary, Run, SILENCE, Shard, ShardChange, StoreName, primary::PROPOSE_AGAIN,
+};
 use base::{Duration, Instant, LogIndex, Now};
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -57,13 +62,13 @@ impl Election {
         }
     }
 
-    /// The primary to propose, once in a round. `is_gone` says whether a store will never answer again.
+    /// The change to propose, once in a round. `is_gone` says whether a store will never answer again.
     pub(crate) fn decide(
         &mut self,
         now: Now,
         shard: &Shard,
         is_gone: impl Fn(StoreName) -> bool,
-    ) -> Option<Primary> {
+    ) -> Option<ShardChange> {
         let round = self.round.as_mut().filter(|round| !round.is_decided)?;
         let stores = || shard.stores.iter().copied();
         let key_state = |store| round.answers.get(&store).map(|(_, key_state)| *key_state);
@@ -75,12 +80,14 @@ impl Election {
         }
         let all = candidates(shard, &round.answers);
         let eligible = || all.iter().filter(|it| shard.is_eligible(it.store, it.position));
-        // The files of a restarted store can lack writes that a slower store has. Waiting costs nothing at first,
-        // because the voters wait as long.
-        let may_find_better = !eligible().any(|it| it.has_stream)
-            && (stores().any(|store| is_loading(&store))
-                || has_silent && now.instant.since(self.since) < SILENCE);
         self.awaited = stores().filter(|store| is_silent(store) || is_loading(store)).collect();
+        let has_stream = eligible().any(|it| it.has_stream);
+        let is_listed = |store: &_| shard.in_sync.contains(store) || shard.is_primary(*store);
+        let may_lack_writes = !has_stream && self.awaited.iter().any(is_listed);
+        // Waiting for the other stores costs nothing at first, because the voters wait as long.
+        let is_early = now.instant.since(self.since) < SILENCE && !self.accepts_loss;
+        let may_find_better =
+            !has_stream && (stores().any(|store| is_loading(&store)) || has_silent && is_early);
         // Even the run that has failed is better than a restarted store that lacks some of its writes.
         let best = eligible().max().map(|best| {
             let has_more = |it: &&Candidate| !best.has_stream && it.position > best.position;
@@ -91,16 +98,21 @@ impl Election {
             Some(best) if shard.floor.is_none() => (best, Cause::First),
             // The shard is adopted, and its floor is the final position of its primary on the bus.
             Some(best) if shard.primary.is_none() => (best, Cause::Handover),
-            Some(best) => (best, Cause::Failover),
+            Some(best) if !may_lack_writes => (best, Cause::Failover),
+            Some(best) if self.accepts_loss => (best, Cause::Loss),
             None if self.awaited.is_empty() || self.accepts_loss => {
                 (all.iter().max()?, Cause::Loss)
             }
-            None => return None,
+            Some(_) | None => {
+                let change = unlist_outdated(shard, &all);
+                round.is_decided = change.is_some();
+                return change;
+            }
         };
         self.awaited.clear();
         round.is_decided = true;
         let Candidate { store, run, position, .. } = *best;
-        Some(Primary { store, run, position, cause, unix_ms: now.unix_ms })
+        Some(ShardChange::Promote(Primary { store, run, position, cause, unix_ms: now.unix_ms }))
     }
 
     /// Whether the election has lasted so long that an operator should know.
@@ -112,6 +124,13 @@ impl Election {
         let round = self.round.as_ref()?;
         [round.asked.after(ANSWER_TIME), round.ends()].into_iter().find(|at| *at > now)
     }
+}
+
+/// Takes the replicas that have lost their keys off the list, because a waiting shard has no primary to do so.
+fn unlist_outdated(shard: &Shard, candidates: &[Candidate]) -> Option<ShardChange> {
+    let outdated = candidates.iter().filter(|it| !shard.is_eligible(it.store, it.position));
+    let list = &shard.in_sync - &outdated.map(|it| it.store).collect();
+    (list != shard.in_sync).then_some(ShardChange::SetInSync(list))
 }
 
 /// A store that has answered. The greatest is the best.

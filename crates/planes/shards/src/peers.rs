@@ -1,7 +1,7 @@
 //! The exchange of messages: leases, elections, and the gossip of the map.
 
 use crate::{
-    Command, Effect, Load, Map, Message, ShardChange, ShardId, Shards, StoreName,
+    Command, Effect, Load, Map, Message, ShardId, Shards, StoreName,
     announcement::ShardBits,
     election::Election,
     message::{Body, Claim, Grant},
@@ -179,13 +179,13 @@ impl Shards {
             let (shard, election) =
                 (&map.shards[&id], self.elections.get_mut(&id).expect("listed"));
             let is_gone = |store: StoreName| self.members.removed.contains(&store.node);
-            let winner = election.decide(now, shard, is_gone);
+            let change = election.decide(now, shard, is_gone);
             if let Some(round) = election.ask(now.instant, || self.rng.next_u64()) {
                 for store in &shard.stores {
                     self.send(store.node, Body::Ask { shard: id, round, store: store.number });
                 }
             }
-            if let Some(change) = winner.map(ShardChange::Promote) {
+            if let Some(change) = change {
                 self.propose(Command::Change { shard: id, expected: shard.version, change });
             }
         }

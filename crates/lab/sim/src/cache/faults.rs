@@ -58,6 +58,12 @@ impl World {
         self.hang(store, Thread::Disk, duration);
     }
 
+    /// Makes the next operation on the disk of a store fail. The store tries again after 5 s.
+    pub fn fail_store_disk(&mut self, store: usize) {
+        let directory = &self.cache.stores[store].directory;
+        directory.fail_at(directory.operations() + 1, DirectoryFault::Error);
+    }
+
     pub(super) fn hang(&mut self, store: usize, thread: Thread, duration: Duration) {
         self.trace
             .line(self.now, format_args!("s{store} thread {thread:?} hangs for {duration:?}"));

@@ -82,6 +82,85 @@ fn outdated_replica_leads_only_after_accept_loss() {
     assert!(world.store(store_of(N1)).has(write));
 }
 
+#[test]
+fn shard_whose_stores_are_all_empty_records_a_loss() {
+    let mut world = World::with_one_shard(3, 2, Acks::Primary);
+    [N1, N2].into_iter().for_each(|id| world.crash(id, usize::MAX));
+    [N1, N2].into_iter().for_each(|id| world.start(id));
+    world.run(secs(10));
+    assert_eq!(world.primary(), (N1, Cause::Loss));
+}
+
+#[test]
+fn running_replica_off_the_list_does_not_lead() {
+    let mut world = World::with_one_shard(3, 2, Acks::Primary);
+    world.store(store_of(N2)).lag = secs(60);
+    world.run(secs(6));
+    world.crash(N1, 0);
+    world.run(secs(12));
+    assert_eq!((world.lease_holder(0), world.awaited_by(N2)), (None, vec![store_of(N1)]));
+}
+
+/// One store restarts without its last writes, while the other hangs for a minute.
+fn cluster_with_short_files(acks: Acks, restarted: NodeId, silent: NodeId) -> (World, Write) {
+    let mut world = World::with_one_shard(3, 2, acks);
+    world.run(secs(1));
+    let write = world.last_acknowledged();
+    world.run(ms(200));
+    world.store(store_of(silent)).hangs_until = world.now.after(secs(60));
+    let later = world.store(store_of(restarted)).position().unwrap().offset - write.offset;
+    world.crash(restarted, later as usize + 1);
+    world.start(restarted);
+    world.run(secs(20));
+    assert_eq!(world.lease_holder(0), None, "a store leads without its last writes");
+    assert_eq!(world.awaited_by(restarted), [store_of(silent)]);
+    (world, write)
+}
+
+#[test]
+fn restarted_store_waits_for_a_silent_one_that_is_in_sync() {
+    for acks in [Acks::Replica, Acks::Primary] {
+        for (restarted, silent) in [(N1, N2), (N2, N1)] {
+            let (mut world, write) = cluster_with_short_files(acks, restarted, silent);
+            world.run(secs(45));
+            assert_eq!(world.primary(), (silent, Cause::Failover));
+            assert!(world.store(store_of(restarted)).has(write));
+        }
+    }
+}
+
+#[test]
+fn restarted_store_that_stops_waiting_records_a_loss() {
+    let (mut world, _) = cluster_with_short_files(Acks::Replica, N1, N2);
+    world.request(N3, Request::AcceptLoss(0));
+    world.run(secs(2));
+    assert_eq!(world.primary(), (N1, Cause::Loss));
+}
+
+#[test]
+fn restarted_primary_leads_without_a_replica_that_is_off_the_list() {
+    let mut world = World::with_one_shard(3, 2, Acks::Replica);
+    world.crash(N2, 0);
+    world.run(secs(6));
+    world.crash(N1, 0);
+    world.start(N1);
+    world.run(secs(8));
+    assert_eq!(world.primary(), (N1, Cause::Failover));
+}
+
+#[test]
+fn empty_replica_leaves_the_list_without_a_primary() {
+    let mut world = World::with_one_shard(3, 2, Acks::Primary);
+    world.crash(N1, 0);
+    world.crash(N2, usize::MAX);
+    world.start(N2);
+    world.run(secs(12));
+    assert_eq!((world.shard(0).in_sync.len(), world.awaited_by(N2)), (0, vec![store_of(N1)]));
+    world.start(N1);
+    world.settle();
+    assert_eq!(world.primary(), (N1, Cause::Failover));
+}
+
 /// The restarted primary lacks only its last writes, so it is ahead of the replica's last periodic report.
 #[test]
 fn election_asks_for_fresh_positions() {

@@ -45,3 +45,17 @@ fn keys_do_not_leave_their_replica_for_none() {
     cluster.change(1, ShardChange::SetInSync(BTreeSet::new()));
     assert!(!is_applied(&mut cluster, commit));
 }
+
+#[test]
+fn commit_rules_out_a_replica_that_lacks_the_import() {
+    let (mut cluster, commit) = moving();
+    let target = cluster.map.shards[&1].clone();
+    let replica = target.replicas().next().unwrap();
+    cluster.apply(commit);
+    let is_eligible = |offset| {
+        cluster.map.shards[&1]
+            .is_eligible(replica, target.floor.map(|it| Position { offset, ..it }))
+    };
+    assert!(is_eligible(100));
+    assert!(!is_eligible(99), "a candidate lacks imported keys");
+}

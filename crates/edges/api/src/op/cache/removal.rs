@@ -40,7 +40,7 @@ fn check_copies(
     own: StoreName,
     name: &str,
 ) -> Result<(), Problem> {
-    // Only a primary updates the list. Without one, it can name a replica that has restarted without its keys.
+    // Without a primary, the list can name a replica that has restarted without its last writes.
     if ShardState::of(view, id, shard) == ShardState::Failed {
         let why =
             format!("shard {id} has no primary, and {name} may have the only copy of its keys");

@@ -7,7 +7,8 @@
 //! from the cluster. An owner that is reported down keeps the claim, because it may be alive behind a partition.
 //!
 //! The stores of a Redis Cluster need no claim. Their nodes are recorded all the same, so that the others know that there
-//! is a cache while all of these nodes are down.
+//! is a cache while all of these nodes are down. No node claims the cache while another one runs such stores: a former
+//! replica would accept writes beside its primary.
 
 use crate::{Cluster, Command, Output};
 
@@ -27,8 +28,9 @@ impl Cluster {
         if self.membership.leader.is_none() || !self.membership.is_member(me) {
             return None;
         }
+        let is_only_cache = self.replicated.with_stores.iter().all(|node| *node == me);
         match self.replicated.cache {
-            None if self.settings.cache => Some(Command::ClaimCache(me)),
+            None if self.settings.cache && is_only_cache => Some(Command::ClaimCache(me)),
             Some(owner) if owner == me && !self.settings.cache => Some(Command::ReleaseCache(me)),
             Some(_) | None => {
                 let runs = self.settings.stores;

@@ -277,8 +277,8 @@ impl CacheTask {
     fn report_waiting(&self) {
         if self.owner().is_none() {
             tracing::warn!(
-                "cache not started: most nodes of the cluster must be alive, and all must run this version. \
-                 `trine cluster members` lists them"
+                "cache not started: most nodes of the cluster must be alive, all must run this version, \
+                 and none may run a cache with replicas or shards. `trine cluster members` lists them"
             );
         }
     }

@@ -3,7 +3,7 @@
 use super::{Member, PreferredEndpoint};
 use crate::{
     session::{Asking, Session},
-    state::{READ_ONLY, StoreState},
+    state::{NO_REPLICAS, READ_ONLY, StoreState},
 };
 use keyspace::{
     Arguments, CommandError, Database, Keyspace,
@@ -13,6 +13,8 @@ use slots::{KeyAccess, KeysPresent, Route, ShardNode};
 
 /// Commands whose first argument is a sharded Pub/Sub channel. A replica also serves these commands.
 const SHARDED_CHANNELS: [&str; 3] = ["spublish", "ssubscribe", "sunsubscribe"];
+/// Commands that read keys without naming any.
+const KEYSPACE_READS: [&str; 4] = ["dbsize", "keys", "randomkey", "scan"];
 
 /// Reason why this store does not run a command. It is sent to the client as a Redis Cluster error.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,7 +44,7 @@ impl From<Redirect> for CommandError {
             Redirect::ClusterDown => "CLUSTERDOWN The cluster is down".into(),
             Redirect::TryAgain => "TRYAGAIN Multiple keys request during rehashing of slot".into(),
             Redirect::Moving => "TRYAGAIN Slot is moving to another shard".into(),
-            Redirect::NoReplica => "NOREPLICAS Not enough good replicas to write.".into(),
+            Redirect::NoReplica => NO_REPLICAS.into(),
             Redirect::Database => "ERR this cache is sharded now, and has only database 0".into(),
             Redirect::ReadOnly => READ_ONLY.into(),
             Redirect::Stale => {
@@ -62,15 +64,20 @@ struct Request<'a> {
     access: KeyAccess,
     /// Whether `keys` contains sharded Pub/Sub channels instead of keys. Both the primary and its replicas serve such channels.
     has_channels: bool,
+    /// Whether the reply depends on keys, named or not.
+    uses_keys: bool,
 }
 
 impl<'a> Request<'a> {
     fn add(&mut self, command: &Command, args: Arguments<'a>) {
-        let keys = command.keys_in(args).into_iter();
+        let (keys, earlier) = (command.keys_in(args).into_iter(), self.keys.len());
         self.keys.extend(keys.filter_map(|(number, _)| args.get(number)));
         self.access.writes |= command.is_write;
         self.access.asking |= command.has(Flag::Asking);
-        self.has_channels |= SHARDED_CHANNELS.contains(&command.name);
+        let has_channels = SHARDED_CHANNELS.contains(&command.name);
+        self.has_channels |= has_channels;
+        self.uses_keys |=
+            self.keys.len() > earlier && !has_channels || KEYSPACE_READS.contains(&command.name);
         self.access.migrates |= command.name == "migrate";
     }
 }
@@ -113,7 +120,7 @@ impl Session {
     ) -> Result<Option<u16>, Redirect> {
         let StoreState { cluster: Some(member), keyspace, .. } = state else { return Ok(None) };
         if member.is_standalone {
-            let access = (!request.keys.is_empty() && !request.has_channels, request.access.writes);
+            let access = (request.uses_keys, request.access.writes);
             member.check_standalone(self.caller.client, access, keyspace.now().instant)?;
             return Ok(None);
         }
@@ -169,7 +176,7 @@ impl Member {
     }
 
     fn route(&self, request: &Request<'_>, keyspace: &mut Keyspace) -> Result<(), Redirect> {
-        let Request { keys, access, has_channels } = request;
+        let Request { keys, access, has_channels, .. } = request;
         let map = &self.view.map;
         if map.owner(access.slot).is_none() {
             return Err(Redirect::SlotUnassigned);

@@ -25,8 +25,8 @@ type Fields = Vec<(&'static str, String)>;
 /// The cache in the terms of Sentinel.
 struct Group {
     name: String,
-    /// Host and port of the primary.
-    address: [String; 2],
+    /// Host and port of the primary. `None` while it does not seem to serve, so that clients ask the next sentinel.
+    address: Option<[String; 2]>,
     master: Fields,
     replicas: Vec<Fields>,
     /// All other stores of the cache, spares included.
@@ -39,7 +39,14 @@ fn group(context: &Context<'_, '_>) -> Result<Option<Group>, CommandError> {
     let (member, own) = member.zip(context.state.shard()).ok_or(CommandError::from(NO_SENTINEL))?;
     let (topology, view) = (&own.topology, &own.topology.view);
     let Some((_, shard)) = view.single_shard(topology.me.node) else { return Ok(None) };
-    let Some(primary) = shard.primary.map(|it| topology.node(it.store)) else { return Ok(None) };
+    let Some(primary) = shard.primary.map(|it| it.store) else { return Ok(None) };
+    // A store that is cut off receives neither failure reports nor the map with the next primary.
+    let serves = if primary == topology.me {
+        member.view.has_lease(context.state.now.instant)
+    } else {
+        view.nodes.get(&primary.node).is_some_and(|node| node.is_up)
+    };
+    let primary = topology.node(primary);
     let address = |node: &ShardNode| [member.sentinel_host(node), node.address.port.to_string()];
     let describe = |name: String, node: &ShardNode, flags: &str, more: Fields| {
         let [ip, port] = address(node);
@@ -71,10 +78,20 @@ fn group(context: &Context<'_, '_>) -> Result<Option<Group>, CommandError> {
         ("num-other-sentinels", sentinels.len().to_string()),
         ("quorum", (view.map.voters.current.len() / 2 + 1).to_string()),
     ];
-    let (name, flags) =
-        (shard.cache.to_string(), if primary.failed { "s_down,o_down,master" } else { "master" });
+    let flags = match (primary.failed, serves) {
+        (true, _) => "s_down,o_down,master",
+        (false, false) => "s_down,master",
+        (false, true) => "master",
+    };
+    let name = shard.cache.to_string();
     let master = describe(name.clone(), &primary, flags, more);
-    Ok(Some(Group { name, address: address(&primary), master, replicas, sentinels }))
+    Ok(Some(Group {
+        name,
+        address: serves.then(|| address(&primary)),
+        master,
+        replicas,
+        sentinels,
+    }))
 }
 
 /// The group that the command names.
@@ -101,10 +118,10 @@ fn write_list(reply: &mut Reply<'_>, list: &[Fields]) {
 
 /// `SENTINEL GET-MASTER-ADDR-BY-NAME NAME`
 fn address(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    match find(context)? {
-        Some(group) => {
+    match find(context)?.and_then(|group| group.address) {
+        Some(address) => {
             context.reply.array(2);
-            group.address.iter().for_each(|part| context.reply.bulk(part.as_bytes()));
+            address.iter().for_each(|part| context.reply.bulk(part.as_bytes()));
         }
         None => context.reply.null_array(),
     }

@@ -1,6 +1,7 @@
 //! Settings that make a store refuse commands while it has too few replicas, or no connection to its primary.
 
 use super::{ReplicaState, Replication};
+use crate::state::NO_REPLICAS;
 use base::{Duration, Instant};
 use keyspace::CommandError;
 
@@ -35,7 +36,7 @@ impl Replication {
         if lag_max == Duration::ZERO || keeping_up.count() >= replicas_min {
             return Ok(());
         }
-        Err("NOREPLICAS Not enough good replicas to write.".into())
+        Err(NO_REPLICAS.into())
     }
 
     /// Refuses a command if this store is a replica without a connection to its primary, and `serves_stale` is false.

@@ -6,7 +6,7 @@ use crate::{
     commands,
     pause::REPLICATED,
     session::{Session, Waits},
-    state::{READ_ONLY, StoreState},
+    state::{NO_REPLICAS, READ_ONLY, StoreState},
 };
 use keyspace::{
     Arguments, CommandError, OwnedArguments, Protocol, Reply,
@@ -166,6 +166,8 @@ fn check_slot(
         }
         Redirect::ReadOnly if !has_written => READ_ONLY,
         Redirect::ReadOnly | Redirect::Stale => "ERR Script ran on a store that is no master",
+        Redirect::NoReplica if !has_written => NO_REPLICAS,
+        Redirect::NoReplica => "ERR Script attempted to write while no replica is in sync",
         // A client that repeats the script would repeat its writes.
         Redirect::Moving if has_written => "ERR Script attempted to access a slot that is moving",
         Redirect::Moving => "TRYAGAIN Script attempted to access a slot that is moving",

@@ -1,6 +1,6 @@
 //! The mode `single` with replicas.
 
-use super::{Cluster, Connection, ask, await_sync, json, started};
+use super::{Cluster, Connection, ask, await_sync, json, node_of, run, started};
 use crate::harness::{wait_for, wait_until};
 use std::net::{SocketAddr, TcpStream};
 
@@ -68,6 +68,27 @@ fn handover_of_single_closes_clients_and_tells_subscribers() {
 }
 
 #[test]
+fn primary_that_is_left_alone_refuses_and_stops_naming_itself() {
+    let mut cluster = started("--cache-cluster single --cache-replicas 1 --cache-acks replica");
+    let (address, _) = primary(cluster.stores()[0]);
+    let answers = |line: &str, start: &str| {
+        Connection::open(address).ask(line).is_some_and(|it| it.starts_with(start))
+    };
+    let shard = json(&cluster, 0, "cache shards")["shards"][0].clone();
+    let (replica, _) = node_of(&cluster, &shard["replicas"][0]["store"]);
+    let spare = 3 - replica - node_at(&cluster, address);
+    cluster.kill(replica);
+    wait_until("the replica is off the list", || answers("set a 1", "-NOREPLICAS"));
+    assert!(answers("eval \"return redis.call('set','a',1)\" 0", "-NOREPLICAS"));
+    cluster.kill(spare);
+    wait_until("the lease ends", || answers("exists a", "-MASTERDOWN"));
+    for line in ["dbsize", "keys *", "scan 0", "randomkey"] {
+        assert!(answers(line, "-MASTERDOWN"), "{line}");
+    }
+    assert!(answers("sentinel get-master-addr-by-name default", "*-1"));
+}
+
+#[test]
 fn rolling_restart_turns_single_into_auto() {
     let mut cluster = started("--cache-cluster single --cache-replicas 1");
     assert_eq!(primary(cluster.stores()[0]).1.ask("mset a 1 b 2").as_deref(), Some("+OK"));
@@ -81,4 +102,22 @@ fn rolling_restart_turns_single_into_auto() {
         json(&cluster, 0, "cache shards")["shards"][1]["slots"][0].is_array()
     });
     assert_eq!(["incr a", "incr b"].map(|it| ask(&cluster, it)), [":2", ":3"]);
+}
+
+/// The first of these nodes must not serve its copy beside the primary, and keep the cache with it.
+#[test]
+fn rolling_restart_without_replicas_leaves_the_keys_on_the_last_node() {
+    let mut cluster = started("--cache-cluster single --cache-replicas 2");
+    cluster = cluster.with_cache("--cache-cluster single");
+    let last = node_at(&cluster, primary(cluster.stores()[0]).0);
+    let store = cluster.stores()[last];
+    for node in [1, 2, 3].map(|step| (last + step) % 3) {
+        assert!(primary(store).1.ask("incr a").is_some_and(|it| it.starts_with(':')));
+        cluster.terminate(node);
+        cluster.start(node);
+        cluster.wait_ready(node);
+    }
+    wait_until("the cache has all writes", || {
+        run(&cluster, last, "cache get a").1.contains("value\t3")
+    });
 }

@@ -98,8 +98,8 @@ fn bad_logs_are_refused() {
         "'XADD s' failed: the cache does not support this command"
     );
     assert_eq!(
-        refused("*2\r\n$6\r\nSELECT\r\n$1\r\n3\r\n"),
-        "'SELECT 3' failed: the cache does not support this command"
+        refused("*2\r\n$6\r\nSELECT\r\n$2\r\n16\r\n"),
+        "'SELECT 16' failed: the cache has the databases 0 to 15"
     );
     assert!(apply("*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n").is_ok());
 }

@@ -93,7 +93,8 @@ fn monitor_sees_commands_but_no_passwords() {
         r#"[2 10.0.0.9:1] "auth" "(redacted)""#,
     ];
     assert_eq!(lines, expected);
-    ask(&mut machine, r#"eval "redis.call('echo', ('x'):rep(2^24))" 0"#);
+    let value = "x".repeat(1 << 24);
+    ask(&mut machine, &format!("*3; $3; set; $1; k; ${}; {value}", value.len()));
     assert_eq!(machine.take(monitor), "closed");
 }
 

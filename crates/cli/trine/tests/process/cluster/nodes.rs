@@ -6,7 +6,7 @@ use base::Engine;
 use std::{
     net::{Ipv4Addr, SocketAddr},
     path::{Path, PathBuf},
-    sync::atomic::{AtomicU8, Ordering},
+    sync::atomic::{AtomicU32, Ordering},
 };
 
 const API_PORT: u16 = 8848;
@@ -45,13 +45,12 @@ pub struct Cluster {
 
 /// Loopback addresses that no other test uses, derived from the process id and the number of calls.
 fn loopback_addresses(len: usize) -> Vec<NodeAddress> {
-    static CALLS: AtomicU8 = AtomicU8::new(1);
+    static CALLS: AtomicU32 = AtomicU32::new(0);
     let call = CALLS.fetch_add(1, Ordering::Relaxed);
-    let [.., high, low] = std::process::id().to_be_bytes();
-    let address = |k: usize| {
-        let last = u8::try_from(k + 1).expect("few nodes") + call * 8;
-        NodeAddress { ip: Ipv4Addr::new(127, 64 | (high & 63), low, last), netns: None }
-    };
+    assert!(call < 128 && len < 8, "an address has 7 bits for the cluster, and 3 for the node");
+    let base =
+        Ipv4Addr::new(127, 64, 0, 1).to_bits() + (std::process::id() % 4096 * 128 + call) * 8;
+    let address = |k: usize| NodeAddress { ip: (base + k as u32).into(), netns: None };
     (0..len).map(address).collect()
 }
 

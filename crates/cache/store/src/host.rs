@@ -237,10 +237,10 @@ impl StoreHost {
         }
         let has_work = self.phase != Phase::Idle
             || self.resumable().next().is_some()
-            || self.store.awaits_quiet() && !self.replies.holds_any()
-            || self.full_syncs.can_send(&self.replies);
+            || self.store.awaits_quiet() && !self.replies.holds_any();
         let at_once = has_work.then_some(Instant::START);
-        [at_once, self.store.deadline(), self.files.deadline()].into_iter().flatten().min()
+        let piece = self.full_syncs.deadline(&self.replies);
+        [at_once, piece, self.store.deadline(), self.files.deadline()].into_iter().flatten().min()
     }
 
     /// Lag of the replicas and progress of a move, as operators see them.
@@ -322,7 +322,7 @@ impl StoreHost {
         self.store.confirm_import((!disk.has_failed).then_some(disk.durable));
         self.store.confirm_switch(if disk.has_failed { 0 } else { disk.durable });
         self.replies.confirm(&mut self.store, disk, now);
-        self.full_syncs.send(&mut self.store, &mut self.replies, &mut self.outputs);
+        self.full_syncs.send(now, &mut self.store, &mut self.replies, &mut self.outputs);
     }
 
     /// Next request of the store to its caller, or next notice.

@@ -7,7 +7,7 @@ use auto::{POWER_LOSS, finish, layout, seconds, start};
 use base::Duration;
 use journal::ShardEvent;
 use shards::{Acks, Map, Request, ShardId};
-use sim::{CacheLayout, Endpoint, Fault, World, key_slot};
+use sim::{CacheLayout, Endpoint, Fault, Tapped, TappedMessage, World, key_slot};
 use std::sync::Arc;
 use store::Persist;
 
@@ -176,6 +176,28 @@ fn move_that_does_not_fit_evicts_nothing() {
     assert_eq!(finish(world).lost, 0);
 }
 
+/// At its limited rate, the snapshot takes a second.
+#[test]
+fn snapshot_is_paced_unless_many_effects_wait() {
+    let write = "EVAL \"redis.call('SET', KEYS[1], string.rep('x', 9e6))\" 1 {key0}busy";
+    for is_busy in [false, true] {
+        let mut world = start(30, CacheLayout { has_files: false, ..layout(Acks::Primary) });
+        let [source, _] = stores(&world, owner(&world, 0));
+        world.command_store(source, "SETRANGE {key0}large 18000000 x");
+        let (_, to) = begin(&mut world);
+        world.run(Duration::from_millis(100));
+        if is_busy {
+            world.command_store(source, write);
+        }
+        let time = await_end(&mut world);
+        assert_eq!(
+            (time < Duration::from_millis(800), owner(&world, 0)),
+            (is_busy, to),
+            "{time:?}"
+        );
+    }
+}
+
 fn busy_world(seed: u64) -> World {
     start(seed, CacheLayout { clients: 32, ..layout(Acks::Primary) })
 }
@@ -260,20 +282,48 @@ enum Trouble {
     /// The machine starts again at once, without the files of the store.
     Wipe,
     Cut,
+    /// The whole machine stands still, for longer than a lease.
+    Pause,
     Hang,
     Handover,
 }
 
-/// Begins a move, and after `delay` causes trouble for one of: the source, its replica, the target, its replica.
+#[derive(Clone, Copy, Debug)]
+enum Moment {
+    /// This long after the entry that begins the move.
+    After(Duration),
+    /// A message with this text is on its way between the two primaries.
+    Message(&'static str),
+    /// The first node has applied the entry that ends the move.
+    Commit,
+}
+
+fn await_message(world: &mut World, ends: [usize; 2], text: &str) {
+    let is_awaited = |event: &Tapped| {
+        matches!(event, Tapped::Sent { message: TappedMessage::Replication { from, to, bytes }, .. }
+            if ends.contains(from) && ends.contains(to) && String::from_utf8_lossy(bytes).contains(text))
+    };
+    let limit = world.now().after(seconds(1));
+    while !world.take_tapped().iter().any(is_awaited) {
+        assert!(world.advance(limit), "no message has {text:?}");
+    }
+}
+
+/// Begins a move, and causes trouble for one of: the source, its replica, the target, its replica, the leader.
 /// Then moves the slot again, so that the leftovers of the first attempt matter.
-fn disturb(seed: u64, delay: Duration, victim: usize, trouble: Trouble) {
-    println!("seed {seed}: {trouble:?} of party {victim} after {delay:?}");
+fn disturb(seed: u64, moment: Moment, victim: usize, trouble: Trouble) {
+    println!("seed {seed}: {trouble:?} of party {victim} at {moment:?}");
     let persist = [Persist::Everysec, Persist::Always][seed as usize % 2];
     let mut world = start(seed, CacheLayout { persist, clients: 12, ..layout(Acks::Replica) });
     let (from, to) = begin(&mut world);
-    let parties = [stores(&world, from), stores(&world, to)].concat();
+    let mut parties = [stores(&world, from), stores(&world, to)].concat();
+    parties.extend(world.leader());
     let (store, machine) = (parties[victim], parties[victim] % 3);
-    world.run(delay);
+    match moment {
+        Moment::After(delay) => world.run(delay),
+        Moment::Message(text) => await_message(&mut world, [parties[0], parties[2]], text),
+        Moment::Commit => _ = await_end(&mut world),
+    }
     match trouble {
         Trouble::PowerLoss => world.stop_machine(machine, POWER_LOSS),
         Trouble::Wipe => {
@@ -282,6 +332,7 @@ fn disturb(seed: u64, delay: Duration, victim: usize, trouble: Trouble) {
             world.power_on(machine);
         }
         Trouble::Cut => world.split_cache(|it| it == Endpoint::Machine(machine)),
+        Trouble::Pause => world.plan_on(machine, world.now(), Fault::Pause(seconds(4))),
         Trouble::Hang => world.hang_store(store, seconds(2)),
         Trouble::Handover => world.command_store(parties[victim | 1], "CLUSTER FAILOVER"),
     }
@@ -299,7 +350,7 @@ fn disturb_moves(count: u64) {
         [Trouble::PowerLoss, Trouble::Wipe, Trouble::Cut, Trouble::Hang, Trouble::Handover];
     for seed in testkit::seeds(0..count) {
         let delay = STEP * sim::seeded(seed).below(MOVE_MS) as u32;
-        disturb(seed, delay, seed as usize % 4, troubles[seed as usize / 4 % 5]);
+        disturb(seed, Moment::After(delay), seed as usize % 4, troubles[seed as usize / 4 % 5]);
     }
 }
 
@@ -312,4 +363,16 @@ fn move_survives_a_fault_of_any_party() {
 #[ignore = "takes minutes"]
 fn move_survives_each_fault_of_each_party() {
     disturb_moves(200);
+}
+
+#[test]
+#[ignore = "takes minutes"]
+fn move_survives_each_fault_at_each_message() {
+    let messages = ["import\r", ":", "#check", "imported", "#end"].map(Moment::Message);
+    let moments = [&[Moment::After(Duration::ZERO)][..], &messages, &[Moment::Commit]].concat();
+    let troubles = [Trouble::PowerLoss, Trouble::Cut, Trouble::Pause];
+    // 7, 5 and 3 have no common divisor, so these seeds give each combination once.
+    for seed in testkit::seeds(0..7 * 5 * 3) {
+        disturb(seed, moments[seed as usize % 7], seed as usize % 5, troubles[seed as usize % 3]);
+    }
 }

@@ -4,6 +4,7 @@
 
 use super::{Output, replies::Replies};
 use crate::{Store, cluster::CHECK, replication::FullSync};
+use base::Instant;
 use keyspace::ClientId;
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -55,6 +56,8 @@ struct Transfer {
     mark: String,
     /// A piece that waits for the socket.
     encoded: Option<Box<Encoding>>,
+    /// Earliest time for the next piece.
+    due: Instant,
 }
 
 #[derive(Default)]
@@ -64,7 +67,7 @@ impl FullSyncs {
     /// Starts a transfer for each replica that needs one.
     pub fn begin(&mut self, store: &mut Store, outputs: &mut Outputs) {
         let mut begin = |client, parts: Parts, mark| {
-            self.0.insert(client, Transfer { mark, encoded: None });
+            self.0.insert(client, Transfer { mark, encoded: None, due: Instant::START });
             let (snapshot, piece) = (Some(parts), Vec::new());
             let encoding = Encoding { client, snapshot, piece, is_cancelled: false };
             outputs.push_back(Output::Encode(Box::new(encoding)));
@@ -91,18 +94,31 @@ impl FullSyncs {
         }
     }
 
-    pub fn can_send(&self, replies: &Replies) -> bool {
-        self.0.iter().any(|(client, it)| it.encoded.is_some() && !replies.has_backlog(*client))
+    /// Time at which a waiting piece can be sent.
+    pub fn deadline(&self, replies: &Replies) -> Option<Instant> {
+        let ready = self
+            .0
+            .iter()
+            .filter(|(client, it)| it.encoded.is_some() && !replies.has_backlog(**client));
+        ready.map(|(_, transfer)| transfer.due).min()
     }
 
     /// Sends the next piece to each replica whose socket has accepted the previous one.
-    pub fn send(&mut self, store: &mut Store, replies: &mut Replies, outputs: &mut Outputs) {
+    pub fn send(
+        &mut self,
+        now: Instant,
+        store: &mut Store,
+        replies: &mut Replies,
+        outputs: &mut Outputs,
+    ) {
         self.0.retain(|client, transfer| {
-            let encoded = transfer.encoded.take_if(|_| !replies.has_backlog(*client));
+            let encoded =
+                transfer.encoded.take_if(|_| transfer.due <= now && !replies.has_backlog(*client));
             let Some(mut encoding) = encoded else { return true };
             let (mut piece, has_more) =
                 (mem::take(&mut encoding.piece), encoding.snapshot.is_some());
             if has_more {
+                transfer.due = now.after(store.state.export_delay(*client, piece.len()));
                 store.continue_full_sync(*client);
                 outputs.push_back(Output::Encode(encoding));
             } else {

@@ -2,6 +2,7 @@
 
 use super::{Side, Transfer};
 use crate::{Store, state::StoreState};
+use base::Duration;
 use keyspace::{ClientId, CommandError, SlotWriter};
 use shards::{MoveId, Obstacle, StoreName};
 use std::mem;
@@ -16,6 +17,10 @@ const UNCONFIRMED_BYTES_MAX: usize = 256 << 10;
 const CHECKS_MAX: u8 = 8;
 /// Maximum size of the effects that wait behind the snapshot.
 const WAITING_BYTES_MAX: usize = 256 << 20;
+/// Rate of a snapshot. At full speed, it delays the clients of the source, of the target and beside its replicas.
+const SNAPSHOT_BYTES_PER_SECOND: u64 = 16 << 20;
+/// With more waiting effects, the snapshot is sent at full speed. So its rate does not make a busy move fail.
+const PACED_WAITING_BYTES_MAX: usize = WAITING_BYTES_MAX / 32;
 
 #[derive(Default)]
 pub(super) struct Export {
@@ -117,6 +122,15 @@ impl StoreState {
         if let Some(export) = self.active_export(client).filter(|_| is_last) {
             export.phase = Phase::Checking;
         }
+    }
+
+    /// Time between a piece of this size and the next one. Zero for a replica, because its shard lacks a copy meanwhile.
+    pub fn export_delay(&mut self, client: ClientId, bytes: usize) -> Duration {
+        let waiting = self.keyspace.exported().map_or(0, |effects| effects.len());
+        if !self.exports_to(client) || waiting > PACED_WAITING_BYTES_MAX {
+            return Duration::ZERO;
+        }
+        Duration::from_micros(bytes as u64 * 1_000_000 / SNAPSHOT_BYTES_PER_SECOND)
     }
 
     /// Handles the end of a connection. After the last effect, the target closes it as soon as it owns the slots.

@@ -229,6 +229,41 @@ fn each_of_two_nodes_keeps_its_shard() {
     finish(world);
 }
 
+/// Otherwise a rolling restart would go on during an election, and stop the only store that has the keys.
+#[test]
+fn short_lack_of_a_leader_makes_no_node_ready() {
+    let mut world = start(16, layout(Acks::Replica));
+    world.stop_machine(0, Fault::Kill);
+    world.split_cache(|it| it == Endpoint::Machine(0));
+    world.power_on(0);
+    for (time, expected) in [(9, 503), (3, 200)] {
+        world.run(seconds(time));
+        let reply = world.request(0, http::Method::GET, "/readyz", seconds(1));
+        assert_eq!(reply.expect("a reply").status, expected);
+    }
+    assert_eq!(finish(world).lost, 0);
+}
+
+/// The stores have no files, so only the consensus log waits for the disks.
+#[test]
+fn stalled_consensus_disks_cause_no_error() {
+    let mut world = start(15, CacheLayout { has_files: false, ..layout(Acks::Replica) });
+    let errors = world.cache_errors();
+    for machine in 0..3 {
+        world.plan_on(machine, world.now(), Fault::SlowDisk(Some(seconds(62))));
+        world.plan_on(machine, world.now().after(seconds(60)), Fault::SlowDisk(None));
+    }
+    let reply = world.publish(0, "stalled", "x", seconds(1));
+    assert!(reply.is_none(), "the log still commits");
+    for _ in 0..13 {
+        let since = world.now();
+        world.run(seconds(5));
+        assert_eq!((world.writers_since(since).len(), world.cache_errors()), (3, errors));
+    }
+    assert_eq!(causes(&world), [Cause::First; 3]);
+    assert_eq!(finish(world).lost, 0);
+}
+
 /// Kills a node, starts it again, and waits until each node has one primary again.
 fn kill_in_rounds(rounds: u64) {
     let (mut world, mut rng) = (start(14, layout(Acks::Replica)), sim::seeded(14));

@@ -23,6 +23,8 @@ use std::{
 pub(crate) const TICK: Duration = Duration::from_millis(500);
 /// A tick that is this late means that the process was paused.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
+/// After this time without a leader, a starting node no longer expects its stores to catch up.
+const ELECTION_TIME_MAX: Duration = Duration::from_secs(10);
 /// Longest time for which the handovers delay a stop.
 const LEAVE_TIME_MAX: Duration = Duration::from_secs(2);
 
@@ -89,6 +91,7 @@ pub struct Shards {
     pub(crate) elections: BTreeMap<ShardId, Election>,
     pub(crate) statistics: Statistics,
     pub(crate) leader: Option<NodeId>,
+    leader_changed: Instant,
     /// `None` unless this node is the consensus leader.
     pub(crate) leading: Option<Leader>,
     /// `None` unless this node is the leader, and a switch is open.
@@ -131,6 +134,7 @@ impl Shards {
             elections: BTreeMap::new(),
             statistics: Statistics::default(),
             leader: None,
+            leader_changed: now.instant,
             leading: None,
             poll: None,
             next_tick: None,
@@ -154,7 +158,9 @@ impl Shards {
                 self.is_caught_up = true;
             }
             Input::Leader(leader) => {
-                self.leader = leader;
+                if mem::replace(&mut self.leader, leader) != leader {
+                    self.leader_changed = now.instant;
+                }
                 self.leading = (leader == Some(self.me)).then(Leader::default);
             }
             Input::Members(members) => self.set_members(members),
@@ -221,6 +227,7 @@ impl Shards {
         view.hot_slots =
             reported.filter_map(|(id, it)| Some((*id, it.hot_slot.clone()?))).collect();
         view.is_starting = self.is_starting();
+        view.lacks_leader = self.lacks_leader();
         view
     }
 
@@ -385,6 +392,12 @@ impl Shards {
         };
         self.phase = next;
         self.view_is_old |= self.view.is_starting != self.is_starting();
+        self.view_is_old |= self.view.lacks_leader != self.lacks_leader();
+    }
+
+    fn lacks_leader(&self) -> bool {
+        let has_waited = self.settled.since(self.leader_changed) > ELECTION_TIME_MAX;
+        self.is_starting() && self.leader.is_none() && has_waited
     }
 
     fn is_manual(&self) -> bool {

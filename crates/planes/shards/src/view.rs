@@ -23,6 +23,8 @@ pub struct View {
     /// True from the start of a node with stores until it can vote and its replicas are in sync. Stopping another node
     /// meanwhile can interrupt the cache.
     pub is_starting: bool,
+    /// Whether the node is starting, and has known no leader for much longer than an election takes.
+    pub lacks_leader: bool,
 }
 
 /// A node with stores.

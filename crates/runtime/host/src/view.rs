@@ -307,14 +307,13 @@ fn has_vote(view: &membership::View) -> bool {
     voters().any(|member| member.is_self) || voters().count() >= membership::VOTERS_MAX
 }
 
-/// The condition of a node with stores in the mode `auto`. Without a leader, waiting would not help.
+/// The condition of a node with stores in the mode `auto`. If no leader can be elected, waiting would not help.
 fn shards_check(
     shards: &shards::View,
     cluster: Option<&membership::View>,
 ) -> Option<ReadinessCheck> {
-    let cluster =
-        cluster.filter(|view| shards.is_starting || shards.nodes.contains_key(&view.me.node))?;
-    let passed = !shards.is_starting || cluster.leader().is_none();
+    cluster.filter(|view| shards.is_starting || shards.nodes.contains_key(&view.me.node))?;
+    let passed = !shards.is_starting || shards.lacks_leader;
     let detail = if passed {
         "its stores have caught up, or there is no leader"
     } else {

@@ -79,6 +79,8 @@ pub struct Shards {
     applied: Map,
     /// The newest known map. Other nodes can be ahead of the log.
     pub(crate) map: Arc<Map>,
+    /// The shard of each local store in `map`. Every input needs it, so it is searched only once.
+    pub(crate) local_shards: BTreeMap<u8, ShardId>,
     pub(crate) view: Arc<View>,
     /// Whether something that the view shows may have changed.
     pub(crate) view_is_old: bool,
@@ -124,6 +126,7 @@ impl Shards {
             is_caught_up: false,
             applied: Map::default(),
             map: Arc::default(),
+            local_shards: BTreeMap::new(),
             view,
             view_is_old: false,
             members: Members::default(),
@@ -214,7 +217,10 @@ impl Shards {
                 view.nodes
                     .insert(*node, NodeView { stores, is_up: *is_up, is_leaving: *is_leaving });
             }
-            for (id, shard) in self.map.shards.iter().filter(|_| *is_up) {
+            if !is_up || *failures == Failures::default() {
+                continue;
+            }
+            for (id, shard) in &self.map.shards {
                 if failures.contains(*id, shard.epoch) {
                     view.reports.entry(*id).or_default().insert(*node);
                 }
@@ -254,6 +260,10 @@ impl Shards {
                 Notice::Released
             }));
         }
+        let local = |(id, shard): (&ShardId, &Arc<crate::Shard>)| {
+            Some((shard.stores.iter().find(|store| store.node == self.me)?.number, *id))
+        };
+        self.local_shards = self.map.shards.iter().filter_map(local).collect();
         self.view_is_old = true;
         self.postpone_balancing(&before);
         if self.is_caught_up {

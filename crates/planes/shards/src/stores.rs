@@ -139,7 +139,8 @@ impl Shards {
     pub(crate) fn failed_local_shards(&self) -> Vec<ShardId> {
         let failed = |(number, store): (&u8, &LocalStore)| {
             let name = self.name(*number);
-            let (id, shard) = self.map.shard_of(name).filter(|_| self.is_caught_up)?;
+            let id = *self.local_shards.get(number).filter(|_| self.is_caught_up)?;
+            let shard = &self.map.shards[&id];
             let has_restarted =
                 shard.primary.is_some_and(|it| it.store == name && it.run != store.report.run);
             (has_restarted || self.view.has_failed(id)).then_some(id)
@@ -171,7 +172,8 @@ impl Shards {
     fn duty(&mut self, name: StoreName, store: &mut LocalStore) -> Duty {
         let (map, now) = (self.map.clone(), self.now);
         // With an old map, the store could follow a replaced primary, whose keys would then replace newer ones.
-        let shard = map.shard_of(name).filter(|_| self.is_caught_up).map(|(id, it)| (id, &**it));
+        let id = self.local_shards.get(&name.number).filter(|_| self.is_caught_up);
+        let shard = id.map(|id| (*id, &*map.shards[id]));
         store.follow_map(now.instant, name, shard);
         let Some((_, shard)) = shard else { return Duty::Wait };
         if let Some(leadership) = &mut store.leadership {

@@ -11,6 +11,7 @@ mod malformed;
 mod moves;
 mod node;
 mod planner;
+mod scale;
 mod seeds;
 mod store;
 mod traffic;

@@ -11,6 +11,7 @@ use proptest::{prelude::*, sample::Index};
 use std::{cmp::Reverse, collections::BTreeMap};
 
 const CORE: u64 = 1_000_000_000;
+const SLOT_BYTES: u64 = 1000;
 
 fn moved_slots(steps: &[Step]) -> usize {
     let len =
@@ -142,9 +143,9 @@ impl Workload {
         sums.max().unwrap() as f64 * 12.0 / self.cpu_ns.iter().sum::<u64>() as f64
     }
 
-    /// Each primary reports once a minute, with errors of up to 20 %. Returns the moves.
+    /// Each primary reports once a minute, with errors of up to 20 %. Returns the planner's steps.
     fn run(&mut self, minutes: u64) -> Vec<Step> {
-        let mut moves = Vec::new();
+        let mut steps = Vec::new();
         for _ in 0..minutes {
             self.cluster.time += secs(60);
             for (id, shard) in self.cluster.map.shards.clone() {
@@ -153,7 +154,7 @@ impl Workload {
                     (
                         slot,
                         SlotLoad {
-                            bytes: 1000,
+                            bytes: SLOT_BYTES,
                             cpu_ns: self.cpu_ns[usize::from(slot)] * percent / 100,
                         },
                     )
@@ -171,11 +172,9 @@ impl Workload {
                 };
                 self.cluster.report(id, load);
             }
-            moves.extend(
-                self.cluster.settle().into_iter().filter(|it| matches!(it.action, Action::Move(_))),
-            );
+            steps.extend(self.cluster.settle());
         }
-        moves
+        steps
     }
 }
 
@@ -199,23 +198,26 @@ fn planner_rests_for_a_day_with_a_restarting_node() {
     let mut workload = Workload::new(1);
     workload.cpu_ns[77] = CORE;
     workload.run(60);
-    let mut moves = Vec::new();
+    let mut steps = Vec::new();
     for _ in 0..24 * 60 {
         workload.cluster.down.insert(NodeId(1), secs(20));
-        workload.cluster.settle();
+        steps.extend(workload.cluster.settle());
         workload.cluster.down.clear();
-        moves.extend(workload.run(1));
+        steps.extend(workload.run(1));
     }
-    println!("{} moves of {} slots in 24 h", moves.len(), moved_slots(&moves));
-    assert!(moves.len() <= 24);
+    steps.retain(|step| !matches!(step.action, Action::HandOver { .. }));
+    assert!(steps.iter().all(|it| matches!(it.action, Action::Move(_))), "{steps:?}");
+    let [copied, all] = [moved_slots(&steps) as u64, SLOTS.into()].map(|slots| slots * SLOT_BYTES);
+    println!("{} moves have copied {copied} of {all} B in 24 h", steps.len());
+    assert!(steps.len() <= 24 && copied <= all / 10);
 }
 
 #[test]
 fn hot_slot_is_named_and_stays() {
     let mut workload = Workload::new(1);
     workload.cpu_ns[77] = CORE;
-    let moves = workload.run(20);
-    assert!(!moves.is_empty() && workload.cluster.map.shards[&0].slot_set().contains(77));
+    let moved = moved_slots(&workload.run(20));
+    assert!(moved > 0 && workload.cluster.map.shards[&0].slot_set().contains(77));
     let reported = workload.cluster.statistics.shards.values();
     let hot = reported.filter_map(|it| it.hot_slot.as_ref()).map(|it| (it.slot, &it.key[..]));
     assert!(hot.eq([(77, &b"hot"[..])]));

@@ -291,3 +291,20 @@ fn planner_undoes_a_requested_handover_only_later() {
     world.run(secs(10));
     assert_eq!(nodes_with_primary(&world), 3);
 }
+
+/// An hour is longer than `replace_after`.
+#[test]
+#[ignore = "simulates an hour"]
+fn replica_that_was_away_for_an_hour_does_not_lead() {
+    let mut world = World::with_one_shard(3, 2, Acks::Primary);
+    world.crash(N2, 0);
+    world.run(secs(3600));
+    let last = world.laws.epochs[&world.shard(0).epoch].expect("the primary has gone on");
+    world.crash(N1, 0);
+    world.start(N2);
+    world.run(secs(60));
+    assert_eq!(world.lease_holder(0), None);
+    world.start(N1);
+    world.settle();
+    assert!(world.stores[&world.lease_holder(0).unwrap()].has(last));
+}

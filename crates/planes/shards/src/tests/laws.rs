@@ -67,7 +67,7 @@ impl Laws {
         let store = &stores[&name];
         let Some(lease) = store.lease(now) else { return };
         let holds = |store: &Store| store.lease(now).is_some_and(|it| it.lineage == lease.lineage);
-        let holders: Vec<_> = stores.keys().filter(|it| holds(&stores[it])).collect();
+        let holders: Vec<_> = stores.iter().filter(|it| holds(it.1)).map(|it| it.0).collect();
         assert!(holders.len() == 1, "two leases at {now}: {holders:?}");
         if self.epochs.contains_key(&lease.epoch) {
             return;
@@ -95,6 +95,9 @@ impl Laws {
 
     /// Invariant 4: each listed replica has received the last acknowledged write.
     pub fn check_replicas(&self, stores: &Stores) {
+        if self.promised.is_empty() {
+            return;
+        }
         for shard in self.map.shards.values() {
             let Some(write) = self.promised.get(&shard.lineage) else { continue };
             for name in &shard.in_sync {

@@ -55,6 +55,9 @@ pub struct Node {
     pub wake: Option<Instant>,
     /// Encoded size of all its messages.
     pub sent_bytes: usize,
+    pub sent_messages: usize,
+    /// Time that its plane has computed on the machine of the test. It is only printed.
+    pub busy: Duration,
 }
 
 fn tables(rows: &[Vec<Row>]) -> Vec<Row> {
@@ -98,10 +101,13 @@ impl World {
         let (real, node) = (self.now, self.node(id));
         let Some(plane) = &mut node.plane else { return };
         let (instant, is_wake) = (node.clock.read(real), input == Input::Wake);
+        #[allow(clippy::disallowed_methods)]
+        let stopwatch = std::time::Instant::now();
         plane.step(Now { instant, unix_ms: real.as_nanos() / 1_000_000 }, input);
         let deadline = plane.deadline();
         assert!(!is_wake || deadline.is_none_or(|it| it > instant), "a deadline stays in the past");
         let outputs: Vec<Output> = std::iter::from_fn(|| plane.poll()).collect();
+        node.busy += stopwatch.elapsed();
         let wake = deadline.map(|deadline| node.clock.real_time_of(deadline).max(real));
         if let Some(wake) = wake.filter(|wake| node.wake.is_none_or(|old| *wake < old)) {
             node.wake = Some(wake);

@@ -212,10 +212,13 @@ impl World {
         if !store.is_loaded && store.loads_until <= now {
             (store.is_loaded, store.wants_report) = (true, true);
         }
+        let before = store.leading.clone();
         if let Some((lineage, epoch)) = store.obey() {
             self.laws.begin_epoch(name, store, lineage, epoch);
         }
-        self.laws.check_lease(now, name, &self.stores);
+        if store.leading != before {
+            self.laws.check_lease(now, name, &self.stores);
+        }
         if !only_obeys {
             self.replicate(name);
             self.store(name).write(now);

@@ -150,6 +150,7 @@ impl World {
 
     pub fn send(&mut self, from: NodeId, to: NodeId, message: &Message) {
         self.node(from).sent_bytes += encoded_bytes(message);
+        self.node(from).sent_messages += 1;
         if !self.is_linked(from, to) || self.drops_maps && message.is_map() {
             return;
         }

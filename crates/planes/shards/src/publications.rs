@@ -12,9 +12,41 @@ pub const PUBLISHED_BYTES_MAX: usize = 8 << 20;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Publication {
     /// Name of the channel.
+    #[serde(with = "whole")]
     pub channel: Vec<u8>,
     /// Bytes that the subscribers receive.
+    #[serde(with = "whole")]
     pub message: Vec<u8>,
+}
+
+/// Encodes bytes with one copy. By default, `serde` handles each byte alone, and a flood then delays the leases.
+mod whole {
+    use serde::{Deserializer, Serializer, de::Visitor};
+    use std::fmt;
+
+    struct Bytes;
+
+    impl Visitor<'_> for Bytes {
+        type Value = Vec<u8>;
+
+        fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+            formatter.write_str("bytes")
+        }
+
+        fn visit_bytes<E>(self, bytes: &[u8]) -> Result<Vec<u8>, E> {
+            Ok(bytes.to_vec())
+        }
+    }
+
+    pub(super) fn serialize<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_bytes(bytes)
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Vec<u8>, D::Error> {
+        deserializer.deserialize_bytes(Bytes)
+    }
 }
 
 impl Publication {

@@ -12,7 +12,7 @@ use shards::{Publication, StoreName};
 use std::{io, os::unix::net::UnixStream, sync::Arc};
 use store::ToNode;
 use tokio::{
-    sync::mpsc::{UnboundedSender, unbounded_channel},
+    sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel},
     task::JoinSet,
 };
 
@@ -29,6 +29,8 @@ pub(crate) struct NodeMail {
     number: u8,
     host: Arc<Host>,
     requests: UnboundedSender<Request>,
+    /// A queue of its own, because the store loses its lease if its reports wait behind published messages.
+    publications: UnboundedSender<Request>,
     published: Budget,
 }
 
@@ -41,10 +43,11 @@ impl NodeMail {
         number: u8,
     ) -> (Self, impl Future<Output = ()>) {
         let (requests, mut receiver) = unbounded_channel();
+        let (publications, mut published) = unbounded_channel();
         let node = host.clone();
         let task = async move {
             let mut connection = JoinSet::new();
-            while let Some(request) = receiver.recv().await {
+            while let Some(request) = next(&mut receiver, &mut published).await {
                 match request {
                     Request::Mail(mail, _room) => {
                         node.deliver_store_mail(clock.now(), number, mail)
@@ -60,7 +63,8 @@ impl NodeMail {
                 }
             }
         };
-        (Self { number, host, requests, published: Budget::new(host::PUBLISHED_BYTES_MAX) }, task)
+        let published = Budget::new(host::PUBLISHED_BYTES_MAX);
+        (Self { number, host, requests, publications, published }, task)
     }
 
     pub(super) fn send(&self, mail: ToNode) {
@@ -72,9 +76,11 @@ impl NodeMail {
                 Some(self.published.count(0))
             }
         };
+        let queue =
+            if matches!(mail, ToNode::Publish(_)) { &self.publications } else { &self.requests };
         match room {
             // This fails only when the server stops.
-            Some(room) => drop(self.requests.send(Request::Mail(mail, room))),
+            Some(room) => drop(queue.send(Request::Mail(mail, room))),
             None => self.host.counters.reject(host::limits::CACHE_PUBLISHED),
         }
     }
@@ -89,5 +95,20 @@ impl NodeMail {
 
     pub(super) fn take(&self) -> Option<store::Input<'static>> {
         self.host.take_store_mail(self.number)
+    }
+}
+
+/// Prefers `urgent`. Other tasks run before each request of `bulk`, because a flood never leaves that queue empty.
+async fn next(
+    urgent: &mut UnboundedReceiver<Request>,
+    bulk: &mut UnboundedReceiver<Request>,
+) -> Option<Request> {
+    tokio::select! {
+        biased;
+        Some(request) = urgent.recv() => Some(request),
+        request = bulk.recv() => {
+            tokio::task::yield_now().await;
+            request
+        }
     }
 }

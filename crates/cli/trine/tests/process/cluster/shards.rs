@@ -1,6 +1,8 @@
 //! The cache in the mode `auto`. Its stores get new ports at each start, so every restart also changes addresses.
 
 mod backup;
+mod busy;
+mod faults;
 mod single;
 
 use super::nodes::Cluster;

@@ -84,9 +84,7 @@ fn full_sync_flood_and_import_cause_no_failover() {
         });
     });
     await_sync(&mut cluster);
-    // The journal also shows a failover that a later handover has undone.
-    for slot in [0, 8000, 16_000] {
-        let (_, journal, _) = run(&cluster, 0, &format!("explain slot {slot}"));
-        assert!(journal.contains("the primary:") && !journal.contains("has failed"), "{journal}");
-    }
+    // The logs also show a failover that a later handover has undone.
+    let logs: String = (0..3).map(|node| cluster.log(node)).collect();
+    assert!(logs.contains("shard handed over") && !logs.contains("shard failed over"));
 }

@@ -150,6 +150,17 @@ export interface components {
                 number
             ][];
         };
+        CacheSwitch: {
+            cache: string;
+            cancelled?: string;
+            ended: boolean;
+            index: number;
+            mode: "auto" | "manual";
+        };
+        CacheSwitches: {
+            last?: components["schemas"]["CacheSwitch"];
+            version: number;
+        };
         CallerCause: {
             id: "stale-subscribers";
             values: {
@@ -1252,6 +1263,8 @@ export type CacheShards = components['schemas']['CacheShards'];
 export type CacheSlots = components['schemas']['CacheSlots'];
 export type CacheStatus = components['schemas']['CacheStatus'];
 export type CacheStore = components['schemas']['CacheStore'];
+export type CacheSwitch = components['schemas']['CacheSwitch'];
+export type CacheSwitches = components['schemas']['CacheSwitches'];
 export type CallerCause = components['schemas']['CallerCause'];
 export type Cause = components['schemas']['Cause'];
 export type ChangeEffect = components['schemas']['ChangeEffect'];

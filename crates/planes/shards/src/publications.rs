@@ -1,12 +1,14 @@
 //! `PUBLISH` across the stores of a cache. A message travels once to each node, and is lost if that node is slow or away.
 
 use crate::{Effect, Notice, Shards, message::Body};
-use base::NodeId;
+use base::{Duration, NodeId};
 use serde::{Deserialize, Serialize};
-use std::{mem, sync::Arc};
+use std::sync::Arc;
 
 /// A node receives no more messages while it has not confirmed this many bytes. So they cannot fill its link.
 pub const PUBLISHED_BYTES_MAX: usize = 8 << 20;
+/// Shortest time between two notices about dropped messages for one node.
+const NOTICE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A message for the subscribers of a channel.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,9 +70,10 @@ impl Shards {
                 continue;
             };
             if peer.published_bytes < PUBLISHED_BYTES_MAX {
-                (peer.published_bytes, peer.is_congested) = (peer.published_bytes + bytes, false);
+                peer.published_bytes += bytes;
                 self.send(*node, Body::Publish(publications.clone()));
-            } else if !mem::replace(&mut peer.is_congested, true) {
+            } else if peer.next_notice <= self.now.instant {
+                peer.next_notice = self.now.instant.after(NOTICE_INTERVAL);
                 self.effect(Effect::Notice(Notice::PublicationsDropped(*node)));
             }
         }

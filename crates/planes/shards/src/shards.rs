@@ -49,8 +49,8 @@ pub(crate) struct Peer {
     pub(crate) version: LogIndex,
     /// Size of the published messages that it has not confirmed.
     pub(crate) published_bytes: usize,
-    /// Whether the last published messages for it were dropped.
-    pub(crate) is_congested: bool,
+    /// Time from which dropped messages for it are reported again.
+    pub(crate) next_notice: Instant,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -312,7 +312,7 @@ impl Shards {
                     Peer { announcement, ..peer }
                 }
                 Some(_) | None => {
-                    let (version, published_bytes, is_congested) = Default::default();
+                    let (version, published_bytes, next_notice) = Default::default();
                     let since = self.now.instant;
                     Peer {
                         generation,
@@ -321,7 +321,7 @@ impl Shards {
                         announcement,
                         version,
                         published_bytes,
-                        is_congested,
+                        next_notice,
                     }
                 }
             };

@@ -19,6 +19,10 @@ use std::{
 /// Interval between checks of a full disk.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
+/// A thread steps the inputs of other threads for this long, and then leaves the rest to the timer. Its own task waits
+/// meanwhile, and may be the one that reads the heartbeats of a peer.
+const DRIVE_TIME_MAX: Duration = Duration::from_millis(10);
+
 impl Host {
     /// Processes all due timers.
     pub fn wake(&self, now: Now) {
@@ -129,7 +133,7 @@ impl Host {
         for slot in slots {
             slot.step(self, now);
         }
-        let mut ready = Ready::new();
+        let (mut ready, mut has_driven) = (Ready::new(), false);
         loop {
             for slot in ready.values() {
                 slot.step(self, now);
@@ -137,7 +141,18 @@ impl Host {
             ready.clear();
             self.step_udp(now);
             self.run_clients_tasks(now, &mut ready);
-            if lock(&self.lanes).is_empty() {
+            let (latest, is_empty) = {
+                let mut lanes = lock(&self.lanes);
+                (lanes.advance(now), lanes.is_empty())
+            };
+            if !is_empty
+                && has_driven
+                && latest.instant.since(now.instant) > DRIVE_TIME_MAX
+                && ready.is_empty()
+            {
+                return self.set_deadline(|timers| &mut timers.node, Some(now.instant));
+            }
+            if is_empty {
                 if ready.is_empty() {
                     break;
                 }
@@ -158,6 +173,7 @@ impl Host {
             }
             let stepped = catch_unwind(AssertUnwindSafe(|| self.drive(now, &mut cell, &mut ready)));
             drop(cell);
+            has_driven = true;
             if let Err(panic) = stepped {
                 self.halt(Halt { reason: panic_text(panic.as_ref()), restart_helps: true });
                 break;
@@ -167,11 +183,12 @@ impl Host {
 
     /// Steps the node with one batch and distributes its outputs. The caller holds the node's lock.
     fn drive(&self, now: Now, cell: &mut NodeCell, ready: &mut Ready) {
-        let now = later(now, cell.latest);
-        cell.latest = now;
         // The batch is taken before the loop. Inside the `for` expression, the lanes would stay locked for the whole
         // loop, and other threads could not queue inputs.
-        let batch = lock(&self.lanes).batch();
+        let (now, batch) = {
+            let mut lanes = lock(&self.lanes);
+            (lanes.advance(now), lanes.batch())
+        };
         for input in batch {
             cell.offered |= crate::links::offers_snapshot(&input);
             cell.interceptor.step(&mut cell.node, now, input);
@@ -438,10 +455,6 @@ impl Host {
             self.halt(halt);
         }
     }
-}
-
-fn later(a: Now, b: Now) -> Now {
-    if a.instant >= b.instant { a } else { b }
 }
 
 /// Describes a caught panic for the log.

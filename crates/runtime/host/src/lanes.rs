@@ -1,6 +1,8 @@
 //! Lanes: the queues in which inputs wait for the node, one per priority. A flood of inputs in one lane never delays the
 //! inputs of a more urgent lane.
 
+use crate::PUBLISHED_BYTES_MAX;
+use base::Now;
 use edge::RequestKind;
 use node::Input;
 use std::collections::VecDeque;
@@ -39,24 +41,48 @@ pub(crate) struct Lanes {
     /// Size of each input in the peers' lane, in order. `peers_bytes` is their sum.
     peers: VecDeque<usize>,
     peers_bytes: usize,
+    /// Size of the messages that clients of the cache have published.
+    published_bytes: usize,
+    /// The latest time that any thread has brought.
+    latest: Now,
 }
 
 impl Lanes {
     pub(crate) fn new(len_max: usize) -> Self {
-        Self { len_max, queues: Default::default(), peers: VecDeque::new(), peers_bytes: 0 }
+        Self {
+            len_max,
+            queues: Default::default(),
+            peers: VecDeque::new(),
+            peers_bytes: 0,
+            published_bytes: 0,
+            latest: Now::START,
+        }
+    }
+
+    /// Notes the time of a thread, and returns the latest one. The thread that holds the node also steps the inputs of the
+    /// others, so with its own time the clock of a busy node would stand still.
+    pub(crate) fn advance(&mut self, now: Now) -> Now {
+        if now.instant >= self.latest.instant {
+            self.latest = now;
+        }
+        self.latest
     }
 
     /// Appends an input to its lane.
     ///
     /// # Errors
-    /// If the input is a client request and its lane is full, the input is returned. Other inputs are always accepted,
-    /// because their number is already limited by the number of connections and pending jobs.
+    /// If the input is a client request and its lane is full, or too many published messages wait, the input is returned.
+    /// Other inputs are always accepted, because their number is already limited by the number of connections and pending jobs.
     pub(crate) fn push(&mut self, input: Input) -> Result<(), Box<Input>> {
         let lane = lane(&input);
         let queue = &mut self.queues[lane as usize];
-        if queue.len() >= self.len_max && matches!(input, Input::Request { .. }) {
+        let published_bytes = self.published_bytes + published_bytes(&input);
+        if queue.len() >= self.len_max && matches!(input, Input::Request { .. })
+            || published_bytes > PUBLISHED_BYTES_MAX
+        {
             return Err(Box::new(input));
         }
+        self.published_bytes = published_bytes;
         queue.push_back(input);
         if lane == Lane::Peers {
             self.peers.push_back(0);
@@ -98,8 +124,14 @@ impl Lanes {
         while self.peers.len() > self.queues[Lane::Peers as usize].len() {
             self.peers_bytes -= self.peers.pop_front().expect("just counted");
         }
+        self.published_bytes -= batch.iter().map(published_bytes).sum::<usize>();
         batch
     }
+}
+
+fn published_bytes(input: &Input) -> usize {
+    let Input::Published(_, all) = input else { return 0 };
+    all.iter().map(shards::Publication::bytes).sum()
 }
 
 fn lane(input: &Input) -> Lane {

@@ -202,9 +202,6 @@ struct GeneratedPassword {
 struct NodeCell {
     node: Node,
     rng: Rng,
-    /// Time of the newest step of the node. A thread with an earlier timestamp can get the lock later. Its step then uses
-    /// this value, so that the node's time never goes back.
-    latest: Now,
     /// Upper bound for the hybrid times that the node issues. Before the clock reaches this bound, a higher bound is queued
     /// for the disk.
     ceiling: HybridTime,

@@ -115,7 +115,6 @@ impl NodeCell {
         Self {
             node,
             rng,
-            latest: now,
             restoring: Some(restoring),
             ceiling,
             ceiling_raised: now.instant,

@@ -68,7 +68,7 @@ impl Host {
 
     /// Passes an output of the store with this number to the node.
     pub fn deliver_store_mail(&self, now: Now, store: u8, mail: ToNode) {
-        self.push_input(match mail {
+        let input = match mail {
             ToNode::Report(report) => Input::StoreReport(store, Box::new(report)),
             ToNode::Load(load) => Input::StoreLoad(store, Box::new(load)),
             ToNode::Succession(succession) => Input::StoreSuccession(store, succession),
@@ -77,7 +77,10 @@ impl Host {
                 let request = edge::Request::Shards(request);
                 Input::Request { from: NO_CLIENT, id: RequestId(0), request }
             }
-        });
+        };
+        if lock(&self.lanes).push(input).is_err() {
+            self.counters.reject(limits::CACHE_PUBLISHED);
+        }
         self.run(now, &[]);
     }
 

@@ -198,6 +198,8 @@ impl Host {
     /// # Errors
     /// If the frame is invalid. The caller must close the connection; nothing else changed.
     pub fn peer_frame(&self, now: Now, inbound: InboundId, frame: Bytes) -> Result<Flow, BadFrame> {
+        // Before another thread can take the message: a voter must not date a lease earlier than its request.
+        lock(&self.lanes).advance(now);
         if let Err(bad) = self.received(now, inbound, frame) {
             if bad != BadFrame::Closed {
                 self.counters.links.bad_frame();

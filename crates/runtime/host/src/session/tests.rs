@@ -185,6 +185,22 @@ fn flood_of_long_answers_never_closes_a_link() {
     assert!(counts.unsent > 0, "the test needs more answers: {counts:?}");
 }
 
+/// Another thread has queued many inputs, a second after this one read its clock.
+#[test]
+fn busy_node_has_the_newest_time_and_frees_its_thread() {
+    let Scene { host, net: Net { now, .. }, .. } = &Scene::new();
+    let later = now.after(Duration::from_secs(1));
+    let held = lock(&host.node);
+    (0..100).for_each(|_| host.push_input(node::Input::Wake));
+    host.run(later, &[]);
+    drop(held);
+    host.run(*now, &[]);
+    assert!(lock(&host.node).node.deadline().is_none_or(|due| due > later.instant));
+    assert!(!lock(&host.lanes).is_empty() && host.deadline() <= Some(now.instant));
+    host.wake(later);
+    assert!(lock(&host.lanes).is_empty());
+}
+
 /// The status request waits in the lanes meanwhile, so this thread tries to take the node, and fails.
 #[test]
 fn host_replies_while_another_thread_holds_the_node() {

@@ -1,11 +1,12 @@
 """Sends the same random commands to Redis 7.0 and to the cache, in RESP2 and RESP3: `compare.py SERVER [SEED...]`.
 
-All replies must be equal byte for byte, except for the order of those in `UNORDERED`. commands.txt has the patterns of the
+All replies must be equal byte for byte, except for the order of those in `UNORDERED`, and for `VARYING`. commands.txt has the patterns of the
 commands. TRINE_BIN is the server's binary. `python/run --prepare` installs the client library into python/.venv.
 """
 
 import pathlib
 import random
+import re
 import socket
 import sys
 import tempfile
@@ -15,9 +16,14 @@ from exchange import FAR, start_ours, start_theirs, stop
 COMMANDS = 2000
 # Redis returns these elements in the order of a hash table with a random seed.
 UNORDERED = {"KEYS", "SMEMBERS", "SINTER", "SUNION", "SDIFF", "HGETALL", "HKEYS", "HVALS"}
+# Parts of replies about streams that depend on the clock, on the layout of memory, or on the version.
+VARYING = re.compile(
+    rb"(?:idle|inactive|-time|radix-tree-nodes)\r\n:\d+|:\d+(?=\r\n:)"
+    rb"|(?<=Unbalanced ).*"
+)
 # Share of the commands that get a key of another type, and of those that get a wrong argument.
 WRONG_TYPE, WRONG_ARGUMENT = 0.05, 0.1
-TYPES = ("string", "list", "set", "zset", "hash", "counters", "places")
+TYPES = ("string", "list", "set", "zset", "hash", "counters", "places", "stream")
 VALUES = {
     "word": ["a", "b", "c", "d", "e", "7", "-3", "", "x" * 70],
     "index": ["0", "1", "2", "5", "-1", "-2", "-100", "100"],
@@ -30,6 +36,10 @@ VALUES = {
     "latitude": ["38.115556", "37.502669", "40.7648057", "0", "-84"],
     "length": ["0", "200", "5000", "1e5"],
     "time": [str(FAR), str(FAR + 1500), "1"],
+    "id": [f"{ms}{sequence}" for ms in range(6) for sequence in ("", "-1")],
+    "edge": ["-", "+", "0", "(1", "(3-1", "(0-0"],
+    "group": ["g", "g", "g", "h"],
+    "consumer": ["ann", "bob"],
     "wrong": ["", "nonsense", "-1", "1.5", "99999999999999999999"],
 }
 
@@ -60,6 +70,7 @@ class Connection:
         self.stream = socket.create_connection(("127.0.0.1", client.connection_pool.connection_kwargs["port"]), 60).makefile("rwb")
         self.ask(["HELLO", str(protocol)])
         self.ask(["FLUSHALL"])
+        self.ask(["CONFIG", "SET", "stream-node-max-entries", "2"])
 
     def ask(self, words):
         self.stream.write("".join([f"*{len(words)}\r\n", *(f"${len(word)}\r\n{word}\r\n" for word in words)]).encode())
@@ -79,15 +90,19 @@ class Connection:
         return line
 
 
-def compare(ours, theirs, protocol, seed):
+def compare(ours, theirs, protocol, seed, prefix):
     """Returns whether all replies are equal. Ends at the first difference, because later ones could be its consequence."""
     lines = pathlib.Path(__file__).with_name("commands.txt").read_text().splitlines()
-    patterns = [line.split() for line in lines if line and not line.startswith("#")]
+    if not theirs.info("server")["redis_version"].startswith("7.0."):
+        lines = [line.removeprefix("7.2: ") for line in lines]
+    patterns = [line.split() for line in lines if line[:1].isalpha() and line.startswith(prefix)]
     rng, names, errors = random.Random(seed), set(), 0
     ours, theirs = Connection(ours, protocol), Connection(theirs, protocol)
     for number in range(COMMANDS):
         words = draw(rng, patterns)
         found, expected = ours.ask(words), theirs.ask(words)
+        if words[0].startswith("X"):
+            found, expected = VARYING.sub(b"", found), VARYING.sub(b"", expected)
         if found != expected:
             print(f"RESP{protocol}, seed {seed}, command {number}: {words}\n  Redis: {expected}\n  cache: {found}")
             return False
@@ -102,7 +117,8 @@ def main(binary, *seeds):
         trine, ours = start_ours(f"{scratch}/data", scratch)
         other, theirs = start_theirs(binary, scratch, scratch)
         try:
-            results = [compare(ours, theirs, protocol, int(seed)) for seed in seeds or [1] for protocol in (2, 3)]
+            # Streams also get runs of their own, because their groups need many commands to fill.
+            results = [compare(ours, theirs, protocol, int(seed), prefix) for prefix in ("", "X") for seed in seeds or [1] for protocol in (2, 3)]
         finally:
             stop(trine)
             stop(other)

@@ -40,6 +40,31 @@ def start(command, scratch):
     raise SystemExit(f"{command[0]} does not answer")
 
 
+def fill_stream(client, key, count):
+    """Entries with shared and own fields, gaps, groups, and pending entries of which some are deleted."""
+    pipe = client.pipeline(transaction=False)
+    for number in range(1, count + 1):
+        fields = {"n": (-3) ** (number % 42), "text": "x" * (number % 150)} if number % 7 else {number: ""}
+        pipe.xadd(key, fields, f"{number}-{number % 3}")
+    pipe.xadd(key, {"long": "x" * 20_000})
+    pipe.xgroup_create(key, "idle", "$").xgroup_create(key, "busy", 0).xgroup_createconsumer(key, "busy", "new")
+    for consumer in ("first", "second"):
+        pipe.xreadgroup("busy", consumer, {key: ">"}, count // 3)
+    pipe.xclaim(key, "busy", "third", 0, ["2-2"]).xdel(key, "1-1", "100-1").execute()
+
+
+def stream_content(client, key):
+    """Leaves out times, and the numbers of entries read, which the log of Redis 7.0 loses."""
+    facts, groups = client.xinfo_stream(key), []
+    for group in client.xinfo_groups(key):
+        pending = client.xpending_range(key, group["name"], "-", "+", 10**9)
+        pending = [(entry["message_id"], entry["consumer"], entry["times_delivered"]) for entry in pending]
+        owners = [(it["name"], it["pending"]) for it in client.xinfo_consumers(key, group["name"])]
+        groups.append((group["name"], group["last-delivered-id"], pending, owners))
+    counters = [facts[name] for name in ("length", "last-generated-id", "max-deleted-entry-id", "entries-added")]
+    return client.xrange(key), client.xrevrange(key, count=300), counters, groups
+
+
 def fill(client):
     """Creates values in all encodings."""
     noise = random.Random(1)
@@ -52,6 +77,7 @@ def fill(client):
     client.setbit("bits", 10_000, 1)
     client.rpush("list:packed", "a", 1, 2**40)
     client.sadd("integers:wide", 1, 2**20, 2**40)
+    client.xadd("stream:empty", {"a": 1}, maxlen=0, approximate=False)
     for name, count in (("small", 3), ("large", ELEMENTS)):
         words = [f"word{number}" for number in range(count)]
         client.rpush(f"list:{name}", *words, *range(-count, count), "x" * 10_000)
@@ -59,6 +85,7 @@ def fill(client):
         client.sadd(f"set:{name}", *words)
         client.zadd(f"zset:{name}", {word: number / 3 for number, word in enumerate(words)} | {"last": float("inf")})
         client.hset(f"hash:{name}", mapping={word: word * 5 for word in words})
+        fill_stream(client, f"stream:{name}", count)
         client.pfadd(f"distinct:{name}", *words)
         try:
             client.hset(f"fields:{name}", mapping={word: word for word in words})
@@ -84,6 +111,7 @@ def content(client, key):
         b"set": client.smembers,
         b"zset": lambda key: client.zrange(key, 0, -1, withscores=True),
         b"hash": client.hgetall,
+        b"stream": lambda key: stream_content(client, key),
     }
     fields = ["HPEXPIRETIME", key, "FIELDS", 3, "word0", "word1", "word2"]
     expiries = client.execute_command(*fields) if key.startswith(b"fields") else None
@@ -149,6 +177,7 @@ def exchange_files(binary, scratch):
             found = all_content(ours)
             wrong += [f"{kind}: {key.decode()} differs in the cache" for key in expected if found.get(key) != expected[key]]
             ours.transaction(lambda pipe: (pipe.incr("number"), pipe.lpop("list:large")))
+            ours.xreadgroup("busy", "later", {"stream:large": ">"}, 5)
             ours.rpush("list:small", "still later")
             expected = all_content(ours)
             stop(trine)

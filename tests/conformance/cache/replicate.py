@@ -43,6 +43,13 @@ def write(client, seed, stopped):
                 ("SET", f"short{number}", number, "PX", rng.randrange(1, 2000)),
                 ("EXPIRE", f"counter{name}", number + 1),
                 ("SET", f"lasting{number}", number, "EX", 100_000 + number),
+                ("XADD", "stream:small", "MAXLEN", "~", 20 + number, "LIMIT", 500, "*", "n", number),
+                ("XADD", "stream:small", "*", f"f{name}", "x" * number * 10),
+                ("XTRIM", "stream:large", "MINID", "~", number * 20),
+                ("XREADGROUP", "GROUP", "busy", "first", "COUNT", 2, "STREAMS", "stream:small", "stream:large", ">", ">"),
+                ("XREADGROUP", "GROUP", "idle", f"c{name}", "NOACK", "STREAMS", "stream:small", ">"),
+                ("XAUTOCLAIM", "stream:small", "busy", "second", number, "-", "COUNT", 3),
+                ("XACK", "stream:large", "busy", f"{number}-{name}"),
                 ("DEL", f"counter{name}"),
                 ("EVAL", "redis.call('INCR', KEYS[1]) return redis.call('SADD', KEYS[2], math.random())", 2, f"counter{name}", f"group{name}"),
             )

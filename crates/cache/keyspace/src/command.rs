@@ -127,6 +127,10 @@ impl Command {
         if self.name == "migrate" {
             return migrate_keys(args).map(|number| (number, Use::BOTH)).collect();
         }
+        // Unlike in Redis 7, it needs the right to write, because it takes entries from other consumers.
+        if self.name == "xreadgroup" {
+            return families::group_read_keys(args).map(|number| (number, Use::BOTH)).collect();
+        }
         let mut keys = Vec::new();
         self.key_specs.iter().for_each(|spec| spec.collect(args, &mut keys));
         if let Some(usage) = key_specs::narrower_use(self.name, args) {
@@ -208,6 +212,13 @@ pub fn find(name: &[u8]) -> Option<&'static Command> {
     }
     let name = std::str::from_utf8(name.get(..32.min(name.len()))?).ok()?.to_ascii_lowercase();
     LONG.get(name.as_str()).copied()
+}
+
+/// Finds the command of a request, or its subcommand if it has some.
+#[must_use]
+pub fn find_for(args: Arguments<'_>) -> Option<&'static Command> {
+    let command = find(args.get(0)?)?;
+    if command.is_container { find(&[&args[0], args.get(1)?].join(&b'|')) } else { Some(command) }
 }
 
 /// Names of all ACL categories, in the order of `ACL CAT` in Redis.

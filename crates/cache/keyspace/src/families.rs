@@ -11,9 +11,11 @@ mod random;
 mod scan;
 mod set;
 mod sorted_set;
+mod stream;
 mod string;
 
 pub(crate) use generic::sort_target;
+pub(crate) use stream::group_read_keys;
 
 use crate::command::Handler;
 
@@ -29,6 +31,7 @@ pub(crate) fn handler(name: &str) -> Option<Handler> {
         list::COMMANDS,
         sorted_set::COMMANDS,
         geo::COMMANDS,
+        stream::COMMANDS,
     ];
     families.into_iter().flatten().find(|(built, _)| *built == name).map(|(_, handler)| *handler)
 }

@@ -32,7 +32,21 @@ fn shortened(text: &[u8], bytes_max: usize) -> Vec<u8> {
     [shown, if rest.is_empty() { "" } else { "…" }.as_bytes()].concat()
 }
 
+/// The fields of a stream's entry as `name=value name=value`, as far as they are shown.
+fn fields_text(fields: rdb::EntryFields<'_>) -> Vec<u8> {
+    let mut text = Vec::new();
+    for (index, scalar) in fields.scalars().enumerate() {
+        if text.len() > ELEMENT_BYTES_MAX {
+            break;
+        }
+        text.extend((index > 0).then_some(b" ="[index % 2]));
+        text.extend(scalar.text(&mut itoa::Buffer::new()).iter().take(ELEMENT_BYTES_MAX));
+    }
+    text
+}
+
 /// The elements of a collection from a cursor on, and the next cursor. For a list or a sorted set, it is the rank.
+/// For a stream, it is the rank of a node.
 fn page(value: &Value, cursor: u64, hasher: KeyHasher, now: u64) -> (Vec<Element>, Option<u64>) {
     let mut elements = Vec::new();
     let mut add = |name: &[u8], value: Option<&[u8]>| {
@@ -46,6 +60,16 @@ fn page(value: &Value, cursor: u64, hasher: KeyHasher, now: u64) -> (Vec<Element
     };
     let next = match value {
         Value::Text(_) => 0,
+        Value::Stream(stream) => {
+            let (nodes, mut rank, mut len) = (&stream.entries.nodes, cursor as usize, 0);
+            while len < PAGE_LEN
+                && let Some(node) = nodes.at(rank)
+            {
+                node.iter().for_each(|(id, fields)| add(&id.text(), Some(&fields_text(fields))));
+                (rank, len) = (rank + 1, len + node.len());
+            }
+            if rank < nodes.len() { rank as u64 } else { 0 }
+        }
         Value::Hash(hash) => {
             Fields { hash: Some(hash), hasher, now }
                 .scan(cursor, PAGE_LEN, |field| add(field.key, Some(field.value)))
@@ -79,7 +103,7 @@ pub struct KeyView {
     pub bytes: usize,
     /// The beginning of a string. `None` for collections.
     pub value: Option<Vec<u8>>,
-    /// One page of a collection: fields with values, indexes with items, members with scores, or members alone.
+    /// One page of a collection: fields with values, indexes with items, members with scores, ids with fields, or members alone.
     pub elements: Vec<Element>,
     /// Cursor of the next page.
     pub next: Option<u64>,

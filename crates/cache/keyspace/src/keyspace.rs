@@ -69,6 +69,8 @@ pub struct Keyspace {
     pub evicted_keys: u64,
     /// Channels and their subscribers.
     pub pubsub: PubSub,
+    /// The setting `stream-node-max-entries`. Approximate trimming removes whole nodes.
+    pub stream_node_entries: usize,
 }
 
 impl Keyspace {
@@ -100,6 +102,7 @@ impl Keyspace {
             expired_keys: 0,
             evicted_keys: 0,
             pubsub: PubSub::default(),
+            stream_node_entries: 100,
         };
         keyspace.begin_turn(now);
         keyspace
@@ -268,7 +271,7 @@ impl Keyspace {
         let at = self.locate(&key);
         let mut served = 0;
         // If the key has no elements left, the other clients keep waiting.
-        while self.entry(at, &key).is_some()
+        while (self.entry(at, &key).is_some() || self.waiting.has_group_reader(&key))
             && let Some((ticket, client)) = self.waiting.next_client(&key, served)
         {
             served = ticket;

@@ -3,6 +3,7 @@
 //! A store can have keys of *foreign* slots: those that it is importing, or has just lost. Only a log changes them. They
 //! are not listed, cause no events, and neither expire nor are evicted, because a later `RPUSH` would create half a value.
 
+mod stream;
 mod writer;
 
 pub use writer::SlotWriter;

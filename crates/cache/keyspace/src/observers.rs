@@ -30,6 +30,8 @@ pub(crate) enum Class {
     Expired = 64,
     /// `e`
     Evicted = 128,
+    /// `t`
+    Stream = 1024,
     /// `n`: a key was created.
     New = 2048,
 }

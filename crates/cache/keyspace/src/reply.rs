@@ -89,6 +89,11 @@ impl<'a> Reply<'a> {
         }
     }
 
+    /// Whether an error will replace the reply, because it does not fit.
+    pub(crate) fn is_exceeded(&self) -> bool {
+        self.room.as_ref().is_some_and(|room| room.is_exceeded)
+    }
+
     /// Reserves room for `bytes` more bytes.
     fn reserve(&mut self, bytes: usize) -> bool {
         let size = self.output.len() - self.start + bytes;

@@ -8,6 +8,7 @@ mod parts;
 mod portable;
 mod set;
 mod sorted_set;
+pub(crate) mod stream;
 mod text;
 
 pub(crate) use dictionary::{Dictionary, Element};
@@ -18,6 +19,7 @@ pub(crate) use sorted_set::SortedSet;
 pub(crate) use text::Text;
 
 use crate::{object::Object, segment::NEVER, trash::Trash};
+use stream::Stream;
 use triomphe::Arc;
 
 /// A long string or a collection. Clones share memory, and a change copies only the parts that it touches.
@@ -29,6 +31,7 @@ pub(crate) enum Value {
     List(Arc<List>),
     Set(Set),
     SortedSet(Arc<SortedSet>),
+    Stream(Arc<Stream>),
 }
 
 /// A value that consists of elements, such as a list. When its last element is removed, its key is removed too.
@@ -73,6 +76,8 @@ collection!(Hash);
 collection!(shared List);
 collection!(Set);
 collection!(shared SortedSet);
+// An empty stream keeps its key, so streams do not use `Keyspace::update`.
+collection!(shared Stream);
 
 impl Value {
     /// Name of the type, as `TYPE` shows it.
@@ -83,6 +88,7 @@ impl Value {
             Self::List(_) => "list",
             Self::Set(_) => "set",
             Self::SortedSet(_) => "zset",
+            Self::Stream(_) => "stream",
         }
     }
 }
@@ -105,6 +111,7 @@ impl Object for Value {
             Self::List(list) => SHARED + size_of::<List>() + list.heap_size(),
             Self::Set(set) => set.heap_size(),
             Self::SortedSet(set) => SHARED + size_of::<SortedSet>() + set.heap_size(),
+            Self::Stream(stream) => SHARED + size_of::<Stream>() + stream.heap_size(),
         }
     }
 

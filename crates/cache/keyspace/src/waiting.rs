@@ -47,6 +47,8 @@ pub(crate) struct Wait {
     pub deadline: Option<Instant>,
     /// Reply if the deadline passes.
     pub timeout_reply: Vec<u8>,
+    /// For `XREAD`: the id after which each key is read. `$` keeps the meaning that it had at first.
+    pub positions: Vec<rdb::StreamId>,
 }
 
 #[derive(Debug)]
@@ -66,6 +68,8 @@ struct Queue {
     clients: BTreeMap<Ticket, ClientId>,
     /// Whether the key is in `Waiting::ready`.
     is_ready: bool,
+    /// Whether a client has joined with `XREADGROUP`, which fails when the key is removed.
+    has_group_reader: bool,
 }
 
 #[derive(Debug, Default)]
@@ -95,6 +99,7 @@ impl Waiting {
         for key in &waiter.wait.keys {
             let queue = self.by_key[waiter.caller.database.index()].entry(key.clone()).or_default();
             queue.clients.insert(self.last_ticket, client);
+            queue.has_group_reader |= waiter.command.name == "xreadgroup";
         }
         self.deadlines.extend(waiter.wait.deadline.map(|deadline| (deadline, client)));
         self.waiters.insert(client, (self.last_ticket, waiter));
@@ -147,6 +152,10 @@ impl Waiting {
         let clients = &self.by_key[self.selected.index()].get(key)?.clients;
         let (ticket, client) = clients.range((Bound::Excluded(after), Bound::Unbounded)).next()?;
         Some((*ticket, *client))
+    }
+
+    pub fn has_group_reader(&self, key: &[u8]) -> bool {
+        self.by_key[self.selected.index()].get(key).is_some_and(|queue| queue.has_group_reader)
     }
 
     pub fn waiter(&self, client: ClientId) -> Option<&Waiter> {
@@ -226,6 +235,7 @@ impl<'a> Call<'_, 'a> {
             keys: keys.map(Box::from).collect(),
             deadline: timeout.map(|timeout| self.keyspace.now.instant.after(timeout)),
             timeout_reply,
+            positions: Vec::new(),
         });
     }
 

@@ -94,8 +94,8 @@ fn bad_logs_are_refused() {
     assert_eq!(apply(&format!("*{}", "1".repeat(40))), Err(LogError::Malformed));
     let refused = |log: &str| apply(log).expect_err("it is refused").to_string();
     assert_eq!(
-        refused("*4\r\n$4\r\nXADD\r\n$1\r\ns\r\n$1\r\n*\r\n$1\r\na\r\n"),
-        "'XADD s' failed: the cache does not support this command"
+        refused("*4\r\n$4\r\nVADD\r\n$1\r\ns\r\n$1\r\n*\r\n$1\r\na\r\n"),
+        "'VADD s' failed: the cache does not support this command"
     );
     assert_eq!(
         refused("*2\r\n$6\r\nSELECT\r\n$1\r\n3\r\n"),

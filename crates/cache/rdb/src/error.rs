@@ -10,7 +10,7 @@ pub enum Error {
     /// The bytes contradict the format.
     #[error("{0}")]
     Corrupt(&'static str),
-    /// The data has a type or feature that this crate does not read, such as a stream.
+    /// The data has a type or feature that this crate does not read, such as the value of a module.
     #[error("{0} are not supported")]
     Unsupported(&'static str),
 }

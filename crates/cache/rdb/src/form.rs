@@ -47,6 +47,7 @@ impl Form {
             Self::Plain(Kind::Set) => 2,
             Self::Plain(Kind::Hash) => 4,
             Self::Plain(Kind::SortedSet) => 5,
+            Self::Plain(Kind::Stream) => 19,
             Self::Expiring => 22,
             Self::ExpiringSince(_) => 24,
         }
@@ -62,12 +63,12 @@ impl Form {
     }
 
     /// Writes the header of a value: the earliest expiry, if the encoding contains it, and the number of elements.
-    /// Strings have no header.
+    /// Strings and streams have no header.
     pub fn begin(self, output: &mut Vec<u8>, len: usize) {
         if let Self::ExpiringSince(time) = self {
             output.extend_from_slice(&time.to_le_bytes());
         }
-        if self != Self::Plain(Kind::String) {
+        if !matches!(self, Self::Plain(Kind::String | Kind::Stream)) {
             write_length(output, len as u64);
         }
     }
@@ -75,6 +76,7 @@ impl Form {
     /// Writes an element of the value.
     pub fn write(self, output: &mut Vec<u8>, element: Element<'_>) {
         match element {
+            Element::Stream(part) => part.write(output),
             Element::Text(text) => write_string(output, text),
             Element::Member(member, score) => {
                 write_string(output, member);

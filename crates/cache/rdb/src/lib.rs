@@ -18,6 +18,7 @@ mod form;
 mod input;
 mod packed;
 mod payload;
+mod stream;
 mod value;
 
 pub use error::{Error, FileError};
@@ -25,4 +26,7 @@ pub use file::{Event, FileReader, FileWriter, KeyFacts};
 pub use form::{Dialect, Form};
 pub use input::{Input, STRING_BYTES_MAX};
 pub use payload::{end_payload, read_payload};
+pub use stream::{
+    EntryFields, IdText, Scalar, StreamId, StreamPart, entry_size, node_head_size, write_node,
+};
 pub use value::{Element, Kind, ValueReader};

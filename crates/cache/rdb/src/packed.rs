@@ -1,7 +1,7 @@
 //! Small collections that Redis packs into a single string, one element after the other.
 
 mod intset;
-mod listpack;
+pub(crate) mod listpack;
 mod ziplist;
 mod zipmap;
 
@@ -9,7 +9,7 @@ use crate::{error::Error, input::Input};
 use std::borrow::Cow;
 
 /// Byte after the last element. Only `Intset` has none.
-const END: u8 = 0xff;
+pub(crate) const END: u8 = 0xff;
 
 /// Encoding of a packed collection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

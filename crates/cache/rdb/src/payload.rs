@@ -7,7 +7,7 @@ const FOOT: usize = 2 + 8;
 /// First RDB version of Valkey 9. Redis uses only lower versions.
 pub(crate) const VALKEY_VERSION_MIN: u16 = 80;
 /// Newest supported RDB versions: first for Redis, then for Valkey.
-const VERSIONS_MAX: [u16; 2] = [13, 80];
+const VERSIONS_MAX: [u16; 2] = [14, 80];
 
 /// Whether data of this version can be read. All older versions are supported, too.
 pub(crate) fn is_readable(version: u16) -> bool {

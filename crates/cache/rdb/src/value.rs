@@ -4,6 +4,7 @@ use crate::{
     error::Error,
     input::Input,
     packed::{Elements, Packing},
+    stream::{StreamPart, StreamReader},
 };
 
 /// Type of a value.
@@ -19,6 +20,8 @@ pub enum Kind {
     SortedSet,
     /// Fields with values.
     Hash,
+    /// Entries with ids, and consumer groups.
+    Stream,
 }
 
 /// A part of a value.
@@ -28,6 +31,8 @@ pub enum Element<'a> {
     Text(&'a [u8]),
     /// A member of a sorted set, and its score, which is never NaN.
     Member(&'a [u8], f64),
+    /// A part of a stream.
+    Stream(&'a StreamPart<'a>),
     /// A field of a hash.
     Field {
         /// Name.
@@ -76,6 +81,8 @@ pub struct ValueReader {
     left: Option<u64>,
     /// Earliest expiry of the fields of a hash.
     earliest_expiry: u64,
+    /// Replaces all other fields if the value is a stream.
+    stream: Option<Box<StreamReader>>,
 }
 
 impl ValueReader {
@@ -97,7 +104,7 @@ impl ValueReader {
             12 => (SortedSet, Packed(Packing::Ziplist), Shape::Score),
             13 => (Hash, Packed(Packing::Ziplist), Shape::Field),
             14 => (List, Ziplists, Shape::Text),
-            15 | 19 | 21 | 26 | 27 => return Err(Error::Unsupported("streams")),
+            15 | 19 | 21 => (Kind::Stream, Plain, Shape::Text),
             16 => (Hash, Packed(Packing::Listpack), Shape::Field),
             17 => (SortedSet, Packed(Packing::Listpack), Shape::Score),
             18 => (List, Listpacks, Shape::Text),
@@ -105,9 +112,11 @@ impl ValueReader {
             22 if is_valkey => (Hash, Plain, Shape::Expiry),
             24 if !is_valkey => (Hash, Plain, Shape::RelativeExpiry),
             25 if !is_valkey => (Hash, Packed(Packing::Listpack), Shape::Expiry),
+            26 | 27 if !is_valkey => (Kind::Stream, Plain, Shape::Text),
             _ => return Err(Error::Unsupported("values of this type")),
         };
-        Ok(Self { kind, encoding, shape, left: None, earliest_expiry: 0 })
+        let stream = (kind == Kind::Stream).then(|| Box::new(StreamReader::new(number)));
+        Ok(Self { kind, encoding, shape, left: None, earliest_expiry: 0, stream })
     }
 
     /// Type of the value.
@@ -123,6 +132,9 @@ impl ValueReader {
         input: &mut Input<'_>,
         accept: &mut dyn FnMut(Element<'_>) -> Result<(), Error>,
     ) -> Result<bool, Error> {
+        if let Some(stream) = &mut self.stream {
+            return stream.read(input, &mut |part| accept(Element::Stream(&part)));
+        }
         let mut rest = *input;
         let left = match self.left {
             Some(left) => left,

@@ -438,6 +438,9 @@ impl Store {
                     member.add_writer(client);
                 }
                 state.errors.observe(&reply);
+                if let Some(command) = keyspace::command::find(session.last_command.as_bytes()) {
+                    state.timing.observe(command, command.arity.unsigned_abs() as usize, &reply);
+                }
                 session.end_wait(output, |output| output.extend_from_slice(&reply));
                 session.receive(&[], state, scratch, output);
             });

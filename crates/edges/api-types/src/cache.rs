@@ -66,7 +66,7 @@ pub struct CacheKeys {
 pub struct CacheKey {
     /// The key.
     pub key: String,
-    /// `string`, `hash`, `list`, `set` or `zset`.
+    /// `string`, `hash`, `list`, `set`, `zset` or `stream`.
     #[serde(rename = "type")]
     pub kind: String,
     /// Hash slot.

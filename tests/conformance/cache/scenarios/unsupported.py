@@ -1,4 +1,7 @@
-"""A stream reaches the cache in every possible way. Each ends with an error that names the key, and nothing is skipped."""
+"""A value beyond a limit reaches the cache in every possible way: a stream whose group has too long a name.
+
+Each way ends with an error that names the key, and nothing is skipped.
+"""
 
 import os
 import subprocess
@@ -26,23 +29,23 @@ def unsupported(binary, step, start):
         replica.call("CLUSTER MEET", stock.host, stock.port)
     until(lambda: early.call("CLUSTER REPLICATE", stock.id()))
     until(lambda: in_step(stock, early))
-    with step("a command for a stream ends the replication"):
-        stock.call("XADD", key, "*", "field", "value")
+    with step("its command ends the replication"):
+        stock.call("XGROUP CREATE", key, "g" * 5000, 0, "MKSTREAM")
         stock.call("SET", stock.own_key("later"), 1)
         until(lambda: key in early.log())
         expect((early.call("ROLE")[3] == b"connected", early.call("DBSIZE")), (False, 0))
-    with step("a stream ends a full synchronisation"):
+    with step("the value ends a full synchronisation"):
         until(lambda: late.call("CLUSTER REPLICATE", stock.id()))
         until(lambda: key in late.log())
         expect(stock.call("WAIT", 1, 100), 0)
         expect(b"loading:1" in late.call("INFO", "persistence").split(), True)
-    with step("a stream stays at the source of MIGRATE"):
+    with step("the value stays at the source of MIGRATE"):
         slot = stock.call("CLUSTER KEYSLOT", key)
         check(ours)
         ours.call("CLUSTER SETSLOT", slot, "IMPORTING", stock.id())
         expect(key in str(refusal(stock.client, "MIGRATE", ours.host, ours.port, key, 0, 10_000)), True)
-        expect(stock.call("XLEN", key), 1)
-    with step("a log or a file with a stream is refused"):
+        expect(stock.call("EXISTS", key), 1)
+    with step("a log or a file with the value is refused"):
         until(lambda: stock.call("SAVE"))
         for name in ("appendonlydir", "dump.rdb"):
             expect_refused_files(start, key, stock, name)

@@ -54,7 +54,7 @@ fn run_line(keyspace: &mut Keyspace, line: &[u8], protocol: Protocol) -> Vec<u8>
 
 /// Runs a command of the store, and returns its reply. Nothing waits.
 fn run(keyspace: &mut Keyspace, args: Arguments<'_>, protocol: Protocol) -> Vec<u8> {
-    let command = args.get(0).and_then(command::find).filter(|command| command.is_built());
+    let command = command::find_for(args).filter(|command| command.is_built());
     let Some(command) = command else { return Vec::new() };
     let at = args.get(command.keys.first).map(|key| keyspace.locate(key)).unwrap_or_default();
     let caller = Caller { protocol, ..Caller::new(ClientId(1), Rights::all()) };
@@ -77,6 +77,9 @@ fn content(keyspace: &mut Keyspace) -> Vec<String> {
         for command in ["lrange", "zrange"] {
             let found = elements(keyspace, &[command.as_bytes(), &key, b"0", b"-1"]);
             shown.extend(found.iter().map(|element| element.escape_ascii().to_string()));
+        }
+        for words in [&[&b"xrange"[..], &key, b"-", b"+"][..], &[b"xinfo", b"groups", &key]] {
+            shown.extend(elements(keyspace, words).iter().map(|it| it.escape_ascii().to_string()));
         }
         content.push(shown.join(" "));
     }

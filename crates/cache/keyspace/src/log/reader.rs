@@ -191,7 +191,7 @@ impl LogReader {
             }
             return Ok(());
         }
-        let command = command::find(&args[0]).filter(|command| command.is_built());
+        let command = command::find_for(args).filter(|command| command.is_built());
         let command = command.ok_or_else(|| refused(b"the cache does not support this command"))?;
         let at = keyspace.locate_first(command, args);
         self.reply.clear();
@@ -227,7 +227,8 @@ impl LogReader {
 fn describe(args: Arguments<'_>) -> String {
     const SHOWN_BYTES: usize = 100;
     let shown = |arg: &[u8]| arg[..arg.len().min(SHOWN_BYTES)].escape_ascii().to_string();
-    args.iter_from(0).take(2).map(shown).collect::<Vec<_>>().join(" ")
+    let words = if args[0].eq_ignore_ascii_case(b"xgroup") { 3 } else { 2 };
+    args.iter_from(0).take(words).map(shown).collect::<Vec<_>>().join(" ")
 }
 
 /// Returns the length of the command at the beginning of `bytes`, or 0 if it is incomplete.

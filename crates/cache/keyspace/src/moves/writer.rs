@@ -1,5 +1,6 @@
 //! Writes the keys of some slots as commands.
 
+use super::stream::StreamStep;
 use crate::{
     databases::Database,
     double::format_double,
@@ -14,7 +15,7 @@ use std::borrow::Cow;
 use triomphe::Arc;
 
 /// A command ends with the element that exceeds this size. So a large value delays no turn of the receiver.
-const PART_BYTES: usize = 64 * 1024;
+pub(super) const PART_BYTES: usize = 64 * 1024;
 
 /// The keys of some slots at one moment. Each item has whole commands, which create these keys in a store without them.
 pub struct SlotWriter {
@@ -26,17 +27,19 @@ pub struct SlotWriter {
     written: usize,
     /// Position in the next value.
     cursor: ReadCursor,
+    step: StreamStep,
 }
 
 impl SlotWriter {
     pub(super) fn new(tables: &[Table<Value>]) -> Self {
-        let (segment, written, cursor) = Default::default();
+        let (segment, written, cursor, step) = Default::default();
         Self {
             segments: IntoSegments::new(tables),
             databases: Vec::new(),
             segment,
             written,
             cursor,
+            step,
         }
     }
 
@@ -72,7 +75,12 @@ impl Iterator for SlotWriter {
             if self.written == self.segment.len() {
                 let Some(segment) = self.next_segment(&mut part) else { break };
                 (self.segment, self.written) = (segment, 0);
-            } else if !write_entry(&self.segment.entry(self.written), &mut self.cursor, &mut part) {
+            } else if !write_entry(
+                &self.segment.entry(self.written),
+                &mut self.cursor,
+                &mut self.step,
+                &mut part,
+            ) {
                 (self.written, self.cursor) = (self.written + 1, ReadCursor::default());
             }
         }
@@ -81,13 +89,19 @@ impl Iterator for SlotWriter {
 }
 
 /// Writes the next part of a value. Returns true if there is more.
-fn write_entry(entry: &Entry<'_, Value>, cursor: &mut ReadCursor, log: &mut Vec<u8>) -> bool {
+fn write_entry(
+    entry: &Entry<'_, Value>,
+    cursor: &mut ReadCursor,
+    step: &mut StreamStep,
+    log: &mut Vec<u8>,
+) -> bool {
     let mut elements = |name| write_elements(name, entry, cursor, log);
     let has_more = match entry.value {
         Stored::Object(Value::List(_)) => elements("RPUSH"),
         Stored::Object(Value::Set(_)) => elements("SADD"),
         Stored::Object(Value::SortedSet(_)) => elements("ZADD"),
         Stored::Object(Value::Hash(_)) => elements("HSET"),
+        Stored::Object(Value::Stream(stream)) => step.write(entry.key, stream, log),
         Stored::Object(Value::Text(text)) => write_text(entry.key, text.bytes(), cursor, log),
         Stored::Bytes(text) => write_text(entry.key, text, cursor, log),
     };
@@ -118,6 +132,7 @@ fn write_elements(
     let has_more = value.visit(cursor, |element| {
         let first = args.len();
         match element {
+            Element::Stream(_) => unreachable!("streams have their own writer"),
             Element::Text(text) => args.push(text.into()),
             Element::Member(member, score) => {
                 args.extend([format_double(score).into_bytes().into(), member.into()]);

@@ -5,6 +5,7 @@ use crate::{
     location::KeyHasher,
     object::Object,
     segment::{Entry, Segment},
+    value::stream::StreamCursor,
 };
 
 /// Marks where the next read of a collection or table continues. A change to the collection or table invalidates the cursor.
@@ -14,6 +15,8 @@ pub(crate) struct ReadCursor {
     pub position: u64,
     /// Number of entries of the current segment that were already read.
     number: usize,
+    /// Position in a stream.
+    pub stream: StreamCursor,
 }
 
 impl<V: Object> Table<V> {
@@ -25,7 +28,7 @@ impl<V: Object> Table<V> {
                 cursor.number += 1;
                 return Some(segment.entry(cursor.number - 1));
             }
-            *cursor = ReadCursor { position: end?, number: 0 };
+            *cursor = ReadCursor { position: end?, number: 0, ..*cursor };
         }
     }
 

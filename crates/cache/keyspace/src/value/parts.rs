@@ -10,6 +10,9 @@ impl Part for Value {
             Self::Text(text) => text.free(trash),
             Self::Hash(hash) => hash.into_table().into_iter().for_each(|fields| trash.add(fields)),
             Self::Set(set) => set.into_table().into_iter().for_each(|members| trash.add(members)),
+            Self::Stream(stream) => {
+                Arc::try_unwrap(stream).into_iter().for_each(|stream| stream.discard(trash))
+            }
             Self::List(list) => {
                 Arc::try_unwrap(list).into_iter().for_each(|list| trash.add(list.elements));
             }

@@ -1,6 +1,6 @@
 //! Values in the RDB format: for `DUMP`, files and replicas.
 
-use super::{Element, Hash, List, Set, Side, SortedSet, Text, Value};
+use super::{Element, Hash, List, Set, Side, SortedSet, Stream, Text, Value};
 use crate::{
     location::KeyHasher,
     object::Object,
@@ -21,6 +21,7 @@ impl<'a> Stored<'a, Value> {
             Self::Object(Value::List(_)) => Form::Plain(Kind::List),
             Self::Object(Value::Set(_)) => Form::Plain(Kind::Set),
             Self::Object(Value::SortedSet(_)) => Form::Plain(Kind::SortedSet),
+            Self::Object(Value::Stream(_)) => Form::Plain(Kind::Stream),
             Self::Object(Value::Hash(hash)) => Form::hash(hash.expires_since(), dialect),
         }
     }
@@ -41,12 +42,16 @@ impl<'a> Stored<'a, Value> {
             Self::Object(Value::Set(set)) => set.len(),
             Self::Object(Value::SortedSet(set)) => set.len(),
             Self::Object(Value::Hash(hash)) => hash.len(),
+            Self::Object(Value::Stream(stream)) => stream.len(),
         }
     }
 
     /// Writes elements, beginning at a cursor. Returns true if another call must write more elements.
     pub fn write_part(&self, form: Form, cursor: &mut ReadCursor, output: &mut Vec<u8>) -> bool {
         let end = output.len() + PART_BYTES;
+        if let Self::Object(Value::Stream(stream)) = self {
+            return stream.write_part(&mut cursor.stream, output, end);
+        }
         self.visit(cursor, |element| {
             form.write(output, element);
             output.len() >= end
@@ -60,6 +65,7 @@ impl<'a> Stored<'a, Value> {
         mut write: impl FnMut(rdb::Element<'a>) -> bool,
     ) -> bool {
         match *self {
+            Self::Object(Value::Stream(_)) => unreachable!("streams have their own writers"),
             Self::Bytes(text) => {
                 write(rdb::Element::Text(text));
                 false
@@ -103,6 +109,7 @@ impl Value {
             Kind::Set => Set::default().wrap(),
             Kind::SortedSet => SortedSet::default().wrap(),
             Kind::Hash => Hash::default().wrap(),
+            Kind::Stream => Stream::default().wrap(),
         }
     }
 
@@ -127,14 +134,17 @@ impl Value {
                 let expires_at = expires_at.unwrap_or(NEVER);
                 hash.set(hasher, Element { key: name, value, expires_at })
             }
+            (Self::Stream(stream), rdb::Element::Stream(part)) => {
+                return Arc::make_mut(stream).load(*part);
+            }
             _ => return Err(Error::Corrupt("a value has elements of another type")),
         };
         if is_new { Ok(()) } else { Err(Error::Corrupt("an element occurs twice")) }
     }
 
-    /// Whether this is a collection without elements, which must not be stored under a key. Always false for a string.
+    /// Whether this is a collection without elements, which must not be stored under a key. False for a string or stream.
     pub fn is_empty(&self) -> bool {
-        !matches!(self, Self::Text(_)) && Stored::Object(self).elements() == 0
+        !matches!(self, Self::Text(_) | Self::Stream(_)) && Stored::Object(self).elements() == 0
     }
 
     /// Returns this value in the form that a table stores: a short string as inline bytes, any other value as an object.

@@ -6,7 +6,7 @@ use keyspace::{Caller, ClientId, Keyspace, OwnedArguments, Rights, command};
 pub fn run<'a>(keyspace: &mut Keyspace, args: impl IntoIterator<Item = &'a [u8]>) -> Vec<u8> {
     let args: OwnedArguments = args.into_iter().collect();
     let args = args.borrow();
-    let command = command::find(&args[0]).expect("a known command");
+    let command = command::find_for(args).expect("a known command");
     let at = keyspace.locate_first(command, args);
     let mut output = Vec::new();
     keyspace.run(command, args, at, &Caller::new(ClientId(1), Rights::all()), &mut output);

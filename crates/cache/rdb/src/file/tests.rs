@@ -68,11 +68,11 @@ fn damaged_file_is_refused() {
 
 #[test]
 fn unsupported_value_names_its_key() {
-    let file = b"REDIS0010\x00\x01a\x01b\x0f\x03log\x01";
+    let file = b"REDIS0010\x00\x01a\x01b\x07\x03log\x01";
     let (_, end) = read(file, 4);
-    let error = end.expect_err("streams are not supported");
-    assert_eq!((error.error, error.offset), (Error::Unsupported("streams"), 14));
-    assert_eq!(error.to_string(), "streams are not supported, at byte 14, key 'log'");
+    let error = end.expect_err("modules are not supported");
+    assert_eq!((error.error, error.offset), (Error::Unsupported("values of modules"), 14));
+    assert_eq!(error.to_string(), "values of modules are not supported, at byte 14, key 'log'");
 }
 
 #[test]

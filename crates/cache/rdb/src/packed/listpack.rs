@@ -7,10 +7,11 @@ use super::integer;
 use crate::{
     error::Error,
     input::{Input, decimal},
+    stream::Scalar,
 };
 use std::borrow::Cow;
 
-const HEAD: usize = 6;
+pub const HEAD: usize = 6;
 
 pub fn read_head(input: &mut Input<'_>) -> Result<(), Error> {
     let size = u32::from_le_bytes(input.array()?) as usize;
@@ -19,37 +20,61 @@ pub fn read_head(input: &mut Input<'_>) -> Result<(), Error> {
 }
 
 pub fn read<'a>(first: u8, input: &mut Input<'a>) -> Result<Cow<'a, [u8]>, Error> {
+    Ok(match read_scalar(first, input)? {
+        Scalar::Text(text) => text.into(),
+        Scalar::Integer(number) => decimal(number),
+    })
+}
+
+pub fn read_scalar<'a>(first: u8, input: &mut Input<'a>) -> Result<Scalar<'a>, Error> {
     let before = input.len() + 1;
-    let element = match first {
-        0..0x80 => decimal(first.into()),
-        0x80..0xc0 => input.bytes((first & 0x3f).into())?.into(),
+    let element = read_bare(first, input)?;
+    input.bytes(size_of_length(before - input.len()))?;
+    Ok(element)
+}
+
+/// Reads an element without the length after it.
+#[inline]
+pub fn read_bare<'a>(first: u8, input: &mut Input<'a>) -> Result<Scalar<'a>, Error> {
+    Ok(match first {
+        0..0x80 => Scalar::Integer(first.into()),
+        0x80..0xc0 => Scalar::Text(input.bytes((first & 0x3f).into())?),
         0xc0..0xe0 => {
             // A signed integer of 13 bits.
             let number = i16::from_be_bytes([first << 3, 0]) | i16::from(input.byte()?) << 3;
-            decimal((number >> 3).into())
+            Scalar::Integer((number >> 3).into())
         }
         0xe0..0xf0 => {
             let length = u16::from_be_bytes([first & 0x0f, input.byte()?]);
-            input.bytes(length.into())?.into()
+            Scalar::Text(input.bytes(length.into())?)
         }
         0xf0 => {
             let length = u32::from_le_bytes(input.array()?);
-            input.bytes(length as usize)?.into()
+            Scalar::Text(input.bytes(length as usize)?)
         }
         0xf1..=0xf4 => {
             let width = [2, 3, 4, 8][usize::from(first - 0xf1)];
-            decimal(integer(input.bytes(width)?))
+            Scalar::Integer(integer(input.bytes(width)?))
         }
         _ => return Err(Error::Truncated),
-    };
-    let size = before - input.len();
-    input.bytes(size_of_length(size))?;
-    Ok(element)
+    })
+}
+
+/// Appends an element and its length. The length has seven bits per byte, and all bytes but the first have the high bit.
+pub fn write(output: &mut Vec<u8>, element: Scalar<'_>) {
+    let start = output.len();
+    element.write(output);
+    let size = output.len() - start;
+    let width = size_of_length(size);
+    for index in 0..width {
+        let bits = (size >> (7 * (width - 1 - index))) as u8;
+        output.push(if index == 0 { bits } else { bits | 0x80 });
+    }
 }
 
 /// Size in bytes of the length field that follows an element of `size` bytes. The limits match
 /// Redis, which uses one byte more than necessary for 16 383, 2 097 151 and 268 435 455.
-fn size_of_length(size: usize) -> usize {
+pub fn size_of_length(size: usize) -> usize {
     match size {
         0..=127 => 1,
         128..16_383 => 2,

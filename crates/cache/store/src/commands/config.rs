@@ -73,7 +73,7 @@ const fn busy_after(name: &'static str) -> Number {
     }
 }
 
-const NUMBERS: [Number; 10] = [
+const NUMBERS: [Number; 11] = [
     busy_after("busy-reply-threshold"),
     busy_after("lua-time-limit"),
     Number {
@@ -122,6 +122,12 @@ const NUMBERS: [Number; 10] = [
         set: |state, value| {
             state.timing.configure_slow_log(state.timing.slow_after(), value as usize);
         },
+    },
+    Number {
+        name: "stream-node-max-entries",
+        range: 0..=i64::MAX,
+        get: |state| state.keyspace.stream_node_entries as i64,
+        set: |state, value| state.keyspace.stream_node_entries = value as usize,
     },
     Number {
         name: "tracking-table-max-keys",

@@ -8,7 +8,6 @@ pub(super) const SINGLE_NODE: &str = "the cache has one node, which owns all slo
 /// Each entry lists commands or command groups, and the reason why they are refused. An entry for a command also covers
 /// its subcommands.
 const REASONS: &[(&[&str], &str)] = &[
-    (&["stream"], "streams are not available yet"),
     (&["function", "fcall", "fcall_ro"], "functions are not supported"),
     (&["scripting"], "scripts cannot be debugged"),
     (&["module"], "modules are not supported"),
@@ -18,7 +17,10 @@ const REASONS: &[(&[&str], &str)] = &[
     (&["config"], "it is not available: settings belong to the settings file of Trine"),
     (&["shutdown", "debug", "monitor", "lolwut", "pfdebug", "pfselftest"], "it is not supported"),
     (
-        &["client", "command", "latency", "memory", "object", "pubsub", "sentinel", "slowlog"],
+        &[
+            "client", "command", "latency", "memory", "object", "pubsub", "sentinel", "slowlog",
+            "xgroup", "xinfo",
+        ],
         "it needs a subcommand",
     ),
 ];

@@ -21,8 +21,8 @@ const EXPORTS_MAX: usize = 2;
 const BATCH_BYTES_MAX: usize = 1 << 30;
 /// A snapshot or an incomplete batch is dropped if its client is silent for this long.
 const IDLE_MAX: Duration = Duration::from_secs(30);
-/// Commands of a batch whose only key is their first argument.
-const KEY_COMMANDS: [&str; 11] = [
+/// Commands of a batch whose only key is their first argument, or follows their subcommand.
+const KEY_COMMANDS: [&str; 16] = [
     "SET",
     "APPEND",
     "RPUSH",
@@ -34,6 +34,11 @@ const KEY_COMMANDS: [&str; 11] = [
     "PEXPIREAT",
     "HPEXPIREAT",
     "PERSIST",
+    "XADD",
+    "XTRIM",
+    "XSETID",
+    "XCLAIM",
+    "XGROUP",
 ];
 
 /// The backups and restores that a store takes part in.
@@ -92,7 +97,8 @@ fn not_serving(why: &str) -> KeysRefusal {
 fn keys_of<'a>(args: Arguments<'a>) -> Option<impl Iterator<Item = &'a [u8]>> {
     let is = |name: &&str| name.as_bytes() == &args[0];
     let count = if ["DEL", "RENAME"].iter().any(is) { args.len() } else { 1 };
-    (count > 1 || KEY_COMMANDS.iter().any(is)).then(|| args.iter_from(1).take(count))
+    let first = if is(&"XGROUP") { 2 } else { 1 };
+    (count > 1 || KEY_COMMANDS.iter().any(is)).then(|| args.iter_from(first).take(count))
 }
 
 impl StoreState {

@@ -322,10 +322,10 @@ fn unsupported_command_stops_replication() {
     while pair.replica.clients.take_replication_event().is_some() {}
     pair.replica
         .clients
-        .receive_from_primary(b"*5\r\n$4\r\nXADD\r\n$1\r\ns\r\n$1\r\n*\r\n$1\r\na\r\n$1\r\nb\r\n");
+        .receive_from_primary(b"*5\r\n$4\r\nVADD\r\n$1\r\ns\r\n$1\r\n*\r\n$1\r\na\r\n$1\r\nb\r\n");
     let event = pair.replica.clients.take_replication_event();
     let Some(ReplicationEvent::Stopped { reason, .. }) = event else { panic!("{event:?}") };
-    assert_eq!(reason, "'XADD s' failed: the cache does not support this command");
+    assert_eq!(reason, "'VADD s' failed: the cache does not support this command");
     let clients = &mut pair.replica.clients;
     assert_eq!(clients.take_link_request(), Some(LinkRequest::Close));
     pair.now = pair.now.after(Duration::from_secs(3600));

@@ -28,6 +28,7 @@ pub fn encoding(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
             Stored::Object(Value::Set(_)) => "hashtable",
             Stored::Object(Value::SortedSet(set)) if set.len() <= COMPACT_MEMBERS_MAX => "listpack",
             Stored::Object(Value::SortedSet(_)) => "skiplist",
+            Stored::Object(Value::Stream(_)) => "stream",
         });
     match encoding {
         Some(encoding) => call.reply.bulk(encoding.as_bytes()),

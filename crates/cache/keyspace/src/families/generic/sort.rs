@@ -188,7 +188,7 @@ fn elements(call: &mut Call<'_, '_>) -> Result<(Vec<Vec<u8>>, bool), CommandErro
         Value::SortedSet(set) => {
             Ok((set.iter().map(|(member, _)| member.to_vec()).collect(), false))
         }
-        Value::Text(_) | Value::Hash(_) => Err(CommandError::WrongType),
+        Value::Text(_) | Value::Hash(_) | Value::Stream(_) => Err(CommandError::WrongType),
     }
 }
 

@@ -46,6 +46,10 @@ fn write(commands: &mut Vec<u8>, args: &[&[u8]]) {
     write_command(commands, args.iter().copied());
 }
 
+fn key_position(args: Arguments<'_>) -> usize {
+    if &args[0] == b"XGROUP" { 2 } else { 1 }
+}
+
 impl Rewriter {
     pub(super) fn new(id: u64) -> Self {
         Self { id, ..Self::default() }
@@ -82,7 +86,7 @@ impl Rewriter {
         if &args[0] == b"SELECT" {
             return args.get(1).map(|database| self.select(Some(database.to_vec())));
         }
-        let key = args.get(1)?;
+        let key = args.get(key_position(args))?;
         self.changes.extend(self.value.take_if(|value| value.key != key).map(Value::finish));
         let is_hash = &args[0] == b"HSET";
         let value = self.value.get_or_insert_with(|| Value {
@@ -119,7 +123,11 @@ impl Value {
     fn drain(&mut self, key: &[u8], commands: &mut Vec<u8>) {
         for command in self.commands.drain(..) {
             let args = command.borrow();
-            write_command(commands, [&args[0], key].into_iter().chain(args.iter_from(2)));
+            let at = key_position(args);
+            write_command(
+                commands,
+                args.iter_from(0).take(at).chain([key]).chain(args.iter_from(at + 1)),
+            );
         }
         self.bytes = 0;
     }

@@ -7,10 +7,15 @@ use std::{io::Read, net::SocketAddr, thread};
 /// Number of small keys.
 const SMALL: usize = 100;
 /// Scripts that create large values. `{b}` is in the first of three shards, `{c}` in the second, and `{a}` in the third.
-const LARGE: [(&str, &str); 7] = [
+const LARGE: [(&str, &str); 8] = [
     ("{b}text", "redis.call('setrange',k,3000000,'\\255') redis.call('pexpire',k,9000000)"),
     ("{b}element", "redis.call('rpush',k,'',string.rep('x',1500000),'last')"),
     ("{c}list", "for n=1,30000 do redis.call('rpush',k,n) end redis.call('pexpire',k,8000000)"),
+    (
+        "{c}stream",
+        "for n=1,5000 do redis.call('xadd',k,n,'f',n) end redis.call('xgroup','create',k,'g',0) \
+         redis.call('xreadgroup','group','g','c','count',2000,'streams',k,'>') redis.call('xdel',k,7)",
+    ),
     ("{c}set", "for n=1,30000 do redis.call('sadd',k,n) end"),
     ("{a}zset", "for n=1,20000 do redis.call('zadd',k,n/7,n) end redis.call('zadd',k,'-inf','x')"),
     (
@@ -23,6 +28,7 @@ const LARGE: [(&str, &str); 7] = [
 const DIGEST: &str = "local t,v=redis.call('type',k).ok,{} \
     if t=='string' then v={redis.call('get',k)} elseif t=='list' then v=redis.call('lrange',k,0,-1) \
     elseif t=='zset' then v=redis.call('zrange',k,0,-1,'withscores') \
+    elseif t=='stream' then v={cjson.encode({redis.call('xrange',k,'-','+'),redis.call('xpending',k,'g')})} \
     elseif t=='set' then v=redis.call('smembers',k) table.sort(v) \
     elseif t=='hash' then local h=redis.call('hgetall',k) for n=1,#h,2 do \
     v[#v+1]=h[n]..'='..h[n+1]..'@'..redis.call('hpexpiretime',k,'fields',1,h[n])[1] end table.sort(v) end \

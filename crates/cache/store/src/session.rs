@@ -296,6 +296,9 @@ impl Session {
             Reply::new(output, self.protocol()).status("QUEUED");
             return Ok(());
         }
+        // The position of a subcommand's key was unknown when the request was parsed.
+        let at =
+            if command.is_subcommand { state.keyspace.locate_first(command, args) } else { at };
         self.execute(command, args, at, state, output);
         if let Some(tracking) = &mut self.tracking
             && !command.name.starts_with("client|")

@@ -4,8 +4,10 @@ use crate::{
     accounts::AccountRequest,
     cluster::Member,
     commands::Overrides,
+    config_file::Config,
     error_counts::ErrorCounts,
     migration::{Migration, MigrationRequest, MigrationResult},
+    monitor::Monitors,
     pause::{Pause, PauseSource},
     persistence::Persistence,
     replication::Replication,
@@ -13,6 +15,7 @@ use crate::{
     session::Session,
     timing::Timing,
     tracking::Tracking,
+    trends::Trends,
 };
 use base::{Budget, Duration, Instant, Now};
 use keyspace::{
@@ -40,6 +43,7 @@ const CONNECTION_MEMORY_MAX: usize = 1 << 30;
 
 /// Answer to a write on a replica.
 pub const READ_ONLY: &str = "READONLY You can't write against a read only replica.";
+pub(crate) const NO_REPLICAS: &str = "NOREPLICAS Not enough good replicas to write.";
 
 /// Facts and settings of a store that clients can see.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -56,6 +60,8 @@ pub struct Facts {
     pub process_id: u32,
     /// Whether clients must log in.
     pub login: bool,
+    /// Whether a store that has all keys describes itself as a Redis Cluster.
+    pub answers_as_cluster: bool,
 }
 
 /// Resources that `INFO` shows.
@@ -104,6 +110,9 @@ pub(crate) struct StoreState {
     pub errors: ErrorCounts,
     /// Values from `CONFIG SET` for the Redis settings that Trine accepts but ignores.
     pub overrides: Overrides,
+    pub config: Config,
+    pub monitors: Monitors,
+    pub trends: Trends,
     pub persistence: Persistence,
     pub replication: Replication,
     pub scripts: Scripts,
@@ -152,6 +161,9 @@ impl StoreState {
             read_usage: Rc::new(ResourceUsage::default),
             errors: ErrorCounts::default(),
             overrides: Overrides::new(),
+            config: Config::default(),
+            monitors: Monitors::default(),
+            trends: Trends::default(),
             persistence: Persistence::default(),
             replication: Replication::new(seed),
             scripts: Scripts::new(seed),

@@ -1,7 +1,7 @@
 //! The connection from a replica to its primary. Here, "the file" is the RDB file with all keys that the primary sends
 //! in a full synchronisation.
 
-use super::{ReplicationEvent, transfer::Transfer};
+use super::{ReplicationEvent, durable::DurableOffset, transfer::Transfer};
 use crate::{Store, persistence::SaveRequest, state::StoreState};
 use base::{Duration, Instant};
 use keyspace::{ClientId, Database, LogError, LogReader, write_command};
@@ -88,6 +88,8 @@ struct Stream {
     applied: u64,
     /// Id of the primary's stream, and the offset at which it begins, while this store has not reached that offset.
     next_id: Option<(String, u64)>,
+    /// Offset of the primary when it has continued the stream; 0 if that is unknown.
+    first_end: u64,
 }
 
 impl std::fmt::Debug for Stream {
@@ -110,6 +112,7 @@ pub(crate) struct Link {
     /// Time at which data last arrived from the primary, or at which the last attempt to connect began.
     active_at: Instant,
     offset_sent_at: Instant,
+    pub(super) durable: DurableOffset,
     /// Time at which the store last received a part of the replication stream. `None` until the store has all keys of
     /// the primary.
     pub contact: Option<Instant>,
@@ -139,6 +142,7 @@ impl Link {
             output: Vec::new(),
             active_at: now,
             offset_sent_at: now,
+            durable: DurableOffset::default(),
             contact: None,
             down_since: now,
             has_synced: false,
@@ -171,6 +175,11 @@ impl Link {
         matches!(self.state, State::Streaming(_))
     }
 
+    /// Whether a store at this offset has all writes from before the present connection.
+    pub fn has_caught_up(&self, offset: u64) -> bool {
+        matches!(&self.state, State::Streaming(stream) if offset >= stream.first_end)
+    }
+
     pub fn has_stopped(&self) -> bool {
         matches!(self.state, State::Stopped)
     }
@@ -196,7 +205,13 @@ impl Link {
 
     fn send_offset(&mut self, offset: u64, now: Instant) {
         self.offset_sent_at = now;
-        self.ask(&[b"REPLCONF", b"ACK", offset.to_string().as_bytes()]);
+        let offset = offset.to_string();
+        match self.durable.offset.map(|durable| durable.to_string()) {
+            Some(durable) => {
+                self.ask(&[b"REPLCONF", b"ACK", offset.as_bytes(), b"FACK", durable.as_bytes()])
+            }
+            None => self.ask(&[b"REPLCONF", b"ACK", offset.as_bytes()]),
+        }
     }
 }
 
@@ -267,7 +282,9 @@ impl Store {
             link.ask(&[b"REPLCONF", b"follow", format!("{}:{run}", epoch.0).as_bytes()]);
         } else if let Some((user, password)) = &replication.login {
             questions.insert(0, Question::Login);
-            link.ask(&[b"AUTH", user.as_bytes(), password.as_bytes()]);
+            // Redis 5 knows no users.
+            let user = Some(user.as_bytes()).filter(|_| user != crate::accounts::DEFAULT_USER);
+            link.ask(&[&[&b"AUTH"[..]], user.as_slice(), &[password.as_bytes()]].concat());
         }
         link.ask(&[b"PING"]);
         link.ask(&[b"REPLCONF", b"listening-port", facts.port.to_string().as_bytes()]);
@@ -453,11 +470,14 @@ impl StoreState {
             (Some("+CONTINUE"), id, start) if link.can_continue => {
                 let start = start.map_or(Ok(self.replication.backlog.end), str::parse);
                 let start = start.map_err(|_| "it has sent a malformed offset")?;
+                let first_end = words.next().map_or(Ok(0), str::parse);
+                let first_end = first_end.map_err(|_| "it has sent a malformed offset")?;
                 let next_id =
                     id.filter(|id| *id != self.replication.id).map(|id| (id.to_owned(), start));
                 let event = ReplicationEvent::Continued(link.endpoint());
                 link.state = State::Streaming(Box::new(Stream {
                     next_id,
+                    first_end,
                     ..Stream::new(self.replication.database)
                 }));
                 link.has_synced = true;
@@ -471,7 +491,7 @@ impl StoreState {
 
     /// Loads the next part of the primary's RDB file. Returns true if the file is complete.
     fn receive_file(&mut self) -> Result<bool, Failure> {
-        let Self { replication, keyspace, persistence, .. } = self;
+        let Self { replication, keyspace, persistence, scripts, .. } = self;
         let Some(link) = &mut replication.link else { return Ok(false) };
         let State::Receiving(transfer) = &mut link.state else { return Ok(false) };
         if !transfer.has_begun() {
@@ -487,13 +507,15 @@ impl StoreState {
             persistence.requests.retain(|request| *request != SaveRequest::Base);
             // Marks the store as not synchronised, because a failover must not promote it while it
             // has only a part of the keys.
-            (link.has_synced, link.contact) = (false, None);
+            (link.has_synced, link.contact, link.durable) = Default::default();
         }
         let is_complete = transfer.receive(keyspace, &mut link.input)?;
         persistence.loading = Some(transfer.progress());
         if is_complete {
             let (id, offset) = (mem::take(&mut transfer.id), transfer.offset);
             replication.database = transfer.database()?;
+            scripts.of_primary = Default::default();
+            transfer.scripts().for_each(|text| scripts.of_primary.add(text.as_bytes()));
             self.end_transfer(id, offset);
         }
         Ok(is_complete)
@@ -519,10 +541,14 @@ impl StoreState {
 
     /// Runs the received commands, and passes them on to the replicas of this store.
     fn apply_stream(&mut self) -> Result<(), Failure> {
-        let Self { replication, keyspace, killed, .. } = self;
+        let Self { replication, keyspace, killed, scripts, .. } = self;
         let Some(link) = &mut replication.link else { return Ok(()) };
         let State::Streaming(stream) = &mut link.state else { return Ok(()) };
-        let result = stream.reader.apply(keyspace, &link.input[stream.read..]);
+        let result = stream.reader.apply_with_scripts(
+            keyspace,
+            &link.input[stream.read..],
+            &mut |keyspace, caller, args| scripts.replay(keyspace, caller, args),
+        );
         let applied = (stream.reader.offset() - stream.applied) as usize;
         if let Ok(read) = result {
             stream.read += read;
@@ -558,6 +584,12 @@ impl StoreState {
 
 impl Stream {
     fn new(database: Database) -> Self {
-        Self { reader: LogReader::of_primary(database), read: 0, applied: 0, next_id: None }
+        Self {
+            reader: LogReader::of_primary(database),
+            read: 0,
+            applied: 0,
+            next_id: None,
+            first_end: 0,
+        }
     }
 }

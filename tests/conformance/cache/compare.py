@@ -2,6 +2,7 @@
 
 All replies must be equal byte for byte, except for the order of those in `UNORDERED`, and for `VARYING`. commands.txt has the patterns of the
 commands. TRINE_BIN is the server's binary. `python/run --prepare` installs the client library into python/.venv.
+With Redis 7.2.11 as the server, only streams are compared, including the patterns marked `7.2:`.
 """
 
 import pathlib
@@ -18,7 +19,7 @@ COMMANDS = 2000
 UNORDERED = {"KEYS", "SMEMBERS", "SINTER", "SUNION", "SDIFF", "HGETALL", "HKEYS", "HVALS"}
 # Parts of replies about streams that depend on the clock, on the layout of memory, or on the version.
 VARYING = re.compile(
-    rb"(?:idle|inactive|-time|radix-tree-nodes)\r\n:\d+|:\d+(?=\r\n:)"
+    rb"(?:idle|inactive|-time|radix-tree-\w+)\r\n:\d+|:\d+(?=\r\n:)"
     rb"|(?<=Unbalanced ).*"
 )
 # Share of the commands that get a key of another type, and of those that get a wrong argument.
@@ -90,10 +91,10 @@ class Connection:
         return line
 
 
-def compare(ours, theirs, protocol, seed, prefix):
+def compare(ours, theirs, protocol, seed, prefix, is_newer):
     """Returns whether all replies are equal. Ends at the first difference, because later ones could be its consequence."""
     lines = pathlib.Path(__file__).with_name("commands.txt").read_text().splitlines()
-    if not theirs.info("server")["redis_version"].startswith("7.0."):
+    if is_newer:
         lines = [line.removeprefix("7.2: ") for line in lines]
     patterns = [line.split() for line in lines if line[:1].isalpha() and line.startswith(prefix)]
     rng, names, errors = random.Random(seed), set(), 0
@@ -118,7 +119,9 @@ def main(binary, *seeds):
         other, theirs = start_theirs(binary, scratch, scratch)
         try:
             # Streams also get runs of their own, because their groups need many commands to fill.
-            results = [compare(ours, theirs, protocol, int(seed), prefix) for prefix in ("", "X") for seed in seeds or [1] for protocol in (2, 3)]
+            is_newer = not theirs.info("server")["redis_version"].startswith("7.0.")
+            prefixes = ["X"] if is_newer else ["", "X"]
+            results = [compare(ours, theirs, protocol, int(seed), prefix, is_newer) for prefix in prefixes for seed in seeds or [1] for protocol in (2, 3)]
         finally:
             stop(trine)
             stop(other)

@@ -145,9 +145,11 @@ impl StreamEntries {
         before - self.len
     }
 
-    /// Whether `XDEL` may have left a gap at `id` or later.
-    fn has_gap_since(&self, id: StreamId) -> bool {
-        self.len > 0 && id <= self.max_deleted && self.first_id() <= self.max_deleted
+    /// The counter of a group, unless entries after its position may have been removed.
+    fn counted(&self, group: &ConsumerGroup) -> Option<i64> {
+        group
+            .entries_read
+            .filter(|_| group.last_id > self.max_deleted && group.last_id >= self.first_id())
     }
 
     /// Number of entries that were added up to an id, if the counters determine it.
@@ -162,16 +164,17 @@ impl StreamEntries {
 
     /// Moves a group on to its next entry.
     pub fn advance(&self, group: &mut ConsumerGroup, id: StreamId) {
-        let counted = group.entries_read.filter(|_| !self.has_gap_since(id));
-        group.entries_read =
-            counted.map(|read| read.saturating_add(1)).or_else(|| self.added_until(id));
-        group.last_id = id;
+        let counted = self.counted(group).map(|read| read.saturating_add(1));
+        (group.last_id, group.entries_read) = (id, counted.or_else(|| self.added_until(id)));
     }
 
     /// Number of entries that a group has yet to read, if the counters determine it.
     pub fn lag(&self, group: &ConsumerGroup) -> Option<i64> {
-        let counted =
-            group.entries_read.filter(|_| self.added > 0 && !self.has_gap_since(group.last_id));
-        counted.or_else(|| self.added_until(group.last_id)).map(|read| self.added - read)
+        if self.len == 0 {
+            return Some(0);
+        }
+        self.counted(group)
+            .or_else(|| self.added_until(group.last_id))
+            .map(|read| self.added - read)
     }
 }

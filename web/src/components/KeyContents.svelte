@@ -1,4 +1,4 @@
-<!-- The elements of a hash, list, set or sorted set, one page at a time. -->
+<!-- The elements of a hash, list, set, sorted set or stream, one page at a time. -->
 <script lang="ts">
   import { get, path } from '../api/client'
   import { Loader } from '../api/load.svelte'
@@ -9,6 +9,7 @@
   const HEADS = {
     hash: ['contents.field', 'contents.value'],
     list: ['contents.index', 'contents.value'],
+    stream: ['contents.id', 'contents.value'],
     zset: ['contents.member', 'contents.score'],
   } as const
 

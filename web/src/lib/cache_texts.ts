@@ -32,6 +32,7 @@ export const texts = {
   'plan.none': ['No step is due.', '没有待执行的步骤。'],
   'contents.title': ['Contents', '内容'],
   'contents.field': ['Field', '字段'],
+  'contents.id': ['ID', 'ID'],
   'contents.index': ['Index', '下标'],
   'contents.member': ['Member', '成员'],
   'contents.value': ['Value', '值'],

@@ -149,8 +149,8 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "shards-handover-resumes-by-timeout",
         edits: &[Edit {
             file: PRIMARY,
-            text: " || self.proposals.successor.is_some(),",
-            replacement: ",",
+            text: "|| self.proposals.successor.is_some()",
+            replacement: "",
         }],
         test: Shards("failover", "handover_holds_writes_until_its_late_entry"),
         finding: "a handover has lost",

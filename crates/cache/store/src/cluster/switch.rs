@@ -24,7 +24,7 @@ use slots::{Bus, NodeDescription, NodeFlags, SlotSet};
 use std::{mem, sync::Arc};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Stage {
+enum SwitchState {
     Bus,
     Sealing,
     Sealed,
@@ -39,7 +39,7 @@ enum Stage {
 pub(crate) struct Switcher {
     bus: Arc<ClusterBus>,
     name: StoreName,
-    stage: Stage,
+    state: SwitchState,
     is_loaded: bool,
     /// Whether the store has obeyed the newest order.
     has_map: bool,
@@ -58,11 +58,12 @@ struct Answer {
 
 impl Switcher {
     pub fn new(bus: Arc<ClusterBus>, name: StoreName) -> Self {
-        let stage = if bus.read(Bus::sealed).is_some() { Stage::Map(None) } else { Stage::Bus };
+        let state =
+            if bus.read(Bus::sealed).is_some() { SwitchState::Map(None) } else { SwitchState::Bus };
         Self {
             bus,
             name,
-            stage,
+            state,
             is_loaded: false,
             has_map: false,
             order: None,
@@ -73,7 +74,7 @@ impl Switcher {
 
     /// The bus, if the store follows it.
     pub fn open_bus(&self) -> Option<&Arc<ClusterBus>> {
-        (self.stage == Stage::Bus).then_some(&self.bus)
+        (self.state == SwitchState::Bus).then_some(&self.bus)
     }
 
     /// The open switch that this store has not answered yet.
@@ -93,7 +94,7 @@ impl Switcher {
         let map = &order.view.map;
         self.answer.take_if(|it| map.switches.open().is_none_or(|open| open.id != it.switch));
         (self.order, self.wants_report) = (Some(order.clone()), true);
-        let Stage::Map(since) = self.stage else { return false };
+        let SwitchState::Map(since) = self.state else { return false };
         // The slot map of the bus is better than one that lacks the owners of some slots.
         let is_early = order.mode == Some(Mode::Auto)
             && !self.has_map
@@ -150,7 +151,7 @@ impl StoreState {
     pub fn choose_authority(&mut self, position: Option<Position>) -> Option<()> {
         let (now, switcher) = (self.now, self.switcher_mut()?);
         switcher.is_loaded = true;
-        position.filter(|_| switcher.stage == Stage::Bus && switcher.is_unused())?;
+        position.filter(|_| switcher.state == SwitchState::Bus && switcher.is_unused())?;
         switcher.bus.change(|bus| bus.seal(now, 0));
         self.follow_map(None)
     }
@@ -159,7 +160,7 @@ impl StoreState {
     fn follow_map(&mut self, since: Option<Instant>) -> Option<()> {
         let member = self.cluster.as_mut()?;
         let switcher = member.switcher.as_mut()?;
-        switcher.stage = Stage::Map(since);
+        switcher.state = SwitchState::Map(since);
         member.authority =
             Authority::Node(Box::new(ShardMember::new(switcher.name, &self.facts.run_id)));
         member.view = ClusterView::of_map(member.view.map.clone(), member.view.number);
@@ -168,8 +169,8 @@ impl StoreState {
     }
 
     pub(super) fn note_seal(&mut self) {
-        if let Some(switcher) = self.switcher_mut().filter(|it| it.stage == Stage::Sealing) {
-            switcher.stage = Stage::Sealed;
+        if let Some(switcher) = self.switcher_mut().filter(|it| it.state == SwitchState::Sealing) {
+            switcher.state = SwitchState::Sealed;
             let pause = Pause { until: Instant::from_nanos(u64::MAX), only_writes: true };
             self.set_pause(PauseSource::Failover, Some(pause));
         }
@@ -189,7 +190,7 @@ impl StoreState {
     fn consent(&self, switcher: &Switcher, switch: &Switch) -> Result<Consent, Veto> {
         let NodeDescription { id, mut address, hostname, primary, mut slots, .. } =
             switcher.myself();
-        if switch.is_adoption && switcher.stage == Stage::Map(None) {
+        if switch.is_adoption && switcher.state == SwitchState::Map(None) {
             return Err(Veto::Restarted);
         } else if switch.is_adoption {
             switcher.check_bus(switch)?;
@@ -220,8 +221,10 @@ impl Store {
     /// Whether the next step of a switch is due, as soon as no reply waits.
     pub(crate) fn awaits_quiet(&self) -> bool {
         let is_due = |it: &Switcher| {
-            it.stage == Stage::Sealed
-                || matches!(it.stage, Stage::Map(_)) && it.is_loaded && it.question().is_some()
+            it.state == SwitchState::Sealed
+                || matches!(it.state, SwitchState::Map(_))
+                    && it.is_loaded
+                    && it.question().is_some()
         };
         self.state.switcher().is_some_and(is_due)
             && !self.is_running_script()
@@ -235,8 +238,8 @@ impl Store {
         let is_quiet = !holds_replies && self.awaits_quiet();
         let switcher = self.state.switcher_mut().filter(|switcher| switcher.is_loaded)?;
         let (mode, version) = switcher.order.as_ref().map(|it| (it.mode, it.view.map.version))?;
-        match (switcher.stage, mode?) {
-            (Stage::Bus, Mode::Adopting) => {
+        match (switcher.state, mode?) {
+            (SwitchState::Bus, Mode::Adopting) => {
                 if let Err(veto) = switcher.check_bus(switcher.question()?) {
                     switcher.answer =
                         Some(Answer { switch: version, result: Err(veto), awaited: Some(0) });
@@ -244,18 +247,19 @@ impl Store {
                 }
             }
             // A new store joins a cache that is adopted already.
-            (Stage::Bus, Mode::Auto | Mode::Releasing) if is_empty && switcher.is_unused() => {}
-            (Stage::Sealed, _) if is_quiet => return self.leave_bus(),
-            (Stage::Map(_), mode @ (Mode::Manual | Mode::Adopting)) => {
+            (SwitchState::Bus, Mode::Auto | Mode::Releasing)
+                if is_empty && switcher.is_unused() => {}
+            (SwitchState::Sealed, _) if is_quiet => return self.leave_bus(),
+            (SwitchState::Map(_), mode @ (Mode::Manual | Mode::Adopting)) => {
                 let file = switcher.released_file();
                 return (mode == Mode::Manual || file.is_some()).then(|| {
-                    switcher.stage = Stage::Reopening { is_released: file.is_some() };
+                    switcher.state = SwitchState::Reopening { is_released: file.is_some() };
                     switcher.bus.change(|bus| bus.reopen(now, file));
                 });
             }
             _ => return None,
         }
-        switcher.stage = Stage::Sealing;
+        switcher.state = SwitchState::Sealing;
         switcher.bus.change(|bus| bus.seal(now, version.0));
         Some(())
     }
@@ -270,8 +274,8 @@ impl Store {
     pub(super) fn return_to_bus(&mut self, view: Arc<ClusterView>) -> Option<()> {
         let member = self.state.cluster.as_mut()?;
         let switcher = member.switcher.as_mut()?;
-        let Stage::Reopening { is_released } = switcher.stage else { return None };
-        switcher.stage = Stage::Bus;
+        let SwitchState::Reopening { is_released } = switcher.state else { return None };
+        switcher.state = SwitchState::Bus;
         (member.authority, member.view) = (Authority::Bus(switcher.bus.clone()), view.clone());
         if is_released && view.map.primary.is_none() {
             member.lose_slots(&self.state.keyspace.foreign_slots());

@@ -11,7 +11,7 @@ fn restarted_replica_counts_as_restarted_until_it_has_caught_up() {
     store.join_cluster(Membership::Shards(me), PreferredEndpoint::Ip);
     store.state.begin_at(Some(at(100)));
     let duty = Duty::Follow(primary, LogIndex(2));
-    store.obey_node(Order { number: 1, run: 0, view: Arc::default(), duty });
+    store.obey_node(Order { number: 1, run: 0, view: Arc::default(), duty, mode: None });
     store.open_link();
     let greeting = format!("{}+CONTINUE {} 0 114\r\n", "+OK\r\n".repeat(6), stream_id(at(0)));
     store.receive_from_primary(greeting.as_bytes());

@@ -158,7 +158,12 @@ fn flush_of_either_side_cancels_the_move() {
         world.command_store([stores(&world, from)[0], target][side], "FLUSHALL");
         await_end(&mut world);
         let ended = map(&world).moves.ended[0].clone();
-        assert_eq!((ended.obstacle, owner(&world, 0)), (Some(shards::Obstacle::Flush), from));
+        // The flushed side closes the connection, and the other side's entry about that can come first.
+        assert!(matches!(
+            ended.obstacle,
+            Some(shards::Obstacle::Flush | shards::Obstacle::Connection)
+        ));
+        assert_eq!(owner(&world, 0), from);
     }
 }
 

@@ -294,7 +294,7 @@ impl FileReader {
     }
 }
 
-/// Beginning of the first command that Redis appends.
+/// Beginning of the first command that Redis appends. Trine writes this name in lower case.
 const SELECT: &[u8] = b"*2\r\n$6\r\nSELECT\r\n";
 const MAGIC_BYTES: usize = 6;
 const MAGIC: [&[u8]; 2] = [b"REDIS", b"VALKEY"];

@@ -240,7 +240,7 @@ impl Replication {
         let messages = mem::take(&mut self.messages);
         if (!log.is_empty() || !messages.is_empty())
             && mem::take(&mut self.needs_select)
-            && !log.starts_with(b"*2\r\n$6\r\nSELECT")
+            && !log.starts_with(b"*2\r\n$6\r\nselect")
         {
             self.feed(b"*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n");
         }

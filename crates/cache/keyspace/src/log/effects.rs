@@ -121,11 +121,12 @@ impl Effects {
         self.group_len += effects;
     }
 
-    /// As in Redis 7.0, the first `SELECT` of a transaction precedes its `MULTI`.
+    /// As in Redis 7.0, the first `SELECT` of a transaction precedes its `MULTI`. It must be in lower case: in a torn
+    /// file, a `SELECT` in upper case shows that Redis has appended to it.
     #[cold]
     fn write_select(&mut self) {
         (self.logged, self.needs_select) = (self.selected, false);
-        write_command(&mut self.log, [b"SELECT", self.selected.to_string().as_bytes()].into_iter());
+        write_command(&mut self.log, [b"select", self.selected.to_string().as_bytes()].into_iter());
         if self.group_len == 0 {
             self.end_group();
         }

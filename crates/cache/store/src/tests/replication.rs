@@ -420,7 +420,7 @@ fn sync_without_mark_announces_length() {
     store.clients.begin_turn(Now::START);
     let stream = String::from_utf8_lossy(store.clients.take_output().expect("the stream").1);
     let words = stream.lines().filter(|line| !line.starts_with(['*', '$'])).take(5);
-    assert_eq!(words.collect::<Vec<_>>(), ["SELECT", "0", "set", "after", "2"]);
+    assert_eq!(words.collect::<Vec<_>>(), ["select", "0", "set", "after", "2"]);
 }
 
 #[test]

@@ -131,6 +131,10 @@ impl Command {
         if self.name == "xreadgroup" {
             return families::group_read_keys(args).map(|number| (number, Use::BOTH)).collect();
         }
+        // Unlike in Redis 7, they need the right to read, because they return entries.
+        if ["xclaim", "xautoclaim"].contains(&self.name) && args.len() > 1 {
+            return vec![(1, Use::BOTH)];
+        }
         let mut keys = Vec::new();
         self.key_specs.iter().for_each(|spec| spec.collect(args, &mut keys));
         if let Some(usage) = key_specs::narrower_use(self.name, args) {

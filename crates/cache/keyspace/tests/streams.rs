@@ -214,3 +214,25 @@ fn payloads_of_redis_are_restored() {
         assert_eq!(send(&mut keyspace, "xpending s g"), format!(":3 1-5 3-0 {owners}"));
     }
 }
+
+#[test]
+fn small_request_cannot_multiply_an_entry() {
+    let mut keyspace = filled(3);
+    let keys = format!("streams {}0{}", "s ".repeat(1025), " 0".repeat(1024));
+    for read in ["xreadgroup group g c", "xread block 0"] {
+        assert!(send(&mut keyspace, &format!("{read} {keys}")).contains("more than 1024 streams"));
+    }
+    send(&mut keyspace, &format!("xadd s 99 f {}", "x".repeat(1 << 20)));
+    let reply = send(&mut keyspace, &format!("xclaim s g c 0 {}force", "99 ".repeat(600)));
+    assert!(reply.starts_with("-ERR"));
+    assert_eq!(send(&mut keyspace, "xpending s g 99 99 1"), "");
+}
+
+#[test]
+fn claims_need_the_right_to_read() {
+    let rights = Selector::for_patterns([("*", Use { reads: false, writes: true })]).into();
+    let caller = Caller::new(ClientId(1), Arc::new(rights));
+    for claim in ["xclaim s g c 0 1 force", "xautoclaim s g c 0 0"] {
+        assert!(send_as(&mut filled(3), &caller, claim).starts_with("-NOPERM"));
+    }
+}

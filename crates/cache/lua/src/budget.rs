@@ -12,6 +12,19 @@ use std::{
     rc::Rc,
 };
 
+/// Whether a reply says that a script has exceeded a limit of memory, which Redis does not have.
+#[must_use]
+pub fn is_limit_error(reply: &[u8]) -> bool {
+    let texts = [
+        "the script has produced more than",
+        "not enough memory",
+        "stack overflow",
+        "pattern too complex",
+    ];
+    reply.starts_with(b"-")
+        && texts.iter().any(|it| memchr::memmem::find(reply, it.as_bytes()).is_some())
+}
+
 /// Maximum size of all that a script has produced and that is still in memory: its reply, strings and encodings under
 /// construction, arguments and replies of commands, log lines, and effects.
 const OUTPUT_BYTES_MAX: usize = 64 << 20;

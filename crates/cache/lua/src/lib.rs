@@ -22,5 +22,6 @@ mod sandbox;
 mod surface;
 mod value_to_reply;
 
+pub use budget::is_limit_error;
 pub use interpreter::Interpreter;
 pub use surface::{Clock, Input, Invocation, LogLevel, Output, ScriptId};

@@ -56,6 +56,8 @@ pub struct Facts {
     pub redis_version: &'static str,
     /// Version of Trine.
     pub version: &'static str,
+    /// Name, release and machine of the operating system.
+    pub system: String,
     /// Process id.
     pub process_id: u32,
     /// Whether clients must log in.

@@ -254,7 +254,9 @@ pub(crate) fn configure(
         } else {
             continue;
         }
-        changed.push((name, value));
+        // Ordinary users may select events, and the file of `CONFIG REWRITE` must not grow with their text.
+        let selected = events.filter(|_| name == "notify-keyspace-events");
+        changed.push((name, selected.map_or(value, |it: EventSelection| it.text())));
     }
     state.overrides = overrides;
     state.replication.guards.serves_stale = serves_stale;

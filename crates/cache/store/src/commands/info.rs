@@ -8,10 +8,7 @@ use crate::{
 };
 use base::{Duration, Instant};
 use keyspace::{CommandError, Subscription, command};
-use std::{
-    env::consts::{ARCH, OS},
-    fmt::{Display, Write as _},
-};
+use std::fmt::{Display, Write as _};
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[("info", info)];
 
@@ -76,7 +73,7 @@ fn server(context: &Context<'_, '_>) -> Fields {
             "redis_mode",
             if state.answers_as_cluster() { "cluster" } else { "standalone" }.to_owned(),
         ),
-        ("os", format!("{OS} {ARCH}")),
+        ("os", state.facts.system.clone()),
         ("io_threads_active", "0".to_owned()),
         ("server_name", "trine".to_owned()),
         ("trine_version", state.facts.version.to_owned()),

@@ -4,7 +4,8 @@
 use super::Scripts;
 use crate::commands;
 use keyspace::{
-    Arguments, Caller, Database, Keyspace, Protocol, Subscription, read_command, write_command,
+    Arguments, Caller, Database, Keyspace, Protocol, Reply, Subscription, read_command,
+    write_command,
 };
 use lua::{Input, Invocation, Output, ScriptId};
 use std::collections::BTreeMap;
@@ -78,13 +79,10 @@ impl Scripts {
         let mut caller = Caller { is_script: true, ..caller.clone() };
         loop {
             let next = match self.resume(input) {
-                // The script may have failed only here, because of a limit. Errors that it returns itself do not name it.
-                Output::Result(reply)
-                    if reply.starts_with(b"-")
-                        && memchr::memmem::find(&reply, b"script").is_some() =>
-                {
+                Output::Result(reply) if lua::is_limit_error(&reply) => {
                     Err(String::from_utf8_lossy(&reply[1..]).into_owned())
                 }
+                // After any other error, the primary has kept the same writes.
                 Output::Result(_) => return Ok(()),
                 _ if self.settings.is_over(started, (self.clock)()) => {
                     Err("it exceeds cache.script_time_limit".to_owned())
@@ -118,9 +116,19 @@ fn call(
             let count = keyspace.pubsub.publish(Subscription::Channel, &args[1], &args[2]);
             return Ok(format!(":{count}\r\n").into_bytes());
         }
+        ("ping", 1) => return Ok(b"+PONG\r\n".to_vec()),
+        ("ping" | "echo", 2) => Reply::new(&mut reply, caller.protocol).bulk(&args[1]),
+        // Its value does not matter, because the primary allows no write after it.
+        ("time", 1) => write_command(&mut reply, [&b"0"[..]; 2].into_iter()),
         (name, _) if !command.is_built() => return Err(format!("its script calls '{name}'")),
-        _ => keyspace.run(command, args, keyspace.locate_first(command, args), caller, &mut reply),
-    };
+        _ => drop(keyspace.run(
+            command,
+            args,
+            keyspace.locate_first(command, args),
+            caller,
+            &mut reply,
+        )),
+    }
     if SORTED.contains(&command.name)
         && reply.starts_with(b"*")
         && let Ok(Some((elements, _))) = read_command(&reply, &mut Vec::new())

@@ -115,19 +115,22 @@ fn read(call: &mut Call<'_, '_>, payload: &[u8]) -> Result<Value, CommandError> 
         return Err("ERR DUMP payload version or checksum are wrong".into());
     };
     let mut reader = reader.map_err(|error| refuse(call, error))?;
-    let mut input = input.with_string_max(if call.keyspace.is_loading {
-        usize::MAX
-    } else {
-        call.keyspace.max_memory
-    });
+    let is_replay = call.keyspace.is_loading || call.keyspace.is_replica;
+    let bytes_max = if is_replay { usize::MAX } else { call.keyspace.max_memory };
+    let mut input = input.with_string_max(bytes_max);
     let hasher = call.keyspace.keys.hasher();
     let mut value = Value::empty(reader.kind());
     loop {
-        let has_more = reader
-            .read(&mut input, &mut |element| value.add(&hasher, element))
-            .map_err(|error| refuse(call, error))?;
+        // One part can grow to many times its size. `ensure_memory` then refuses the incomplete value.
+        let has_more = reader.read(&mut input, &mut |element| {
+            if value.heap_size() > bytes_max {
+                Err(Error::Truncated)
+            } else {
+                value.add(&hasher, element)
+            }
+        });
         call.keyspace.ensure_memory(value.heap_size())?;
-        if !has_more {
+        if !has_more.map_err(|error| refuse(call, error))? {
             break;
         }
     }

@@ -12,7 +12,8 @@ use crate::{
     reply::Reply,
     value::stream::{ConsumerGroup, StreamEntries},
 };
-use rdb::StreamId;
+use rdb::{Scalar, StreamId};
+use std::collections::BTreeSet;
 
 /// `XAUTOCLAIM` examines at most this many pending entries for each one that it may claim.
 const ATTEMPTS: usize = 10;
@@ -121,12 +122,29 @@ fn begin<'a>(call: &mut Call<'_, 'a>) -> Result<Handout<'a>, CommandError> {
     Ok(Handout::new(key, group, call.arg(3)?, call.clock_ms()))
 }
 
+/// A client can name one entry many times. Checked first, because an error must not hide entries that were claimed.
+fn check_repeats(call: &mut Call<'_, '_>, ids: &[StreamId]) -> Result<(), CommandError> {
+    let Some(stream) = call.keyspace.stream(call.at, &call.args[1])? else { return Ok(()) };
+    let (mut seen, mut bytes) = (BTreeSet::new(), 0);
+    for (_, fields) in
+        ids.iter().filter(|id| !seen.insert(**id)).filter_map(|id| stream.entries.get(*id))
+    {
+        let text_len = |it| if let Scalar::Text(text) = it { text.len() } else { 0 };
+        bytes += fields.scalars().map(|it| size_of::<Scalar<'_>>() + text_len(it)).sum::<usize>();
+        call.reply.check_repeated(bytes)?;
+    }
+    Ok(())
+}
+
 pub(super) fn xclaim(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let (mut handout, mut options) = (begin(call)?, Options::new(call)?);
     let ids: Vec<_> = call.args.iter_from(5).map_while(|id| ids::exact(id).ok()).collect();
     options.parse(call, 5 + ids.len(), &mut handout)?;
     let (at, is_replayed) = (call.at, call.is_replayed());
     options.omits_fields |= is_replayed;
+    if !options.omits_fields {
+        check_repeats(call, &ids)?;
+    }
     handout.run(call, at, |handout, entries, group, reply| {
         // Until 7.2, Redis logs a read in this form only, without the number of entries read.
         if is_replayed && ids == [options.last_id] && options.last_id > group.last_id {

@@ -17,6 +17,10 @@ use base::Duration;
 use rdb::StreamId;
 use std::ops::Range;
 
+/// Maximum number of keys of a read that waits or has a group. Each write to one of them repeats a waiting read, and a group
+/// writes its names to the log for each.
+const KEYS_MAX: usize = 1024;
+
 const LAST_IN_GROUP: &str = "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.";
 const NEW_WITHOUT_GROUP: &str = "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.";
 
@@ -74,6 +78,8 @@ impl<'a> Options<'a> {
                 return Err(error(format!(
                     "ERR Unbalanced '{name}' list of streams: for each stream key an ID or '{sign}' must be specified."
                 )));
+            } else if left / 2 > KEYS_MAX && (has_group || options.block_ms.is_some()) {
+                return Err("ERR a read with GROUP or BLOCK names more than 1024 streams: use several commands".into());
             } else {
                 return Ok(Self { keys: number + 1..number + 1 + left / 2, ..options });
             }

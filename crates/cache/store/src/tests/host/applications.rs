@@ -126,9 +126,15 @@ fn replica_runs_the_scripts_of_redis_6() {
     let id = lua::ScriptId::of(script.as_bytes());
     let call = format!("evalsha {} 1 k", id.as_bytes().escape_ascii());
     let mut stream = [greeting.into_bytes(), file].concat();
-    for command in
-        ["select 1", "sadd s c a b", &format!("script load {script}"), "multi", &call, "exec"]
-    {
+    for command in [
+        "select 1",
+        "sadd s c a b",
+        &format!("script load {script}"),
+        "eval redis.call('time');redis.call('incr','s') 0",
+        "multi",
+        &call,
+        "exec",
+    ] {
         write_command(&mut stream, command.split(' ').map(str::as_bytes));
     }
     machine.step(Input::FromPrimary(&stream));

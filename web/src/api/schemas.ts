@@ -1144,6 +1144,7 @@ export interface components {
         StoreHealth: "ok" | "unknown" | "suspect" | "failed";
         StoreNumbers: {
             cluster_down: boolean;
+            full_percent?: number;
             keys: number;
             lag_bytes?: {
                 [key: string]: number;

@@ -204,9 +204,9 @@ impl Replication {
         }
     }
 
-    /// Whether the store has a user and a password for a primary.
-    pub fn has_login(&self) -> bool {
-        self.login.is_some()
+    /// The user with which the store logs in to a primary.
+    pub fn user(&self) -> Option<&str> {
+        self.login.as_ref().map(|(user, _)| user.as_str())
     }
 
     /// Closes a connection at once, without sending its remaining output.

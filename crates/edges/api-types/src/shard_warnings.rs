@@ -233,9 +233,10 @@ impl Layout<'_> {
         });
         let nodes = self.node_names(differing.map(|(id, _)| id));
         let text = format!(
-            "the settings of {} differ from those that the cache {cache} follows (replicas {}, acks {}, \
+            "the settings of {} differ from those that the cache {cache} follows ({}replicas {}, acks {}, \
              replace_after {}, balance {}): give all its nodes the same ones, and restart them",
             nodes.join(", "),
+            if policy.is_single { "mode single, " } else { "" },
             policy.replicas,
             acks_name(policy.acks),
             humantime::format_duration(policy.replace_after),

@@ -100,6 +100,8 @@ pub struct Report {
     pub has_refused: bool,
     /// Whether it holds writes, and has replied to all earlier ones.
     pub is_final: bool,
+    /// Whether it has keys outside of database 0.
+    pub has_databases: bool,
     /// The replicas that receive its stream.
     pub replicas: BTreeMap<StoreName, ReplicaReport>,
     /// `Some` if its move should end.

@@ -28,6 +28,9 @@ use std::{
 /// A node receives primaries for the sake of balance only after it has been up for this long.
 const SETTLE_TIME: Duration = Duration::from_secs(30);
 
+/// Time in which a starting node learns the map, and gossip spreads what follows from it.
+const START_TIME: Duration = Duration::from_secs(5);
+
 /// Everything that the planner knows.
 pub(crate) struct Cluster<'a> {
     pub(crate) map: &'a Map,
@@ -117,7 +120,10 @@ impl Cluster<'_> {
 
     /// A setting changes when a rolling restart has brought it to the last node.
     fn follow_settings(&self, cache: &Arc<str>, present: Policy) -> Option<Step> {
-        let wish = |node: NodeId| Some(self.nodes.get(&node)?.stores?.policy);
+        // A node that has only just started may not know yet that its stores have several databases.
+        let is_informed =
+            |node: &&Node<'_>| !present.is_single || node.is_up && node.age >= START_TIME;
+        let wish = |node: NodeId| Some(self.nodes.get(&node).filter(is_informed)?.stores?.policy);
         let stores = self.map.shards_of(cache).flat_map(|(_, shard)| &shard.stores);
         let nodes = stores.map(|store| store.node).filter(|node| !self.removed.contains(node));
         let mut wishes = nodes.map(wish);

@@ -380,7 +380,7 @@ impl Shards {
             self.voter.stop_watching();
         }
         let failures = Failures::new(self.map.version, &self.voter.failed(self.now.instant));
-        let stores = self.settings.stores.clone();
+        let stores = self.announced_stores();
         let is_leaving = stores.is_some() && matches!(self.phase, Phase::Leaving(_) | Phase::Left);
         let announcement = Announcement { stores, is_leaving, failures };
         if announcement != self.announced {

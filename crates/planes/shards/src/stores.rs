@@ -1,7 +1,8 @@
 //! The stores of this node: their reports, and their orders.
 
 use crate::{
-    Duty, Effect, Epoch, Notice, Order, Report, Shard, ShardId, Shards, StoreName, Succession,
+    Duty, Effect, Epoch, KeyState, NodeStores, Notice, Order, Report, Shard, ShardId, Shards,
+    StoreName, Succession,
     message::{Body, Claim},
     primary::Leadership,
     shards::Phase,
@@ -85,6 +86,11 @@ impl Shards {
         if let Some((leader, (id, answer))) = self.leader.zip(report.switch.as_deref().cloned()) {
             self.send(leader, Body::Switch { id, store: number, answer: Box::new(answer) });
         }
+        let had_databases = self.stores.get(&number).is_some_and(|it| it.report.has_databases);
+        let wants_shards = self.settings.stores.as_ref().is_some_and(|it| !it.policy.is_single);
+        if report.has_databases && !had_databases && wants_shards {
+            self.effect(Effect::Notice(Notice::HasDatabases));
+        }
         let store = self.stores.entry(number).or_default();
         if store.report.run != report.run {
             *store = LocalStore::default();
@@ -108,6 +114,19 @@ impl Shards {
         for (shard, epoch, _) in released {
             self.send_to_voters(&Body::Release { shard, epoch });
         }
+    }
+
+    /// The stores as the settings describe them. But a cache keeps its single shard while one of them may have keys outside
+    /// of database 0, which clients of a sharded cache cannot reach.
+    pub(crate) fn announced_stores(&self) -> Option<NodeStores> {
+        let mut own = self.settings.stores.clone()?;
+        let may_be_sharded = |name: StoreName| {
+            let report = self.stores.get(&name.number).map(|store| &store.report);
+            report.is_some_and(|it| it.key_state != KeyState::Loading && !it.has_databases)
+        };
+        let is_single = self.map.caches.get(&own.cache).is_some_and(|policy| policy.is_single);
+        own.policy.is_single |= is_single && !own.names(self.me).all(may_be_sharded);
+        Some(own)
     }
 
     pub(crate) fn note_succession(&mut self, number: u8, succession: Succession) {

@@ -141,6 +141,8 @@ pub enum Notice {
     Adopted,
     /// The map has given the cache of this node to the buses.
     Released,
+    /// The settings ask for shards, but a store has keys outside of database 0.
+    HasDatabases,
     /// Published messages were not sent to this node, because it has not confirmed the earlier ones.
     PublicationsDropped(NodeId),
 }

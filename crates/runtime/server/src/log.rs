@@ -180,6 +180,9 @@ fn log_shards(notice: shards::Notice, names: &Names) {
         shards::Notice::Adopted => tracing::warn!(
             "cache runs in the mode `auto`, although the setting is `manual`: change the setting, or run `trine cache release`"
         ),
+        shards::Notice::HasDatabases => tracing::warn!(
+            "cache is not sharded while it has keys outside of database 0: MOVE or delete them; `INFO keyspace` counts them"
+        ),
         shards::Notice::Released => tracing::info!("cache released to the mode `manual`"),
         shards::Notice::PublicationsDropped(node) => tracing::warn!(
             member = names.of(node),

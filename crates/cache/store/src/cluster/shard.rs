@@ -495,6 +495,7 @@ impl Store {
             is_on_duty: shard.leading.is_some() || is_online,
             has_refused: matches!(&shard.order.1, Duty::Lead(it) if Some(it.epoch) == shard.refused),
             is_final,
+            has_databases: self.state.other_database().is_some(),
             replicas: online(replication).collect(),
             moved: shard.transfer.as_ref().and_then(Transfer::report),
             switch: self.state.switcher().and_then(Switcher::answer),

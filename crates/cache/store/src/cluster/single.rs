@@ -49,10 +49,15 @@ impl StoreState {
         self.is_sharded() || self.facts.answers_as_cluster
     }
 
-    /// Checks that clients can reach all keys that the store has loaded.
-    pub fn check_databases(&self) -> Result<(), aof::Error> {
+    /// A database with keys that a sharded cache could not reach.
+    pub(super) fn other_database(&self) -> Option<Database> {
         let mut used = self.keyspace.database_sizes().map(|(database, ..)| database);
-        let hidden = used.find(|database| self.is_sharded() && *database != Database::FIRST);
+        used.find(|database| *database != Database::FIRST)
+    }
+
+    /// Checks that clients can reach all keys that the store has loaded. A map stays with one shard instead.
+    pub fn check_databases(&self) -> Result<(), aof::Error> {
+        let hidden = self.bus().and(self.other_database());
         hidden.map_or(Ok(()), |database| Err(aof::Error::OtherDatabase(database)))
     }
 

@@ -195,7 +195,8 @@ impl StoreState {
         } else if switch.is_adoption {
             switcher.check_bus(switch)?;
         } else if let Some(shard) = self.shard() {
-            if self.facts.login && !self.replication.has_login() {
+            let rights = self.replication.user().and_then(|user| self.rights(user));
+            if self.facts.login && !rights.is_some_and(|it| it.allow_reading_all_keys(b"psync")) {
                 return Err(Veto::NoLogin);
             }
             let ip = |store: &StoreName| shard.topology.node(*store).address.ip;

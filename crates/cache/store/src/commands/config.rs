@@ -250,7 +250,9 @@ pub(crate) fn configure(
                     .into(),
             ));
         } else if known[name.as_str()] != value {
-            return Err(failed("it needs a restart: change the settings of Trine"));
+            return Err(failed(
+                "it cannot change at run time: the reference of the cache lists the settings of Trine",
+            ));
         } else {
             continue;
         }

@@ -174,6 +174,7 @@ impl Store {
         }
         let report = Report {
             switch: None,
+            has_databases: false,
             run: self.run,
             order: self.order.0,
             key_state: match self.position() {

@@ -158,6 +158,7 @@ fn journal_event(notice: &shards::Notice, names: &Names) -> Option<(Vec<ShardId>
         }
         shards::Notice::Adopted
         | shards::Notice::Released
+        | shards::Notice::HasDatabases
         | shards::Notice::PublicationsDropped(_) => return None,
     })
 }
@@ -177,6 +178,7 @@ fn journal_cause(notice: &shards::Notice) -> journal::Cause {
         | shards::Notice::Planned(_)
         | shards::Notice::Adopted
         | shards::Notice::Released
+        | shards::Notice::HasDatabases
         | shards::Notice::PublicationsDropped(_) => journal::Cause::Timer,
     }
 }

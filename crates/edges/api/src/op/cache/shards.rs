@@ -153,7 +153,7 @@ fn plan(action: Action, start: impl FnOnce(&Context<'_>) -> Next + Send + 'stati
             "not-auto",
             "there are no shards",
             "no node runs a cache in the mode `auto`",
-            "start nodes with `--cache-cluster auto`; for other modes, see `trine cache slots`",
+            "start nodes with `--cache-cluster auto`; for `manual`, see `trine cache slots` and `trine cache adopt`",
         ))
     })
 }

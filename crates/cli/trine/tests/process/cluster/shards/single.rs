@@ -92,12 +92,25 @@ fn primary_that_is_left_alone_refuses_and_stops_naming_itself() {
 fn rolling_restart_turns_single_into_auto() {
     let mut cluster = started("--cache-cluster single --cache-replicas 1");
     assert_eq!(primary(cluster.stores()[0]).1.ask("mset a 1 b 2").as_deref(), Some("+OK"));
+    assert_eq!(primary(cluster.stores()[0]).1.ask("move b 3").as_deref(), Some(":1"));
     cluster = cluster.with_cache("");
     for node in 0..3 {
         cluster.terminate(node);
         cluster.start(node);
         await_sync(&mut cluster);
     }
+    // A second round gives the planner its time. It must wait for the key in database 3.
+    for node in 0..3 {
+        cluster.terminate(node);
+        cluster.start(node);
+        await_sync(&mut cluster);
+    }
+    assert!((0..3).any(|node| cluster.log(node).contains("keys outside of database 0")));
+    let (_, mut client) = primary(cluster.stores()[0]);
+    assert_eq!(
+        ["select 3", "move b 0"].map(|it| client.ask(it).unwrap_or_default()),
+        ["+OK", ":1"]
+    );
     wait_until("another shard has slots", || {
         json(&cluster, 0, "cache shards")["shards"][1]["slots"][0].is_array()
     });

@@ -63,6 +63,9 @@ func run() error {
 	}
 	failed := 0
 	for _, connection := range connections {
+		if connection.options.IsClusterMode != (os.Getenv("REDIS_MODE") == "auto") {
+			continue
+		}
 		options := connection.options
 		options.Addrs, options.Username = []string{address}, "nacos"
 		failed += report(connection.name, "login", login(options))

@@ -31,6 +31,7 @@ async function main() {
   let failed = 0;
   for (const library of [require("./ioredis.js"), require("./node-redis.js")]) {
     for (const connection of library.connections) {
+      if ((connection === "cluster") !== (process.env.REDIS_MODE === "auto")) continue;
       failed += await report(library, connection, "login", async () => {
         const login = { ...server.login, password: "wrong" };
         await assert.rejects(library.login(connection, { ...server, login }), /WRONGPASS/);

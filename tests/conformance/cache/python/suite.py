@@ -177,6 +177,8 @@ def run(connection, step, *arguments):
 def main():
     failed = 0
     for connection, (connect, options) in CONNECTIONS.items():
+        if (connection == "cluster") != (os.environ["REDIS_MODE"] == "auto"):
+            continue
         failed += run(connection, login, connect, options)
         client = connect("127.0.0.1", PORT, **LOGIN, **options)
         for step in STEPS:

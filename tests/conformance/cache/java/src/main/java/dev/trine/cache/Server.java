@@ -7,6 +7,7 @@ import java.io.IOException;
 final class Server {
     static final String HOST = "127.0.0.1";
     static final int PORT = Integer.parseInt(System.getenv("REDIS_PORT"));
+    static final boolean IS_CLUSTER = "auto".equals(System.getenv("REDIS_MODE"));
     static final String USER = "nacos";
     static final String PASSWORD = System.getenv("REDIS_PASSWORD");
     static final File AUTHORITY = new File(System.getenv("REDIS_CA"));

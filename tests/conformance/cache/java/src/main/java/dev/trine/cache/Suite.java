@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 /** Jedis, Lettuce, Spring Session and Redisson. The contract (environment, steps, output) is in ../README.md. */
 public final class Suite {
     private static final long STEP_SECONDS = 60;
-    private static final List<String> CONNECTIONS = List.of("resp2", "resp3", "tls", "cluster");
+    private static final List<String> CONNECTIONS = Server.IS_CLUSTER ? List.of("cluster") : List.of("resp2", "resp3", "tls");
 
     private final ExecutorService threads = Executors.newCachedThreadPool(task -> {
         Thread thread = new Thread(task);
@@ -36,17 +36,23 @@ public final class Suite {
         Suite suite = new Suite();
         suite.client("jedis " + version(redis.clients.jedis.Jedis.class), JedisClient::new);
         suite.client("lettuce " + version(io.lettuce.core.RedisClient.class), LettuceClient::new);
+        if (!Server.IS_CLUSTER) {
+            suite.libraries();
+        }
+        System.exit(suite.failed ? 1 : 0);
+    }
+
+    private void libraries() throws Exception {
         String spring = "spring-session " + version(org.springframework.session.Session.class);
         try (SpringSession session = new SpringSession()) {
-            suite.step(spring, "resp3", "kept_across_restart", session::keptAcrossRestart);
-            suite.step(spring, "resp3", "expiry_reported", session::expiryReported);
+            step(spring, "resp3", "kept_across_restart", session::keptAcrossRestart);
+            step(spring, "resp3", "expiry_reported", session::expiryReported);
         }
         String redisson = "redisson " + version(org.redisson.Redisson.class);
         try (RedissonLock lock = new RedissonLock()) {
-            suite.step(redisson, "resp3", "lock", lock::lock);
-            suite.step(redisson, "resp3", "lock_expired", lock::lockExpired);
+            step(redisson, "resp3", "lock", lock::lock);
+            step(redisson, "resp3", "lock_expired", lock::lockExpired);
         }
-        System.exit(suite.failed ? 1 : 0);
     }
 
     private void client(String library, Library connect) throws Exception {

@@ -213,12 +213,7 @@ pub(crate) fn configure(
     let mut cluster = state.cluster.as_ref().and_then(Member::current_settings);
     let mut changed = Vec::new();
     for (name, value) in pairs {
-        let failed = |reason: &str| {
-            CommandError::Other(
-                format!("ERR CONFIG SET failed (possibly related to argument '{name}') - {reason}")
-                    .into(),
-            )
-        };
+        let failed = |reason: &str| set_error(&name, reason);
         if name == "notify-keyspace-events" {
             events =
                 Some(EventSelection::parse(value.as_bytes()).ok_or_else(|| {
@@ -273,6 +268,11 @@ pub(crate) fn configure(
         state.keyspace.select_events(events);
     }
     Ok(changed)
+}
+
+fn set_error(name: &str, reason: &str) -> CommandError {
+    let text = format!("ERR CONFIG SET failed (possibly related to argument '{name}') - {reason}");
+    CommandError::Other(text.into())
 }
 
 /// Redis and Valkey settings that hold the user and password of a replica. The replica uses them to log in to its primary.

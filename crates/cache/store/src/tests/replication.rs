@@ -345,7 +345,7 @@ fn keys_of_refused_file_are_never_served() {
     store.clients.open_link();
     let greeting = format!("+PONG\r\n+OK\r\n+OK\r\n+OK\r\n+FULLRESYNC {} 0\r\n", "a".repeat(40));
     store.clients.receive_from_primary(greeting.as_bytes());
-    store.clients.receive_from_primary(b"$100\r\nREDIS0010\x00\x01a\x011\x13\x06events\x00");
+    store.clients.receive_from_primary(b"$100\r\nREDIS0010\x00\x01a\x011\x07\x06events\x00");
     let event = store.clients.take_replication_event();
     let Some(ReplicationEvent::Lost { reason, .. }) = event else { panic!("{event:?}") };
     assert!(reason.contains("events"), "{reason}");

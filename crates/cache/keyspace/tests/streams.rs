@@ -222,10 +222,11 @@ fn small_request_cannot_multiply_an_entry() {
     for read in ["xreadgroup group g c", "xread block 0"] {
         assert!(send(&mut keyspace, &format!("{read} {keys}")).contains("more than 1024 streams"));
     }
-    send(&mut keyspace, &format!("xadd s 99 f {}", "x".repeat(1 << 20)));
-    let reply = send(&mut keyspace, &format!("xclaim s g c 0 {}force", "99 ".repeat(600)));
+    let id = send(&mut keyspace, &format!("xadd s * f {}", "x".repeat(1 << 20)));
+    let reply =
+        send(&mut keyspace, &format!("xclaim s g c 0 {}force", format!("{id} ").repeat(600)));
     assert!(reply.starts_with("-ERR"));
-    assert_eq!(send(&mut keyspace, "xpending s g 99 99 1"), "");
+    assert_eq!(send(&mut keyspace, &format!("xpending s g {id} {id} 1")), "");
 }
 
 #[test]

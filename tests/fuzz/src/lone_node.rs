@@ -101,6 +101,8 @@ impl LoneNode {
                     | Output::QueryClients { .. }
                     | Output::Read { .. }
                     | Output::Notice(_)
+                    | Output::Order(..)
+                    | Output::Published { .. }
                     | Output::NeedSecrets => {}
                 }
             }

@@ -126,6 +126,8 @@ fn cut_holds_back_one_direction_or_both() {
 fn stopped_node_says_goodbye_and_returns_on_its_ports() {
     let dev = Dev::start("");
     for (node, other, content) in [(1, 2, "first"), (2, 1, "second")] {
+        // Gossip ignores the goodbye of a member that a restarted node has not listed yet.
+        dev.wait_state(other, node, "alive");
         wait_until("the goodbye has a link", || dev.member(node, other)["linked"] == true);
         let id = dev.member(other, node)["id"].clone();
         assert_eq!(dev.lab(&format!("stop n{node}"))["nodes"][node - 1]["state"], "stopped");

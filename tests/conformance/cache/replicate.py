@@ -1,6 +1,6 @@
 """Replicates values between the cache and other servers, in both directions: `replicate.py [--quick] SERVER...`, for example `replicate.py redis-server`.
 
-Clients write during the transfer of the keys. Then the connection breaks, and at last the two servers exchange their roles. After each step, all
+Clients write during the transfer of the keys. Then the connection breaks, and at last the two servers exchange their roles, by hand and back with `FAILOVER`. After each step, all
 keys, values and expiry times must be equal. The clock of the other server is an hour behind in one run, and an hour ahead in another one,
 which needs the package libfaketime. `--quick` leaves out the first run. TRINE_BIN is the server's binary. `python/run --prepare` installs the client library into python/.venv.
 """
@@ -116,6 +116,10 @@ def replicate(primary, replica):
     replica.set("text", "after the promotion")
     follow(primary, replica)
     results.append(compare(replica, primary))
+    replica.set("text", "before the failover")
+    replica.execute_command("FAILOVER")
+    wait_until("failover", lambda: replica.info("replication").get("master_link_status") == "up")
+    results.append(compare(primary, replica))
     return results, primary.info("stats")["sync_full"] + replica.info("stats")["sync_full"]
 
 

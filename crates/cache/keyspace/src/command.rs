@@ -146,6 +146,24 @@ impl Command {
         keys
     }
 
+    /// For each key of [`Self::keys_in`], the flags that Redis shows, separated by commas.
+    #[must_use]
+    pub fn key_flags(&self, args: Arguments<'_>) -> Vec<&'static str> {
+        let mut flags = Vec::new();
+        for spec in &self.key_specs {
+            let mut keys = Vec::new();
+            spec.collect(args, &mut keys);
+            flags.resize(flags.len() + keys.len(), spec.flags);
+        }
+        // Only `SORT` has a key without a specification that differs from its others.
+        let further = self.key_specs.first().filter(|_| self.name != "sort");
+        flags.resize(self.keys_in(args).len(), further.map_or("OW,update", |spec| spec.flags));
+        if let Some(usage) = key_specs::narrower_use(self.name, args) {
+            flags.fill(if usage.writes { "OW,update" } else { "RO,access" });
+        }
+        flags
+    }
+
     /// Whether the command accepts this number of arguments, including the name.
     #[must_use]
     pub fn accepts(&self, arguments: usize) -> bool {

@@ -73,6 +73,18 @@ impl CommandError {
         Self::no_right("channels", channel)
     }
 
+    /// Reads an encoded `NOPERM` reply: whether it denies a `command`, a `key` or a `channel`, and which one.
+    #[must_use]
+    #[inline]
+    pub fn denied_object(reply: &[u8]) -> Option<(&'static str, &[u8])> {
+        let text = reply.strip_prefix(b"-NOPERM ")?;
+        // A script that fails appends its position. Its call has already been seen.
+        let text = text.strip_suffix(b"'\r\n").or_else(|| text.strip_suffix(b"' command\r\n"))?;
+        let (before, object) = text.split_at(text.iter().position(|it| *it == b'\'')? + 1);
+        let is_named = |kind: &&str| before.ends_with(format!(" {kind}s such as '").as_bytes());
+        Some((["key", "channel"].into_iter().find(is_named).unwrap_or("command"), object))
+    }
+
     fn no_right(what: &str, name: &[u8]) -> Self {
         let name = String::from_utf8_lossy(&name[..name.len().min(128)]);
         Self::Other(format!("NOPERM No permissions to access {what} such as '{name}'").into())

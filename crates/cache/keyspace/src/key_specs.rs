@@ -13,6 +13,7 @@ use std::ops::Range;
 /// A key specification: positions of keys, and how the command uses these keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct KeySpec {
+    pub flags: &'static str,
     usage: Use,
     begin: Begin,
     find: Find,
@@ -36,8 +37,9 @@ impl KeySpec {
     /// Returns `None` if the positions of the keys cannot be derived from the arguments.
     pub fn parse(text: &'static str) -> Option<Self> {
         let (flags, rest) = text.split_once(':')?;
-        let flags: Vec<&str> = flags.split(',').collect();
-        let has = |flag: &str| flags.contains(&flag);
+        // These two describe the specification, not a key.
+        let flags = flags.trim_end_matches(",variable_flags").trim_end_matches(",incomplete");
+        let has = |flag: &str| flags.split(',').any(|it| it == flag);
         let usage =
             Use { reads: has("access"), writes: has("update") || has("insert") || has("delete") };
         let at = rest.find("..").or_else(|| rest.find('#'))?;
@@ -57,7 +59,7 @@ impl KeySpec {
         } else {
             Find::Range { last: first, step: second as usize, limit: third as usize }
         };
-        Some(Self { usage, begin, find })
+        Some(Self { flags, usage, begin, find })
     }
 
     /// Finds the keys in `args`, and appends their positions to `keys`.

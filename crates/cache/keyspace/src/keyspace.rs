@@ -224,6 +224,7 @@ impl Keyspace {
         let mut call =
             Call { keyspace: self, args, at, reply, caller, name: command.name, wait: None };
         let result = call.run(command);
+        let is_ok = result.is_ok();
         if let Err(error) = result.and(call.reply.finish()) {
             call.reply.clear();
             call.reply.error(&error);
@@ -232,6 +233,8 @@ impl Keyspace {
         self.limit_trash();
         if command.is_write {
             self.usage.lookups = lookups;
+        } else if self.observers.events.includes(Class::Miss) && is_ok {
+            self.publish_misses(command, args);
         }
         if self.changes == changes {
             self.effects.discard();
@@ -248,6 +251,16 @@ impl Keyspace {
         }
         output.extend_from_slice(&wait.timeout_reply);
         None
+    }
+
+    #[cold]
+    fn publish_misses(&mut self, command: &Command, args: Arguments<'_>) {
+        for (number, _) in command.keys_in(args) {
+            let key = &args[number];
+            if self.peek(self.locate(key), key).is_none() {
+                self.observers.publish(&mut self.pubsub, Class::Miss, "keymiss", key);
+            }
+        }
     }
 
     /// Frees the trash at once if new values need its memory. Commands can remove values much faster than turns free them.

@@ -34,6 +34,8 @@ pub(crate) enum Class {
     Stream = 1024,
     /// `n`: a key was created.
     New = 2048,
+    /// `m`: a command has tried to read a missing key.
+    Miss = 4096,
 }
 
 /// The setting `notify-keyspace-events`. It selects the key events to publish and the channels to publish them on.
@@ -47,8 +49,9 @@ pub struct EventSelection {
     pub(crate) classes: u16,
 }
 
-/// Each event class with its letter in `notify-keyspace-events` and its bit. The letter `A` selects all classes except `n`.
-const LETTERS: [(u8, u16); 10] = [
+/// Each event class with its letter in `notify-keyspace-events` and its bit. The letter `A` selects all classes except `n` and `m`.
+/// `d` selects the events of modules, so it has no effect.
+const LETTERS: [(u8, u16); 12] = [
     (b'g', 1),
     (b'$', 2),
     (b'l', 4),
@@ -58,9 +61,11 @@ const LETTERS: [(u8, u16); 10] = [
     (b'x', 64),
     (b'e', 128),
     (b't', 1024),
+    (b'd', 512),
     (b'n', 2048),
+    (b'm', 4096),
 ];
-const ALL: u16 = 0b100_1111_1111;
+const ALL: u16 = 0b110_1111_1111;
 
 impl EventSelection {
     /// Parses a value of `notify-keyspace-events`. Returns `None` for an unknown letter.
@@ -78,17 +83,21 @@ impl EventSelection {
         Some(selection)
     }
 
+    pub(crate) fn includes(&self, class: Class) -> bool {
+        self.classes & class as u16 != 0
+    }
+
     /// Formats the selection as a value of `notify-keyspace-events`.
     #[must_use]
     pub fn text(&self) -> String {
         let all = self.classes & ALL == ALL;
         let mut text = String::from(if all { "A" } else { "" });
         let shown = if all { self.classes & !ALL } else { self.classes };
-        text.extend(
-            LETTERS.iter().filter(|(_, bit)| shown & bit != 0).map(|(letter, _)| *letter as char),
-        );
+        let letters = LETTERS.iter().filter(|(_, bit)| shown & bit != 0);
+        text.extend(letters.map(|(letter, _)| *letter as char).filter(|letter| *letter != 'm'));
         text.extend(self.by_key.then_some('K'));
         text.extend(self.by_event.then_some('E'));
+        text.extend(self.includes(Class::Miss).then_some('m'));
         text
     }
 }
@@ -180,7 +189,7 @@ impl Observers {
 
     /// Publishes an event, if it is selected.
     pub fn publish(&mut self, pubsub: &mut PubSub, class: Class, event: &str, key: &[u8]) {
-        if self.events.classes & class as u16 == 0 {
+        if !self.events.includes(class) {
             return;
         }
         if self.events.by_key {

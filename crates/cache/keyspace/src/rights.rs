@@ -21,7 +21,9 @@ use std::sync::Arc;
 ///
 /// `MONITOR` shows the data of all users. The `ACL` commands read or change accounts. The other commands can make the store connect to a new primary. The store
 /// would send that primary the password of the replication account (setting `primary_user`).
-const ADMINISTRATOR_COMMANDS: [&str; 11] = [
+const ADMINISTRATOR_COMMANDS: [&str; 13] = [
+    "failover",
+    "acl|log",
     "monitor",
     "acl|deluser",
     "acl|dryrun",

@@ -5,6 +5,7 @@ mod client;
 mod cluster;
 mod command;
 mod config;
+mod failover;
 pub(crate) mod hello;
 mod info;
 mod login;
@@ -20,6 +21,7 @@ mod state;
 mod tracking;
 pub(crate) mod transaction;
 
+pub(crate) use acl::{Denials, Origin};
 pub(crate) use config::{Overrides, configure};
 
 use crate::{session::Session, state::StoreState};
@@ -57,12 +59,13 @@ impl Context<'_, '_> {
     }
 }
 
-const FAMILIES: [&[(&str, Handler)]; 18] = [
+const FAMILIES: [&[(&str, Handler)]; 19] = [
     acl::COMMANDS,
     client::COMMANDS,
     cluster::COMMANDS,
     command::COMMANDS,
     config::COMMANDS,
+    failover::COMMANDS,
     hello::COMMANDS,
     info::COMMANDS,
     login::COMMANDS,

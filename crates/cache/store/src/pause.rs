@@ -36,6 +36,8 @@ pub(crate) enum PauseSource {
     Client,
     /// A manual failover in the cluster, during which the primary pauses writes.
     Failover,
+    /// The command `FAILOVER`.
+    Handover,
     /// A primary waits for its lease, or a former primary for its successor.
     Lease,
     /// A running `MIGRATE`, which pauses writes until the target store has the keys.

@@ -16,11 +16,13 @@
 mod backlog;
 mod durable;
 mod guards;
+mod handover;
 mod link;
 mod replicas;
 mod transfer;
 
 pub(crate) use durable::{DiskWait, LogProgress};
+pub(crate) use handover::Handover;
 pub use link::LinkRequest;
 pub(crate) use link::Upstream;
 pub(crate) use replicas::{FullSync, Replica, ReplicaState, ReplicaWait};
@@ -132,6 +134,7 @@ pub(crate) struct Replication {
     /// Whether `SELECT 0` must precede the next command in the stream. Replicas expect a `SELECT` after the RDB file.
     needs_select: bool,
     pub guards: Guards,
+    pub handover: Option<Handover>,
     /// Role change that a `REPLICAOF` in the running transaction has requested. It takes effect when the transaction ends. The
     /// inner value is the new primary, or `None` for `REPLICAOF NO ONE`.
     pub role_after_exec: Option<Option<(String, u16)>>,
@@ -175,6 +178,7 @@ impl Replication {
             ping_interval: PING_INTERVAL,
             needs_select: false,
             guards: Guards::default(),
+            handover: None,
             role_after_exec: None,
             wants_offsets: false,
             asked_offset: None,
@@ -456,6 +460,7 @@ impl Store {
 
     /// Does the periodic work of the replication. Called at the beginning of each turn.
     pub(crate) fn begin_replication_turn(&mut self, now: Instant) {
+        self.state.check_handover();
         if self.state.replication.link.is_some() {
             self.check_link(now);
         }
@@ -475,6 +480,6 @@ impl Store {
         let wait = replication.waits.iter().filter_map(|wait| wait.until).min();
         let link = replication.link.as_ref().and_then(Link::deadline);
         let offsets = replication.has_offsets.then_some(self.state.now.instant);
-        [ping, wait, link, offsets].into_iter().flatten().min()
+        [ping, wait, link, offsets, self.state.handover_deadline()].into_iter().flatten().min()
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::{
     accounts::DEFAULT_USER,
-    commands::{self, Context},
+    commands::{self, Context, Origin},
     input::Unhandled,
     scripts::continue_script,
     state::StoreState,
@@ -99,6 +99,8 @@ pub(crate) struct Session {
     pub caller: Caller,
     /// `None` until the client has logged in.
     pub user: Option<Arc<str>>,
+    /// The user of the latest attempt to log in, cut short, for `ACL LOG`.
+    pub login_name: Box<str>,
     /// Time at which the connection is closed if the client has not logged in.
     pub login_due: Instant,
     pub address: Arc<str>,
@@ -150,6 +152,7 @@ impl Session {
             library: Default::default(),
             connected: now,
             last_active: now,
+            login_name: Box::default(),
             last_command: "NULL",
             unhandled: None,
             waits: None,
@@ -236,6 +239,7 @@ impl Session {
             }
             state.timing.observe(command, args.len(), &output[start..]);
             state.errors.observe(&output[start..]);
+            state.observe_denial(self, Origin::Client, &output[start..]);
             return state.keyspace.serve_waiting();
         }
         if let Err(error) = self.dispatch(args, at, state, output) {
@@ -243,6 +247,8 @@ impl Session {
             Reply::new(output, self.protocol()).error(&error);
         }
         state.errors.observe(&output[start..]);
+        let origin = if self.transaction.is_some() { Origin::Transaction } else { Origin::Client };
+        state.observe_denial(self, origin, &output[start..]);
         if state.scripts.running.is_none() {
             // A blocked command has no reply yet. `CLIENT REPLY` is applied later, when that reply
             // is written.

@@ -3,7 +3,7 @@
 use crate::{
     accounts::AccountRequest,
     cluster::Member,
-    commands::Overrides,
+    commands::{Denials, Overrides},
     config_file::Config,
     error_counts::ErrorCounts,
     migration::{Migration, MigrationRequest, MigrationResult},
@@ -17,7 +17,7 @@ use crate::{
     tracking::Tracking,
     trends::Trends,
 };
-use base::{Budget, Duration, Instant, Now};
+use base::{Budget, Duration, Instant, Now, Rng};
 use keyspace::{
     ClientId, CommandError, Dialect, Keyspace, Rights, SnapshotWriter,
     command::{Command, Flag},
@@ -110,6 +110,9 @@ pub(crate) struct StoreState {
     /// Asks the operating system for the usage of resources. In simulations, it returns zeros.
     pub read_usage: Rc<dyn Fn() -> ResourceUsage>,
     pub errors: ErrorCounts,
+    pub denials: Denials,
+    /// Source of `ACL GENPASS`. No other reply reveals its numbers.
+    pub passwords: Rng,
     /// Values from `CONFIG SET` for the Redis settings that Trine accepts but ignores.
     pub overrides: Overrides,
     pub config: Config,
@@ -148,9 +151,12 @@ pub(crate) struct StoreState {
 }
 
 impl StoreState {
-    pub fn new(keyspace: Keyspace, facts: Facts, now: Now, seed: u64) -> Self {
+    pub fn new(facts: Facts, now: Now, mut rng: Rng) -> Self {
+        let seed = rng.next_u64();
         Self {
-            keyspace,
+            passwords: rng.fork(),
+            keyspace: Keyspace::new(now, rng),
+            denials: Denials::default(),
             facts,
             cluster: None,
             access: None,

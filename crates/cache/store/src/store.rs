@@ -13,7 +13,7 @@ use crate::{
 };
 use base::{Budget, Duration, Instant, Now, Reservation, Rng};
 use edge::CacheStatus;
-use keyspace::{ClientId, EvictionPolicy, Keyspace, Reply, Rights, SMALL_REPLY_BYTES_MAX};
+use keyspace::{ClientId, EvictionPolicy, Reply, Rights, SMALL_REPLY_BYTES_MAX};
 use std::{
     collections::{BTreeSet, VecDeque},
     mem,
@@ -45,10 +45,9 @@ pub(crate) struct Store {
 impl Store {
     /// Creates an empty store without connections.
     #[must_use]
-    pub fn new(now: Now, mut rng: Rng, facts: Facts) -> Self {
-        let seed = rng.next_u64();
+    pub fn new(now: Now, rng: Rng, facts: Facts) -> Self {
         Self {
-            state: StoreState::new(Keyspace::new(now, rng), facts, now, seed),
+            state: StoreState::new(facts, now, rng),
             last_client: 0,
             scratch: Scratch::default(),
             output: Vec::new(),

@@ -1,6 +1,7 @@
 //! Tests of whole stores.
 
 mod cluster;
+mod failover;
 mod host;
 mod limits;
 mod logins;

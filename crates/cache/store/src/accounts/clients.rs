@@ -79,7 +79,7 @@ impl Session {
     fn end_account_request(
         &mut self,
         answer: AccountReply,
-        state: &StoreState,
+        state: &mut StoreState,
         output: &mut Vec<u8>,
     ) {
         let waits = self.waits.take();
@@ -87,6 +87,7 @@ impl Session {
         match (answer, waits) {
             (AccountReply::Right { user, revision }, waits) => {
                 let Some(rights) = rights_at_login(state, &user, revision) else {
+                    state.record_failed_login(self);
                     return reply.error(&WRONG_PASSWORD);
                 };
                 if !self.may_continue_with(&rights) {
@@ -100,7 +101,10 @@ impl Session {
                     reply.ok();
                 }
             }
-            (AccountReply::Wrong, _) => reply.error(&WRONG_PASSWORD),
+            (AccountReply::Wrong, _) => {
+                state.record_failed_login(self);
+                reply.error(&WRONG_PASSWORD);
+            }
             (AccountReply::Changed { users, .. }, Some(Waits::RemoveUsers)) => {
                 reply.integer(users as i64)
             }

@@ -5,7 +5,7 @@ use crate::{
     pause::{Pause, PauseSource},
     session::{Replies, Session, Waits},
 };
-use base::Duration;
+use base::{Duration, Now};
 use keyspace::{ClientId, CommandError, Protocol, Subscription};
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
@@ -97,7 +97,7 @@ fn set_info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let line = describe(context.session, context);
+    let line = describe(context.session, context.state.now);
     context.reply.bulk(line.as_bytes());
     Ok(())
 }
@@ -119,7 +119,7 @@ fn list(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     }
     let mut lines: Vec<(ClientId, String)> = Vec::new();
     for session in others(context).chain([&*context.session]).filter(|session| wanted(session)) {
-        lines.push((session.caller.client, describe(session, context)));
+        lines.push((session.caller.client, describe(session, context.state.now)));
     }
     lines.sort_unstable();
     let text: String = lines.into_iter().map(|(_, line)| line).collect();
@@ -150,9 +150,8 @@ fn type_of(session: &Session) -> &'static str {
 }
 
 /// Formats the line of `CLIENT LIST` for a connection. Redis fields that have no meaning in Trine are left out.
-fn describe(session: &Session, context: &Context<'_, '_>) -> String {
-    let now = context.state.now;
-    let seconds = |since: base::Now| now.instant.since(since.instant).as_secs();
+pub(super) fn describe(session: &Session, now: Now) -> String {
+    let seconds = |since: Now| now.instant.since(since.instant).as_secs();
     let count = |of| session.subscriptions.of(of).len();
     let queued =
         session.transaction.as_ref().map_or(-1, |transaction| transaction.commands.len() as i64);

@@ -13,6 +13,11 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("command|list", list),
     ("command|docs", docs),
     ("command|getkeys", get_keys),
+    ("command|getkeysandflags", get_keys),
+    ("lolwut", |context| {
+        context.reply.verbatim(&format!("Redis ver. {}\n", context.state.facts.redis_version));
+        Ok(())
+    }),
 ];
 
 /// All supported commands, without their subcommands.
@@ -117,7 +122,7 @@ fn docs(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `COMMAND GETKEYS NAME ARGUMENT...`
+/// `COMMAND GETKEYS|GETKEYSANDFLAGS NAME ARGUMENT...`
 fn get_keys(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let args: Vec<&[u8]> = context.args.iter_from(2).collect();
     let owned: keyspace::OwnedArguments = args.into_iter().collect();
@@ -132,6 +137,15 @@ fn get_keys(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         return Err(CommandError::from("ERR The command has no key arguments"));
     }
     context.reply.array(keys.len());
-    keys.iter().for_each(|(number, _)| context.reply.bulk(&args[*number]));
+    let flags = context.is_word(1, "getkeysandflags").then(|| command.key_flags(args));
+    for (at, (number, _)) in keys.iter().enumerate() {
+        if let Some(flags) = &flags {
+            context.reply.array(2);
+            context.reply.bulk(&args[*number]);
+            words(&mut context.reply, &flags[at].split(',').collect::<Vec<_>>(), "");
+        } else {
+            context.reply.bulk(&args[*number]);
+        }
+    }
     Ok(())
 }

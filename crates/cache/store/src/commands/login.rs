@@ -29,6 +29,7 @@ pub(super) fn begin(
     password: String,
     waits: Waits,
 ) -> Result<(), CommandError> {
+    context.session.login_name = super::shown(user.as_bytes()).into();
     send_to_node(context, AccountOperation::Login { user, password: Password(password) }, waits)
 }
 

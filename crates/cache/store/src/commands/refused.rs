@@ -1,4 +1,4 @@
-//! Commands of Redis 7.0 that the cache refuses, with the reason and what to use instead.
+//! Commands of Redis 7.2 that the cache refuses, with the reason and what to use instead.
 
 use keyspace::{CommandError, command::Command};
 
@@ -11,14 +11,13 @@ const REASONS: &[(&[&str], &str)] = &[
     (&["function", "fcall", "fcall_ro"], "functions are not supported"),
     (&["scripting"], "scripts cannot be debugged"),
     (&["module"], "modules are not supported"),
-    (&["acl"], "it is not supported: `ACL HELP` lists the supported subcommands"),
-    (&["command|getkeysandflags"], "use `COMMAND GETKEYS`"),
-    (&["failover"], "it is not available yet: use `REPLICAOF`"),
-    (&["shutdown", "debug", "lolwut", "pfdebug", "pfselftest"], "it is not supported"),
+    (&["acl|load"], "users are replicated, and have no file"),
+    (&["shutdown"], "a store ends with its node"),
+    (&["debug", "pfdebug", "pfselftest"], "it is not supported"),
     (
         &[
-            "client", "command", "config", "latency", "memory", "object", "pubsub", "sentinel",
-            "slowlog", "xgroup", "xinfo",
+            "acl", "client", "command", "config", "latency", "memory", "object", "pubsub",
+            "sentinel", "slowlog", "xgroup", "xinfo",
         ],
         "it needs a subcommand",
     ),

@@ -157,6 +157,9 @@ fn copy(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// `PSYNC ID OFFSET` continues the replication stream at the offset if possible. Otherwise, it starts a full synchronisation.
 fn synchronise(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let next = context.integer(2)?;
+    if context.is_word(3, "failover") {
+        super::failover::promote(context)?;
+    }
     begin_sync(context)?;
     report_login(context);
     let replication = &mut context.state.replication;
@@ -199,16 +202,25 @@ fn report_login(context: &mut Context<'_, '_>) {
     }
 }
 
-/// `REPLICAOF HOST PORT` or `REPLICAOF NO ONE`
-fn follow(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+/// Refuses the command `name` if a cluster assigns the roles.
+pub(super) fn check_role_change(context: &Context<'_, '_>, name: &str) -> Result<(), CommandError> {
     if context.state.is_sharded() {
-        return Err("ERR REPLICAOF not allowed in cluster mode.".into());
+        return Err(CommandError::Other(format!("ERR {name} not allowed in cluster mode.").into()));
     }
     if context.state.cluster.is_some() {
         return Err(
             "ERR Trine assigns the roles of a cache with replicas: use `trine cache failover`"
                 .into(),
         );
+    }
+    Ok(())
+}
+
+/// `REPLICAOF HOST PORT` or `REPLICAOF NO ONE`
+fn follow(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    check_role_change(context, "REPLICAOF")?;
+    if context.state.replication.handover.is_some() {
+        return Err("ERR REPLICAOF not allowed while failing over.".into());
     }
     let primary = if context.is_word(1, "no") && context.is_word(2, "one") {
         None
@@ -350,7 +362,7 @@ pub(super) fn info(context: &Context<'_, '_>) -> Vec<(&'static str, String)> {
     };
     let backlog = &replication.backlog;
     fields.extend([
-        ("master_failover_state", "no-failover".to_owned()),
+        ("master_failover_state", context.state.handover_state().to_owned()),
         ("master_replid", replication.id.clone()),
         ("master_replid2", former),
         ("master_repl_offset", offset),

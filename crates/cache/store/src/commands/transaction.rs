@@ -95,6 +95,7 @@ fn continue_exec(session: &mut Session, state: &mut StoreState, output: &mut Vec
             Reply::new(output, session.protocol()).error(&CommandError::ReplyLost);
         }
         state.errors.observe(&output[start..]);
+        state.observe_denial(session, super::Origin::Transaction, &output[start..]);
     }
     session.caller.may_wait = true;
     if state.scripts.running.is_none() {

@@ -235,17 +235,19 @@ pub(super) struct Failure {
     pub is_unsupported: bool,
     /// Whether this store has refused a command from the primary's replication stream.
     is_refusal: bool,
+    /// Whether the primary has answered `PSYNC` with an error.
+    denies_sync: bool,
 }
 
 impl<T: Into<String>> From<T> for Failure {
     fn from(reason: T) -> Self {
-        Self { reason: reason.into(), is_unsupported: false, is_refusal: false }
+        Self { reason: reason.into(), is_unsupported: false, is_refusal: false, denies_sync: false }
     }
 }
 
 impl Failure {
     pub fn unsupported(error: &dyn std::fmt::Display) -> Self {
-        Self { reason: error.to_string(), is_unsupported: true, is_refusal: false }
+        Self { is_unsupported: true, ..error.to_string().into() }
     }
 }
 
@@ -312,6 +314,7 @@ impl Store {
         }
         self.state.lose_source();
         self.fail_link(reason.into());
+        self.deliver();
     }
 
     /// Handles bytes from the primary.
@@ -367,6 +370,7 @@ impl Store {
                 ReplicationEvent::Lost { primary, reason }
             });
         }
+        self.state.fail_handover(failure.denies_sync);
     }
 
     /// Does the timed work of the link: reconnects, reports the offset to the primary, or closes the connection after
@@ -452,7 +456,12 @@ impl StoreState {
             let next = (self.replication.backlog.end + 1).to_string();
             let known = (self.replication.id.as_bytes(), next.as_bytes());
             let (id, next) = if link.can_continue { known } else { (&b"?"[..], &b"-1"[..]) };
-            link.ask(&[b"PSYNC", id, next]);
+            if let Some(handover) = &mut self.replication.handover {
+                handover.promotions += 1;
+                link.ask(&[b"PSYNC", id, next, b"FAILOVER"]);
+            } else {
+                link.ask(&[b"PSYNC", id, next]);
+            }
         }
         Ok(())
     }
@@ -484,8 +493,12 @@ impl StoreState {
                 link.last_failure.clear();
                 self.replication.events.push_back(event);
             }
-            _ => return Err(format!("it cannot send its keys now: {line}").into()),
+            _ => {
+                let reason = format!("it cannot send its keys now: {line}");
+                return Err(Failure { denies_sync: true, ..reason.into() });
+            }
         }
+        self.end_handover();
         Ok(())
     }
 

@@ -355,6 +355,7 @@ impl Store {
             self.broadcast(&[client], &stream);
         }
         self.end_waits(now);
+        self.state.check_handover();
     }
 }
 

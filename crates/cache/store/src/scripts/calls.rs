@@ -97,6 +97,7 @@ fn call(
     }
     session.caller = caller;
     state.errors.observe_script_call(&output);
+    state.observe_denial(session, commands::Origin::Script, &output);
     output
 }
 

@@ -197,3 +197,28 @@ fn scripts_of_one_user_do_not_displace_those_of_another() {
     }
     assert_eq!(store.ask(bob, "evalsha e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0"), ":1 ");
 }
+
+#[test]
+fn denials_are_logged_for_administrators() {
+    let mut store = TestStore::new();
+    let ann = store.log_in("ann");
+    for line in ["get x", "get x", "eval 'redis.call(\"get\", \"y\")' 0", "acl log", "auth eve 1"] {
+        store.ask(ann, line);
+    }
+    store.clients.end_account_request(ann, AccountReply::Wrong);
+    store.clients.state.facts.login = false;
+    let operator = store.clients.connect("127.0.0.1:1", "");
+    let log = store.ask(operator, "acl log");
+    let words: Vec<&str> = log.split(' ').filter(|word| !word.starts_with('$')).collect();
+    let entries = words.split(|word| *word == "*20").skip(1).map(|entry| entry[..10].join(" "));
+    assert_eq!(
+        entries.collect::<Vec<_>>(),
+        [
+            "count :1 reason auth context toplevel object AUTH username eve",
+            "count :1 reason command context toplevel object acl|log username ann",
+            "count :1 reason key context lua object y username ann",
+            "count :2 reason key context toplevel object x username ann",
+        ]
+    );
+    assert_eq!(store.ask(operator, "acl log reset\r\nacl log"), "+OK *0 ");
+}

@@ -37,6 +37,21 @@ pub(super) fn categories(context: &mut Context<'_, '_>) -> Result<(), CommandErr
     Ok(())
 }
 
+/// `ACL GENPASS [BITS]`
+pub(super) fn new_password(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    let bits = match context.args.len() {
+        2 => 256,
+        3 => context.integer(2)?,
+        _ => return Err(CommandError::Arity("acl|genpass")),
+    };
+    if !(1..=4096).contains(&bits) {
+        return Err("ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to 4096".into());
+    }
+    let digit = |_| b"0123456789abcdef"[context.state.passwords.below(16) as usize];
+    context.reply.bulk(&(0..bits).step_by(4).map(digit).collect::<Vec<u8>>());
+    Ok(())
+}
+
 /// `ACL USERS`
 pub(super) fn users(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let view = read_accounts(context)?;

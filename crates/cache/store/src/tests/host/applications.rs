@@ -147,3 +147,31 @@ fn zrank_adds_the_score() {
     let replies = ask(&mut Machine::new(Setup::default()), commands);
     assert_eq!(replies, ":2 *2 :1 $3 1.5 *-1 -ERR syntax error");
 }
+
+/// The expected replies are those of Redis.
+#[test]
+fn key_flags_follow_the_options() {
+    let mut machine = Machine::new(Setup::default());
+    for (command, expected) in [
+        ("set a 1", "*1 *2 $1 a *2 +OW +update"),
+        ("set a 1 get", "*1 *2 $1 a *3 +RW +access +update"),
+        ("sort a store b", "*2 *2 $1 a *2 +RO +access *2 $1 b *2 +OW +update"),
+    ] {
+        assert_eq!(ask(&mut machine, &format!("command getkeysandflags {command}")), expected);
+    }
+}
+
+#[test]
+fn only_reads_of_missing_keys_are_misses() {
+    let mut machine = Machine::new(Setup::default());
+    let commands = "config set notify-keyspace-events Em; hello 3; subscribe __keyevent@0__:keymiss; incr a; mget a b";
+    let replies = ask(&mut machine, commands);
+    assert!(replies.ends_with("keymiss $1 b") && !replies.contains("keymiss $1 a"), "{replies}");
+}
+
+#[test]
+fn generated_passwords_differ() {
+    let mut machine = Machine::new(Setup::default());
+    assert_ne!(ask(&mut machine, "acl genpass"), ask(&mut machine, "acl genpass"));
+    assert!(ask(&mut machine, "acl genpass 5").starts_with("$2 "));
+}

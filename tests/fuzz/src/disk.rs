@@ -19,12 +19,12 @@ impl ModelDisk {
     pub fn run(&mut self, job: QueuedJob) -> Option<DiskDone> {
         match job {
             QueuedJob::Node(node::DiskJob::Persist { id, write }) => {
-                self.writes.push(write);
+                self.writes.push(write.into_value());
                 Some(DiskDone::Persisted(id))
             }
             QueuedJob::Node(node::DiskJob::Tables { applied, rows }) => {
                 self.applied = applied;
-                for Row { table, key, value } in rows {
+                for Row { table, key, value } in rows.into_iter().map(base::Deferred::into_value) {
                     match value {
                         Some(value) => self.tables.insert((table, key), value),
                         None => self.tables.remove(&(table, key)),
@@ -37,8 +37,9 @@ impl ModelDisk {
             }
             QueuedJob::Node(node::DiskJob::Load { id, table, from, until, limit }) => {
                 let found = self.tables.range((table, until)..=(table, from)).rev().take(limit);
-                let rows = found.map(|((_, key), value)| (key.clone(), value.clone())).collect();
-                Some(DiskDone::Loaded { id, rows: Ok(rows) })
+                let rows: Vec<_> =
+                    found.map(|((_, key), value)| (key.clone(), value.clone())).collect();
+                Some(DiskDone::Loaded { id, rows: config::decode_history(&rows) })
             }
             // There are no rows to restore, because all data of the first start is still in the log.
             QueuedJob::Node(node::DiskJob::Restore { .. }) => {

@@ -21,7 +21,7 @@ pub fn play_engine(engine: Engine, data: &[u8]) {
                     settle(&mut node, now, &mut disk);
                 }
             }
-            1 => node.step(now, Input::Propose { id: ProposalId(1), data: bytes.to_vec() }),
+            1 => node.step(now, Input::Propose { id: ProposalId(1), data: bytes.to_vec().into() }),
             from @ (2 | 3) => {
                 let Ok(message) = Message::decode(&encoded) else { continue };
                 assert_eq!(Message::decode(&message.encode()).as_ref(), Ok(&message));
@@ -49,7 +49,7 @@ pub fn play_engine(engine: Engine, data: &[u8]) {
 fn settle(node: &mut Consensus, now: Now, disk: &mut RecoveredLog) {
     while let Some(output) = node.poll() {
         if let Output::Persist { id, write } = output {
-            testkit::write_log(disk, write);
+            testkit::write_log(disk, write.into_value());
             node.step(now, Input::Persisted(id));
         }
     }

@@ -90,6 +90,7 @@ impl LoneNode {
                         }
                     }
                     Output::Reply { reply, .. } => replies.push(reply),
+                    Output::Encode(write) => inputs.insert(0, write.encode(&|_| None)),
                     Output::Halt(_) => self.halted = true,
                     Output::Publish(_)
                     | Output::Notify { .. }
@@ -114,7 +115,7 @@ impl LoneNode {
     fn disk(&mut self, job: DiskJob) -> Option<Input> {
         match job {
             DiskJob::Persist { id, write } => {
-                self.writes.push(write);
+                self.writes.push(write.into_value());
                 Some(Input::Persisted(id))
             }
             DiskJob::Tables { applied, rows: _ } => {
@@ -130,7 +131,7 @@ impl LoneNode {
                 let mut rows: Vec<_> = found.collect();
                 rows.sort_by(|a, b| b.cmp(a));
                 rows.truncate(limit);
-                Some(Input::Loaded { id, rows: Ok(rows) })
+                Some(Input::Loaded { id, rows: config::decode_history(&rows) })
             }
             DiskJob::Identity(_) => Some(Input::IdentityKept),
             DiskJob::Restore { .. }

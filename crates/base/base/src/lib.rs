@@ -10,6 +10,7 @@ extern crate alloc;
 extern crate std;
 
 mod budget;
+mod deferred;
 mod engine;
 mod freshness;
 mod hybrid_clock;
@@ -28,6 +29,7 @@ mod time;
 
 pub use budget::{Budget, Reservation};
 pub use core::time::Duration;
+pub use deferred::Deferred;
 pub use engine::Engine;
 pub use freshness::{BOUND_MAX, Consistency, Demand, Freshness, READ_BUDGET_MAX, Unconfirmed};
 pub use hybrid_clock::{CLOCK_SKEW_MAX, HybridClock, HybridTime};

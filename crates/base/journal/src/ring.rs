@@ -4,6 +4,9 @@ use crate::{Cause, Event, EventId, Kind, Subject};
 use alloc::{collections::VecDeque, vec::Vec};
 use base::{HybridClock, HybridTime, NodeId, Now};
 
+/// Maximum size of the ring that is allocated at the start.
+const RESERVED_BYTES_MAX: usize = 64 << 20;
+
 /// Estimated size of an event in bytes, without its texts.
 const EVENT_BYTES: usize = 160;
 
@@ -24,7 +27,10 @@ impl Journal {
     /// Creates an empty journal of `node` with a limit of about `bytes_max` bytes.
     #[must_use]
     pub fn new(node: NodeId, bytes_max: usize) -> Self {
-        let (events, complete_since) = (VecDeque::new(), HybridTime(0));
+        // Growing would copy all events within one step. Untouched pages need no memory.
+        let events =
+            VecDeque::with_capacity(bytes_max.min(RESERVED_BYTES_MAX) / size_of::<Event>() + 1);
+        let complete_since = HybridTime(0);
         Self { node, events, bytes: 0, bytes_max, dropped: 0, complete_since }
     }
 

@@ -249,7 +249,7 @@ impl From<&naming::Instance> for Instance {
             healthy: instance.healthy,
             enabled: instance.enabled,
             ephemeral: instance.ephemeral,
-            metadata: instance.metadata.clone(),
+            metadata: (*instance.metadata).clone(),
         }
     }
 }

@@ -247,7 +247,7 @@ pub(crate) fn empty_service(key: &ServiceKey) -> Arc<ServiceView> {
     Arc::new(ServiceView {
         key: key.clone(),
         version: 0,
-        instances: [].into(),
+        instances: naming::InstanceList::default(),
         protect_threshold: 0.0,
         metadata: None,
     })

@@ -74,7 +74,7 @@ fn instance(text: &str) -> Instance {
         healthy: parts[2] != "unhealthy",
         enabled: parts[2] != "disabled",
         ephemeral: true,
-        metadata: BTreeMap::new(),
+        metadata: BTreeMap::new().into(),
         instance_id: None,
     }
 }

@@ -81,7 +81,7 @@ pub enum DiskFile {
 impl DiskFile {
     fn name(self) -> &'static str {
         match self {
-            Self::Log => "log-3.redb",
+            Self::Log => storage::LOG_FILES[0],
             Self::Tables => "tables.redb",
             Self::WarmStart => "hint",
         }
@@ -148,12 +148,16 @@ impl World {
     }
 
     fn flip_bit(&mut self, machine: usize, file: DiskFile, byte: u64, bit: u8) {
-        let len = self.machines[machine].disk.len(file.name());
+        let disk = &self.machines[machine].disk;
+        let second = storage::LOG_FILES[1];
+        let is_second = file == DiskFile::Log && byte % 2 == 1 && !disk.is_empty(second);
+        let name = if is_second { second } else { file.name() };
+        let len = disk.len(name);
         if len == 0 {
             return;
         }
         self.back_up_disk(machine);
-        self.machines[machine].disk.flip_bit(file.name(), byte % len, bit);
+        self.machines[machine].disk.flip_bit(name, byte % len, bit);
         if file == DiskFile::WarmStart {
             self.record(Event::WarmStartDamaged { machine });
         }

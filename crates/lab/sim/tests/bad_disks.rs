@@ -84,7 +84,7 @@ fn flipped_bit_is_detected_and_never_served() {
     let (mut detected, mut harmless) = (0, 0);
     for _ in 0..150 {
         let damaged = disk.copy();
-        let name = if rng.below(2) == 0 { "log-3.redb" } else { "tables.redb" };
+        let name = if rng.below(2) == 0 { "log-4a" } else { "tables.redb" };
         let (offset, bit) = (rng.below(disk.len(name)), rng.below(8) as u8);
         damaged.flip_bit(name, offset, bit);
         let what = format!("bit {bit} of byte {offset} of {name}");

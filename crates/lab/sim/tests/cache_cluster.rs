@@ -121,7 +121,8 @@ fn power_loss_costs_at_most_what_the_policy_allows() {
 #[test]
 fn replica_restarts_with_the_keys_of_its_full_sync() {
     let mut world = start(4, CacheLayout::default());
-    for _ in 0..2 {
+    // Only some full syncs overlap a write.
+    for _ in 0..6 {
         world.stop_machine(3, Fault::Kill);
         world.run(seconds(2));
         world.power_on(3);

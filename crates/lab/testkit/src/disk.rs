@@ -1,6 +1,6 @@
 //! Durable state of a node.
 
-use base::{LogWrite, RecoveredLog, Row};
+use base::{Deferred, LogWrite, RecoveredLog, Row};
 use std::collections::BTreeMap;
 
 /// Rows that a replicated plane has written, by table and key. The plane can be restored from them, as from a disk.
@@ -9,8 +9,9 @@ pub struct Tables(pub BTreeMap<(u8, Vec<u8>), Vec<u8>>);
 
 impl Tables {
     /// Writes and deletes rows.
-    pub fn write(&mut self, rows: impl IntoIterator<Item = Row>) {
-        for Row { table, key, value } in rows {
+    pub fn write(&mut self, rows: impl IntoIterator<Item: Into<Deferred<Row>>>) {
+        for row in rows {
+            let Row { table, key, value } = row.into().into_value();
             match value {
                 Some(value) => self.0.insert((table, key), value),
                 None => self.0.remove(&(table, key)),

@@ -4,7 +4,7 @@ use crate::{
     Applied, Author, Command, Config, ConfigKey, Entry, Gray, HistoryRow, Operation, Outcome,
     Output, RolloutState, StampedContent, config::subject, rows,
 };
-use base::{LogIndex, Revision, Row};
+use base::{Deferred, LogIndex, Revision, Row};
 use journal::Kind;
 use std::sync::Arc;
 
@@ -77,7 +77,7 @@ impl Config {
         }
     }
 
-    pub(crate) fn set(&mut self, entry: Entry, message: Arc<str>, rows: &mut Vec<Row>) {
+    pub(crate) fn set(&mut self, entry: Entry, message: Arc<str>, rows: &mut Vec<Deferred<Row>>) {
         let replaced = self.entries.get(&entry.key).cloned();
         let operation = match (&replaced, self.running_rollout(&entry.key)) {
             (None, _) => Operation::Insert,
@@ -129,7 +129,7 @@ impl Config {
         Applied { outcome: Outcome::Removed { existed: true }, rows }
     }
 
-    pub(crate) fn record_history(&mut self, row: &HistoryRow, rows: &mut Vec<Row>) {
+    pub(crate) fn record_history(&mut self, row: &HistoryRow, rows: &mut Vec<Deferred<Row>>) {
         self.history.insert(row);
         rows.push(rows::history(row));
         let at_ms = row.entry.modified_ms;

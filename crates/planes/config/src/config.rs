@@ -5,6 +5,7 @@ use crate::{
     Input, LoadedRows, Output, Refusal, Reply, Request, Rollout, StampedChange, StampedContent,
     ViewUpdate,
     check::{self, CONTENT_BYTES_MAX},
+    fan_out::FanOut,
     history::{HISTORY_REPLY_BYTES_MAX, HISTORY_ROWS_MAX, History, Retention},
     listeners::{LISTENERS_MAX, Listeners},
     many,
@@ -63,6 +64,9 @@ pub struct Config {
     pub(crate) driver: Driver,
     pub(crate) restoring: bool,
     pub(crate) listeners: Listeners,
+    pub(crate) fan_out: FanOut,
+    /// Time of the latest step.
+    now: Instant,
     watchers: Watchers<Pattern>,
     loads: BTreeMap<u64, HistoryReader>,
     load_last: u64,
@@ -106,6 +110,8 @@ impl Config {
             driver: Driver::default(),
             restoring: false,
             listeners: Listeners::default(),
+            fan_out: FanOut::default(),
+            now: Instant::START,
             watchers: Watchers::default(),
             loads: BTreeMap::new(),
             load_last: 0,
@@ -120,6 +126,7 @@ impl Config {
     }
 
     pub fn step(&mut self, now: Now, input: Input) {
+        self.now = now.instant;
         match input {
             Input::Closed(connection) => {
                 self.listeners.close(connection);
@@ -135,7 +142,10 @@ impl Config {
             Input::Observed { rollout, started, instances, listeners } => {
                 self.continue_rollout(now, (rollout, started), instances, listeners);
             }
-            Input::Wake => self.observe_rollouts(now),
+            Input::Wake => {
+                self.continue_fan_out();
+                self.observe_rollouts(now);
+            }
         }
     }
 
@@ -147,7 +157,7 @@ impl Config {
     /// Time at which `Input::Wake` is due.
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
-        self.driver.deadline()
+        if self.fan_out.is_idle() { self.driver.deadline() } else { Some(self.now) }
     }
 
     #[must_use]
@@ -237,7 +247,7 @@ impl Config {
             Request::ListenersAt { address } => {
                 Ok(reply(Reply::ListenersAt(self.listeners.at(&address))))
             }
-            Request::Listeners { key } => Ok(reply(Reply::Listeners(self.listeners.to(&key)))),
+            Request::Listeners { key } => Ok(reply(self.listeners_of(&key))),
         };
         self.outputs.push_back(answer.unwrap_or_else(|refusal| reply(Reply::Refused(refusal))));
     }
@@ -256,6 +266,10 @@ impl Config {
         let change = StampedChange::new(key, cas_md5, Some(stamp(content, details, &author)?));
         let changes = vec![StampedChange { may_create: true, ..change }];
         Ok(Command::Publish { changes, author, at_ms, message })
+    }
+
+    fn listeners_of(&self, key: &ConfigKey) -> Reply {
+        Reply::Listeners(self.listeners.to(key, self.visible_md5(key)))
     }
 
     fn watch(&mut self, connection: ConnectionId, pattern: Pattern) -> Result<Reply, Refusal> {
@@ -292,7 +306,7 @@ impl Config {
         let mut differing = Vec::new();
         for (key, held) in items {
             check::key(&key)?;
-            let md5 = self.visible_md5(&key, &audience);
+            let md5 = self.visible_md5(&key)(&audience);
             let differs = md5 != held;
             if current.insert(key.clone(), (held, md5)).is_none() && differs {
                 differing.push(key);
@@ -333,9 +347,6 @@ impl Config {
 
     fn loaded(&mut self, load: u64, rows: LoadedRows) {
         let reader = self.loads.remove(&load).expect("each Load is answered once");
-        let rows = rows.and_then(|rows| {
-            rows.iter().map(|(key, value)| rows::read_history(key, value)).collect()
-        });
         self.outputs.push_back(reader.reply(rows));
     }
 
@@ -429,21 +440,6 @@ impl Config {
                 key: key.clone(),
                 exists,
             }));
-        }
-    }
-
-    /// Notifies each listener of `key` for which the md5 of the visible version (gray or formal) has changed.
-    pub(crate) fn notify(&mut self, key: &ConfigKey) {
-        let formal = self.formal_md5(key);
-        let grays = self.published_grays.get(key);
-        let changed = self.listeners.update_md5s(key, |audience| {
-            let gray = grays.and_then(|grays| grays.of(audience));
-            Arc::clone(gray.map_or(&formal, |gray| &gray.entry.md5))
-        });
-        for ((to, listener), md5) in changed {
-            let key = key.clone();
-            self.outputs.push_back(Output::Event(journal::Kind::Notified(to), subject(&key)));
-            self.outputs.push_back(Output::Effect(Effect::Notify { to, listener, key, md5 }));
         }
     }
 }

@@ -155,9 +155,9 @@ impl Config {
     }
 
     /// Md5 of the version that the client described by `audience` sees. Empty if the client sees no version.
-    pub(crate) fn visible_md5(&self, key: &ConfigKey, audience: &Audience) -> Arc<str> {
-        let gray = self.published_grays.get(key).and_then(|grays| grays.of(audience));
-        gray.map_or_else(|| self.formal_md5(key), |gray| Arc::clone(&gray.entry.md5))
+    pub(crate) fn visible_md5(&self, key: &ConfigKey) -> impl Fn(&Audience) -> Arc<str> + use<> {
+        let versions = self.versions(key);
+        move |audience| Arc::clone(versions.md5_for(audience))
     }
 
     /// Md5 of the formal version. Empty if there is none.

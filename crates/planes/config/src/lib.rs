@@ -97,6 +97,7 @@ mod apply;
 mod check;
 mod config;
 mod content;
+mod fan_out;
 mod gray;
 mod history;
 mod labels;
@@ -139,5 +140,5 @@ pub use rollout::{
     GUARDED_INSTANCES_MAX, GuardedInstances, GuardedService, ROLLOUTS_MAX, Rollout, RolloutCommand,
     RolloutGuard, RolloutPlan, RolloutRefusal, RolloutRequest, RolloutState,
 };
-pub use rows::{GRAYS as GRAYS_TABLE, HISTORY as HISTORY_TABLE};
+pub use rows::{GRAYS as GRAYS_TABLE, HISTORY as HISTORY_TABLE, decode_history};
 pub use surface::{Applied, Effect, Input, LoadedRows, Output, ViewUpdate};

@@ -5,6 +5,7 @@ use crate::{Audience, ConfigKey, KeyListener, Refusal};
 use base::ConnectionId;
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::Bound,
     sync::Arc,
 };
 
@@ -121,29 +122,33 @@ impl Listeners {
         }
     }
 
-    /// For each listener of `key`, updates the md5 of the version that the client should have. Returns the listeners whose
-    /// md5 has changed, with the new md5. The caller notifies each of them once.
-    pub fn update_md5s(
+    /// The listeners of a key after this one, in order.
+    pub fn after(
+        &self,
+        key: &ConfigKey,
+        after: Option<Listener>,
+    ) -> impl Iterator<Item = Listener> {
+        let range = (after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
+        self.by_key.get(key).into_iter().flat_map(move |all| all.range(range).copied())
+    }
+
+    /// Updates the md5 of the version that a listener of `key` should have. Returns it, whether it has changed, and
+    /// the properties of the listener.
+    pub fn update_md5(
         &mut self,
+        listener: Listener,
         key: &ConfigKey,
         seen_by: impl Fn(&Audience) -> Arc<str>,
-    ) -> Vec<(Listener, Arc<str>)> {
-        let Some(listeners) = self.by_key.get(key) else { return Vec::new() };
-        let mut changed = Vec::new();
-        for &listener in listeners {
-            let own = self.by_listener.get_mut(&listener).expect("the inverse of by_key");
-            let held = own.get_mut(key).expect("the inverse of by_key");
-            let md5 = seen_by(&held.audience);
-            if held.md5 != md5 {
-                held.md5 = Arc::clone(&md5);
-                changed.push((listener, md5));
-            }
-        }
-        changed
+    ) -> (Arc<str>, bool, &Audience) {
+        let held = self.by_listener.get_mut(&listener).and_then(|own| own.get_mut(key));
+        let held = held.expect("the inverse of by_key");
+        let md5 = seen_by(&held.audience);
+        let is_new = std::mem::replace(&mut held.md5, Arc::clone(&md5)) != md5;
+        (md5, is_new, &held.audience)
     }
 
     /// Listeners of a key, with the md5 of the content that they hold.
-    pub fn to(&self, key: &ConfigKey) -> Vec<KeyListener> {
+    pub fn to(&self, key: &ConfigKey, seen_by: impl Fn(&Audience) -> Arc<str>) -> Vec<KeyListener> {
         let listeners = self.by_key.get(key).into_iter().flatten();
         listeners
             .map(|listener| {
@@ -152,7 +157,7 @@ impl Listeners {
                     connection: listener.0,
                     audience: Arc::clone(&held.audience),
                     md5: Arc::clone(&held.held_md5),
-                    is_current: held.held_md5 == held.md5,
+                    is_current: held.held_md5 == seen_by(&held.audience),
                 }
             })
             .collect()

@@ -76,6 +76,21 @@ impl StampedContent {
     }
 }
 
+impl crate::Command {
+    /// Replaces contents by the equal ones of the `current` entries. `apply` then finds them unchanged without reading them.
+    pub fn share_contents(&mut self, current: impl Fn(&ConfigKey) -> Option<Arc<Entry>>) {
+        let Self::Publish { changes, .. } = self else { return };
+        for StampedChange { key, to, .. } in changes {
+            if let Some((to, entry)) = to.as_mut().zip(current(key))
+                && to.md5 == entry.md5
+                && to.content == entry.content
+            {
+                to.content = Arc::clone(&entry.content);
+            }
+        }
+    }
+}
+
 /// A change whose CAS condition was not met.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Conflict {

@@ -97,7 +97,7 @@ impl Entry {
     pub(crate) fn repeats(&self, current: &Self) -> bool {
         self.md5 == current.md5
             && self.details == current.details
-            && self.content == current.content
+            && (Arc::ptr_eq(&self.content, &current.content) || self.content == current.content)
     }
 }
 

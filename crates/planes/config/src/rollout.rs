@@ -263,7 +263,11 @@ impl Config {
     #[must_use]
     pub fn listener_buckets(&self, key: &ConfigKey) -> Vec<u64> {
         let grays = self.published_grays.get(key);
-        let audiences = self.listeners.to(key).into_iter().map(|listener| listener.audience);
+        let audiences = self
+            .listeners
+            .to(key, self.visible_md5(key))
+            .into_iter()
+            .map(|listener| listener.audience);
         audiences
             .filter(|audience| {
                 let gray = grays.and_then(|grays| grays.of(audience));

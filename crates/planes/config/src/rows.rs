@@ -1,8 +1,9 @@
 //! Encoding of entries, gray versions, rollouts and history as rows of the state tables.
 
 use crate::{ConfigKey, Entry, Gray, GrayName, HistoryRow, Rollout};
-use base::{Revision, Row, push_part};
+use base::{Deferred, Revision, Row, push_part};
 use serde::{Serialize, de::DeserializeOwned};
+use std::sync::Arc;
 
 pub(crate) const ENTRIES: u8 = 0;
 /// Id of the state table that holds the history.
@@ -31,26 +32,32 @@ pub(crate) fn history_key(key: &ConfigKey, revision: Revision) -> Vec<u8> {
     bytes
 }
 
-pub(crate) fn entry(entry: &Entry) -> Row {
-    Row { table: ENTRIES, key: entry_key(&entry.key), value: Some(encoded(entry)) }
+pub(crate) fn entry(entry: &Arc<Entry>) -> Deferred<Row> {
+    deferred(entry, |entry| Row {
+        table: ENTRIES,
+        key: entry_key(&entry.key),
+        value: Some(encoded(entry)),
+    })
 }
 
-pub(crate) fn no_entry(key: &ConfigKey) -> Row {
-    Row { table: ENTRIES, key: entry_key(key), value: None }
+pub(crate) fn no_entry(key: &ConfigKey) -> Deferred<Row> {
+    Row { table: ENTRIES, key: entry_key(key), value: None }.into()
 }
 
-pub(crate) fn history(row: &HistoryRow) -> Row {
-    let key = history_key(&row.entry.key, row.revision);
-    let value = if row.message.is_empty() {
-        encoded(row)
-    } else {
-        encoded_as(VERSION_WITH_MESSAGE, &(row, &row.message))
-    };
-    Row { table: HISTORY, key, value: Some(value) }
+pub(crate) fn history(row: &HistoryRow) -> Deferred<Row> {
+    deferred(row, |row| {
+        let key = history_key(&row.entry.key, row.revision);
+        let value = if row.message.is_empty() {
+            encoded(row)
+        } else {
+            encoded_as(VERSION_WITH_MESSAGE, &(row, &row.message))
+        };
+        Row { table: HISTORY, key, value: Some(value) }
+    })
 }
 
-pub(crate) fn no_history(key: &ConfigKey, revision: Revision) -> Row {
-    Row { table: HISTORY, key: history_key(key, revision), value: None }
+pub(crate) fn no_history(key: &ConfigKey, revision: Revision) -> Deferred<Row> {
+    Row { table: HISTORY, key: history_key(key, revision), value: None }.into()
 }
 
 pub(crate) fn gray_key(key: &ConfigKey, name: &GrayName) -> Vec<u8> {
@@ -59,21 +66,27 @@ pub(crate) fn gray_key(key: &ConfigKey, name: &GrayName) -> Vec<u8> {
     bytes
 }
 
-pub(crate) fn gray(gray: &Gray) -> Row {
-    let key = gray_key(&gray.entry.key, &gray.rule.name());
-    Row { table: GRAYS, key, value: Some(encoded(gray)) }
+pub(crate) fn gray(gray: &Gray) -> Deferred<Row> {
+    deferred(gray, |gray| {
+        let key = gray_key(&gray.entry.key, &gray.rule.name());
+        Row { table: GRAYS, key, value: Some(encoded(gray)) }
+    })
 }
 
-pub(crate) fn no_gray(key: &ConfigKey, name: &GrayName) -> Row {
-    Row { table: GRAYS, key: gray_key(key, name), value: None }
+pub(crate) fn no_gray(key: &ConfigKey, name: &GrayName) -> Deferred<Row> {
+    Row { table: GRAYS, key: gray_key(key, name), value: None }.into()
 }
 
-pub(crate) fn rollout(rollout: &Rollout) -> Row {
-    Row { table: ROLLOUTS, key: entry_key(&rollout.key), value: Some(encoded(rollout)) }
+pub(crate) fn rollout(rollout: &Rollout) -> Deferred<Row> {
+    deferred(rollout, |rollout| Row {
+        table: ROLLOUTS,
+        key: entry_key(&rollout.key),
+        value: Some(encoded(rollout)),
+    })
 }
 
-pub(crate) fn no_rollout(key: &ConfigKey) -> Row {
-    Row { table: ROLLOUTS, key: entry_key(key), value: None }
+pub(crate) fn no_rollout(key: &ConfigKey) -> Deferred<Row> {
+    Row { table: ROLLOUTS, key: entry_key(key), value: None }.into()
 }
 
 pub(crate) fn read_rollout(key: &[u8], value: &[u8]) -> Result<Rollout, String> {
@@ -116,12 +129,29 @@ pub(crate) fn read_history(key: &[u8], value: &[u8]) -> Result<HistoryRow, Strin
     Ok(row)
 }
 
+/// Decodes the keys and values that `Effect::Load` has asked for. The thread that has read them calls this.
+///
+/// # Errors
+/// If a row is unreadable.
+pub fn decode_history(rows: &[(Vec<u8>, Vec<u8>)]) -> crate::LoadedRows {
+    rows.iter().map(|(key, value)| read_history(key, value)).collect()
+}
+
+/// Leaves the encoding of a row, which copies the content, to the thread that stores it.
+fn deferred<T: Clone + Send + Sync + 'static>(value: &T, encode: fn(&T) -> Row) -> Deferred<Row> {
+    let value = value.clone();
+    Deferred::new(move || encode(&value))
+}
+
 fn encoded(value: &impl Serialize) -> Vec<u8> {
     encoded_as(VERSION, value)
 }
 
 fn encoded_as(version: u8, value: &impl Serialize) -> Vec<u8> {
-    postcard::to_extend(value, vec![version]).expect("a Vec takes any number of bytes")
+    // A growing buffer would copy the content again, and end with twice its size.
+    let size = postcard::serialize_with_flavor(value, postcard::ser_flavors::Size::default());
+    let bytes = Vec::with_capacity(1 + size.expect("a row is plain data"));
+    postcard::to_extend(&(version, value), bytes).expect("a Vec takes any number of bytes")
 }
 
 fn decoded<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {

@@ -3,11 +3,11 @@
 use crate::{
     Command, ConfigKey, Entry, Grays, GuardedInstances, GuardedService, Outcome, Reply, Request,
 };
-use base::{ConnectionId, RequestId, Revision, Row};
+use base::{ConnectionId, Deferred, RequestId, Revision, Row};
 use std::sync::Arc;
 
-/// Key and value of the loaded rows, in the requested order, or the reason why reading failed.
-pub type LoadedRows = Result<Vec<(Vec<u8>, Vec<u8>)>, String>;
+/// History rows from [`crate::decode_history`], newest first, or the reason why they are unreadable.
+pub type LoadedRows = Result<Vec<crate::HistoryRow>, String>;
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Input {
@@ -59,7 +59,7 @@ pub enum Input {
 /// Output of the plane, see [`plane::Output`].
 pub type Output = plane::Output<Command, Reply, ViewUpdate, Effect>;
 
-pub type Applied = plane::Applied<Outcome>;
+pub type Applied = plane::Applied<Outcome, Deferred<Row>>;
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum ViewUpdate {

@@ -1,5 +1,6 @@
 //! Scripts, property tests and tables of invalid input.
 
+mod fan_out;
 mod formats;
 mod laws;
 mod many;

@@ -37,7 +37,7 @@ fn instance(number: u64, port: u16, weight: f64) -> Instance {
         healthy: true,
         enabled: true,
         ephemeral: true,
-        metadata: [("version".into(), "1.4.2".into())].into(),
+        metadata: std::sync::Arc::new([("version".into(), "1.4.2".into())].into()),
         instance_id: None,
     }
 }

@@ -2,8 +2,8 @@
 //! and instance overrides.
 
 use crate::{
-    Instance, InstanceAddress, health_check::HealthChecks, model::compare,
-    replicated::state::ReplicatedState, service_ref::ServiceRef,
+    Instance, InstanceAddress, health_check::HealthChecks, replicated::state::ReplicatedState,
+    service_ref::ServiceRef,
 };
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -57,45 +57,4 @@ impl<'a> PersistentContent<'a> {
         }
         all.into_values().collect()
     }
-}
-
-/// Updates only the given addresses of a list; `None` if nothing changes. So a change of one instance does not rebuild
-/// a long list.
-pub(crate) fn updated_list(
-    former: &[Arc<Instance>],
-    addresses: &[Arc<InstanceAddress>],
-    instance_at: impl Fn(&Arc<InstanceAddress>) -> Option<Arc<Instance>>,
-) -> Option<Vec<Arc<Instance>>> {
-    // The copy has spare capacity, so that insertions do not reallocate it.
-    let copy = || {
-        let mut list = Vec::with_capacity(former.len() + addresses.len());
-        list.extend_from_slice(former);
-        list
-    };
-    let mut list: Option<Vec<Arc<Instance>>> = None;
-    for address in addresses {
-        let current = list.as_deref().unwrap_or(former);
-        let found = current.binary_search_by(|listed| {
-            compare(&listed.ip, &address.ip)
-                .then_with(|| listed.port.cmp(&address.port))
-                .then_with(|| compare(&listed.cluster_name, &address.cluster_name))
-        });
-        match (found, instance_at(address)) {
-            (Ok(at), Some(instance)) if is_same(&current[at], &instance) => {}
-            (Ok(at), Some(instance)) => list.get_or_insert_with(copy)[at] = instance,
-            (Ok(at), None) => drop(list.get_or_insert_with(copy).remove(at)),
-            (Err(at), Some(instance)) => list.get_or_insert_with(copy).insert(at, instance),
-            (Err(_), None) => {}
-        }
-    }
-    list
-}
-
-/// Whether two lists are equal. Most instances are shared, so comparing the pointers is usually enough.
-pub(crate) fn is_same_list(a: &[Arc<Instance>], b: &[Arc<Instance>]) -> bool {
-    a.len() == b.len() && a.iter().zip(b).all(|(a, b)| is_same(a, b))
-}
-
-fn is_same(a: &Arc<Instance>, b: &Arc<Instance>) -> bool {
-    Arc::ptr_eq(a, b) || a == b
 }

@@ -2,7 +2,8 @@
 
 use crate::{
     Effect, InstanceAddress, Output, PeerMessage, ServiceKey, Settings, Switches, ViewUpdate,
-    nodes::Nodes, peers::PeerBody, service_ref::ServiceRef, time::Time,
+    metadata_pool::MetadataPool, nodes::Nodes, peers::PeerBody, service_ref::ServiceRef,
+    time::Time,
 };
 use base::{NodeId, Now};
 use journal::{Kind, Subject};
@@ -20,8 +21,7 @@ pub(crate) struct Context {
     pub(crate) switches: Switches,
     pub(crate) time: Time,
     pub(crate) nodes: Nodes,
-    /// The most common cluster name, stored once and shared.
-    pub(crate) default_cluster: Arc<str>,
+    pub(crate) pool: MetadataPool,
     /// Services that changed since they were last published.
     changes: BTreeMap<ServiceRef, ServiceChanges>,
     outputs: VecDeque<Output>,
@@ -44,7 +44,7 @@ impl Context {
             switches: Switches::default(),
             time: Time::new(now),
             nodes: Nodes::new(node),
-            default_cluster: "DEFAULT".into(),
+            pool: MetadataPool::default(),
             changes: BTreeMap::new(),
             outputs: VecDeque::new(),
         }

@@ -63,7 +63,7 @@ pub(crate) fn instance_digests(
 ) -> Vec<InstanceDigest> {
     let shared = views.shared_key(service);
     let listed = views.get(service).filter(|service| service.is_listed);
-    let instances = listed.map_or_else(Vec::new, |listed| listed.view.instances.to_vec());
+    let instances = listed.map(|listed| listed.view.instances.clone()).unwrap_or_default();
     let digest = |instance: &Arc<Instance>| {
         let address = Arc::new(InstanceAddress::of(instance));
         let shown = ephemeral.shown_at(&shared, &address).filter(|_| instance.ephemeral);

@@ -156,33 +156,17 @@ impl Ephemeral {
             changes.registrations = true;
         }
         for key in superseded {
-            self.remove_superseded(context, key, Kind::Adopted);
+            self.remove(context, key, Kind::Adopted);
         }
     }
 
-    /// Removes a registration that a newer one at the same address has replaced. Broadcasts the newer one first, so no
-    /// peer sees the address empty.
-    fn remove_superseded(&mut self, context: &mut Context, key: RegistrationKey, kind: Kind) {
-        let successors: Vec<RegistrationKey> = self.successors(&key).cloned().collect();
-        for key in successors {
-            self.step(context, Input::Broadcast { key });
-        }
-        self.remove(context, key, kind);
-    }
-
-    fn is_superseded(&self, key: &RegistrationKey) -> bool {
-        self.successors(key).next().is_some()
-    }
-
-    /// Live registrations at the same address that are newer than this one. An older one may be outdated: the same
+    /// Whether a live registration at the same address is newer than this one. An older one may be outdated: the same
     /// client may have made it before it moved to another node.
-    fn successors(&self, key: &RegistrationKey) -> impl Iterator<Item = &RegistrationKey> {
+    fn is_superseded(&self, key: &RegistrationKey) -> bool {
         let since = self.registrations.get(key).map(|entry| entry.version.incarnation);
-        self.at_address(&key.service, &key.address)
-            .filter(move |(_, entry)| {
-                entry.state == RecordState::Living && Some(entry.version.incarnation) > since
-            })
-            .map(|(key, _)| key)
+        self.at_address(&key.service, &key.address).any(|(_, entry)| {
+            entry.state == RecordState::Living && Some(entry.version.incarnation) > since
+        })
     }
 
     /// Takes over a registration from a stopping node. `silent` is the time since the last sign of life of the client.
@@ -190,9 +174,12 @@ impl Ephemeral {
         &mut self,
         context: &mut Context,
         from: NodeId,
-        record: Record<RegistrationKey, Registration>,
+        mut record: Record<RegistrationKey, Registration>,
         silent: Duration,
     ) {
+        if let Some(value) = &mut record.value {
+            context.pool.share(Arc::make_mut(&mut value.instance));
+        }
         let key = record.key.clone();
         self.step(context, Input::Merge { from, record });
         let Some(entry) = self.registrations.get(&key) else { return };

@@ -6,7 +6,6 @@ use crate::{
     digest::instance_digests,
     ephemeral::{beat_interval, default_beat_interval, key::RegistrationKey},
     replicated::propose,
-    view::Views,
 };
 use base::{ConnectionId, RequestId};
 use journal::Kind;
@@ -229,7 +228,7 @@ impl Naming {
             propose::check_kind(state, known, service, ServiceKind::Ephemeral)?;
         }
         let context = &mut self.context;
-        Views::share_cluster_names(&context.default_cluster, known, &mut instances);
+        instances.iter_mut().for_each(|instance| context.pool.share(instance));
         let is_new = shared.is_none();
         let mut service = shared.cloned().unwrap_or_else(|| service.clone().into());
         let replacement =

@@ -134,7 +134,9 @@ mod ephemeral;
 mod execute;
 mod health_check;
 mod inspect;
+mod instance_list;
 pub mod limits;
+mod metadata_pool;
 mod model;
 mod nodes;
 mod peers;
@@ -165,6 +167,7 @@ pub use ephemeral::{
 };
 pub use health_check::{CHECK_TIMEOUT, CHECKS_PER_STATUS_CHANGE, Check};
 pub use inspect::{InspectedMessage, InspectedRecord, Inspection};
+pub use instance_list::InstanceList;
 pub use limits::*;
 pub use model::{
     ClientId, ClusterNames, Instance, InstanceAddress, Selector, ServiceKey, ServiceKind,

@@ -86,8 +86,8 @@ pub const HANDOFF_RECORDS_PER_WAKE: usize = 1000;
 /// Maximum number of overrides that one `Wake` proposes to delete.
 pub const OVERRIDES_DELETED_PER_WAKE: usize = 1000;
 /// Maximum number of subscribers that one `Wake` processes.
-pub const PUSHES_PER_WAKE: usize = 1000;
+pub const PUSHES_PER_WAKE: usize = 8;
 /// Maximum number of idle services that one `Wake` removes from the lists.
 pub const RETIRED_PER_WAKE: usize = 1000;
 /// Maximum number of registrations that one `Wake` writes to a warm-start snapshot or restores from it.
-pub const WARM_START_REGISTRATIONS_PER_WAKE: usize = 1000;
+pub const WARM_START_REGISTRATIONS_PER_WAKE: usize = 32;

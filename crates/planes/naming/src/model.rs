@@ -1,5 +1,6 @@
 //! The data model of the registry: Nacos's hierarchy of namespace, group, service, cluster name and instance.
 
+use crate::InstanceList;
 use base::ConnectionId;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -108,8 +109,9 @@ pub struct Instance {
     pub enabled: bool,
     /// Whether the instance ends with its client. Persistent instances are stored in the Raft log.
     pub ephemeral: bool,
-    /// Metadata set by the application, passed on unchanged. `preserved.*` keys set the times for beats.
-    pub metadata: BTreeMap<Arc<str>, Arc<str>>,
+    /// Metadata set by the application, passed on unchanged. `preserved.*` keys set the times for beats. The registry
+    /// stores equal metadata once.
+    pub metadata: Arc<BTreeMap<Arc<str>, Arc<str>>>,
     /// Id given by the client; `None` means `ip#port#cluster#group@@service`.
     pub instance_id: Option<Arc<str>>,
 }
@@ -222,7 +224,7 @@ pub struct ServiceView {
     /// because a client ignores a list whose version is older than that of its current list.
     pub version: u64,
     /// Instances, ordered by ip, port and cluster name, without duplicates.
-    pub instances: Arc<[Arc<Instance>]>,
+    pub instances: InstanceList,
     /// Protect threshold, 0 to 1. If the share of healthy instances is not greater, all instances are shown as healthy.
     pub protect_threshold: f64,
     /// Properties set by an operator; `None` if the service was never created or edited by one.
@@ -233,7 +235,7 @@ impl ServiceView {
     pub(crate) fn new(
         key: ServiceKey,
         version: u64,
-        instances: Arc<[Arc<Instance>]>,
+        instances: InstanceList,
         metadata: Option<Arc<ServiceMetadata>>,
     ) -> Self {
         let protect_threshold =

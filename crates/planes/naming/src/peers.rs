@@ -149,6 +149,9 @@ impl Naming {
                 if let distro::Message::DeltaAck { .. } = message {
                     self.peers.forwarding.mark_responsive(from);
                 }
+                if let distro::Message::Versions { until: Some(_), .. } = message {
+                    self.peers.catch_up.advance(self.context.time.instant());
+                }
                 self.ephemeral.share_texts(&mut self.context, &mut self.views, &mut message);
                 self.ephemeral.step(&mut self.context, Input::Received { from, message });
             }

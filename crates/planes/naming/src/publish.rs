@@ -4,15 +4,10 @@
 //! services get new views.
 
 use crate::{
-    Instance, InstanceAddress, Naming, ViewUpdate,
-    content::{PersistentContent, is_same_list, updated_list},
-    context::ServiceChanges,
-    service_ref::ServiceRef,
+    Instance, InstanceAddress, InstanceList, Naming, ViewUpdate, content::PersistentContent,
+    context::ServiceChanges, service_ref::ServiceRef,
 };
 use std::sync::Arc;
-
-/// Maximum number of changed addresses that are updated in the existing list. With more changes the list is rebuilt.
-const ADDRESSES_UPDATED_MAX: usize = 16;
 
 impl Naming {
     /// Publishes every service that changed since the last call.
@@ -50,20 +45,30 @@ impl Naming {
             self.warm_start.mark_outdated(&self.context, key, service);
         }
         let (former, is_listed) = (service.view.clone(), service.is_listed);
-        let changed = &changes.addresses;
-        let instances = if !changes.is_whole && changed.len() <= ADDRESSES_UPDATED_MAX {
-            updated_list(&former.instances, changed, |address| self.instance_at(key, address))
-        } else {
-            Some(self.instances(key)).filter(|list| !is_same_list(list, &former.instances))
-        };
+        let (mut instances, mut has_changed) = (former.instances.clone(), false);
+        let all = if changes.is_whole { self.all_addresses(key, &instances) } else { Vec::new() };
+        for address in changes.addresses.iter().chain(&all) {
+            has_changed |= instances.set(address, self.instance_at(key, address));
+        }
         let metadata = self.replicated.state().get(key).and_then(|state| state.metadata.clone());
         let is_created = metadata.is_some() && !is_listed;
-        if instances.is_none() && !is_created && metadata == former.metadata {
+        if !has_changed && !is_created && metadata == former.metadata {
             return self.views.review_idle(&self.context, key);
         }
-        let instances = instances.map_or_else(|| former.instances.clone(), Into::into);
         let clock = self.ephemeral.clock();
         self.views.publish(&mut self.context, clock, key, instances, metadata);
+    }
+
+    /// The addresses that a list has, and those that it should have.
+    fn all_addresses(
+        &self,
+        service: &ServiceRef,
+        list: &InstanceList,
+    ) -> Vec<Arc<InstanceAddress>> {
+        list.iter()
+            .chain(&self.instances(service))
+            .map(|it| InstanceAddress::of(it).into())
+            .collect()
     }
 
     /// Builds the list of a service. Each address appears once, with its persistent instance or the registration whose

@@ -45,8 +45,12 @@ impl Naming {
         keys.extend(state.services_after(None).map(|(key, _)| key.clone().into()));
         let services = keys.iter().filter_map(|key| {
             let metadata = state.get(key).and_then(|service| service.metadata.clone());
-            let view =
-                ServiceView::new(ServiceKey::clone(key), 0, self.instances(key).into(), metadata);
+            let view = ServiceView::new(
+                ServiceKey::clone(key),
+                0,
+                self.instances(key).into_iter().collect(),
+                metadata,
+            );
             (!view.is_blank()).then(|| ViewUpdate::Service(Arc::new(view)))
         });
         services.chain([ViewUpdate::Switches(state.switches)]).collect()

@@ -58,7 +58,7 @@ impl Replicated {
                 changes.addresses.extend(in_cluster.cloned().map(Arc::new));
             }
         }
-        self.state.change(change);
+        self.state.change(shared(context, change));
     }
 
     /// Restores rows of the state tables. Rows that are read at start take effect at once. Rows of a received snapshot
@@ -70,7 +70,7 @@ impl Replicated {
                 Err(why) => return context.output(Output::Halt(why)),
             };
             match &mut self.incoming {
-                Some(incoming) => incoming.change(change),
+                Some(incoming) => incoming.change(shared(context, change)),
                 None => self.change(context, change),
             }
         }
@@ -91,4 +91,11 @@ impl Replicated {
             context.changes_of(key.clone().into()).addresses.extend(addresses);
         }
     }
+}
+
+fn shared(context: &mut Context, mut change: StateChange) -> StateChange {
+    if let StateChange::PutInstance(_, instance) = &mut change {
+        context.pool.share(Arc::make_mut(instance));
+    }
+    change
 }

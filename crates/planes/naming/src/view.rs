@@ -13,7 +13,7 @@ pub(crate) use service::Service;
 pub use watch::Pattern;
 
 use crate::{
-    Instance, ServiceDigest, ServiceKey, ServiceKind, ServiceMetadata, ServiceView, ViewUpdate,
+    InstanceList, ServiceDigest, ServiceKey, ServiceKind, ServiceMetadata, ServiceView, ViewUpdate,
     context::Context,
     digest::{DIGESTED_INSTANCES_PER_PAGE, checksum},
     limits::DIGESTS_PER_PAGE,
@@ -110,21 +110,6 @@ impl Views {
         self.find(key).map_or_else(|| key.clone().into(), |(shared, _)| shared.clone())
     }
 
-    /// Replaces cluster names by a shared copy, because most instances of a service have the same one.
-    pub(crate) fn share_cluster_names(
-        default_cluster: &Arc<str>,
-        service: Option<&Service>,
-        instances: &mut [Instance],
-    ) {
-        let shown = service.and_then(|known| known.view.instances.first());
-        let mut shared = shown.map(|instance| instance.cluster_name.clone());
-        for instance in instances {
-            let known = shared.get_or_insert_with(|| instance.cluster_name.clone());
-            share(&mut instance.cluster_name, default_cluster);
-            share(&mut instance.cluster_name, known);
-        }
-    }
-
     /// Returns the shared reference to a service. Creates the service if it is unknown, without listing it.
     pub(crate) fn intern<K>(&mut self, now: Now, clock: &mut HybridClock, key: &K) -> ServiceRef
     where
@@ -161,7 +146,7 @@ impl Views {
         context: &mut Context,
         clock: &mut HybridClock,
         key: &ServiceRef,
-        instances: Arc<[Arc<Instance>]>,
+        instances: InstanceList,
         metadata: Option<Arc<ServiceMetadata>>,
     ) {
         let service = self.services.get_mut(key).expect("the caller interned it");
@@ -170,7 +155,7 @@ impl Views {
         self.instances_count = self.instances_count + count - service.view.instances.len();
         let view =
             Arc::new(ServiceView::new(service.view.key.clone(), version, instances, metadata));
-        let persistent = view.instances.iter().any(|instance| !instance.ephemeral);
+        let persistent = view.instances.persistent_len() > 0;
         let kind = if persistent { ServiceKind::Persistent } else { ServiceKind::Ephemeral };
         service.kind = if count > 0 { Some(kind) } else { service.kind };
         service.view = view.clone();

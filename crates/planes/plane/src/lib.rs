@@ -53,9 +53,19 @@ pub enum Output<Command, Reply, View, Effect = Infallible> {
 
 /// Result of applying a committed command.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Applied<Outcome> {
+pub struct Applied<Outcome, R = Row> {
     /// Outcome of the command, the same on every node.
     pub outcome: Outcome,
     /// Rows that the command changed in the state tables, to be stored on disk.
-    pub rows: Vec<Row>,
+    pub rows: Vec<R>,
+}
+
+impl<Outcome, R> Applied<Outcome, R> {
+    /// Converts the outcome and the rows.
+    pub fn map<O, S: From<R>>(self, convert: impl FnOnce(Outcome) -> O) -> Applied<O, S> {
+        Applied {
+            outcome: convert(self.outcome),
+            rows: self.rows.into_iter().map(S::from).collect(),
+        }
+    }
 }

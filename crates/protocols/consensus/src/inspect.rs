@@ -60,10 +60,7 @@ pub struct InspectedEntry {
 
 impl InspectedEntry {
     pub(crate) fn new(index: u64, term: u64, content: &Content) -> Self {
-        let data = match content {
-            Content::Data(data) => Some(data.0.clone()),
-            Content::Members(_) => None,
-        };
+        let data = content.data().map(|data| data.bytes.clone());
         Self { index: LogIndex(index), term: Term(term), ballot: None, counter: None, data }
     }
 }

@@ -127,6 +127,7 @@ mod zab;
 pub use self::raft::{Message as RaftMessage, MessageKind as RaftMessageKind};
 pub use codec::format_byte;
 pub use consensus::Consensus;
+pub use content::{Data, LARGE_BYTES_MIN};
 pub use error::{Error, HaltReason, MessageFault};
 pub use inspect::{InspectedEntry, InspectedMessage, Inspection, Purpose, Role};
 pub use members::{MEMBERS_MAX, Members};

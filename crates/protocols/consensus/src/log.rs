@@ -10,7 +10,7 @@ use crate::{
     content::Content,
     replica::Replica,
 };
-use base::{Engine, NodeId};
+use base::{Deferred, Engine, NodeId};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use snapshots::Transfer;
 use std::{
@@ -19,7 +19,9 @@ use std::{
 };
 
 /// The numbers that a protocol stores with each entry. Stamps of later terms are greater.
-pub(crate) trait Stamp: Copy + Debug + Default + Ord + Serialize + DeserializeOwned {
+pub(crate) trait Stamp:
+    Copy + Debug + Default + Ord + Serialize + DeserializeOwned + Send + Sync + 'static
+{
     const ENGINE: Engine;
     /// Whether the stamps of a log increase with the index.
     const INCREASES: bool;
@@ -175,7 +177,8 @@ impl<S: Stamp> Log<S> {
     /// Appends an entry, or replaces one that is not committed.
     pub(crate) fn put(&mut self, replica: &mut Replica, index: u64, entry: Entry<S>) {
         assert!(index > self.commit, "entry {index} is committed and cannot change");
-        replica.writes.put_entry(index, entry.record(index));
+        let stored = entry.clone();
+        replica.writes.put_entry(index, Deferred::new(move || stored.record(index)));
         replica.writes.flush();
         self.put_in_memory(index, entry);
     }
@@ -223,7 +226,7 @@ impl<S: Stamp> Log<S> {
             let Entry { stamp, content } = self.get(index).expect("a committed entry is stored");
             match content {
                 _ if !counts(*stamp, self.applied_term) => replica.skip(index),
-                Content::Data(data) => replica.apply_data(index, stamp.term(), &data.0),
+                Content::Data(data) => replica.apply_data(index, stamp.term(), data.clone()),
                 Content::Members(changes) => {
                     replica.apply_members(index, stamp.term(), replica.members().changed(changes));
                 }

@@ -3,6 +3,7 @@
 use crate::{
     Error, InspectedMessage, MessageFault,
     codec::{ENTRY_BYTES, MESSAGE_BYTES, decode, encode_onto, engine_of},
+    content::{Content, Data},
     paxos, raft, zab,
 };
 use base::{Engine, Lane, LogIndex};
@@ -93,13 +94,23 @@ impl Message {
         }
     }
 
-    fn entry_bytes(&self) -> usize {
-        let size = |content: &crate::content::Content| ENTRY_BYTES + content.data_bytes();
-        match &self.0 {
-            Body::Raft(message) => message.entries.iter().map(|it| size(&it.content)).sum(),
-            Body::Paxos(message) => message.entries().iter().map(|it| size(&it.content)).sum(),
-            Body::Zab(message) => message.entries().iter().map(|it| size(&it.content)).sum(),
-        }
+    /// Estimated size of the entries in the encoded message.
+    #[must_use]
+    pub fn entry_bytes(&self) -> usize {
+        self.contents().map(|content| ENTRY_BYTES + content.data_bytes()).sum()
+    }
+
+    /// The data of the entries in the message.
+    pub fn data(&self) -> impl Iterator<Item = &Data> {
+        self.contents().filter_map(Content::data)
+    }
+
+    fn contents(&self) -> impl Iterator<Item = &Content> {
+        (0..).map_while(|at: usize| match &self.0 {
+            Body::Raft(message) => message.entries.get(at).map(|it| &it.content),
+            Body::Paxos(message) => message.entries().get(at).map(|it| &it.content),
+            Body::Zab(message) => message.entries().get(at).map(|it| &it.content),
+        })
     }
 
     /// Decodes a message of any engine. Never panics.

@@ -54,8 +54,8 @@ pub(crate) fn admit(engine: &dyn Protocol, content: &Content) -> Result<(), Refu
     }
     let bytes = engine.log_bytes() + proposals.queued_bytes + content.cost();
     match content {
-        Content::Data(data) if data.0.is_empty() => Err(Refusal::Empty),
-        Content::Data(data) if data.0.len() > settings.entry_bytes_max => Err(Refusal::TooLarge),
+        Content::Data(data) if data.is_empty() => Err(Refusal::Empty),
+        Content::Data(data) if data.len() > settings.entry_bytes_max => Err(Refusal::TooLarge),
         Content::Data(_) if bytes > settings.log_bytes_max => Err(Refusal::LogFull),
         Content::Data(_) => Ok(()),
         // Membership changes are allowed even when the log is full, because they may be needed to shrink the log.

@@ -2,7 +2,7 @@
 
 use crate::{
     Input, Inspection, Message, MessageFault, Output, Refusal,
-    content::{Blob, Content},
+    content::Content,
     proposals::admit,
     replica::{Leadership, Replica},
     writes::CompletedWrite,
@@ -66,7 +66,7 @@ pub(crate) fn step(engine: &mut dyn Protocol, now: Now, input: Input) {
         return;
     }
     match input {
-        Input::Propose { id, data } => propose(engine, id, Content::Data(Blob(data.into()))),
+        Input::Propose { id, data } => propose(engine, id, Content::Data(data)),
         Input::ChangeMembers { id, changes } => propose(engine, id, Content::Members(changes)),
         Input::ReadIndex { id } => read(engine, id),
         Input::Message { from, .. } if from == replica.id() => {

@@ -1,7 +1,7 @@
 //! The state that all engines have in common, and the outputs that result from it.
 
 use crate::{
-    HaltReason, Members, Message, MessageFault, Output, Settings, WriteId,
+    Data, HaltReason, Members, Message, MessageFault, Output, Settings, WriteId,
     proposals::Proposals,
     reads::{Reads, RoundName},
     writes::{TermAndCommit, Writes},
@@ -179,10 +179,10 @@ impl Replica {
 /// Committed entries, which the engine passes in order and once they are on this node's disk. At start, it passes the
 /// entries that the tables already contain, too, because they may change the members.
 impl Replica {
-    pub(crate) fn apply_data(&mut self, index: u64, term: u64, data: &[u8]) {
+    pub(crate) fn apply_data(&mut self, index: u64, term: u64, data: Data) {
         let proposal = self.decide(index, Some(term));
         if !data.is_empty() && index > self.applied {
-            let (term, data) = (Term(term), data.to_vec());
+            let term = Term(term);
             self.outputs.push_back(Output::Apply { index: LogIndex(index), term, proposal, data });
             self.reported = index;
         }

@@ -1,7 +1,7 @@
 //! Inputs and outputs of a node.
 
-use crate::{HaltReason, Members, Message, MessageFault};
-use base::{LogIndex, LogWrite, MemberChange, NodeId, ProposalId, RequestId, Term};
+use crate::{Data, HaltReason, Members, Message, MessageFault};
+use base::{Deferred, LogIndex, LogWrite, MemberChange, NodeId, ProposalId, RequestId, Term};
 
 /// Id of an [`Output::Persist`], increasing by one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -16,7 +16,7 @@ pub enum Input {
         /// Id chosen by the caller.
         id: ProposalId,
         /// Data to replicate, not empty.
-        data: Vec<u8>,
+        data: Data,
     },
     /// Propose a membership change. Results in `MembersChanged` instead of `Apply`.
     ChangeMembers {
@@ -102,7 +102,7 @@ pub enum Output {
         /// Id for `Input::Persisted`.
         id: WriteId,
         /// Changes to make.
-        write: LogWrite,
+        write: Deferred<LogWrite>,
     },
     /// Send a message, which may get lost.
     Send {
@@ -134,7 +134,7 @@ pub enum Output {
         /// Set if this process proposed the entry.
         proposal: Option<ProposalId>,
         /// The proposed data.
-        data: Vec<u8>,
+        data: Data,
     },
     /// Record this applied index for the state tables. The entries since the last `Apply` contain nothing to apply.
     Advance {

@@ -4,7 +4,7 @@
 //! groups (group commit).
 
 use crate::{Message, Output, WriteId};
-use base::{LogIndex, LogRecord, LogWrite, NodeId};
+use base::{Deferred, LogIndex, LogRecord, LogWrite, NodeId};
 use std::collections::{BTreeMap, VecDeque};
 
 /// The part of the hard state that all engines have.
@@ -18,7 +18,7 @@ pub(crate) struct TermAndCommit {
 struct PendingWrite {
     install: Option<LogRecord>,
     truncate_from: Option<u64>,
-    entries: BTreeMap<u64, Vec<u8>>,
+    entries: BTreeMap<u64, Deferred<Vec<u8>>>,
     hard_state: Option<(TermAndCommit, Vec<u8>)>,
     compact: Option<LogRecord>,
     /// Sequence number of Raft's newest `Ready` that this write covers.
@@ -105,7 +105,7 @@ impl Writes {
         self.next.truncate_from = Some(least);
     }
 
-    pub(crate) fn put_entry(&mut self, index: u64, record: Vec<u8>) {
+    pub(crate) fn put_entry(&mut self, index: u64, record: Deferred<Vec<u8>>) {
         self.next.entries.insert(index, record);
     }
 
@@ -166,14 +166,7 @@ impl Writes {
             install: next.install.as_ref().map(|(index, _)| *index),
             first_changed: next.first_changed(),
         });
-        let write = LogWrite {
-            install: next.install,
-            truncate_from: next.truncate_from.map(LogIndex),
-            entries: next.entries.into_iter().map(|(at, record)| (LogIndex(at), record)).collect(),
-            hard_state: next.hard_state.map(|(_, record)| record),
-            compact: next.compact,
-        };
-        Some(Output::Persist { id: self.last, write })
+        Some(Output::Persist { id: self.last, write: Deferred::new(move || next.clone().encode()) })
     }
 
     pub(crate) fn persisted(&mut self, id: WriteId) -> CompletedWrite {
@@ -191,6 +184,17 @@ impl Writes {
 }
 
 impl PendingWrite {
+    fn encode(self) -> LogWrite {
+        let entries = self.entries.into_iter();
+        LogWrite {
+            install: self.install,
+            truncate_from: self.truncate_from.map(LogIndex),
+            entries: entries.map(|(at, record)| (LogIndex(at), record.into_value())).collect(),
+            hard_state: self.hard_state.map(|(_, record)| record),
+            compact: self.compact,
+        }
+    }
+
     fn first_changed(&self) -> Option<u64> {
         let whole_log = self.install.as_ref().map(|_| 0);
         [whole_log, self.truncate_from, self.entries.keys().next().copied()]

@@ -108,7 +108,9 @@
 //! When the client contacts a node, this node writes the record and becomes its owner (*adoption*).
 //! A client that returns with a different identity, such as a new connection, writes a record with
 //! a different key. The layer above knows that both records describe the same instance, and deletes
-//! the orphan. The deletion has a new incarnation, so it wins on all nodes.
+//! the orphan. The deletion has a new incarnation, so it wins on all nodes. It never
+//! arrives before the new record, whichever node sends it: a delta with a deletion also contains the
+//! newest listed sibling of the deleted record (`Key::is_sibling`).
 //!
 //! Such a deletion can be wrong: the seemingly new record may be outdated, and the owner of the
 //! deleted record may be alive but unreachable. So the owner of a record rejects its deletion by
@@ -249,7 +251,6 @@ impl<K: Key, V: Clone> Distro<K, V> {
             Input::Delete { key } => self.delete(now, key),
             Input::Revoke { key } => self.revoke(now, key),
             Input::TakeOver { key, last_seen } => self.take_over(now, key, last_seen),
-            Input::Broadcast { key } => self.broadcast(&key),
             Input::ForwardedWrite { key, value, at } => self.forwarded_write(now, key, value, at),
             Input::ForwardedDelete { key, at } => self.forwarded_delete(now, key, at),
             Input::Merge { from, record } => self.merge(now, from, record),

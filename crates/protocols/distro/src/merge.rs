@@ -33,6 +33,12 @@ impl<K: Key, V: Clone> Distro<K, V> {
         if junk || self.known_version(&record.key) >= Some(record.version) {
             return;
         }
+        // A long restore goes on after `OwnerAlive`, whose scan does not come back for later records.
+        if record.version.incarnation.node != self.node
+            && self.orphaned_since(now.instant, record.version.incarnation).is_none()
+        {
+            return self.accept(now, record);
+        }
         self.clock.observe(now, record.version.incarnation.at);
         let Record { key, version, value } = record;
         match value {

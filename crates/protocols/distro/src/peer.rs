@@ -4,8 +4,9 @@
 //! the newest state of each record and costs at most one key per record.
 
 use crate::{
-    Distro, Key, Message, OWNERS_PER_DIGEST, Output, RECORDS_PER_DELTA, Record,
+    Distro, Entry, Key, Message, OWNERS_PER_DIGEST, Output, RECORDS_PER_DELTA, Record,
     exchange::{Exchange, Recovery},
+    tombstone::Tombstones,
 };
 use alloc::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -87,6 +88,38 @@ impl<K: Key> Peer<K> {
         }
     }
 
+    /// Takes the records of the next delta.
+    fn take_unsent<V: Clone>(
+        &mut self,
+        entries: &BTreeMap<K, Entry<V>>,
+        tombstones: &Tombstones<K>,
+    ) -> Vec<Record<K, V>> {
+        let record = |key, entry: &Entry<V>| Record {
+            key,
+            version: entry.version,
+            value: Some(entry.value.clone()),
+        };
+        let mut records = Vec::new();
+        while records.len() < RECORDS_PER_DELTA
+            && let Some(key) = self.unsent.pop_first()
+        {
+            if let Some(entry) = entries.get(&key) {
+                records.push(record(key, entry));
+            } else if let Some(version) = tombstones.version(&key) {
+                if let Some((sibling, entry)) = newest_sibling(entries, &key) {
+                    if records.len() + 2 > RECORDS_PER_DELTA {
+                        self.unsent.insert(key);
+                        break;
+                    }
+                    self.unsent.remove(sibling);
+                    records.push(record(sibling.clone(), entry));
+                }
+                records.push(Record { key, version, value: None });
+            }
+        }
+        records
+    }
+
     fn deadline(&self, stepped: Instant) -> Instant {
         let compare = self.exchanges.values().any(Exchange::is_comparing).then_some(stepped);
         // The digest waits until all unsent records are sent, so that it covers only states that
@@ -97,6 +130,18 @@ impl<K: Key> Peer<K> {
         };
         compare.map_or(send, |at| at.min(send))
     }
+}
+
+/// The listed record that takes the place of a deleted one.
+fn newest_sibling<'a, K: Key, V>(
+    entries: &'a BTreeMap<K, Entry<V>>,
+    deleted: &K,
+) -> Option<(&'a K, &'a Entry<V>)> {
+    let is_sibling = |(key, _): &(&K, _)| key.is_sibling(deleted);
+    (entries.range(..deleted).rev().take_while(is_sibling))
+        .chain(entries.range(deleted..).take_while(is_sibling))
+        .filter(|(_, entry)| entry.listed())
+        .max_by_key(|(_, entry)| entry.version)
 }
 
 impl<K: Key, V: Clone> Distro<K, V> {
@@ -177,15 +222,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
                 peer.in_flight.clear();
             }
             while !peer.unsent.is_empty() && peer.in_flight.len() < DELTAS_IN_FLIGHT_MAX {
-                let mut records = Vec::new();
-                while records.len() < RECORDS_PER_DELTA
-                    && let Some(key) = peer.unsent.pop_first()
-                {
-                    let known = self.entries.get(&key);
-                    let living = known.map(|entry| (entry.version, Some(entry.value.clone())));
-                    let state = living.or_else(|| Some((self.tombstones.version(&key)?, None)));
-                    records.extend(state.map(|(version, value)| Record { key, version, value }));
-                }
+                let records = peer.take_unsent(&self.entries, &self.tombstones);
                 peer.last_number += 1;
                 let number = peer.last_number;
                 peer.in_flight.push_back((number, now));

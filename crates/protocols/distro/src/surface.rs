@@ -70,13 +70,6 @@ pub enum Input<K, V> {
         /// Last activity of the client, as reported by the former owner.
         last_seen: Instant,
     },
-    /// Sends a record to all peers, even if another node owns it. A peer normally receives it
-    /// before the changes of later inputs. The exception is a peer with `DELTAS_IN_FLIGHT_MAX`
-    /// deltas in flight, because records that have to wait are sent in key order.
-    Broadcast {
-        /// Key of the record.
-        key: K,
-    },
     /// Merges a state that was received outside of a delta, in a peer's reply.
     Merge {
         /// The peer that sent the state.

@@ -9,6 +9,7 @@ mod laws;
 mod network;
 mod orders;
 mod scripts;
+mod siblings;
 mod single_node;
 
 use crate::Key;

@@ -4,7 +4,7 @@
 //! which the node issued them, with the exceptions that `node::DiskJob` lists.
 
 use crate::{BackupJob, OpenedBackup};
-use base::{HybridTime, LogIndex, LogWrite, Row};
+use base::{Deferred, HybridTime, LogIndex, LogWrite, Row};
 use naming::WarmStartPiece;
 use node::{DiskJob, RESTORED_TABLES, consensus::WriteId};
 use std::{
@@ -82,7 +82,7 @@ pub enum DiskDone {
     Loaded {
         /// Id of the job.
         id: u64,
-        /// Keys and values, greatest key first.
+        /// The history, newest first.
         rows: config::LoadedRows,
     },
     /// A piece of the state tables, in order of table and key.
@@ -186,7 +186,7 @@ impl DiskWorker {
         self.disk.set_value(CLOCK_VALUE, &time.0.to_be_bytes())
     }
 
-    /// Executes jobs in order. Adjacent log writes share one transaction and one fsync.
+    /// Executes jobs in order. Adjacent log writes share one fsync.
     pub fn run(&mut self, jobs: Vec<QueuedJob>) -> Vec<DiskDone> {
         self.stalled.extend(jobs);
         let mut done = Vec::new();
@@ -222,11 +222,13 @@ impl DiskWorker {
 
     fn node_job(&mut self, job: DiskJob, done: &mut Vec<DiskDone>) -> Result<(), Error> {
         match job {
-            DiskJob::Persist { id, write } if write.install.is_some() => {
-                self.install(id, write, done)
+            DiskJob::Persist { id, write } => match write.into_value() {
+                write if write.install.is_some() => self.install(id, write, done),
+                write => self.persist(id, write, done),
+            },
+            DiskJob::Tables { applied, rows } => {
+                self.tables(applied, rows.into_iter().map(Deferred::into_value).collect(), done)
             }
-            DiskJob::Persist { id, write } => self.persist(id, write, done),
-            DiskJob::Tables { applied, rows } => self.tables(applied, rows, done),
             DiskJob::Checkpoint => {
                 self.checkpoint(done).inspect_err(|_| self.repeat(DiskJob::Checkpoint))
             }
@@ -243,6 +245,7 @@ impl DiskWorker {
                     reverse: true,
                 };
                 let rows = self.disk.range(&range).map_err(|error| error.to_string());
+                let rows = rows.and_then(|rows| config::decode_history(&rows));
                 done.push(DiskDone::Loaded { id, rows });
                 Ok(())
             }
@@ -289,7 +292,12 @@ impl DiskWorker {
         let (mut ids, mut writes, mut tables) = (vec![id], vec![write], VecDeque::new());
         while let Some(job) = self.stalled.pop_front() {
             match job {
-                QueuedJob::Node(DiskJob::Persist { id, write }) if write.install.is_none() => {
+                QueuedJob::Node(DiskJob::Persist { id, write }) => {
+                    let write = write.into_value();
+                    if write.install.is_some() {
+                        self.repeat(DiskJob::Persist { id, write: write.into() });
+                        break;
+                    }
                     ids.push(id);
                     writes.push(write);
                 }
@@ -309,7 +317,7 @@ impl DiskWorker {
         }
         if let Err(error) = self.disk.append(&writes) {
             for (id, write) in ids.into_iter().zip(writes).rev() {
-                self.repeat(DiskJob::Persist { id, write });
+                self.repeat(DiskJob::Persist { id, write: write.into() });
             }
             return Err(error);
         }

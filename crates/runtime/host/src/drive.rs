@@ -8,8 +8,8 @@ use crate::{
     work::{RequestedRead, Task, TaskResult, WorkOwner},
 };
 use base::{ConnectionId, Duration, HybridTime, Instant, Now, RequestId, Rng};
-use edge::{Notification, Reply, SessionEvent};
-use node::{DiskJob, Halt, Input, Notice, Output, ViewUpdate};
+use edge::{Notification, Reply, SessionEvent, Views};
+use node::{DiskJob, Halt, Input, LargeWrite, Notice, Output, ViewUpdate};
 use std::{
     net::IpAddr,
     panic::{AssertUnwindSafe, catch_unwind},
@@ -81,8 +81,8 @@ impl Host {
                 }
                 DiskDone::Full(full) => {
                     self.notice(if full { Notice::DiskFull } else { Notice::DiskFree });
-                    lock(&self.timers).probe = full.then(|| now.instant.after(PROBE_INTERVAL));
-                    self.timer_signal.raise();
+                    let probe = full.then(|| now.instant.after(PROBE_INTERVAL));
+                    self.set_deadline(|timers| &mut timers.probe, probe);
                     self.push_input(Input::DiskFull(full));
                 }
                 DiskDone::Failed(reason) => self.fail(now, &reason),
@@ -174,15 +174,22 @@ impl Host {
             let stepped = catch_unwind(AssertUnwindSafe(|| self.drive(now, &mut cell, &mut ready)));
             drop(cell);
             has_driven = true;
-            if let Err(panic) = stepped {
-                self.halt(Halt { reason: panic_text(panic.as_ref()), restart_helps: true });
-                break;
+            match stepped {
+                Ok(large_writes) => large_writes.into_iter().for_each(|write| {
+                    self.push_input(write.encode(&|key| self.views.config(key)));
+                }),
+                Err(panic) => {
+                    return self
+                        .halt(Halt { reason: panic_text(panic.as_ref()), restart_helps: true });
+                }
             }
         }
     }
 
-    /// Steps the node with one batch and distributes its outputs. The caller holds the node's lock.
-    fn drive(&self, now: Now, cell: &mut NodeCell, ready: &mut Ready) {
+    /// Steps the node with one batch and distributes its outputs. The caller holds the node's lock, and encodes the
+    /// returned writes after releasing it.
+    #[inline(never)] // `bench steps` counts the instructions of each call.
+    fn drive(&self, now: Now, cell: &mut NodeCell, ready: &mut Ready) -> Vec<LargeWrite> {
         // The batch is taken before the loop. Inside the `for` expression, the lanes would stay locked for the whole
         // loop, and other threads could not queue inputs.
         let (now, batch) = {
@@ -193,16 +200,15 @@ impl Host {
             cell.offered |= crate::links::offers_snapshot(&input);
             cell.interceptor.step(&mut cell.node, now, input);
         }
-        let mut halted = None;
-        while let Some(output) = cell.interceptor.poll(&mut cell.node) {
-            if let Output::Halt(halt) = output {
-                halted = Some(halt);
-                break;
-            }
-            if matches!(output, Output::NeedSecrets) {
-                self.make_secrets(&mut cell.rng);
-            } else {
-                self.carry_out(now, output, ready);
+        let (mut halted, mut large_writes) = (None, Vec::new());
+        while halted.is_none()
+            && let Some(output) = cell.interceptor.poll(&mut cell.node)
+        {
+            match output {
+                Output::Halt(halt) => halted = Some(halt),
+                Output::NeedSecrets => self.make_secrets(&mut cell.rng),
+                Output::Encode(write) => large_writes.push(*write),
+                output => self.carry_out(now, output, ready),
             }
         }
         if cell.offered && !cell.node.installs() {
@@ -215,6 +221,7 @@ impl Host {
         if let Some(halt) = halted {
             self.halt(halt);
         }
+        large_writes
     }
 
     fn carry_out(&self, now: Now, output: Output, ready: &mut Ready) {
@@ -247,11 +254,13 @@ impl Host {
                 self.left.store(true, Ordering::Relaxed);
                 self.state_signal.raise();
             }
-            Output::Peer { to, message } => self.send_to_peer(now, to, &message),
+            Output::Peer { to, message } => self.send_to_peer(now, to, message),
             Output::SendSnapshot { to, through, message } => {
                 self.send_snapshot(to, through, message);
             }
-            Output::NeedSecrets | Output::Halt(_) => unreachable!("`drive` handles it"),
+            Output::NeedSecrets | Output::Encode(_) | Output::Halt(_) => {
+                unreachable!("`drive` handles it")
+            }
         }
     }
 
@@ -404,9 +413,8 @@ impl Host {
 
     pub(crate) fn change_timers(&self, change: impl FnOnce(&mut Timers)) {
         let mut timers = lock(&self.timers);
-        let before = timers.first();
         change(&mut timers);
-        let closer = timers.first() < before || before.is_none();
+        let closer = timers.first().is_some_and(|at| timers.alarm.is_none_or(|alarm| at < alarm));
         drop(timers);
         if closer {
             self.timer_signal.raise();
@@ -430,20 +438,12 @@ impl Host {
         if *registered == deadline {
             return;
         }
-        let mut timers = lock(&self.timers);
-        let before = timers.first();
-        if let Some(at) = *registered {
-            timers.sessions.remove(&(at, session));
-        }
-        if let Some(at) = deadline {
-            timers.sessions.insert((at, session));
-        }
-        *registered = deadline;
-        let closer = timers.first() < before || before.is_none();
-        drop(timers);
-        if closer {
-            self.timer_signal.raise();
-        }
+        self.change_timers(|timers| {
+            if let Some(at) = std::mem::replace(registered, deadline) {
+                timers.sessions.remove(&(at, session));
+            }
+            timers.sessions.extend(deadline.map(|at| (at, session)));
+        });
     }
 
     /// Halts the node because the disk is not reliable any more.

@@ -145,6 +145,8 @@ fn lane(input: &Input) -> Lane {
         | Input::Persisted(_)
         | Input::Checkpointed(_)
         | Input::Loaded { .. }
+        | Input::Encoded(_)
+        | Input::Decoded(_)
         | Input::Secrets(_)
         | Input::DiskFull(_)
         | Input::IdentityKept

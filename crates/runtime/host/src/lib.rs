@@ -175,7 +175,7 @@ pub struct Host {
     pub disk_signal: Signal,
     /// Raised when there is work for a worker thread.
     pub work_signal: Signal,
-    /// Raised when `deadline` becomes earlier.
+    /// Raised when `deadline` becomes earlier than the last `alarm`.
     pub timer_signal: Signal,
     /// Raised when there is an instance to health-check.
     pub check_signal: Signal,
@@ -227,6 +227,8 @@ struct Timers {
     moves: Option<Instant>,
     /// Next search for clients that read too slowly.
     slow_clients: Option<Instant>,
+    /// The last result of `Host::alarm`.
+    alarm: Option<Instant>,
 }
 
 impl Timers {
@@ -260,6 +262,15 @@ impl Host {
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
         lock(&self.timers).first()
+    }
+
+    /// Time until which a timer may sleep, unless `timer_signal` is raised. It is `deadline`, or an earlier deadline that was
+    /// withdrawn. So requests that each set and withdraw a deadline do not each wake the timer.
+    #[must_use]
+    pub fn alarm(&self, now: Instant) -> Option<Instant> {
+        let mut timers = lock(&self.timers);
+        timers.alarm = timers.alarm.filter(|at| *at > now).into_iter().chain(timers.first()).min();
+        timers.alarm
     }
 
     /// Whether the node serves clients.

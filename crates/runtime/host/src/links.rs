@@ -238,7 +238,7 @@ impl Links {
     /// Queues a frame on a link that is up.
     fn put(&mut self, link: LinkId, lane: Lane, queued: QueuedFrame) -> Result<(), Overflow> {
         let lanes = self.outboxes.get_mut(&link).expect("a link that is up has its outboxes");
-        if queued.frame.len() > FRAME_BYTES_MAX {
+        if queued.bytes > FRAME_BYTES_MAX {
             return Err(Overflow);
         }
         lanes.of(lane).push(queued)
@@ -307,22 +307,20 @@ impl Host {
     }
 
     /// Sends a message to a node, if there is a link.
-    pub(crate) fn send_to_peer(&self, now: Now, to: NodeId, message: &PeerMessage) {
-        let queued = QueuedFrame {
-            frame: frame::of_message(message),
-            is_compressible: frame::is_compressible(message),
-        };
+    pub(crate) fn send_to_peer(&self, now: Now, to: NodeId, message: PeerMessage) {
+        let (lane, is_query) = (message.lane(), matches!(message.payload, PeerPayload::Query(_)));
+        let queued = QueuedFrame::of_message(message);
         let mut links = lock(&self.links);
         // Drops a query if the bulk lane would become more than a quarter full. Losing a query is acceptable, but a full
         // lane would close the link.
-        if matches!(message.payload, PeerPayload::Query(_)) {
+        if is_query {
             let queued_bytes = links.waiting(to).map_or(0, |(_, bulk)| bulk);
-            if queued_bytes + queued.frame.len() > links.bulk_bytes_max / 4 {
+            if queued_bytes + queued.bytes > links.bulk_bytes_max / 4 {
                 return links.counters.unsent();
             }
         }
         // Queuing a message adds nothing to `links.effects`, so `with_links` is not needed.
-        let result = links.queue_message(to, message.lane(), queued);
+        let result = links.queue_message(to, lane, queued);
         drop(links);
         if let Err(link) = result {
             self.with_links(|links| links.overflow(now, link));
@@ -371,6 +369,10 @@ impl Host {
         let bytes = frame.len();
         match frame::decode(&frame)? {
             Frame::Message(message) => {
+                let entries = message.large_entries(&|key| edge::Views::config(&self.views, key));
+                if !entries.is_empty() {
+                    self.push_input(Input::Decoded(entries));
+                }
                 // Receiving a message adds nothing to `links.effects`, so `with_links` is not needed.
                 let links = lock(&self.links);
                 let from = links.sender(inbound)?;

@@ -169,7 +169,7 @@ impl ViewStore {
             naming::ViewUpdate::ServiceRemoved(key) => {
                 let mut past = lock(&self.planes.past_lists);
                 let former = write(&self.planes.services).remove(&key);
-                past.record(now.unix_ms, &key, former.as_deref(), None);
+                past.record(now.unix_ms, &key, former, None);
                 drop(past);
                 self.rendered.forget(&key);
                 let mut names = write(&self.planes.names);
@@ -219,9 +219,10 @@ impl ViewStore {
         let key = view.key.clone();
         let mut past = lock(&self.planes.past_lists);
         let former = write(&self.planes.services).insert(key.clone(), Arc::clone(&view));
-        past.record(now.unix_ms, &key, former.as_deref(), Some(&view));
+        let is_new = former.is_none();
+        past.record(now.unix_ms, &key, former, Some(&view));
         drop(past);
-        if former.is_none() {
+        if is_new {
             let group = (key.namespace, key.group);
             write(&self.planes.names).entry(group).or_default().insert(key.name);
         }
@@ -409,9 +410,7 @@ impl Views for ViewStore {
 
     fn service_at(&self, key: &ServiceKey, at_ms: u64) -> Result<Option<Arc<ServiceView>>, u64> {
         let past = lock(&self.planes.past_lists);
-        let found = past.find(key, self.service(key), at_ms);
-        drop(past);
-        found.restore()
+        past.find(key, self.service(key), at_ms)
     }
 
     fn service_names(

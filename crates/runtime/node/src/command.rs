@@ -39,8 +39,16 @@ pub(crate) struct Entry {
 
 impl Entry {
     pub(crate) fn encode(&self) -> Vec<u8> {
-        postcard::to_extend(self, vec![version(self.command.protocol())])
-            .expect("a command is plain data and memory does not refuse it")
+        // The log keeps this buffer, so it must have no spare room.
+        let mut bytes = Vec::with_capacity(self.size());
+        bytes.push(version(self.command.protocol()));
+        postcard::to_extend(self, bytes).expect("a command is plain data")
+    }
+
+    /// Size of the encoding. Finding it reads no texts.
+    pub(crate) fn size(&self) -> usize {
+        let counter = postcard::ser_flavors::Size::default();
+        1 + postcard::serialize_with_flavor(self, counter).expect("a command is plain data")
     }
 
     /// # Errors

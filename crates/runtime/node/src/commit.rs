@@ -152,11 +152,11 @@ impl Node {
         });
     }
 
-    fn apply(&mut self, index: LogIndex, proposal: Option<ProposalId>, data: &[u8]) {
+    fn apply(&mut self, index: LogIndex, proposal: Option<ProposalId>, data: &consensus::Data) {
         assert!(index > self.applied, "entry {index} applied after {}", self.applied);
         self.cause = Cause::Log(index);
         self.applied = index;
-        let Entry { origin, command } = match Entry::decode(data) {
+        let Entry { origin, command } = match self.proposals.large.take(data) {
             Ok(entry) => entry,
             Err(reason) => return self.halt(Halt::permanent(reason)),
         };

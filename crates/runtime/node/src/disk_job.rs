@@ -1,6 +1,6 @@
 //! Work for the disk of a node.
 
-use base::{ConnectionId, HybridTime, LogIndex, LogWrite, NodeId, RequestId, Row};
+use base::{ConnectionId, Deferred, HybridTime, LogIndex, LogWrite, NodeId, RequestId, Row};
 use consensus::WriteId;
 use naming::WarmStartPiece;
 
@@ -12,13 +12,13 @@ pub enum DiskJob {
     Persist {
         /// Id for `Input::Persisted`.
         id: WriteId,
-        write: LogWrite,
+        write: Deferred<LogWrite>,
     },
     /// Change the state tables. This need not be durable.
     Tables {
         /// Last log index that the rows contain.
         applied: LogIndex,
-        rows: Vec<Row>,
+        rows: Vec<Deferred<Row>>,
     },
     /// Make the state tables durable. `Input::Checkpointed` follows.
     Checkpoint,

@@ -56,12 +56,12 @@ impl DiskLatency {
     }
 
     fn is_slow(&self, took: Duration) -> bool {
-        if self.took.len() < WRITES_MIN {
+        if took <= SLOW_MIN || self.took.len() < WRITES_MIN {
             return false;
         }
         let mut sorted: Vec<Duration> = self.took.iter().copied().collect();
         sorted.sort_unstable();
-        took > (sorted[sorted.len() / 2] * SLOW_FACTOR).max(SLOW_MIN)
+        took > sorted[sorted.len() / 2] * SLOW_FACTOR
     }
 }
 

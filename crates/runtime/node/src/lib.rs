@@ -75,6 +75,7 @@ mod disk_job;
 mod disk_latency;
 mod explain;
 mod inspect;
+mod large_entries;
 mod notice;
 mod peers;
 mod planes;
@@ -92,17 +93,18 @@ pub use command::removals;
 pub use consensus;
 pub use disk_job::DiskJob;
 pub use inspect::{Inspection, published_changes};
+pub use large_entries::{CurrentConfig, LargeEntry};
 pub use notice::{MemberNotice, Notice};
 pub use peers::{PeerMessage, PeerPayload};
 pub use planes::{RESTORED_TABLES, ViewUpdate};
-pub use proposals::{PROPOSALS_MAX, ProposalMessage, ProposalRefusal};
+pub use proposals::{Attempt, LargeWrite, PROPOSALS_MAX, ProposalMessage, ProposalRefusal};
 pub use queries::{
     ClientsQuery, NodeQuery, QUERIES_MAX, QueryId, QueryMessage, QueryReply, REPLY_TIMEOUT,
 };
 pub use start::{NO_CLIENT, Recovered, Settings};
 pub use surface::{Halt, InitialSecrets, Input, Output, ReadStatus};
 
-use base::{ConnectionId, Freshness, Instant, LogIndex, NodeId, Now, RequestId, Row};
+use base::{ConnectionId, Deferred, Freshness, Instant, LogIndex, NodeId, Now, RequestId, Row};
 use edge::{Notification, Reply, Unavailable};
 use journal::{Cause, Journal, Kind, Subject};
 use planes::{ListedPlane, NodeEvent, Planes, each_plane};
@@ -188,7 +190,7 @@ pub struct Node {
     /// Whether the next rows for the disk must become durable at once.
     needs_checkpoint: bool,
     disk_full: bool,
-    rows: Vec<Row>,
+    rows: Vec<Deferred<Row>>,
     outputs: VecDeque<Output>,
 }
 
@@ -224,10 +226,7 @@ impl Node {
             }
             Input::Request { from, id, request } => self.request(from, id, request),
             Input::Restore(rows) => self.restore(rows),
-            Input::WarmStart(pieces) => {
-                self.cause = Cause::Start;
-                self.planes.naming.step(now, naming::Input::WarmStart(pieces));
-            }
+            Input::WarmStart(pieces) => self.warm_start(pieces),
             Input::Restored => self.restored(),
             Input::PeerUp { address, peer } => self.peer_up(address, peer),
             Input::PeerDown(peer) => self.peer_down(peer),
@@ -264,6 +263,8 @@ impl Node {
             Input::Loaded { id, rows } => {
                 self.planes.config.step(now, config::Input::Loaded { id, rows });
             }
+            Input::Encoded(it) => self.step_proposals(proposals::Input::Encoded(it)),
+            Input::Decoded(entries) => self.proposals.large.keep(entries),
             Input::Secrets(initial) => self.secrets(initial),
             Input::StoreReport(store, it) => self.step_shards(shards::Input::Report(store, *it)),
             Input::StoreLoad(store, it) => self.step_shards(shards::Input::Load(store, *it)),
@@ -305,6 +306,11 @@ impl Node {
     pub fn installs(&self) -> bool {
         self.reloading.is_some()
             || self.consensus.as_ref().is_some_and(consensus::Consensus::installs)
+    }
+
+    fn warm_start(&mut self, pieces: Vec<Vec<u8>>) {
+        self.cause = Cause::Start;
+        self.planes.naming.step(self.now, naming::Input::WarmStart(pieces));
     }
 
     fn set_disk_full(&mut self, full: bool) {
@@ -390,6 +396,7 @@ impl Node {
                 proposals::Output::Propose(id, data) => {
                     self.step_consensus(consensus::Input::Propose { id, data });
                 }
+                proposals::Output::Encode(write) => self.outputs.push_back(Output::Encode(write)),
                 proposals::Output::Send(to, message) => {
                     self.send(to, PeerPayload::Proposal(message))
                 }

@@ -13,7 +13,6 @@
 
 use crate::{
     Node, Output,
-    command::Entry,
     proposals::{self, ForwardedWrite, ProposalMessage},
     queries::QueryMessage,
 };
@@ -256,7 +255,10 @@ impl Node {
     fn proposal_message(&mut self, from: NodeId, message: ProposalMessage) {
         self.step_proposals(match message {
             ProposalMessage::Propose { proposal, term, leader_time, entry } => {
-                let is_readable = Entry::decode(&entry)
+                let is_readable = self
+                    .proposals
+                    .large
+                    .decode(&entry)
                     .is_ok_and(|entry| self.refusal_of(&entry.command).is_none());
                 let is_disk_full = self.disk_full;
                 proposals::Input::Forwarded(ForwardedWrite {

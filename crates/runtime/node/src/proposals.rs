@@ -37,19 +37,23 @@
 //!
 //! From the links: a [`ProposalMessage`] may be lost or late, but never arrives twice. The leader filters no duplicates.
 
+mod attempt;
 mod forward_age;
 mod message;
 mod pending;
 
+pub use attempt::{Attempt, LargeWrite};
 pub use message::{ProposalMessage, ProposalRefusal};
 pub use pending::PROPOSALS_MAX;
 
 use crate::{
     command::{Entry, Origin},
+    large_entries::{LargeEntries, LargeEntry},
     planes::Command,
     requests::Waiter,
 };
 use base::{HybridTime, Instant, NodeId, ProposalId, Term};
+use consensus::Data;
 use edge::{Reply, Unavailable};
 use forward_age::SentTimes;
 use pending::{ExpiredProposal, Pending, SentProposal, may_be_sent};
@@ -58,6 +62,8 @@ use std::collections::{BTreeMap, VecDeque};
 pub(crate) enum Input {
     /// A client of this node writes.
     Write(Waiter, Command),
+    /// Result of `Output::Encode`.
+    Encoded(Box<(Attempt, LargeEntry)>),
 
     /// Another node asks this one to append an entry: the fields of [`ProposalMessage::Propose`].
     Forwarded(ForwardedWrite),
@@ -99,7 +105,7 @@ pub(crate) struct ForwardedWrite {
     pub(crate) proposal: ProposalId,
     pub(crate) term: Term,
     pub(crate) leader_time: HybridTime,
-    pub(crate) entry: Vec<u8>,
+    pub(crate) entry: Data,
     pub(crate) is_disk_full: bool,
     /// Whether all members can read the entry. One that cannot would halt once the entry is committed.
     pub(crate) is_readable: bool,
@@ -107,7 +113,8 @@ pub(crate) struct ForwardedWrite {
 
 pub(crate) enum Output {
     /// Pass an entry to the consensus of this node.
-    Propose(ProposalId, Vec<u8>),
+    Propose(ProposalId, Data),
+    Encode(Box<LargeWrite>),
     Send(NodeId, ProposalMessage),
     Reply(Waiter, Reply),
 }
@@ -130,6 +137,8 @@ pub(crate) struct Proposals {
     forwarded: BTreeMap<ProposalId, (NodeId, ProposalId)>,
     /// As leader: hybrid times of sent messages, and when they were sent.
     sent_times: SentTimes,
+    /// Large writes of all nodes.
+    pub(crate) large: LargeEntries,
     outputs: VecDeque<Output>,
 }
 
@@ -146,6 +155,7 @@ impl Proposals {
             peers: BTreeMap::new(),
             forwarded: BTreeMap::new(),
             sent_times: SentTimes::default(),
+            large: LargeEntries::default(),
             outputs: VecDeque::new(),
         }
     }
@@ -153,8 +163,13 @@ impl Proposals {
     pub(crate) fn step(&mut self, now: Instant, input: Input) {
         match input {
             Input::Write(waiter, command) => {
-                let (id, entry) = self.new_attempt(command);
-                self.send(now, id, now, waiter, entry);
+                let attempt = Attempt { id: self.next_id(), waiter, began: now, refused_in: None };
+                self.attempt(now, attempt, command);
+            }
+            Input::Encoded(encoded) => {
+                let (attempt, entry) = *encoded;
+                self.encoded(now, attempt, entry.data.clone());
+                self.large.keep([entry]);
             }
             Input::Forwarded(write) => self.append(now, write),
             Input::RefusedByLeader(id, why) => self.attempt_failed(now, id, why),
@@ -223,22 +238,28 @@ impl Proposals {
 
 /// The origin.
 impl Proposals {
-    /// Encodes the command under a new id (invariant 4).
-    fn new_attempt(&mut self, command: Command) -> (ProposalId, Vec<u8>) {
-        let proposal = self.next_id();
-        let origin = Origin { node: self.me, generation: self.generation, proposal };
-        (proposal, Entry { origin, command }.encode())
+    /// Encodes the command under the new id of the attempt (invariant 4).
+    fn attempt(&mut self, now: Instant, attempt: Attempt, command: Command) {
+        let origin = Origin { node: self.me, generation: self.generation, proposal: attempt.id };
+        let entry = Entry { origin, command };
+        if entry.size() < consensus::LARGE_BYTES_MIN {
+            self.encoded(now, attempt, entry.encode().into());
+        } else {
+            self.outputs.push_back(Output::Encode(Box::new(LargeWrite { attempt, entry })));
+        }
+    }
+
+    fn encoded(&mut self, now: Instant, attempt: Attempt, entry: Data) {
+        let Attempt { id, waiter, began, refused_in } = attempt;
+        if refused_in.is_none_or(|term| self.term > term) {
+            self.send(now, id, began, waiter, entry);
+        } else if self.pending.hold(id, began, waiter, entry).is_err() {
+            self.refuse(waiter, Unavailable::Overloaded);
+        }
     }
 
     /// Sends an entry to the leader, which may be this node. Without a reachable leader, the entry waits.
-    fn send(
-        &mut self,
-        now: Instant,
-        id: ProposalId,
-        began: Instant,
-        waiter: Waiter,
-        entry: Vec<u8>,
-    ) {
+    fn send(&mut self, now: Instant, id: ProposalId, began: Instant, waiter: Waiter, entry: Data) {
         if !may_be_sent(now, began) {
             return self.refuse(waiter, Unavailable::NoLeader);
         }
@@ -308,16 +329,10 @@ impl Proposals {
         let (ProposalRefusal::NotLeader | ProposalRefusal::Late, Some(entry)) = (why, entry) else {
             return self.refuse(waiter, why.into());
         };
-        let command = Entry::decode(&entry).expect("this node encoded it").command;
-        let (id, entry) = self.new_attempt(command);
-        if self.pending.hold(id, began, waiter, entry).is_err() {
-            return self.refuse(waiter, Unavailable::Overloaded);
-        }
-        // Retry at once if a new term has begun, or if the write was only late. Otherwise the same
-        // node would refuse it again, so it waits for the next leader.
-        if self.term > term || why == ProposalRefusal::Late {
-            self.send_held(now);
-        }
+        let command = self.large.decode(&entry).expect("this node encoded it").command;
+        let refused_in = (why == ProposalRefusal::NotLeader).then_some(term);
+        let attempt = Attempt { id: self.next_id(), waiter, began, refused_in };
+        self.attempt(now, attempt, command);
     }
 
     fn give_up(&mut self, id: ProposalId) {
@@ -327,6 +342,7 @@ impl Proposals {
     }
 
     fn expire(&mut self, now: Instant) {
+        self.large.forget_unused();
         while let Some(expired) = self.pending.expire(now, self.leader.is_some()) {
             match expired {
                 ExpiredProposal::Held(waiter) => self.refuse(waiter, Unavailable::NoLeader),

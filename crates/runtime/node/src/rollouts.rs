@@ -57,7 +57,7 @@ impl Node {
         if known == Some(version) {
             return GuardedInstances::Unchanged;
         }
-        let instances = view.into_iter().flat_map(|view| &*view.instances);
+        let instances = view.into_iter().flat_map(|view| view.instances.iter());
         let instances = instances.map(|instance| (address(instance), instance.healthy)).collect();
         GuardedInstances::Listed { version, instances }
     }

@@ -131,6 +131,10 @@ pub enum Input {
         /// Rows, or the reason why they could not be read.
         rows: config::LoadedRows,
     },
+    /// Result of `Output::Encode`.
+    Encoded(Box<(crate::Attempt, crate::LargeEntry)>),
+    /// The large entries of a peer's message that follows. This input is optional.
+    Decoded(Vec<crate::LargeEntry>),
     /// Reply to `Output::NeedSecrets`.
     Secrets(InitialSecrets),
     /// A report of the store with this number.
@@ -229,6 +233,8 @@ pub enum Output {
     /// First start of a cluster: create a token key and the first administrator's password hash. `Input::Secrets`
     /// follows.
     NeedSecrets,
+    /// Encode a write without holding the node's lock, and step the node with the result.
+    Encode(Box<crate::LargeWrite>),
     /// This node must stop. No output follows.
     Halt(Halt),
 }

@@ -30,7 +30,7 @@ fn instance(port: u16) -> naming::Instance {
         healthy: true,
         enabled: true,
         ephemeral: true,
-        metadata: std::collections::BTreeMap::new(),
+        metadata: std::collections::BTreeMap::new().into(),
         instance_id: None,
     }
 }

@@ -460,24 +460,38 @@ impl RunningServer {
     }
 }
 
+/// Time after which the timer lets the other tasks of its thread run.
+const TIMER_TURN: Duration = Duration::from_millis(1);
+
 /// Wakes `Host` at its deadline.
 async fn run_timer(host: Arc<Host>, clock: Clock, mut phase: watch::Receiver<Phase>) {
     let (deadline_changed, waker) = waker::notify_one();
     host.timer_signal.listen(waker);
     loop {
-        let deadline = host.deadline().map(|at| clock.tokio(at));
+        let deadline = host.alarm(clock.now().instant);
         let sleep = async {
             match deadline {
-                Some(deadline) => tokio::time::sleep_until(deadline).await,
+                // Tokio would round up to the next millisecond.
+                Some(at) if at <= clock.now().instant => {}
+                Some(at) => tokio::time::sleep_until(clock.tokio(at)).await,
                 None => std::future::pending().await,
             }
         };
         tokio::select! {
             biased;
             () = Phase::Stopped.reached(&mut phase) => return,
+            () = sleep => {}
             () = deadline_changed.notified() => {}
-            () = sleep => host.wake(clock.now()),
         }
+        // Long work consists of short steps, each due at once. Requests take their turns between them.
+        let began = clock.now().instant;
+        while let now = clock.now()
+            && now.instant.since(began) < TIMER_TURN
+            && host.deadline().is_some_and(|at| at <= now.instant)
+        {
+            host.wake(now);
+        }
+        tokio::task::yield_now().await;
     }
 }
 

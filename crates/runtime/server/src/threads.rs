@@ -10,6 +10,7 @@ use std::{
     task::{Wake, Waker},
     thread::{JoinHandle, Thread},
 };
+use tokio::runtime::{Handle, RuntimeFlavor};
 
 /// Wakes a parked thread.
 struct Unpark(Thread);
@@ -110,5 +111,18 @@ fn run_bcrypt(host: &Host, clock: Clock, stop: &AtomicBool) {
             None if stop.load(Ordering::Acquire) => return,
             None => std::thread::park(),
         }
+    }
+}
+
+/// Size of an input from which its handling takes about a millisecond.
+const SLOW_INPUT_BYTES: usize = 256 << 10;
+
+/// Handles an input of this size. If it is large, another thread serves the other connections meanwhile.
+pub(crate) fn handle_input<T>(bytes: usize, handle: impl FnOnce() -> T) -> T {
+    if bytes >= SLOW_INPUT_BYTES && Handle::current().runtime_flavor() == RuntimeFlavor::MultiThread
+    {
+        tokio::task::block_in_place(handle)
+    } else {
+        handle()
     }
 }

@@ -58,11 +58,11 @@ impl Location {
     /// Whether a node has stored its log here. The log may still be unreadable.
     #[must_use]
     pub fn is_used(&self) -> bool {
-        match self {
-            Self::Directory(path) => path.join(crate::log::FILE).exists(),
-            Self::Memory(disk) => disk.files().contains_key(crate::log::FILE),
-            Self::Simulated(disk) => disk.exists(crate::log::FILE),
-        }
+        crate::LOG_FILES.into_iter().any(|name| match self {
+            Self::Directory(path) => path.join(name).exists(),
+            Self::Memory(disk) => disk.files().contains_key(name),
+            Self::Simulated(disk) => disk.exists(name),
+        })
     }
 
     /// Name of one file at this location that is not in `ignored`. `None` if there is no such file.
@@ -179,7 +179,12 @@ impl Area {
     /// whereas a normal start creates it first. So state tables without a log mean an interrupted
     /// restore.
     pub(crate) fn is_half_restored(&self) -> bool {
-        self.exists(crate::tables::FILE) && !self.exists(crate::log::FILE)
+        self.exists(crate::tables::FILE) && self.log_file().is_none()
+    }
+
+    /// The first existing file of the log.
+    pub(crate) fn log_file(&self) -> Option<&'static str> {
+        crate::LOG_FILES.into_iter().find(|name| self.exists(name))
     }
 
     /// Renames a complete file, atomically and durably.
@@ -203,8 +208,17 @@ impl Area {
         }
     }
 
+    /// Runs a write. If the disk is full, releases the reserved space and repeats the write. Unlike an fsync, a write can
+    /// safely be repeated.
+    pub(crate) fn with_reserve(&self, write: impl Fn() -> io::Result<()>) -> io::Result<()> {
+        match write() {
+            Err(error) if is_full(&error) && self.release_reserve() => write(),
+            result => result,
+        }
+    }
+
     /// Releases the reserved disk space ([`RESERVE_BYTES`]). Returns `false` if none was reserved.
-    pub(crate) fn release_reserve(&self) -> bool {
+    fn release_reserve(&self) -> bool {
         match self {
             Self::Directory(directory) => directory.release_reserve(),
             Self::Memory(_) => false,

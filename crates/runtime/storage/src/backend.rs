@@ -3,7 +3,7 @@
 
 use crate::{
     area::{Area, RawFile},
-    error::{Fault, is_full},
+    error::Fault,
 };
 use redb::StorageBackend;
 use std::{
@@ -43,17 +43,6 @@ impl Backend {
         Self { file, area, faults }
     }
 
-    /// Runs a write. If the disk is full, releases the reserved space and repeats the write, so
-    /// that redb sees no error. Unlike an fsync, a write can safely be repeated.
-    fn with_reserve(&self, write: impl Fn() -> io::Result<()>) -> io::Result<()> {
-        match write() {
-            Err(error) if is_full(&error) && self.area.release_reserve() => {
-                self.record_error(write())
-            }
-            result => self.record_error(result),
-        }
-    }
-
     fn record_error<T>(&self, result: io::Result<T>) -> io::Result<T> {
         result.inspect_err(|error| self.faults.note(Fault::of(error)))
     }
@@ -69,11 +58,11 @@ impl StorageBackend for Backend {
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
-        self.with_reserve(|| self.file.set_len(len))
+        self.record_error(self.area.with_reserve(|| self.file.set_len(len)))
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        self.with_reserve(|| self.file.write(offset, data))
+        self.record_error(self.area.with_reserve(|| self.file.write(offset, data)))
     }
 
     fn sync_data(&self) -> io::Result<()> {

@@ -6,6 +6,8 @@
 //! to a separate file. A database that is older than its mark has lost data. The mark is written
 //! without an fsync, so it survives a crash of the process, but may be outdated after a power
 //! failure. Therefore a flip of this one bit together with a power failure can go undetected.
+//!
+//! The log needs no mark against flipped bits. Its mark reveals a segment that was cut short or deleted.
 
 use crate::{
     Error,
@@ -16,10 +18,10 @@ use crate::{
 const FILE: &str = "witness";
 const RECORD_BYTES: usize = CHECKSUM_BYTES + 16;
 
-/// Latest acknowledged commits of both database files.
+/// Latest acknowledged commits of the log and the tables.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Marks {
-    /// Number of acknowledged log transactions.
+    /// Number of acknowledged groups of the log.
     pub(crate) log: u64,
     /// Applied index of the last checkpoint.
     pub(crate) checkpoint: u64,
@@ -35,20 +37,8 @@ impl CommitMarks {
         Ok(Self { file: area.file(FILE)? })
     }
 
-    /// Fails if the recovered databases are older than the stored marks.
-    pub(crate) fn check(&self, recovered: Marks) -> Result<(), Error> {
-        let seen = self.read().unwrap_or_default();
-        let lost = |file| Err(Error::corrupt(file, "an acknowledged write is missing"));
-        if recovered.log < seen.log {
-            return lost("log-3.redb");
-        }
-        if recovered.checkpoint < seen.checkpoint {
-            return lost("tables.redb");
-        }
-        Ok(())
-    }
-
-    fn read(&self) -> Option<Marks> {
+    /// The stored marks. `None` if they are missing or damaged.
+    pub(crate) fn read(&self) -> Option<Marks> {
         let mut sealed = [0; RECORD_BYTES];
         self.file.read(0, &mut sealed).ok()?;
         let bytes = unseal(FILE, FILE.as_bytes(), &sealed).ok()?;
@@ -57,7 +47,7 @@ impl CommitMarks {
         Some(Marks { log: u64::from_le_bytes(*log), checkpoint: u64::from_le_bytes(checkpoint) })
     }
 
-    /// Writes the marks. Errors are ignored: with an outdated mark, [`Self::check`] can overlook a lost commit, but
+    /// Writes the marks. Errors are ignored: with an outdated mark, a start can overlook a lost commit, but
     /// never reports one wrongly.
     pub(crate) fn write(&self, marks: Marks) {
         let bytes = [marks.log.to_le_bytes(), marks.checkpoint.to_le_bytes()].concat();

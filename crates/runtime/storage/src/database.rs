@@ -12,14 +12,11 @@ use redb::{
 };
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// Format version of both files. It increases when older versions of Trine can no longer read the files.
+/// Format version of the log and the tables. It increases when older versions of Trine can no longer read the files.
 pub const FORMAT_VERSION: u32 = 1;
 
 /// Small named records of a file.
 pub(crate) const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");
-
-/// The `META` table, open for writing.
-pub(crate) type Meta<'a> = redb::Table<'a, &'static str, &'static [u8]>;
 
 const FORMAT: &str = "format";
 
@@ -136,14 +133,7 @@ impl File {
         name: &str,
         value: &[u8],
     ) -> Result<(), Error> {
-        self.put(&mut self.open_meta(write)?, name, value)
-    }
-
-    pub(crate) fn open_meta<'a>(&self, write: &'a WriteTransaction) -> Result<Meta<'a>, Error> {
-        write.open_table(META).map_err(|error| self.convert_error(error))
-    }
-
-    pub(crate) fn put(&self, meta: &mut Meta<'_>, name: &str, value: &[u8]) -> Result<(), Error> {
+        let mut meta = write.open_table(META).map_err(|error| self.convert_error(error))?;
         let sealed = seal(name.as_bytes(), value);
         meta.insert(name, sealed.as_slice()).map_err(|error| self.convert_error(error))?;
         Ok(())
@@ -177,11 +167,11 @@ fn convert_error(name: &'static str, faults: &FaultCell, error: redb::Error) -> 
     }
 }
 
-/// Changes the format version of `log-3.redb`, as a later version of the program would.
+/// Changes the format version of `tables.redb`, as a later version of the program would.
 #[cfg(test)]
 pub(crate) fn pretend_format(sim: &crate::SimDisk, format: u32) {
     let area = Area::open(crate::Location::Simulated(sim.clone())).unwrap();
-    let spec = FileSpec { name: "log-3.redb", fresh: "", cache_bytes: 1 << 20 };
+    let spec = FileSpec { name: "tables.redb", fresh: "", cache_bytes: 1 << 20 };
     let file = File::open_as(&area, spec.name, spec).unwrap();
     let write = file.write().unwrap();
     file.put_meta(&write, FORMAT, &format.to_le_bytes()).unwrap();

@@ -1,4 +1,4 @@
-//! The persistent state of one node: both database files and the warm-start snapshot.
+//! The persistent state of one node: the log, the tables and the warm-start snapshot.
 
 use crate::{
     Error, KeyValue, Location, Range, SnapshotReader,
@@ -14,7 +14,7 @@ use base::{LogIndex, LogWrite, RecoveredLog, Row};
 pub(crate) const IDENTITY: &str = "identity";
 
 /// Names of the log in builds whose entries this build would misread, or apply by other rules.
-const OUTDATED_LOGS: [&str; 2] = ["raft.redb", "log.redb"];
+const OUTDATED_LOGS: [&str; 3] = ["raft.redb", "log.redb", "log-3.redb"];
 
 /// Durable state found when the disk was opened.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -96,14 +96,14 @@ impl Disk {
         Ok(recovered)
     }
 
-    /// Appends to the Raft log. All writes share one transaction, which is durable on return.
+    /// Appends to the Raft log. All writes are one atomic group with one fsync, durable on return.
     /// `LogWrite::install` is ignored here; use [`Disk::install`] for such a write.
     ///
     /// # Errors
     /// [`Error::Full`], [`Error::SyncFailed`], [`Error::Corrupt`], [`Error::Io`]. The writes must not be acknowledged.
     pub fn append(&mut self, writes: &[LogWrite]) -> Result<(), Error> {
         self.change(|open| {
-            open.log.append(writes)?;
+            open.log.append(writes, None)?;
             open.record_marks(None);
             Ok(())
         })
@@ -162,13 +162,13 @@ impl Disk {
         self.set_value(IDENTITY, identity)
     }
 
-    /// Stores the identity of the node and changes the log, in one durable transaction.
+    /// Stores the identity of the node and changes the log, atomically and durably.
     ///
     /// # Errors
     /// As [`Disk::append`].
     pub fn append_as(&mut self, identity: &[u8], write: &LogWrite) -> Result<(), Error> {
         self.change(|open| {
-            open.log.append_with(std::slice::from_ref(write), Some((IDENTITY, identity)))?;
+            open.log.append(std::slice::from_ref(write), Some((IDENTITY, identity)))?;
             open.record_marks(None);
             Ok(())
         })
@@ -180,7 +180,7 @@ impl Disk {
     /// As [`Disk::append`].
     pub fn set_value(&mut self, name: &str, bytes: &[u8]) -> Result<(), Error> {
         self.change(|open| {
-            open.log.set_value(name, bytes)?;
+            open.log.append(&[], Some((name, bytes)))?;
             open.record_marks(None);
             Ok(())
         })
@@ -191,7 +191,7 @@ impl Disk {
     /// # Errors
     /// As [`Disk::get`].
     pub fn value(&self, name: &str) -> Result<Option<Vec<u8>>, Error> {
-        self.opened()?.log.value(name)
+        Ok(self.opened()?.log.value(name))
     }
 
     /// Starts a new warm-start snapshot. The previous one remains until
@@ -290,7 +290,7 @@ impl Disk {
             }
             // If the node crashes after replacing the tables but before replacing the log,
             // `open_files` replaces the log at the next start.
-            if open.log.compacted()? < index {
+            if open.log.compacted() < index {
                 open.log.restart_after(index, snapshot)?;
             }
             open.record_marks(Some(index));
@@ -346,24 +346,28 @@ impl Disk {
 }
 
 fn open_files(area: &Area) -> Result<(Open, Recovered), Error> {
-    let mut log = Log::open(area)?;
-    let tables = Tables::open(area)?;
     let commit_marks = CommitMarks::open(area)?;
+    let acknowledged = commit_marks.read().unwrap_or_default();
+    let (mut log, mut entries) = Log::open(area, acknowledged.log)?;
+    let tables = Tables::open(area)?;
     let marks = Marks { log: log.sequence(), checkpoint: tables.applied()? };
-    commit_marks.check(marks)?;
+    if marks.checkpoint < acknowledged.checkpoint {
+        return Err(Error::corrupt(crate::tables::FILE, "an acknowledged write is missing"));
+    }
     if let Some(installed) = tables.installed()?
-        && installed.index > log.compacted()?
+        && installed.index > log.compacted()
     {
         log.restart_after(installed.index, &installed.snapshot)?;
+        entries.clear();
     }
     let recovered = Recovered {
         log: RecoveredLog {
-            hard_state: log.hard_state()?,
-            snapshot: log.snapshot()?,
-            entries: log.entries()?,
+            hard_state: log.hard_state(),
+            snapshot: log.snapshot(),
+            entries,
             applied: LogIndex(tables.applied()?),
         },
-        identity: log.value(IDENTITY)?,
+        identity: log.value(IDENTITY),
     };
     Ok((Open { log, tables, commit_marks, marks }, recovered))
 }

@@ -99,7 +99,7 @@ pub enum Error {
     /// The node must stop, and must not acknowledge the failed change.
     #[error("{file}: {why}")]
     Io {
-        /// File in the data directory, such as `log-3.redb`.
+        /// File in the data directory, such as `tables.redb`.
         file: &'static str,
         /// Error of the operating system.
         why: String,

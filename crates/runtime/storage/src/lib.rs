@@ -4,12 +4,11 @@
 //! # Problem
 //!
 //! Acknowledged data must survive a power failure. Damaged data must be detected before the node
-//! serves it or votes with it. redb provides the first guarantee; this crate adds the second.
+//! serves it or votes with it.
 //!
 //! # Files
 //!
-//! * `log-3.redb`: the Raft log. Every commit is durable when it returns. Many log writes share one
-//!   transaction and one fsync.
+//! * `log-4a`, `log-4b`: the two append-only segments of the log. Many log writes share one fsync.
 //! * `tables.redb`: the state tables. They are durable at checkpoints only, because they can be
 //!   rebuilt from the log. After a crash the node restores the last checkpoint and applies the log
 //!   from there.
@@ -17,7 +16,7 @@
 //!   serves clients sooner. The node also starts without it. It consists of pieces with a checksum
 //!   each, written without fsync. A new snapshot is written under another name and renamed when it
 //!   is complete.
-//! * `witness`: the commit marks. They record the latest commit of each database, so that a lost
+//! * `witness`: the commit marks. They record the latest commit of the log and of the tables, so that a lost
 //!   commit is detected at start.
 //!
 //! # Backups
@@ -31,9 +30,9 @@
 //! * recovered.entries has no gaps and starts at `compacted + 1`.
 //! * after a crash, the rows and `applied` are those of a single checkpoint.
 //! * acknowledged(append) ⇒ recovered(append) or an error, after any single bit flip while the node
-//!   was down. The exception is one bit of redb's header after a power failure, see `commit_marks.rs`.
+//!   was down. This also holds after a power failure.
 //! * a value is only returned if the checksum of its key and value is correct.
-//! * after a failed fsync, the databases do not change until the node restarts.
+//! * after a failed fsync, the files do not change until the node restarts.
 //! * rows of an incomplete snapshot are never returned.
 //! * a backup is either restored completely, or [`Disk::open`] refuses the files.
 //!
@@ -65,7 +64,7 @@ pub use backup::{
 pub use database::FORMAT_VERSION;
 pub use disk::{Disk, Recovered};
 pub use error::Error;
-pub use log::LOG_CACHE_BYTES;
+pub use log::LOG_FILES;
 pub use restore::NewDisk;
 pub use sim_disk::{SECTOR_BYTES, SimDisk, Survivors};
 pub use snapshot::{PIECE_BYTES, PIECE_BYTES_MAX, SnapshotReader};

@@ -1,218 +1,216 @@
-//! `log-3.redb`: the Raft log, its hard state and small named values. Every commit is durable when
-//! it returns.
+//! The consensus log, its hard state and small named values, in append-only files.
+//!
+//! A *group* of changes is atomic, and costs one fsync. Nothing is changed in place: replacing, truncating and compacting
+//! entries are changes like appending one, and a start replays them all.
+//!
+//! The log has two *segments*, and appends to the newer one. Once all entries of the older one are compacted, a new segment
+//! takes its name. So compaction copies no entries. The first group of a segment repeats everything except the entries.
 
-use crate::{
-    Error,
-    area::Area,
-    database::{File, FileSpec, Meta},
-    record::{read_u64, seal, unseal},
-};
+mod change;
+mod segment;
+
+use crate::{Error, FORMAT_VERSION, area::Area};
 use base::{LogIndex, LogRecord, LogWrite};
-use redb::{ReadableTable, Table, TableDefinition, WriteTransaction};
+use change::Change;
+use segment::{Segment, StoredSegment};
+use std::collections::BTreeMap;
 
-pub(crate) const FILE: &str = "log-3.redb";
-pub(crate) const FRESH_FILE: &str = "log-3.redb.new";
-const SPEC: FileSpec = FileSpec { name: FILE, fresh: FRESH_FILE, cache_bytes: LOG_CACHE_BYTES };
-
-/// Size of redb's page cache for the Raft log, in bytes. It is small, because the node reads
-/// entries from its own copy in memory. Only the newest pages of the file are accessed again.
-pub const LOG_CACHE_BYTES: usize = 16 << 20;
-
-const ENTRIES: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("entries");
-const HARD_STATE: &str = "hard_state";
-const SNAPSHOT: &str = "snapshot";
-const COMPACTED: &str = "compacted";
-const SEQUENCE: &str = "sequence";
-/// Prefix for the keys of named values (`Disk::set_value`), so that they cannot collide with
-/// internal keys.
-const NAMED: &str = "named/";
+/// Names of the two segments of the log. The second exists after the first compaction.
+pub const LOG_FILES: [&str; 2] = ["log-4a", "log-4b"];
+pub(crate) const FILE: &str = LOG_FILES[0];
+pub(crate) const FRESH_FILE: &str = "log-4.new";
 
 #[derive(Debug)]
 pub(crate) struct Log {
-    file: File,
-    /// Number of transactions committed since the file was created.
-    sequence: u64,
+    area: Area,
+    newer: Segment,
+    state: State,
+    /// A failed write can have left sectors behind, which only [`Log::open`] removes.
+    failure: Option<Error>,
 }
 
-impl Log {
-    pub(crate) fn open(area: &Area) -> Result<Self, Error> {
-        let file = File::open(area, SPEC)?;
-        let sequence = file.meta(SEQUENCE)?;
-        let sequence = sequence.map_or(Ok(0), |bytes| read_u64(FILE, SEQUENCE, &bytes))?;
-        Ok(Self { file, sequence })
+/// Everything except the entries.
+#[derive(Debug, Default)]
+struct State {
+    hard_state: Option<Vec<u8>>,
+    snapshot: Option<Vec<u8>>,
+    /// Last compacted index, or 0.
+    compacted: u64,
+    values: BTreeMap<String, Vec<u8>>,
+    /// No entry in the older segment has a greater index.
+    last_in_older: u64,
+    /// No entry has a greater index.
+    last: u64,
+    /// Whether the newer segment has removed entries by a compaction, or by the truncation before a snapshot.
+    has_compacted: bool,
+}
+
+impl State {
+    fn apply(&mut self, change: Change<'_>) {
+        match change {
+            Change::Begin { .. } => (self.last_in_older, self.has_compacted) = (self.last, false),
+            Change::Truncate { from } => {
+                self.has_compacted |= from <= self.compacted;
+                self.last = self.last.min(from.saturating_sub(1));
+            }
+            Change::Entry { index, .. } => self.last = self.last.max(index),
+            Change::HardState(bytes) => self.hard_state = Some(bytes.to_vec()),
+            Change::Compact { through, snapshot } => {
+                self.has_compacted |= self.compacted < through.min(self.last);
+                (self.compacted, self.snapshot) = (through, Some(snapshot.to_vec()));
+            }
+            Change::Value { name, bytes } => drop(self.values.insert(name.into(), bytes.to_vec())),
+        }
     }
 
-    /// Creates the log file for a restored backup, with the named `values` and the content of
-    /// `write`. The file has a temporary name until it is complete.
+    /// The first group of a segment.
+    fn beginning(&self) -> impl Iterator<Item = Change<'_>> {
+        let compact = |snapshot| Change::Compact { through: self.compacted, snapshot };
+        ([BEGIN].into_iter())
+            .chain(self.hard_state.as_deref().map(Change::HardState))
+            .chain(self.snapshot.as_deref().map(compact))
+            .chain(self.values.iter().map(|(name, bytes)| Change::Value { name, bytes }))
+    }
+}
+
+const BEGIN: Change<'static> = Change::Begin { version: FORMAT_VERSION };
+
+impl Log {
+    /// Opens or creates the log, and returns its entries. At least `acknowledged` groups must be there. Damaged files are
+    /// left as they are.
+    pub(crate) fn open(area: &Area, acknowledged: u64) -> Result<(Self, Vec<LogRecord>), Error> {
+        match area.log_file() {
+            None => Self::create(area, &[], &LogWrite::default())?,
+            Some(FILE) => {}
+            Some(_) => return Err(Error::corrupt(FILE, "it is missing")),
+        }
+        let (older, newer) = read_segments(area)?;
+        if newer.next() <= acknowledged {
+            return Err(Error::corrupt(newer.name, "an acknowledged write is missing"));
+        }
+        let (state, entries) = replay(older.iter().chain([&newer]))?;
+        let mut indexes = entries.iter().map(|(index, _)| index.0).zip(state.compacted + 1..);
+        if let Some((index, _)) = indexes.find(|(index, expected)| index != expected) {
+            return Err(Error::corrupt(newer.name, format_args!("gap before log index {index}")));
+        }
+        Ok((Self { area: area.clone(), newer: newer.resume(area)?, state, failure: None }, entries))
+    }
+
+    /// Creates a log with the named `values` and the content of `write`, atomically.
     pub(crate) fn create(
         area: &Area,
         values: &[(&str, &[u8])],
         write: &LogWrite,
     ) -> Result<(), Error> {
-        let mut log = Self { file: File::create(area, SPEC)?, sequence: 0 };
-        for (name, bytes) in values {
-            log.set_value(name, bytes)?;
-        }
-        log.append(std::slice::from_ref(write))?;
-        drop(log);
-        area.rename(SPEC.fresh, SPEC.name)
+        let values = values.iter().map(|(name, bytes)| Change::Value { name, bytes });
+        let changes = [BEGIN].into_iter().chain(values).chain(Change::all_of(write));
+        Segment::create(area, FILE, 1, Change::encode(changes)).map(drop)
     }
 
-    /// Applies all writes in one transaction (group commit).
-    pub(crate) fn append(&mut self, writes: &[LogWrite]) -> Result<(), Error> {
-        self.append_with(writes, None)
-    }
-
-    /// Applies all writes and stores a small named value, in one transaction.
-    pub(crate) fn append_with(
+    /// Stores all writes and a small named value as one group, durably.
+    pub(crate) fn append(
         &mut self,
         writes: &[LogWrite],
         value: Option<(&str, &[u8])>,
     ) -> Result<(), Error> {
-        let transaction = self.file.write()?;
-        {
-            let mut entries =
-                transaction.open_table(ENTRIES).map_err(|error| self.file.convert_error(error))?;
-            let mut meta = self.file.open_meta(&transaction)?;
-            for write in writes {
-                self.put(&mut entries, &mut meta, write)?;
-            }
-            // Store only the last hard state of the batch, because it replaces the earlier ones.
-            if let Some(hard_state) =
-                writes.iter().rev().find_map(|write| write.hard_state.as_ref())
-            {
-                self.file.put(&mut meta, HARD_STATE, hard_state)?;
-            }
-            if let Some((name, bytes)) = value {
-                self.file.put(&mut meta, &format!("{NAMED}{name}"), bytes)?;
-            }
+        if let Some(error) = &self.failure {
+            return Err(error.clone());
         }
-        self.commit(transaction)
-    }
-
-    fn commit(&mut self, transaction: WriteTransaction) -> Result<(), Error> {
-        let sequence = self.sequence + 1;
-        self.file.put_meta(&transaction, SEQUENCE, &sequence.to_le_bytes())?;
-        self.file.commit(transaction)?;
-        self.sequence = sequence;
+        let value = value.map(|(name, bytes)| Change::Value { name, bytes });
+        let changes = || writes.iter().flat_map(Change::all_of).chain(value);
+        (self.replace_older().and_then(|()| self.newer.append(Change::encode(changes()))))
+            .inspect_err(|error| self.failure = Some(error.clone()))?;
+        changes().for_each(|change| self.state.apply(change));
         Ok(())
     }
 
-    pub(crate) fn sequence(&self) -> u64 {
-        self.sequence
-    }
-
-    fn put(
-        &self,
-        entries: &mut Table<'_, u64, &'static [u8]>,
-        meta: &mut Meta<'_>,
-        write: &LogWrite,
-    ) -> Result<(), Error> {
-        if let Some(LogIndex(from)) = write.truncate_from {
-            self.truncate(entries, from)?;
-        }
-        for (LogIndex(index), bytes) in &write.entries {
-            let sealed = seal(&index.to_le_bytes(), bytes);
-            entries
-                .insert(index, sealed.as_slice())
-                .map_err(|error| self.file.convert_error(error))?;
-        }
-        if let Some((LogIndex(through), snapshot)) = &write.compact {
-            self.compact(entries, *through)?;
-            self.file.put(meta, SNAPSHOT, snapshot)?;
-            self.file.put(meta, COMPACTED, &through.to_le_bytes())?;
+    /// Begins a new segment in the place of the older one, if that is no longer needed.
+    fn replace_older(&mut self) -> Result<(), Error> {
+        if self.state.has_compacted && self.state.last_in_older <= self.state.compacted {
+            let name = LOG_FILES[usize::from(self.newer.name == FILE)];
+            let group = Change::encode(self.state.beginning());
+            self.newer = Segment::create(&self.area, name, self.newer.next, group)?;
+            self.state.apply(BEGIN);
         }
         Ok(())
-    }
-
-    fn truncate(
-        &self,
-        entries: &mut Table<'_, u64, &'static [u8]>,
-        from: u64,
-    ) -> Result<(), Error> {
-        loop {
-            let last = entries.last().map_err(|error| self.file.convert_error(error))?;
-            let last = last.map(|(index, _)| index.value());
-            match last {
-                Some(index) if index >= from => {
-                    entries.remove(index).map_err(|error| self.file.convert_error(error))?;
-                }
-                Some(_) | None => return Ok(()),
-            }
-        }
-    }
-
-    fn compact(
-        &self,
-        entries: &mut Table<'_, u64, &'static [u8]>,
-        through: u64,
-    ) -> Result<(), Error> {
-        loop {
-            let first = entries.first().map_err(|error| self.file.convert_error(error))?;
-            let first = first.map(|(index, _)| index.value());
-            match first {
-                Some(index) if index <= through => {
-                    entries.remove(index).map_err(|error| self.file.convert_error(error))?;
-                }
-                Some(_) | None => return Ok(()),
-            }
-        }
     }
 
     /// Deletes all entries after a snapshot from the leader was installed. The log then continues
     /// after the index `through`.
     pub(crate) fn restart_after(&mut self, through: u64, snapshot: &[u8]) -> Result<(), Error> {
-        self.append(&[LogWrite {
+        let write = LogWrite {
             truncate_from: Some(LogIndex(0)),
             compact: Some((LogIndex(through), snapshot.to_vec())),
             ..LogWrite::default()
-        }])
+        };
+        self.append(&[write], None)
     }
 
-    pub(crate) fn hard_state(&self) -> Result<Option<Vec<u8>>, Error> {
-        self.file.meta(HARD_STATE)
+    /// Number of groups since the log was created.
+    pub(crate) fn sequence(&self) -> u64 {
+        self.newer.next - 1
     }
 
-    pub(crate) fn snapshot(&self) -> Result<Option<Vec<u8>>, Error> {
-        self.file.meta(SNAPSHOT)
+    pub(crate) fn hard_state(&self) -> Option<Vec<u8>> {
+        self.state.hard_state.clone()
+    }
+
+    pub(crate) fn snapshot(&self) -> Option<Vec<u8>> {
+        self.state.snapshot.clone()
     }
 
     /// Last compacted index, or 0.
-    pub(crate) fn compacted(&self) -> Result<u64, Error> {
-        let bytes = self.file.meta(COMPACTED)?;
-        bytes.map_or(Ok(0), |bytes| read_u64(FILE, COMPACTED, &bytes))
+    pub(crate) fn compacted(&self) -> u64 {
+        self.state.compacted
     }
 
-    pub(crate) fn entries(&self) -> Result<Vec<LogRecord>, Error> {
-        let table = match self.file.read()?.open_table(ENTRIES) {
-            Ok(table) => table,
-            Err(redb::TableError::TableDoesNotExist(_)) => return Ok(Vec::new()),
-            Err(error) => return Err(self.file.convert_error(error)),
+    pub(crate) fn value(&self, name: &str) -> Option<Vec<u8>> {
+        self.state.values.get(name).cloned()
+    }
+}
+
+/// Reads the older and the newer segment, and checks that no group is missing between them.
+fn read_segments(area: &Area) -> Result<(Option<StoredSegment>, StoredSegment), Error> {
+    let [first, second] = LOG_FILES;
+    let first = StoredSegment::read(area, first)?;
+    let (older, newer) =
+        match area.exists(second).then(|| StoredSegment::read(area, second)).transpose()? {
+            Some(second) if second.first > first.first => (Some(first), second),
+            second => (second, first),
         };
-        let mut entries: Vec<LogRecord> = Vec::new();
-        for row in table.iter().map_err(|error| self.file.convert_error(error))? {
-            let (index, sealed) = row.map_err(|error| self.file.convert_error(error))?;
-            let index = index.value();
-            let before = match entries.last() {
-                Some((last, _)) => last.0,
-                None => self.compacted()?,
-            };
-            if index != before + 1 {
-                return Err(Error::corrupt(FILE, format_args!("gap before log index {index}")));
+    if older.as_ref().map_or(1, StoredSegment::next) != newer.first {
+        let name = older.map_or(second, |older| older.name);
+        return Err(Error::corrupt(
+            name,
+            format_args!("it does not end before group {}", newer.first),
+        ));
+    }
+    Ok((older, newer))
+}
+
+fn replay<'a>(
+    segments: impl Iterator<Item = &'a StoredSegment>,
+) -> Result<(State, Vec<LogRecord>), Error> {
+    let (mut state, mut entries) = (State::default(), BTreeMap::new());
+    for segment in segments {
+        for change in segment.groups.iter().flat_map(|group| Change::decode(group)) {
+            let change =
+                change.ok_or_else(|| Error::corrupt(segment.name, "a malformed change"))?;
+            match change {
+                Change::Begin { version: found } if found != FORMAT_VERSION => {
+                    return Err(Error::Version {
+                        file: segment.name,
+                        found,
+                        known: FORMAT_VERSION,
+                    });
+                }
+                Change::Truncate { from } => drop(entries.split_off(&from)),
+                Change::Entry { index, bytes } => drop(entries.insert(index, bytes)),
+                Change::Compact { through, .. } => entries = entries.split_off(&(through + 1)),
+                Change::Begin { .. } | Change::HardState(_) | Change::Value { .. } => {}
             }
-            let bytes = unseal(FILE, &index.to_le_bytes(), sealed.value())?;
-            entries.push((LogIndex(index), bytes));
+            state.apply(change);
         }
-        Ok(entries)
     }
-
-    pub(crate) fn set_value(&mut self, name: &str, bytes: &[u8]) -> Result<(), Error> {
-        let transaction = self.file.write()?;
-        self.file.put_meta(&transaction, &format!("{NAMED}{name}"), bytes)?;
-        self.commit(transaction)
-    }
-
-    pub(crate) fn value(&self, name: &str) -> Result<Option<Vec<u8>>, Error> {
-        self.file.meta(&format!("{NAMED}{name}"))
-    }
+    Ok((state, entries.into_iter().map(|(at, bytes)| (LogIndex(at), bytes.to_vec())).collect()))
 }

@@ -8,7 +8,7 @@ use crc32fast::Hasher;
 pub(crate) const CHECKSUM_BYTES: usize = 4;
 
 /// Checksum of a value and its key. Including the key detects a valid value under the wrong key.
-fn checksum(key: &[u8], value: &[u8]) -> [u8; CHECKSUM_BYTES] {
+pub(crate) fn checksum(key: &[u8], value: &[u8]) -> [u8; CHECKSUM_BYTES] {
     let mut hasher = Hasher::new();
     // The length distinguishes (key "ab", value "c") from (key "a", value "bc").
     hasher.update(&(key.len() as u32).to_le_bytes());

@@ -38,8 +38,8 @@ impl NewDisk {
         let area = Area::open(place)?;
         // Check again under the directory lock, because another restore may have finished since the
         // check above.
-        if area.exists(log::FILE) {
-            return Err(Error::NotEmpty { name: log::FILE.to_owned() });
+        if let Some(name) = area.log_file() {
+            return Err(Error::NotEmpty { name: name.to_owned() });
         }
         // Creating the tables file marks the directory as an unfinished restore, so that no node
         // starts here.

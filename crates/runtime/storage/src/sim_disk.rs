@@ -14,7 +14,7 @@ pub const SECTOR_BYTES: usize = 512;
 /// A simulated disk. It outlives the nodes that use it. Clones share it.
 ///
 /// A write is visible immediately, but only durable after an fsync of its file. A crash keeps an
-/// arbitrary part of the writes that were not durable, and may tear a write at any sector.
+/// arbitrary part of the writes that were not durable, down to any subset of the sectors of a write.
 #[derive(Clone, Debug)]
 pub struct SimDisk(Arc<Mutex<State>>);
 
@@ -27,7 +27,7 @@ pub enum Survivors {
     All,
     /// All writes survive, but only the first sectors of the last one.
     TornLast,
-    /// A random subset survives. Each write may be torn.
+    /// A random subset survives. A write may keep any subset of its sectors.
     Random,
 }
 
@@ -67,6 +67,17 @@ impl Change {
         match self {
             Self::Length(len) => bytes.resize(*len as usize, 0),
             Self::Write(offset, data) => write_at(bytes, *offset, data),
+        }
+    }
+
+    /// Applies a random subset of the change's sectors. Subsets of all sizes are equally likely.
+    fn apply_some(&self, bytes: &mut Vec<u8>, rng: &mut Rng) {
+        let Self::Write(offset, data) = self else { return self.apply(bytes) };
+        let share = rng.next_u64();
+        for (sector, at) in data.chunks(SECTOR_BYTES).zip((*offset..).step_by(SECTOR_BYTES)) {
+            if rng.next_u64() < share {
+                write_at(bytes, at, sector);
+            }
         }
     }
 
@@ -276,8 +287,8 @@ impl State {
                     Survivors::Random => match self.rng.below(4) {
                         0 => None,
                         1 => {
-                            let sectors = self.rng.below(change.sectors() + 1) as usize;
-                            Some(change.torn(sectors))
+                            change.apply_some(&mut file.durable, &mut self.rng);
+                            None
                         }
                         _ => Some(change),
                     },

@@ -12,6 +12,7 @@ mod basics;
 mod crashes;
 mod faults;
 mod flips;
+mod log;
 mod snapshots;
 
 pub(crate) fn rng(seed: u8) -> Rng {

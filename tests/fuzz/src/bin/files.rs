@@ -8,7 +8,7 @@ use base::{LogIndex, LogWrite, Rng, Row};
 use std::sync::{Once, OnceLock};
 use storage::{Disk, Error, Location, Range, Recovered, SimDisk};
 
-const FILES: [&str; 4] = ["log-3.redb", "tables.redb", "witness", "hint"];
+const FILES: [&str; 4] = ["log-4a", "tables.redb", "witness", "hint"];
 
 type Contents = (Recovered, Vec<storage::KeyValue>, Vec<Vec<u8>>);
 

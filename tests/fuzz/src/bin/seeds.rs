@@ -81,7 +81,7 @@ fn write_peers(commands: &[Vec<u8>]) {
     let (proposal, term, leader_time) = (ProposalId(1), Term(1), HybridTime(1 << 39));
     let entry = commands.first().expect("there are some").clone();
     let messages = [
-        ProposalMessage::Propose { proposal, term, leader_time, entry },
+        ProposalMessage::Propose { proposal, term, leader_time, entry: entry.into() },
         ProposalMessage::Refused { proposal, why: ProposalRefusal::NotLeader },
         ProposalMessage::Unknown { proposal },
     ];

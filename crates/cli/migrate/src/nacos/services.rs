@@ -164,7 +164,7 @@ fn instance(answer: InstanceAnswer) -> Instance {
         healthy: answer.healthy.unwrap_or(true),
         enabled: answer.enabled.unwrap_or(true),
         ephemeral: answer.ephemeral.unwrap_or(true),
-        metadata: answer.metadata.unwrap_or_default(),
+        metadata: answer.metadata.unwrap_or_default().into(),
         instance_id: None,
     }
 }

@@ -38,7 +38,7 @@ fn instance() -> Instance {
         healthy: true,
         enabled: true,
         ephemeral: true,
-        metadata: BTreeMap::new(),
+        metadata: BTreeMap::new().into(),
         instance_id: None,
     }
 }

@@ -151,7 +151,7 @@ pub(super) fn service(version: u64, addresses: &[&str]) -> Arc<ServiceView> {
             healthy: !text.starts_with('!'),
             enabled: !text.starts_with('-'),
             ephemeral: true,
-            metadata: BTreeMap::new(),
+            metadata: BTreeMap::new().into(),
             instance_id: None,
         })
     };

@@ -237,7 +237,7 @@ impl Requirement {
         let Some(view) = views.service(&ServiceKey { namespace, group, name }) else {
             return Some(0);
         };
-        view.instances.iter().all(|instance| !instance.ephemeral).then_some(view.instances.len())
+        Some(view.instances.persistent_len()).filter(|len| *len == view.instances.len())
     }
 }
 

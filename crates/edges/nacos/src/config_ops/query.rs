@@ -364,9 +364,10 @@ fn content(version: &Version, has_envelope: bool) -> Response {
     let body = if has_envelope {
         response::to_json(&entry.content)
     } else {
-        entry.content.as_bytes().to_vec().into()
+        bytes::Bytes::from_owner(Arc::<[u8]>::from(entry.content.clone()))
     };
     let mut response = response::http(StatusCode::OK, Some(media_type), body);
+    response.headers_mut().reserve(16);
     response::add_header(&mut response, "config-type", content_type(entry));
     response::add_header(&mut response, "content-md5", &entry.md5);
     response::add_header(&mut response, "last-modified", &dates::http(entry.modified_ms));

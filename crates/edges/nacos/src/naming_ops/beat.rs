@@ -124,7 +124,7 @@ fn read_beat(text: &str) -> Result<Instance, ApiError> {
         healthy: true,
         enabled: true,
         ephemeral: true,
-        metadata: body.metadata,
+        metadata: body.metadata.into(),
         instance_id: None,
     })
 }

@@ -132,7 +132,7 @@ fn host<'a>(grouped_name: &'a str, instance: &'a Instance, api: Api) -> Host<'a>
 impl<'a> ServiceWithInstances<'a> {
     fn of(view: &'a ServiceView, grouped_name: &'a str, api: Api) -> Self {
         let mut cluster_map: BTreeMap<&str, Cluster<'_>> = BTreeMap::new();
-        for instance in &*view.instances {
+        for instance in view.instances.iter() {
             let cluster = cluster_map.entry(&instance.cluster_name).or_default();
             cluster.hosts.push(host(grouped_name, instance, api));
         }
@@ -245,7 +245,8 @@ impl CatalogInstances {
         };
         let grouped_name = self.service.grouped_name();
         let selected = self.selection.for_operators(&view);
-        let (count, clusters) = (selected.clone().count(), &self.selection.clusters);
+        let (count, clusters) =
+            (self.selection.for_operators(&view).count(), &self.selection.clusters);
         if count == 0 && !clusters.is_empty() && !api.is_v3() {
             let text = format!("cluster {} is not found!", clusters.join(","));
             return Err(ApiError::not_found(text));

@@ -136,7 +136,7 @@ impl InstanceFields {
             healthy: self.healthy.unwrap_or(true),
             enabled: self.enabled.unwrap_or(true),
             ephemeral: self.ephemeral.unwrap_or(true),
-            metadata: self.metadata,
+            metadata: self.metadata.into(),
             instance_id: non_blank_id(self.instance_id),
         })
     }
@@ -211,7 +211,7 @@ pub(crate) fn read_instance(form: &Form) -> Result<Instance, ApiError> {
         healthy: form.flag("healthy", true)?,
         enabled: enabled(form)?.unwrap_or(true),
         ephemeral: form.flag("ephemeral", true)?,
-        metadata,
+        metadata: metadata.into(),
         instance_id: form.non_blank("instanceId").map(Arc::from),
     })
 }

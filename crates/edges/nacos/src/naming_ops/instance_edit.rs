@@ -21,7 +21,7 @@ pub(crate) fn replace(form: &Form) -> Result<Operation, ApiError> {
     let edit = Edit::Replace {
         enabled: instance.enabled,
         weight: instance.weight,
-        metadata: instance.metadata,
+        metadata: (*instance.metadata).clone(),
     };
     Ok(edit_instance(service, address, edit))
 }

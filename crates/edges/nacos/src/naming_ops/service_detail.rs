@@ -45,7 +45,7 @@ pub(crate) fn not_found(service: &ServiceKey) -> ApiError {
 
 fn is_ephemeral(view: &ServiceView) -> bool {
     let kind = view.metadata.as_ref().and_then(|metadata| metadata.kind);
-    match view.instances.first() {
+    match view.instances.iter().next() {
         Some(instance) => instance.ephemeral,
         None => kind != Some(ServiceKind::Persistent),
     }
@@ -208,7 +208,7 @@ impl ShowService {
         let grouped_name = self.service.grouped_name();
         // Names of all clusters that have instances or settings.
         let mut all: BTreeMap<&str, ClusterSettings> = BTreeMap::new();
-        for instance in &*view.instances {
+        for instance in view.instances.iter() {
             all.entry(&instance.cluster_name).or_default();
         }
         for (name, settings) in clusters {

@@ -81,9 +81,14 @@ impl Driver {
 
     fn edit(&mut self, key: ServiceKey, edit: impl FnOnce(&mut Vec<Arc<Instance>>)) -> edge::Reply {
         let services = &mut self.test.views.services;
-        let mut instances = services.get(&key).map_or(Vec::new(), |view| view.instances.to_vec());
+        let mut instances =
+            services.get(&key).map_or(Vec::new(), |view| view.instances.iter().cloned().collect());
         edit(&mut instances);
-        let view = ServiceView { key: key.clone(), instances: instances.into(), ..service("s@1") };
+        let view = ServiceView {
+            key: key.clone(),
+            instances: instances.into_iter().collect(),
+            ..service("s@1")
+        };
         services.insert(key, view.into());
         parse_reply("done")
     }

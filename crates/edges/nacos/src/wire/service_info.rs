@@ -36,7 +36,7 @@ impl Selection {
     pub(crate) fn for_operators<'a>(
         &self,
         view: &'a ServiceView,
-    ) -> impl Iterator<Item = &'a Instance> + Clone {
+    ) -> impl Iterator<Item = &'a Instance> {
         let instances = view.instances.iter().map(|instance| &**instance);
         instances.filter(|i| self.includes_cluster_of(i) && (i.healthy || !self.healthy_only))
     }
@@ -252,7 +252,7 @@ pub(crate) fn encode_empty(
     let view = ServiceView {
         key: service.clone(),
         version,
-        instances: Arc::from([]),
+        instances: naming::InstanceList::default(),
         protect_threshold: 0.0,
         metadata: None,
     };

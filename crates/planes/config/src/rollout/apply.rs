@@ -8,7 +8,7 @@ use crate::{
     Applied, Config, ConfigKey, Details, DetailsPatch, Entry, Gray, GrayName, GrayRule, Outcome,
     Output, StampedContent, apply::Publication, config::subject, patch::without_effect, rows,
 };
-use base::{Revision, Row};
+use base::{Deferred, Revision, Row};
 use journal::Kind;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -202,7 +202,7 @@ impl Config {
         &mut self,
         former: Option<&Entry>,
         entry: &Entry,
-        rows: &mut Vec<Row>,
+        rows: &mut Vec<Deferred<Row>>,
     ) {
         let Some(rollout) = self.running_rollout(&entry.key) else { return };
         let end = if rollout.md5 == entry.md5 {
@@ -226,7 +226,7 @@ impl Config {
         key: &ConfigKey,
         end: RolloutState,
         by: &Publication,
-        rows: &mut Vec<Row>,
+        rows: &mut Vec<Deferred<Row>>,
     ) {
         if self.running_rollout(key).is_some() {
             let revision = by.revision.0;
@@ -247,7 +247,7 @@ impl Config {
         key: &ConfigKey,
         end: RolloutState,
         by: &Publication,
-        rows: &mut Vec<Row>,
+        rows: &mut Vec<Deferred<Row>>,
     ) {
         let mut rollout = Rollout::clone(&self.rollouts[key]);
         rollout.baseline.clear();
@@ -273,7 +273,7 @@ impl Config {
         most.into_iter().min_by_key(|rollout| rollout.changed).map(|oldest| oldest.key.clone())
     }
 
-    fn store_rollout(&mut self, rollout: Rollout, rows: &mut Vec<Row>) {
+    fn store_rollout(&mut self, rollout: Rollout, rows: &mut Vec<Deferred<Row>>) {
         rows.push(rows::rollout(&rollout));
         self.rollouts.insert(rollout.key.clone(), Arc::new(rollout));
         self.driver.mark_outdated();

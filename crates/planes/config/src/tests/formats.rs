@@ -19,14 +19,14 @@ fn rows_keep_their_encoding() {
     let entries: Format<Entry> = Format {
         name: "entries",
         version_at: 0,
-        encode: |entry| encode_row(rows::entry(entry)),
+        encode: |entry| encode_row(rows::entry(&entry.clone().into()).into_value()),
         decode: |bytes| read(bytes, rows::read_entry),
     };
     entries.check(directory, &samples());
     let history: Format<HistoryRow> = Format {
         name: "history",
         version_at: 0,
-        encode: |row| encode_row(rows::history(row)),
+        encode: |row| encode_row(rows::history(row).into_value()),
         decode: |bytes| read(bytes, rows::read_history),
     };
     let mut changes: Vec<HistoryRow> = samples();
@@ -35,14 +35,14 @@ fn rows_keep_their_encoding() {
     let grays: Format<Gray> = Format {
         name: "grays",
         version_at: 0,
-        encode: |gray| encode_row(rows::gray(gray)),
+        encode: |gray| encode_row(rows::gray(gray).into_value()),
         decode: |bytes| read(bytes, rows::read_gray),
     };
     grays.check(directory, &samples());
     let rollouts: Format<Rollout> = Format {
         name: "rollouts",
         version_at: 0,
-        encode: |rollout| encode_row(rows::rollout(rollout)),
+        encode: |rollout| encode_row(rows::rollout(rollout).into_value()),
         decode: |bytes| read(bytes, rows::read_rollout),
     };
     rollouts.check(directory, &samples());

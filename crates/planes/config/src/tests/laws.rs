@@ -275,10 +275,12 @@ impl Model {
     }
 
     fn tables(&self) -> BTreeMap<(u8, Vec<u8>), Vec<u8>> {
-        let entries = self.entries.iter().map(rows::entry);
+        let entries = self.entries.iter().map(|entry| rows::entry(&entry.clone().into()));
         let entries = entries.chain(self.grays.iter().map(rows::gray));
         let rows = entries.chain(self.history.iter().map(rows::history));
-        rows.map(|row| ((row.table, row.key), row.value.expect("a put"))).collect()
+        rows.map(base::Deferred::into_value)
+            .map(|row| ((row.table, row.key), row.value.expect("a put")))
+            .collect()
     }
 }
 
@@ -387,7 +389,7 @@ proptest! {
                 }
             }
             for (client, id) in (0..6).flat_map(|client| (0..4).map(move |id| (client, id))) {
-                let seen = config.visible_md5(&key(&id.to_string()), &audience(client));
+                let seen = config.visible_md5(&key(&id.to_string()))(&audience(client));
                 let known = held.get(&(client, id)).cloned().unwrap_or_default();
                 prop_assert_eq!(known, seen, "client {} and config {} after {}", client, id, index);
             }

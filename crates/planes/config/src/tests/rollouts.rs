@@ -168,7 +168,7 @@ proptest! {
             let config = &simulation.config;
             for client in 1..9 {
                 let known = simulation.held.get(&client).cloned().unwrap_or_default();
-                let seen = config.visible_md5(&key("a"), &audience(client));
+                let seen = config.visible_md5(&key("a"))(&audience(client));
                 prop_assert_eq!(known, seen, "client {} after {:?}", client, step);
             }
             let runs = config.rollouts.get(&key("a")).is_some_and(|rollout| rollout.is_running());

@@ -22,9 +22,8 @@
 
 use crate::{
     Audience, Author, Command, Config, ConfigKey, Details, Effect, Entry, GrayName, GrayRule,
-    GuardedInstances, GuardedService, Input, LoadedRows, Operation, Outcome, Output, PastVersion,
-    Pattern, Reply, Request, RolloutGuard, RolloutPlan, RolloutRequest, Settings, ViewUpdate,
-    md5_hex,
+    GuardedInstances, GuardedService, Input, Operation, Outcome, Output, PastVersion, Pattern,
+    Reply, Request, RolloutGuard, RolloutPlan, RolloutRequest, Settings, ViewUpdate, md5_hex,
 };
 use base::{ConnectionId, Duration, HybridTime, LogIndex, NodeId, Now, RequestId, Revision, Row};
 use std::{
@@ -329,8 +328,11 @@ impl Conversation {
                 }
                 outcome => format!("{outcome:?}"),
             };
-            let (puts, deletes): (Vec<&Row>, Vec<&Row>) =
-                applied.rows.iter().partition(|row| row.value.is_some());
+            let (puts, deletes): (Vec<Row>, Vec<Row>) = applied
+                .rows
+                .iter()
+                .map(|row| row.clone().into_value())
+                .partition(|row| row.value.is_some());
             for row in &deletes {
                 let exists = self.tables.0.contains_key(&(row.table, row.key.clone()));
                 assert!(exists, "a row is deleted that does not exist");
@@ -370,13 +372,14 @@ impl Conversation {
         for (id, table, from, until, limit) in std::mem::take(&mut self.loads) {
             let range = (table, until)..=(table, from);
             let rows = self.tables.0.range(range).rev().take(limit);
-            let mut rows: LoadedRows =
+            let mut rows: Result<Vec<_>, String> =
                 Ok(rows.map(|((_, key), value)| (key.clone(), value.clone())).collect());
             match how {
                 "ok" => {}
                 "flip" => rows.as_mut().expect("just made")[0].1[0] ^= 0x40,
                 fault => rows = Err(fault.into()),
             }
+            let rows = rows.and_then(|rows| crate::decode_history(&rows));
             self.config.step(self.now, Input::Loaded { id, rows });
         }
     }

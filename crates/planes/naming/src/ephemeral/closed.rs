@@ -195,7 +195,7 @@ impl Ephemeral {
             RemovalScope::Superseded => {
                 for key in keys {
                     if self.is_superseded(&key) {
-                        self.remove_superseded(context, key, Kind::Adopted);
+                        self.remove(context, key, Kind::Adopted);
                     }
                 }
             }
@@ -254,20 +254,20 @@ impl Ephemeral {
         persistent: PersistentContent<'_>,
         cluster: &ClusterKey,
     ) -> bool {
-        !self.has_usable(persistent, cluster, context.nodes.this)
+        self.has_usable(persistent, cluster, context.nodes.this) != Some(true)
     }
 
     /// Whether the list has an enabled, healthy instance whose connection, if it has one, is open. Counts only
-    /// instances owned by nodes with ids up to `node_max`.
+    /// instances owned by nodes with ids up to `node_max`. `None` if the service is large, and one step has found none.
     fn has_usable(
         &self,
         persistent: PersistentContent<'_>,
         (service, cluster_name): &ClusterKey,
         node_max: NodeId,
-    ) -> bool {
+    ) -> Option<bool> {
         let first = RegistrationKey::first_of(service.clone());
         let mut keys = self.registrations.from(&first).take_while(|(key, _)| key.is_of(service));
-        keys.any(|(key, entry)| {
+        let is_found = keys.by_ref().take(CLOSED_PER_WAKE).any(|(key, entry)| {
             let is_closed_on_peer =
                 matches!(&*key.client, ClientId::Connection(id) if self.closed.on_peers.contains(id));
             let shown = || self.shown_at(service, &key.address);
@@ -280,7 +280,8 @@ impl Ephemeral {
                 && persistent
                     .instance_at(service, &key.address, registered)
                     .is_some_and(|instance| instance.enabled && instance.healthy)
-        })
+        });
+        (is_found || keys.next().is_none()).then_some(is_found)
     }
 
     /// Whether this node owns the registration and its connection is closed.
@@ -323,7 +324,7 @@ impl Ephemeral {
         let now = context.time.activity().instant;
         for cluster_name in self.closed.cluster_names(service) {
             let cluster = (service.clone(), cluster_name);
-            if self.has_usable(persistent, &cluster, NodeId(u64::MAX)) {
+            if self.has_usable(persistent, &cluster, NodeId(u64::MAX)) != Some(false) {
                 continue;
             }
             for (key, EndedInstance { until, value }) in self.closed.take_ended(&cluster) {

@@ -101,6 +101,10 @@ impl distro::Key for RegistrationKey {
         }
     }
 
+    fn is_sibling(&self, other: &Self) -> bool {
+        self.is_at(&other.service, &other.address)
+    }
+
     fn connected_node(&self) -> Option<NodeId> {
         match &*self.client {
             ClientId::Connection(id) => Some(id.node),

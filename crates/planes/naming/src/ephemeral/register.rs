@@ -58,12 +58,27 @@ impl Ephemeral {
         if let Some(connection) = connection {
             connection.check_limit(context, added, former.len(), wanted.len())?;
         }
-        let change = (&*service.namespace, former.len() as u64, wanted.len() as u64);
-        let room = self.by_client.usage.check(context.settings.instances_max as u64, [change]);
+        let check = |count: usize| {
+            let change = (&*service.namespace, former.len() as u64, count as u64);
+            self.by_client.usage.check(context.settings.instances_max as u64, [change])
+        };
+        // Otherwise the clients of a lost node would be refused because of their own orphans.
+        let is_counted = |it: &&Arc<_>| position(it).is_some() || !self.may_return_to(service, it);
+        let room = check(wanted.len()).or_else(|_| check(wanted.iter().filter(is_counted).count()));
         room.map_err(|quota| Refusal::Full { what: "ephemeral instances", limit: quota as usize })?;
         let is_removed = |key: &RegistrationKey| wanted.binary_search(&key.address).is_err();
         let removed = former.into_iter().filter(is_removed).collect();
         Ok(Replacement { instances, addresses, removed })
+    }
+
+    /// Whether the address has one registration, whose client is not connected here. A second one usually replaces it. If not,
+    /// a namespace still has at most twice its quota.
+    fn may_return_to(&self, service: &ServiceRef, address: &Arc<InstanceAddress>) -> bool {
+        let mut there = self.at_address(service, address);
+        there
+            .next()
+            .is_some_and(|(key, it)| !self.registrations.owns(it) || self.is_closed_here(key, it))
+            && there.next().is_none()
     }
 
     pub(crate) fn replace(

@@ -53,15 +53,15 @@ impl Ephemeral {
                 value.as_mut().and_then(|value| Arc::get_mut(&mut value.instance))
             {
                 share(&mut instance.ip, &key.address.ip);
-                share(&mut instance.cluster_name, &key.address.cluster_name);
+                context.pool.share(instance);
             }
             last = Some(key.clone());
         }
     }
 
-    fn share_key(
+    pub(crate) fn share_key(
         &self,
-        context: &Context,
+        context: &mut Context,
         key: &mut RegistrationKey,
         last: Option<&RegistrationKey>,
     ) {
@@ -91,7 +91,7 @@ impl Ephemeral {
             share(cluster_name, &address.cluster_name);
         }
         if let Some(address) = Arc::get_mut(&mut key.address) {
-            share(&mut address.cluster_name, &context.default_cluster);
+            context.pool.share_text(&mut address.cluster_name);
         }
     }
 }

@@ -3,7 +3,7 @@
 //! A restarted node first knows only its warm-start snapshot, and then the records its peers have sent so far. Until it
 //! has all of them, services would look smaller than they are. `CatchUp` describes the progress, and readiness follows
 //! from it. A node is ready when the digests of all reachable peers have matched its own once, or after
-//! `CATCH_UP_TIMEOUT`, which is reported. A node without peers is ready at once if it knows no other members, otherwise
+//! `CATCH_UP_TIMEOUT` without progress, which is reported. A node without peers is ready at once if it knows no other members, otherwise
 //! after this timeout. A node that is ready stays ready.
 
 use super::PeerBody;
@@ -11,8 +11,10 @@ use crate::{Naming, Refusal, Reply};
 use base::{Duration, Instant, NodeId};
 use distro::Input;
 
-/// Time after which a node serves even if it has not caught up.
+/// Time without progress after which a node serves even if it has not caught up.
 pub const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
+/// Progress counts for this long. A difference that is compared again and again must not keep a node from serving.
+const PROGRESS_TIME_MAX: Duration = Duration::from_secs(300);
 
 /// Progress of a node since its start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -46,6 +48,7 @@ pub struct Convergence {
 #[derive(Debug)]
 pub(crate) struct CatchUpProgress {
     started_at: Instant,
+    progress_at: Instant,
     state: CatchUp,
     /// Whether the node no longer waits for its peers, so `state` never changes again.
     is_final: bool,
@@ -53,16 +56,23 @@ pub(crate) struct CatchUpProgress {
 
 impl CatchUpProgress {
     pub(super) fn new(started_at: Instant) -> Self {
-        Self { started_at, state: CatchUp::NoPeers, is_final: false }
+        Self { started_at, progress_at: started_at, state: CatchUp::NoPeers, is_final: false }
     }
 
     /// Time at which this node stops waiting for its peers.
     pub(super) fn deadline(&self) -> Option<Instant> {
-        (!self.is_final).then(|| self.started_at.after(CATCH_UP_TIMEOUT))
+        (!self.is_final).then(|| self.progress_at.after(CATCH_UP_TIMEOUT))
+    }
+
+    /// Notes that the node is restoring or comparing a registry that is too large for one step.
+    pub(super) fn advance(&mut self, now: Instant) {
+        if !self.is_final {
+            self.progress_at = now.min(self.started_at.after(PROGRESS_TIME_MAX));
+        }
     }
 
     fn is_late(&self, now: Instant) -> bool {
-        self.started_at.after(CATCH_UP_TIMEOUT) <= now
+        self.progress_at.after(CATCH_UP_TIMEOUT) <= now
     }
 }
 
@@ -109,6 +119,9 @@ impl Naming {
     pub(crate) fn review_catch_up(&mut self) {
         if self.peers.catch_up.is_final {
             return;
+        }
+        if self.warm_start.is_restoring() {
+            self.peers.catch_up.advance(self.context.time.instant());
         }
         let others = self.context.nodes.others();
         let is_complete = others.iter().all(|peer| self.matched_at(*peer).is_some())

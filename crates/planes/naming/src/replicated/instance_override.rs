@@ -77,7 +77,7 @@ impl InstanceOverride {
         shown.enabled = self.enabled.unwrap_or(shown.enabled);
         shown.weight = self.weight.unwrap_or(shown.weight);
         for (key, value) in &self.metadata {
-            shown.metadata.insert(key.clone(), value.clone());
+            Arc::make_mut(&mut shown.metadata).insert(key.clone(), value.clone());
         }
         Arc::new(shown)
     }

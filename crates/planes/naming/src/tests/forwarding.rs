@@ -223,7 +223,8 @@ fn weights_after_healing(net: &mut Net) -> Vec<Vec<f64>> {
     net.lossy_links.clear();
     net.wait(Duration::from_secs(8));
     let weights = |index: usize| {
-        let instances = net.views[index].get(&service()).into_iter().flat_map(|it| &*it.instances);
+        let instances =
+            net.views[index].get(&service()).into_iter().flat_map(|it| it.instances.iter());
         instances.map(|instance| instance.weight).collect()
     };
     (0..3).map(weights).collect()
@@ -543,7 +544,9 @@ impl RandomRun {
             match reply {
                 Reply::Done if client.registered == Some(false) => {
                     (client.registered, client.since) = (Some(true), self.net.now.instant);
-                    let key = super::scripts::show(&[Arc::new(client.instance.clone())]);
+                    let key = super::scripts::show(
+                        &[Arc::new(client.instance.clone())].into_iter().collect(),
+                    );
                     let view = self.net.views[node].get(&service()).expect("it was registered");
                     let shown = super::scripts::show(&view.instances);
                     assert!(shown.contains(&key), "it does not read its own write: {shown}");

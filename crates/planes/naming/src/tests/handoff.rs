@@ -9,7 +9,7 @@ fn slow(mut one: Instance) -> Instance {
     for (name, value) in
         [("preserved.heart.beat.timeout", "60000"), ("preserved.ip.delete.timeout", "90000")]
     {
-        one.metadata.insert(name.into(), value.into());
+        std::sync::Arc::make_mut(&mut one.metadata).insert(name.into(), value.into());
     }
     one
 }

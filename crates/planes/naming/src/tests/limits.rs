@@ -74,7 +74,7 @@ fn closed_connection_is_removed_in_pieces() {
     request(&mut conversation, c1, many);
     // Without this instance, the others would be the last usable ones and stay listed for a while.
     conversation.command("open c2");
-    conversation.command("register c2 web 10.9.9.9:80");
+    conversation.command("register c2 web 1.1.1.1:80");
     conversation.command("close c1");
     assert_eq!(published(&conversation), CLOSED_PER_WAKE + 2);
     assert_eq!(conversation.naming.deadline(), Some(conversation.now.instant));
@@ -149,7 +149,7 @@ fn changed_service_is_appended_to_snapshot() {
 
     let (mut written, mut rounds) = (0, 0);
     while pieces.iter().filter(|piece| piece.begins).count() < 2 {
-        let many = batch(&conversation, "c1", 2 * WARM_START_REGISTRATIONS_PER_WAKE - rounds);
+        let many = batch(&conversation, "c1", 2000 - rounds);
         request(&mut conversation, c1, many);
         let more = snapshot_pieces(&mut conversation);
         written += more.iter().map(|piece| piece.bytes.len()).sum::<usize>();
@@ -164,13 +164,13 @@ fn client_back_before_restore_removes_its_orphan() {
     let mut conversation = Conversation::new();
     conversation.command("open c1");
     let c1 = conversation.connection("c1");
-    let many = batch(&conversation, "c1", WARM_START_REGISTRATIONS_PER_WAKE + 100);
+    let many = batch(&conversation, "c1", WARM_START_REGISTRATIONS_PER_WAKE + 10);
     request(&mut conversation, c1, many);
     conversation.command("+6s");
     conversation.command("restart");
     conversation.command("open c1");
     // This address sorts last among the instances of the service.
-    let last = "10.0.4.99:80";
+    let last = "10.0.0.9:80";
     conversation.command(&format!("register c1 web {last}"));
     conversation.command("wake");
     conversation.command(&format!("deregister c2 web {last}"));
@@ -324,4 +324,18 @@ fn edits_and_metadata_over_limit_are_refused() {
         request(&mut conversation, from, update(&metadata)),
         Reply::Refused(Refusal::TooLong { what, limit: 4096 })
     );
+}
+
+#[test]
+fn client_returns_to_a_full_namespace() {
+    let mut conversation = Conversation::new();
+    for command in
+        ["open c1", "register c1 web 10.0.0.1:80", "+6s", "restart", "open c1", "open c2"]
+    {
+        conversation.command(command);
+    }
+    conversation.naming.context.settings.instances_max = 2;
+    assert!(conversation.command("register c1 web 10.0.0.2:80").contains("refused"));
+    assert!(!conversation.command("register c1 web 10.0.0.1:80").contains("refused"));
+    assert!(conversation.command("register c2 web 10.0.0.1:80").contains("refused"));
 }

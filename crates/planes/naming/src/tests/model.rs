@@ -443,7 +443,7 @@ fn check_indexes(naming: &Naming) {
     let (mut instances, mut subscriptions, mut listed) = (0, 0, 0);
     for (key, service) in naming.views.after(None) {
         let list = naming.instances(key);
-        assert_eq!(*service.view.instances, *list, "{key}");
+        assert_eq!(service.view.instances, list.iter().cloned().collect(), "{key}");
         instances += list.len();
         subscriptions += service.subscribers.len();
         listed += usize::from(service.is_listed);

@@ -53,7 +53,7 @@ fn commands() -> impl Strategy<Value = Command> {
         4 => (service(), 0..6_u8, 0..8_u8).prop_map(|(service, number, pairs)| {
             let InstanceAddress { ip, port, cluster_name } = address(number);
             let own = Instance {
-                ip, port, cluster_name, metadata: metadata(pairs), ephemeral: false,
+                ip, port, cluster_name, metadata: metadata(pairs).into(), ephemeral: false,
                 ..instance(&["0:0"])
             };
             Command::Register { service, instance: own }
@@ -128,7 +128,7 @@ proptest! {
             prop_assert_eq!(quiet.replicated.state(), busy.replicated.state());
         }
         for (key, view) in &views {
-            prop_assert_eq!(&*view.instances, &*quiet.instances(&key.clone().into()));
+            prop_assert_eq!(&view.instances, &quiet.instances(&key.clone().into()).into_iter().collect());
         }
         let rows = tables.rows();
         let mut restored = naming(2);

@@ -94,23 +94,25 @@ pub(super) fn instance(words: &[&str]) -> Instance {
         healthy: true,
         enabled: true,
         ephemeral: true,
-        metadata: BTreeMap::new(),
+        metadata: BTreeMap::new().into(),
         instance_id: None,
     };
     for word in &words[1..] {
         match word.split_once('=') {
             Some(("weight", weight)) => instance.weight = weight.parse().expect("a weight"),
             Some(("enabled", enabled)) => instance.enabled = enabled == "true",
-            Some((key, value)) => drop(instance.metadata.insert(key.into(), value.into())),
+            Some((key, value)) => {
+                drop(Arc::make_mut(&mut instance.metadata).insert(key.into(), value.into()))
+            }
             None => instance.ephemeral = *word != "persistent",
         }
     }
     instance
 }
 
-pub(super) fn show(instances: &[Arc<Instance>]) -> String {
+pub(super) fn show(instances: &InstanceList) -> String {
     let mut text = String::new();
-    for instance in instances {
+    for instance in instances.iter() {
         let cluster = match &*instance.cluster_name {
             "DEFAULT" => String::new(),
             other => format!("/{other}"),

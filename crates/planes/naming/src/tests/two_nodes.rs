@@ -195,12 +195,13 @@ fn received_records_share_texts() {
     let registrations: Vec<_> = receiver.ephemeral.registrations().after(None).collect();
     assert_eq!(registrations.len(), 11);
     let (first, _) = registrations[0];
-    let default_cluster = &receiver.context.default_cluster;
+    let local = &registrations[10].1.value.instance;
     for (key, entry) in &registrations[..10] {
         assert!(std::ptr::eq(&*key.service, &*name), "{key:?}");
         assert!(Arc::ptr_eq(&key.client, &first.client), "{key:?}");
         assert!(Arc::ptr_eq(&key.address.ip, &first.address.ip), "{key:?}");
-        assert!(Arc::ptr_eq(&key.address.cluster_name, default_cluster), "{key:?}");
+        assert!(Arc::ptr_eq(&key.address.cluster_name, &local.cluster_name), "{key:?}");
+        assert!(Arc::ptr_eq(&entry.value.instance.metadata, &local.metadata), "{key:?}");
         assert!(Arc::ptr_eq(&entry.value.instance.ip, &key.address.ip), "{key:?}");
         assert!(
             Arc::ptr_eq(&entry.value.instance.cluster_name, &key.address.cluster_name),

@@ -1,7 +1,7 @@
 //! One service, as readers and subscribers see it.
 
 use super::{push::PushRound, subscription::Subscription};
-use crate::{ServiceKey, ServiceKind, ServiceView};
+use crate::{InstanceList, ServiceKey, ServiceKind, ServiceView};
 use base::{ConnectionId, Instant};
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -32,7 +32,7 @@ pub(crate) struct Service {
 impl Service {
     /// A service without instances that is not listed yet.
     pub(super) fn new(key: &ServiceKey, version: u64) -> Self {
-        let view = ServiceView::new(key.clone(), version, Arc::new([]), None);
+        let view = ServiceView::new(key.clone(), version, InstanceList::default(), None);
         Self {
             view: Arc::new(view),
             is_listed: false,

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::sync::Arc;
 
 /// Maximum number of services that one `Wake` writes to a snapshot.
-const SERVICES_PER_WAKE: usize = 1000;
+const SERVICES_PER_WAKE: usize = 32;
 
 const MAGIC: &[u8; 4] = b"TRH3";
 /// Start of a piece whose registrations lack `is_slow`.
@@ -118,7 +118,7 @@ impl PieceBuilder {
             return None;
         }
         let length = u32::try_from(self.bytes.len() - content_at);
-        let length = length.expect("a piece has a thousand registrations at most");
+        let length = length.expect("a piece has few registrations");
         self.bytes[length_at..content_at].copy_from_slice(&length.to_le_bytes());
         rest
     }

@@ -5,11 +5,10 @@ use super::{
     piece::{Section, sections},
 };
 use crate::{
-    ClientId, InstanceAddress, ServiceKey,
+    InstanceAddress, ServiceKey,
     context::Context,
     ephemeral::{Ephemeral, key::RegistrationKey},
     limits::WARM_START_REGISTRATIONS_PER_WAKE,
-    model::share,
     service_ref::ServiceRef,
     view::Views,
 };
@@ -27,8 +26,6 @@ pub(super) struct Restore {
     services: BTreeMap<ServiceKey, Vec<Section>>,
     /// The service that is being restored, and its remaining sections.
     service: Option<(ServiceRef, VecDeque<Section>)>,
-    /// Client of the last restored registration, shared with the next one if it is the same.
-    client: Option<Arc<ClientId>>,
 }
 
 impl Restore {
@@ -47,7 +44,7 @@ impl Restore {
             }
         }
         services.retain(|_, sections| !sections.is_empty());
-        Self { pieces, services, service: None, client: None }
+        Self { pieces, services, service: None }
     }
 }
 
@@ -85,14 +82,12 @@ impl WarmStart {
                 continue;
             };
             let instance = Arc::make_mut(&mut value.instance);
-            share(&mut instance.cluster_name, &context.default_cluster);
-            let client = match &restore.client {
-                Some(last) if **last == client => last.clone(),
-                Some(_) | None => Arc::new(client),
-            };
-            restore.client = Some(client.clone());
+            context.pool.share(instance);
+            let client = Arc::new(client);
             let address = Arc::new(InstanceAddress::of(instance));
-            let key = RegistrationKey { service: service.clone(), address, client };
+            let mut key = RegistrationKey { service: service.clone(), address, client };
+            ephemeral.share_key(context, &mut key, None);
+            instance.ip = key.address.ip.clone();
             ephemeral.step(context, Input::Restore(Record { key, version, value: Some(value) }));
         }
         self.restore = Some(restore);

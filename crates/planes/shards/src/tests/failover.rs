@@ -138,7 +138,7 @@ fn restarted_store_that_stops_waiting_records_a_loss() {
 }
 
 #[test]
-fn restarted_primary_leads_without_a_replica_that_is_off_the_list() {
+fn restarted_primary_leads_without_an_unlisted_replica() {
     let mut world = World::with_one_shard(3, 2, Acks::Replica);
     world.crash(N2, 0);
     world.run(secs(6));

@@ -4,7 +4,7 @@ use super::{Entry, Log, Snapshot, Stamp};
 use crate::{
     Error, LogSummary, Members, Settings,
     codec::{NUMBER_MAX, decode, encode},
-    content::{Blob, Content},
+    content::Content,
     offline::{check_applied, is_blank, log_error},
     replica::{FIRST_SNAPSHOT_INDEX, Replica},
     writes::TermAndCommit,
@@ -118,7 +118,7 @@ pub(crate) fn recover<H: HardState>(
     let mut replica = Replica::new(settings, now, durable, members, applied);
     if is_install_incomplete {
         for (index, entry) in log.from(0) {
-            replica.writes.put_entry(index, entry.record(index));
+            replica.writes.put_entry(index, entry.record(index).into());
         }
         hard_state.store(&mut replica);
         replica.writes.flush();
@@ -207,7 +207,7 @@ pub(crate) fn make_sole_voter<H: HardState>(
     };
     let appended = (1..).zip(commands).map(|(number, data)| Entry {
         stamp: Stamp::new(term, number),
-        content: Content::Data(Blob(data.into())),
+        content: Content::Data(data.into()),
     });
     let entries = (log.start.index + 1..).zip(log.unbroken().map(emptied).chain(appended));
     let entries: Vec<_> =

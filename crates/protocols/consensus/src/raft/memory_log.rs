@@ -1,6 +1,6 @@
 //! In-memory copy of the log since the last compaction, because the engine reads entries synchronously.
 
-use super::wire::{HardState, SnapshotMeta};
+use super::wire::{HardState, SnapshotMeta, known_checksum};
 use crate::content::ENTRY_OVERHEAD_BYTES;
 use base::NodeId;
 use raft::{
@@ -60,8 +60,12 @@ pub(crate) fn chain(before: Option<u32>, entry: &Entry) -> Option<u32> {
     let mut hasher = crc32fast::Hasher::new_with_initial(before?);
     hasher.update(&entry.term.to_le_bytes());
     hasher.update(&entry.index.to_le_bytes());
-    hasher.update(&entry.data);
-    hasher.update(&entry.context);
+    if let Some(checksum) = known_checksum(entry) {
+        hasher.combine(&crc32fast::Hasher::new_with_initial_len(checksum, entry.data.len() as u64));
+    } else {
+        hasher.update(&entry.data);
+        hasher.update(&entry.context);
+    }
     Some(hasher.finalize())
 }
 
@@ -205,5 +209,19 @@ impl Storage for MemoryLog {
                 Err(Error::Store(StorageError::SnapshotTemporarilyUnavailable))
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{LARGE_BYTES_MIN, content::Content, raft::wire::entry_of};
+
+    #[test]
+    fn known_checksum_gives_the_same_chain() {
+        let entry = entry_of(Content::Data(vec![7; LARGE_BYTES_MIN].into()));
+        let plain = Entry { data: entry.data.clone(), ..Entry::default() };
+        assert!(known_checksum(&entry).is_some());
+        assert_eq!(chain(Some(5), &entry), chain(Some(5), &plain));
     }
 }

@@ -3,10 +3,10 @@
 use super::{
     Message, MessageKind, Raft,
     members::conf_change,
-    wire::{HardState, LogEntry, changes_of, encode},
+    wire::{HardState, LogEntry, changes_of, data_of, encode},
 };
 use crate::Members;
-use base::NodeId;
+use base::{Deferred, NodeId};
 use raft::eraftpb::{ConfChangeV2, Entry, EntryType, MessageType};
 
 impl Raft {
@@ -69,7 +69,8 @@ impl Raft {
             self.replica.writes.put_truncation(from);
         }
         for entry in entries {
-            self.replica.writes.put_entry(entry.index, LogEntry::from_engine(entry).encode());
+            let stored = LogEntry::from_engine(entry);
+            self.replica.writes.put_entry(entry.index, Deferred::new(move || stored.encode()));
         }
     }
 
@@ -78,7 +79,7 @@ impl Raft {
         let Some(last) = entries.last() else { return };
         for entry in entries {
             if entry.get_entry_type() == EntryType::EntryNormal {
-                self.replica.apply_data(entry.index, entry.term, &entry.data);
+                self.replica.apply_data(entry.index, entry.term, data_of(entry));
             } else {
                 self.change_members(entry);
             }

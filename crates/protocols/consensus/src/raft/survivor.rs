@@ -5,10 +5,7 @@ use super::{
     recover,
     wire::{HardState, LogEntry, SnapshotMeta, encode},
 };
-use crate::{
-    Error, LogSummary, Members,
-    content::{Blob, Content},
-};
+use crate::{Error, LogSummary, Members, content::Content};
 use base::{LogIndex, LogWrite, MemberChange, NodeId, RecoveredLog, Term};
 use raft::{GetEntriesContext, Storage, eraftpb::Entry};
 use std::collections::BTreeSet;
@@ -79,7 +76,7 @@ pub(crate) fn make_sole_voter(
     let term = found.hard_state.term + 1;
     let emptied = |entry: Entry| {
         // The entry that ends a joint change is replaced too, although its list of changes is empty.
-        let content = Content::Data(Blob::default());
+        let content = Content::NO_OP;
         let changes_members = matches!(LogEntry::from_engine(&entry).content, Content::Members(_));
         changes_members.then_some(LogEntry { term: entry.term, index: entry.index, content })
     };
@@ -87,7 +84,7 @@ pub(crate) fn make_sole_voter(
     let appended = commands.into_iter().zip(found.log.last() + 1..).map(|(data, index)| LogEntry {
         term,
         index,
-        content: Content::Data(Blob(data.into())),
+        content: Content::Data(data.into()),
     });
     let written: Vec<LogEntry> = emptied.chain(appended).collect();
     let last = written.last().map_or(0, |entry| entry.index).max(found.log.last());

@@ -5,7 +5,7 @@ use super::members::conf_change_bytes;
 use crate::{
     Error, Members,
     codec::{self, ENTRY_BYTES, decode_body},
-    content::{Blob, Content},
+    content::{Blob, Content, Data},
 };
 use base::{Engine, MemberChange};
 use bytes::Bytes;
@@ -26,7 +26,7 @@ pub(crate) struct LogEntry {
 impl LogEntry {
     pub(crate) fn from_engine(entry: &eraftpb::Entry) -> Self {
         let content = match entry.get_entry_type() {
-            eraftpb::EntryType::EntryNormal => Content::Data(Blob(entry.data.clone())),
+            eraftpb::EntryType::EntryNormal => Content::Data(data_of(entry)),
             eraftpb::EntryType::EntryConfChange | eraftpb::EntryType::EntryConfChangeV2 => {
                 Content::Members(changes_of(entry))
             }
@@ -48,9 +48,22 @@ impl LogEntry {
 /// Creates an entry without term and index.
 pub(crate) fn entry_of(content: Content) -> eraftpb::Entry {
     match content {
-        Content::Data(data) => data_entry(data.0),
+        Content::Data(Data { bytes, checksum }) => {
+            let context = checksum.into_iter().flat_map(u32::to_le_bytes).collect();
+            eraftpb::Entry { context, ..data_entry(bytes) }
+        }
         Content::Members(changes) => members_entry(&changes),
     }
+}
+
+/// The data of a normal entry, whose `context` carries the checksum through the engine.
+pub(crate) fn data_of(entry: &eraftpb::Entry) -> Data {
+    Data { bytes: entry.data.clone(), checksum: known_checksum(entry) }
+}
+
+pub(crate) fn known_checksum(entry: &eraftpb::Entry) -> Option<u32> {
+    let is_normal = entry.get_entry_type() == eraftpb::EntryType::EntryNormal;
+    entry.context.first_chunk().filter(|_| is_normal).map(|bytes| u32::from_le_bytes(*bytes))
 }
 
 fn data_entry(data: Bytes) -> eraftpb::Entry {

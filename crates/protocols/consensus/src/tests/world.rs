@@ -202,7 +202,7 @@ impl World {
     }
 
     pub fn propose(&mut self, id: u64, proposal: u64, text: &str) {
-        self.step(id, Input::Propose { id: ProposalId(proposal), data: text.into() });
+        self.step(id, Input::Propose { id: ProposalId(proposal), data: Vec::from(text).into() });
     }
 
     fn drain(&mut self, id: u64) {
@@ -222,7 +222,7 @@ impl World {
         let node = self.nodes.get_mut(&id).unwrap();
         match output {
             Output::Persist { id: write_id, write } => {
-                node.pending.push_back((write_id, write));
+                node.pending.push_back((write_id, write.into_value()));
                 let delay = self.slow_disks.get(&id).copied().unwrap_or(delay);
                 self.disk_due.insert(id, self.now.instant.after(delay));
                 if self.crash_at.is_some_and(|(who, at)| who == id && at == write_id.0) {
@@ -254,6 +254,7 @@ impl World {
                 self.step(id, Input::SnapshotSent { to, ok: true });
             }
             Output::Apply { index, term, data, .. } => {
+                let data = data.to_vec();
                 node.reach_term(term.0);
                 assert!(index.0 > node.applied, "applied twice, or backwards");
                 node.applied = index.0;

@@ -121,3 +121,19 @@ fn owner_sweep_processes_records_in_batches() {
     }
     assert_eq!(pieces, [RECORDS_PER_WAKE, RECORDS_PER_WAKE, 1]);
 }
+
+#[test]
+fn record_restored_after_its_owner_is_known_is_no_orphan() {
+    let OneNode { mut core, now } = OneNode::new();
+    core.step(
+        now,
+        Input::OwnerAlive { owner: NodeId(2), generation: HybridTime::from_unix_ms(500) },
+    );
+    core.step(now, Input::Wake);
+    for (key, at, state) in
+        [("a", "600@2/1", RecordState::Living), ("b", "400@2/1", RecordState::Orphan)]
+    {
+        core.step(now, Input::Restore(record(key, at, "1")));
+        assert_eq!(core.get(&key.to_string()).map(|entry| entry.state), Some(state));
+    }
+}

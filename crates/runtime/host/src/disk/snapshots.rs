@@ -192,7 +192,7 @@ impl DiskWorker {
         }
         if let Err(error) = self.disk.install(&write) {
             // If the disk is full, the job is repeated, and `install` continues where it stopped.
-            self.repeat(node::DiskJob::Persist { id, write });
+            self.repeat(node::DiskJob::Persist { id, write: write.into() });
             return Err(error);
         }
         self.snapshots.stage = None;

@@ -7,13 +7,16 @@ fn row(key: u8) -> Row {
 }
 
 fn tables(applied: u64) -> QueuedJob {
-    QueuedJob::Node(DiskJob::Tables { applied: LogIndex(applied), rows: vec![row(applied as u8)] })
+    QueuedJob::Node(DiskJob::Tables {
+        applied: LogIndex(applied),
+        rows: vec![row(applied as u8).into()],
+    })
 }
 
 fn write(id: u64, index: u64) -> QueuedJob {
     let entries = vec![(LogIndex(index), vec![7; 4000])];
     let write = LogWrite { entries, ..Default::default() };
-    QueuedJob::Node(DiskJob::Persist { id: WriteId(id), write })
+    QueuedJob::Node(DiskJob::Persist { id: WriteId(id), write: write.into() })
 }
 
 fn stored(worker: &mut DiskWorker) -> Vec<u8> {
@@ -94,7 +97,10 @@ fn small_tables_share_a_piece_when_restored() {
         .collect();
     let mut expected: Vec<_> = rows.iter().map(|row| (row.table, row.key.clone())).collect();
     expected.sort();
-    worker.run(vec![QueuedJob::Node(DiskJob::Tables { applied: LogIndex(1), rows })]);
+    worker.run(vec![QueuedJob::Node(DiskJob::Tables {
+        applied: LogIndex(1),
+        rows: rows.into_iter().map(Into::into).collect(),
+    })]);
     let (mut found, mut pieces) = (Vec::new(), 0);
     let mut next = Some((RESTORED_TABLES.start, None));
     while let Some((table, after)) = next.take() {

@@ -1,7 +1,10 @@
 //! Outgoing frames of one lane of a link, limited in bytes.
 
+use super::frame;
 use crate::Signal;
+use base::Deferred;
 use bytes::Bytes;
+use node::{PeerMessage, consensus::LARGE_BYTES_MIN};
 use std::{collections::VecDeque, sync::Arc};
 
 /// Maximum size of the frames that wait on the urgent lane. Its messages are short, so a peer that falls this far
@@ -14,9 +17,30 @@ pub const BULK_BYTES_MAX: usize = 32 << 20;
 /// A frame that waits to be sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct QueuedFrame {
-    pub(crate) frame: Bytes,
-    /// Whether to compress the frame when it is sent.
-    pub(crate) is_compressible: bool,
+    /// The writer of the link computes it, without holding a lock.
+    pub(crate) frame: Deferred<Bytes>,
+    /// Size without compression. For a message with long entries, an estimate.
+    pub(crate) bytes: usize,
+}
+
+impl QueuedFrame {
+    pub(crate) fn of_message(message: PeerMessage) -> Self {
+        let bytes = message.entry_bytes();
+        if bytes >= LARGE_BYTES_MIN {
+            return Self { frame: Deferred::new(move || frame::of_message(&message)), bytes };
+        }
+        let plain = frame::of_message(&message);
+        if !frame::is_compressible(&message) {
+            return plain.into();
+        }
+        Self { bytes: plain.len(), frame: Deferred::new(move || frame::compressed(plain.clone())) }
+    }
+}
+
+impl From<Bytes> for QueuedFrame {
+    fn from(frame: Bytes) -> Self {
+        Self { bytes: frame.len(), frame: frame.into() }
+    }
 }
 
 /// Queue of one lane of a link.
@@ -40,10 +64,10 @@ impl Outbox {
     /// # Errors
     /// If the outbox is full. The caller then closes the link, because a lane must not have gaps.
     pub(crate) fn push(&mut self, queued: QueuedFrame) -> Result<(), Overflow> {
-        if self.bytes + queued.frame.len() > self.bytes_max {
+        if self.bytes + queued.bytes > self.bytes_max {
             return Err(Overflow);
         }
-        self.bytes += queued.frame.len();
+        self.bytes += queued.bytes;
         self.frames.push_back(queued);
         self.signal.raise();
         Ok(())
@@ -51,7 +75,7 @@ impl Outbox {
 
     pub(crate) fn pop(&mut self) -> Option<QueuedFrame> {
         let queued = self.frames.pop_front()?;
-        self.bytes -= queued.frame.len();
+        self.bytes -= queued.bytes;
         Some(queued)
     }
 
@@ -67,7 +91,7 @@ mod tests {
     #[test]
     fn outbox_at_limit_refuses_frames_until_sent() {
         let mut outbox = Outbox::new(10);
-        let six = || QueuedFrame { frame: Bytes::from_static(b"sixsix"), is_compressible: false };
+        let six = || QueuedFrame::from(Bytes::from_static(b"sixsix"));
         assert_eq!(outbox.push(six()), Ok(()));
         assert_eq!(outbox.push(six()), Err(Overflow));
         assert_eq!((outbox.bytes(), outbox.pop()), (6, Some(six())));

@@ -146,8 +146,7 @@ impl Links {
             return self.outgoing_failed(id);
         }
         // If the outbox is full, `post` closes the link, which also ends this transfer.
-        if self.post(now, link, Lane::Bulk, QueuedFrame { frame, is_compressible: false }).is_err()
-        {
+        if self.post(now, link, Lane::Bulk, QueuedFrame::from(frame)).is_err() {
             return;
         }
         if piece.is_none() {

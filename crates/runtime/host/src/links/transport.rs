@@ -2,7 +2,7 @@
 
 use super::{
     AcceptError, BadFrame, Dial, Flow, InboundId, KeyName, LinkId, LinkState, Links, Reading,
-    dialer, frame,
+    dialer,
 };
 use crate::{Host, mutex::lock};
 use base::{Lane, NodeId, Now};
@@ -121,8 +121,7 @@ impl Host {
         if transfers {
             self.with_links(Links::read_pieces);
         }
-        // Compression happens outside the lock, because it can take long.
-        Some(if queued.is_compressible { frame::compressed(queued.frame) } else { queued.frame })
+        Some(queued.frame.into_value())
     }
 
     /// Registers a waker that is called when `take_frame` has a frame. Call `take_frame` once more after registering,

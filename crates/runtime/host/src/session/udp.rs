@@ -105,12 +105,10 @@ impl Host {
             }
         }
         let deadline = session.deadline();
-        let closer = *planned != deadline && self.set_udp_deadline(deadline);
-        *planned = deadline;
-        drop(cell);
-        if closer {
-            self.timer_signal.raise();
+        if std::mem::replace(planned, deadline) != deadline {
+            self.set_deadline(|timers| &mut timers.udp, deadline);
         }
+        drop(cell);
         if send {
             self.udp_signal.raise();
         }
@@ -140,14 +138,6 @@ impl Host {
                 }
             }
         }
-    }
-
-    /// Sets the deadline of the session. Returns whether the host's first deadline became earlier.
-    fn set_udp_deadline(&self, deadline: Option<Instant>) -> bool {
-        let mut timers = lock(&self.timers);
-        let before = timers.first();
-        timers.udp = deadline;
-        timers.first() < before || before.is_none()
     }
 }
 

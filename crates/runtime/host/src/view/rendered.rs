@@ -133,7 +133,7 @@ mod tests {
         Arc::new(ServiceView {
             key,
             version,
-            instances: Arc::from([]),
+            instances: naming::InstanceList::default(),
             protect_threshold: 0.0,
             metadata: None,
         })

@@ -1,6 +1,6 @@
 //! Connects users and permissions to the node.
 
-use super::{NodeEvent, Plane, PlaneStart};
+use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
 use crate::Node;
 use access::{Access, Command, Input, Reply};
 use base::LogIndex;
@@ -33,13 +33,8 @@ impl Plane for Access {
         }
     }
 
-    fn apply_command(
-        &mut self,
-        index: LogIndex,
-        command: Command,
-    ) -> plane::Applied<Option<Reply>> {
-        let plane::Applied { outcome, rows } = self.apply(index, &command);
-        plane::Applied { outcome: Some(Reply::Outcome(outcome)), rows }
+    fn apply_command(&mut self, index: LogIndex, command: Command) -> AppliedCommand<Reply> {
+        self.apply(index, &command).map(|outcome| Some(Reply::Outcome(outcome)))
     }
 
     fn input_for(event: NodeEvent) -> Option<Input> {

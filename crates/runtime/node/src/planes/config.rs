@@ -1,6 +1,6 @@
 //! Connects the config center to the node.
 
-use super::{ListedPlane, NodeEvent, Plane, PlaneStart};
+use super::{AppliedCommand, ListedPlane, NodeEvent, Plane, PlaneStart};
 use crate::{DiskJob, Node, rollouts::Observation};
 use base::LogIndex;
 use config::{Command, Config, Effect, Input, Reply};
@@ -29,13 +29,8 @@ impl Plane for Config {
         }
     }
 
-    fn apply_command(
-        &mut self,
-        index: LogIndex,
-        command: Command,
-    ) -> plane::Applied<Option<Reply>> {
-        let plane::Applied { outcome, rows } = self.apply(index, command);
-        plane::Applied { outcome: Some(Reply::Outcome(outcome)), rows }
+    fn apply_command(&mut self, index: LogIndex, command: Command) -> AppliedCommand<Reply> {
+        self.apply(index, command).map(|outcome| Some(Reply::Outcome(outcome)))
     }
 
     fn input_for(event: NodeEvent) -> Option<Input> {

@@ -1,6 +1,6 @@
 //! Connects the lock plane to the node.
 
-use super::{NodeEvent, Plane, PlaneStart};
+use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
 use crate::Node;
 use base::LogIndex;
 use lock::{Command, Input, Lock, Reply};
@@ -26,13 +26,8 @@ impl Plane for Lock {
         }
     }
 
-    fn apply_command(
-        &mut self,
-        index: LogIndex,
-        command: Command,
-    ) -> plane::Applied<Option<Reply>> {
-        let plane::Applied { outcome, rows } = self.apply(index, &command);
-        plane::Applied { outcome: outcome.map(Reply::Outcome), rows }
+    fn apply_command(&mut self, index: LogIndex, command: Command) -> AppliedCommand<Reply> {
+        self.apply(index, &command).map(|outcome| outcome.map(Reply::Outcome))
     }
 
     fn input_for(event: NodeEvent) -> Option<Input> {

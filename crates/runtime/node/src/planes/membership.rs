@@ -1,6 +1,6 @@
 //! Connects the cluster membership to the node.
 
-use super::{NodeEvent, Plane, PlaneStart};
+use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
 use crate::{DiskJob, Halt, LeaveStep, Node, PeerPayload};
 use base::{LogIndex, MemberChange};
 use membership::{Cluster, Command, Effect, Input, Reply};
@@ -28,13 +28,8 @@ impl Plane for Cluster {
         }
     }
 
-    fn apply_command(
-        &mut self,
-        index: LogIndex,
-        command: Command,
-    ) -> plane::Applied<Option<Reply>> {
-        let plane::Applied { outcome, rows } = self.apply(index, &command);
-        plane::Applied { outcome: Some(Reply::Outcome(outcome)), rows }
+    fn apply_command(&mut self, index: LogIndex, command: Command) -> AppliedCommand<Reply> {
+        self.apply(index, &command).map(|outcome| Some(Reply::Outcome(outcome)))
     }
 
     fn input_for(event: NodeEvent) -> Option<Input> {

@@ -1,6 +1,6 @@
 //! Connects the registry to the node.
 
-use super::{NodeEvent, Plane, PlaneStart};
+use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
 use crate::{DiskJob, LeaveStep, Node, PeerPayload};
 use base::LogIndex;
 use edge::Notification;
@@ -30,13 +30,8 @@ impl Plane for Naming {
         }
     }
 
-    fn apply_command(
-        &mut self,
-        index: LogIndex,
-        command: Command,
-    ) -> plane::Applied<Option<Reply>> {
-        let plane::Applied { outcome, rows } = self.apply(index, command);
-        plane::Applied { outcome: Some(Reply::Outcome(outcome)), rows }
+    fn apply_command(&mut self, index: LogIndex, command: Command) -> AppliedCommand<Reply> {
+        self.apply(index, command).map(|outcome| Some(Reply::Outcome(outcome)))
     }
 
     fn input_for(event: NodeEvent) -> Option<Input> {

@@ -1,6 +1,6 @@
 //! Connects the shards of the cache to the node.
 
-use super::{NodeEvent, Plane, PlaneStart};
+use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
 use crate::{Node, Notice, Output, PeerPayload};
 use base::{LogIndex, Rng};
 use journal::{Kind, Promotion, ShardEvent, Subject};
@@ -43,13 +43,8 @@ impl Plane for Shards {
         }
     }
 
-    fn apply_command(
-        &mut self,
-        index: LogIndex,
-        command: Command,
-    ) -> plane::Applied<Option<Reply>> {
-        let plane::Applied { outcome, rows } = self.apply(index, command);
-        plane::Applied { outcome: Some(outcome), rows }
+    fn apply_command(&mut self, index: LogIndex, command: Command) -> AppliedCommand<Reply> {
+        self.apply(index, command).map(Some)
     }
 
     fn input_for(event: NodeEvent) -> Option<Input> {

@@ -1,6 +1,7 @@
 //! Messages between the origin of a write and the leader.
 
 use base::{HybridTime, ProposalId, Term};
+use consensus::Data;
 use edge::Unavailable;
 use serde::{Deserialize, Serialize};
 
@@ -20,7 +21,7 @@ pub enum ProposalMessage {
         /// timestamp, and uses that to refuse writes that were delayed for too long.
         leader_time: HybridTime,
         /// The encoded entry.
-        entry: Vec<u8>,
+        entry: Data,
     },
     /// The entry is not in the log and will not be.
     Refused {

@@ -3,6 +3,7 @@
 use super::forward_age::FORWARD_TIMEOUT;
 use crate::requests::Waiter;
 use base::{Duration, HybridTime, Instant, ProposalId, Term};
+use consensus::Data;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum wait for the outcome of a write while there is a leader. After that, the reply is
@@ -41,7 +42,7 @@ pub(super) struct SentProposal {
     /// Whether the leader is another node. If so, the local consensus reports nothing about the proposal.
     pub(super) remote: bool,
     /// Copy of the entry. It is sent again only if the log certainly does not contain the proposal.
-    pub(super) entry: Option<Vec<u8>>,
+    pub(super) entry: Option<Data>,
 }
 
 #[derive(Debug)]
@@ -56,7 +57,7 @@ pub(super) struct Pending {
     sent_since: BTreeSet<(Instant, ProposalId)>,
     kept_bytes: usize,
     /// Proposals that wait for a leader, with their entries.
-    held: BTreeMap<(Instant, ProposalId), (Waiter, Vec<u8>)>,
+    held: BTreeMap<(Instant, ProposalId), (Waiter, Data)>,
     held_bytes: usize,
 }
 
@@ -93,7 +94,7 @@ impl Pending {
         }
         let room = KEPT_BYTES_MAX - self.kept_bytes;
         sent.entry = sent.entry.filter(|entry| entry.len() <= room);
-        self.kept_bytes += sent.entry.as_ref().map_or(0, Vec::len);
+        self.kept_bytes += sent.entry.as_ref().map_or(0, |entry| entry.len());
         self.sent_since.insert((sent.began, id));
         self.sent.insert(id, sent);
         Ok(())
@@ -108,7 +109,7 @@ impl Pending {
         id: ProposalId,
         began: Instant,
         waiter: Waiter,
-        entry: Vec<u8>,
+        entry: Data,
     ) -> Result<(), Waiter> {
         if self.held.len() >= self.len_max || self.held_bytes + entry.len() > HELD_BYTES_MAX {
             return Err(waiter);
@@ -119,7 +120,7 @@ impl Pending {
     }
 
     /// Removes and returns all proposals that wait for a leader, oldest first.
-    pub(super) fn take_held(&mut self) -> BTreeMap<(Instant, ProposalId), (Waiter, Vec<u8>)> {
+    pub(super) fn take_held(&mut self) -> BTreeMap<(Instant, ProposalId), (Waiter, Data)> {
         self.held_bytes = 0;
         std::mem::take(&mut self.held)
     }
@@ -133,7 +134,7 @@ impl Pending {
     pub(super) fn take_sent(&mut self, id: ProposalId) -> Option<SentProposal> {
         let sent = self.sent.remove(&id)?;
         self.sent_since.remove(&(sent.began, id));
-        self.kept_bytes -= sent.entry.as_ref().map_or(0, Vec::len);
+        self.kept_bytes -= sent.entry.as_ref().map_or(0, |entry| entry.len());
         Some(sent)
     }
 
@@ -201,7 +202,7 @@ mod tests {
 
     fn sent(began: Instant, entry_bytes: usize) -> SentProposal {
         let waiter = Waiter { to: crate::NO_CLIENT, id: base::RequestId(1) };
-        let entry = Some(vec![0; entry_bytes]);
+        let entry = Some(vec![0; entry_bytes].into());
         SentProposal { waiter, began, sent_at: began, term: Term(1), remote: true, entry }
     }
 

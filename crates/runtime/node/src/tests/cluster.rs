@@ -275,7 +275,7 @@ impl Cluster {
         let seen = self.seen.get_mut(&id).expect("a node is seen");
         match output {
             Output::Disk(DiskJob::Persist { id: write_id, write }) => {
-                disk.write(write);
+                disk.write(write.into_value());
                 self.step(id, Input::Persisted(write_id));
             }
             Output::Disk(DiskJob::Tables { applied, rows }) => {
@@ -322,6 +322,7 @@ impl Cluster {
                 self.step(id, Input::Restore(rows));
                 self.step(id, Input::Restored);
             }
+            Output::Encode(write) => self.step(id, write.encode(&|_| None)),
             Output::NeedSecrets => {
                 let token_key = access::Secret::new(vec![7; 32]);
                 let initial = InitialSecrets { token_key, password_hash: None };

@@ -128,6 +128,7 @@ impl OneNode {
                 }),
                 Output::Check(check) => Some(format!("check {}:{}", check.ip, check.port)),
                 Output::Disk(DiskJob::Persist { id, write }) => {
+                    let write = write.into_value();
                     let text = format!("persist {} entries", write.entries.len());
                     self.written.push((id, write));
                     Some(text)
@@ -170,6 +171,7 @@ impl OneNode {
                     None
                 }
                 Output::Links(_) | Output::Left => None,
+                Output::Encode(_) => panic!("no step writes that much"),
                 Output::NeedSecrets => Some("need secrets".to_owned()),
                 Output::Halt(halt) => Some(format!("halt: {}", halt.reason)),
             };

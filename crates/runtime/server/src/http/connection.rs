@@ -145,17 +145,18 @@ impl HttpConnection {
         self.shared.host.deliver(self.shared.clock.now(), self.id, arrival);
     }
 
-    /// Delivers a call and waits for its reply. Returns `None` if the connection ends first. Dropping the future
+    /// Delivers a call of this size and waits for its reply. Returns `None` if the connection ends first. Dropping the future
     /// notifies `Host` that the call was abandoned.
     pub(crate) async fn call(
         self: &Arc<Self>,
+        bytes: usize,
         arrival: impl FnOnce(CallId) -> Arrival,
     ) -> Option<Sending> {
         let call = CallId(self.last_call.fetch_add(1, Ordering::Relaxed) + 1);
         let (sender, receiver) = oneshot::channel();
         self.pending_calls().push((call, sender));
         let mut guard = CallGuard { connection: self, call, has_reply: false };
-        self.deliver(arrival(call));
+        crate::threads::handle_input(bytes, || self.deliver(arrival(call)));
         let reply = receiver.await.ok();
         guard.has_reply = reply.is_some();
         reply

@@ -130,7 +130,8 @@ async fn unary(
     };
     let counters = &connection.shared.request_counters;
     let grpc_type = counters.grpc_type(payload.metadata.as_ref().map_or("", |m| &m.r#type));
-    let sending = connection.call(|call| Arrival::Unary { call, forwarded, payload }).await;
+    let bytes = payload.body.as_ref().map_or(0, |body| body.value.len());
+    let sending = connection.call(bytes, |call| Arrival::Unary { call, forwarded, payload }).await;
     match sending {
         Some(Sending::Unary { payload, .. }) => {
             counters.record_grpc(grpc_type, nacos::result_code(&payload));

@@ -127,7 +127,10 @@ async fn respond(
         return Ok(text_response(StatusCode::URI_TOO_LONG, message.to_owned()));
     };
     let request = Request::from_parts(head, body);
-    match connection.call(|call| Arrival::Http { call, forwarded, request }).await {
+    match connection
+        .call(request.body().len(), |call| Arrival::Http { call, forwarded, request })
+        .await
+    {
         Some(Sending::Http { response, .. }) => {
             Ok(response.map(|bytes| ResponseBody::new(connection, bytes)))
         }

@@ -311,7 +311,9 @@ async fn receive_frames(peers: &PeerContext, id: InboundId, stream: Stream) -> P
         match frame {
             Ok(None) => return PeerError::ClosedByPeer,
             Err(error) => return error,
-            Ok(Some(frame)) => match peers.host.peer_frame(peers.clock.now(), id, frame) {
+            Ok(Some(frame)) => match crate::threads::handle_input(frame.len(), || {
+                peers.host.peer_frame(peers.clock.now(), id, frame)
+            }) {
                 Ok(Flow::Go) => {}
                 Ok(Flow::Pause) => must_check = true,
                 Err(error) => return PeerError::InvalidFrame(error.to_string()),

@@ -60,17 +60,15 @@ fn memory_disk_keeps_data_across_reopen() {
 }
 
 #[test]
-fn appended_writes_share_one_transaction() {
+fn appended_writes_share_one_fsync() {
     let sim = SimDisk::new(rng(1));
     let (mut disk, _) = Disk::open(Location::Simulated(sim.clone())).unwrap();
-    let before = sim.operations();
-    disk.append(&[put(vec![entry(1, "a")])]).unwrap();
-    let one = sim.operations() - before;
-    let before = sim.operations();
-    let writes: Vec<_> = (2..34).map(|i| put(vec![entry(i, "a")])).collect();
-    disk.append(&writes).unwrap();
-    let many = sim.operations() - before;
-    assert!(many <= one + 4, "32 writes took {many} operations, one takes {one}");
+    let before = sim.syncs();
+    for group in 0..100 {
+        let writes: Vec<_> = (1..=32).map(|i| put(vec![entry(group * 32 + i, "a")])).collect();
+        disk.append(&writes).unwrap();
+    }
+    assert_eq!(sim.syncs() - before, 100);
 }
 
 #[test]

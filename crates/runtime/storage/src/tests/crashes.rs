@@ -146,7 +146,7 @@ fn power_failure_at_any_operation_keeps_acknowledged_data() {
     run(&mut disk);
     let last = whole.operations();
     drop(disk);
-    assert!(last - first > 70, "too few operations: {first} to {last}");
+    assert!(last - first > 40, "too few operations: {first} to {last}");
     for cut in 0..=last {
         for survivors in FATES {
             let when = format!("after {cut} operations, {survivors:?}");

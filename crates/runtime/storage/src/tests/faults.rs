@@ -9,7 +9,7 @@ fn failed_fsync_blocks_all_later_writes() {
     disk.append(&[put(vec![entry(1, "a")])]).unwrap();
     sim.fail_syncs(1);
     let failed = disk.append(&[put(vec![entry(2, "b")])]);
-    assert!(matches!(failed, Err(Error::SyncFailed { file: "log-3.redb", .. })), "{failed:?}");
+    assert!(matches!(failed, Err(Error::SyncFailed { file: "log-4a", .. })), "{failed:?}");
     let before = sim.operations();
     assert_eq!(
         disk.append(&[put(vec![entry(2, "b")])]),
@@ -59,9 +59,9 @@ fn full_disk_without_reserve_recovers_without_restart() {
     disk.checkpoint().unwrap();
     sim.fill_with_reserve();
     let full = disk.append(&[put(vec![entry(2, "b")])]);
-    assert_eq!(full, Err(Error::Full { file: "log-3.redb" }));
+    assert_eq!(full, Err(Error::Full { file: "log-4a" }));
     assert!(disk.free_space_low());
-    assert_eq!(disk.append(&[put(vec![entry(2, "b")])]), full, "redb repeats the error");
+    assert_eq!(disk.append(&[put(vec![entry(2, "b")])]), full, "until it is reopened");
     let again = disk.reopen();
     assert!(matches!(again, Err(Error::Full { .. })), "still no space: {again:?}");
     assert!(matches!(disk.append(&[put(vec![entry(2, "b")])]), Err(Error::Full { .. })));
@@ -146,7 +146,7 @@ fn file_with_unknown_format_version_is_rejected() {
     drop(Disk::open(Location::Simulated(sim.clone())).unwrap());
     database::pretend_format(&sim, 9);
     let error = Disk::open(Location::Simulated(sim)).unwrap_err();
-    assert_eq!(error, Error::Version { file: "log-3.redb", found: 9, known: FORMAT_VERSION });
+    assert_eq!(error, Error::Version { file: "tables.redb", found: 9, known: FORMAT_VERSION });
     assert!(error.to_string().contains("start the version that wrote it"));
 }
 

@@ -175,3 +175,11 @@ fn generated_passwords_differ() {
     assert_ne!(ask(&mut machine, "acl genpass"), ask(&mut machine, "acl genpass"));
     assert!(ask(&mut machine, "acl genpass 5").starts_with("$2 "));
 }
+
+#[test]
+fn setting_makes_a_lone_store_answer_as_a_cluster() {
+    let facts = crate::Facts { answers_as_cluster: true, ..crate::Facts::default() };
+    let replies =
+        ask(&mut Machine::new(Setup { facts, ..Setup::default() }), "info; cluster nodes");
+    assert!(replies.contains("cluster_enabled:1") && replies.contains("connected 0-16383"));
+}

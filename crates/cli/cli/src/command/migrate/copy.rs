@@ -143,7 +143,7 @@ fn write(source: &Inventory, item: &Item) -> Call {
                 weight: Some(instance.weight),
                 enabled: Some(instance.enabled),
                 ephemeral: Some(false),
-                metadata: instance.metadata,
+                metadata: (*instance.metadata).clone(),
             })
         }
         Item::User(name) => {

@@ -218,8 +218,9 @@ fn note(text: &str) {
 
 /// Marks an instance as a copy from `origin`, and gives it the long timeouts of `LIFETIME_KEYS`.
 fn mark(instance: &mut Instance, origin: &Arc<str>) {
-    instance.metadata.insert(COPIED_FROM.into(), Arc::clone(origin));
-    instance.metadata.extend(LIFETIME_KEYS.map(|key| (key.into(), LIFETIME_MS.into())));
+    let metadata = Arc::make_mut(&mut instance.metadata);
+    metadata.insert(COPIED_FROM.into(), Arc::clone(origin));
+    metadata.extend(LIFETIME_KEYS.map(|key| (key.into(), LIFETIME_MS.into())));
 }
 
 async fn copy_service(
@@ -284,6 +285,6 @@ fn register(key: &ServiceKey, instance: &Instance) -> Call {
         weight: Some(instance.weight),
         enabled: Some(true),
         ephemeral: Some(true),
-        metadata: instance.metadata.clone(),
+        metadata: (*instance.metadata).clone(),
     })
 }

@@ -150,7 +150,7 @@ mod tests {
                     healthy: true,
                     enabled: true,
                     ephemeral: true,
-                    metadata: BTreeMap::new(),
+                    metadata: BTreeMap::new().into(),
                     instance_id: None,
                 };
                 (InstanceAddress::of(&one), one)

@@ -207,7 +207,7 @@ fn instance(found: api_types::Instance) -> Instance {
         healthy: found.healthy,
         enabled: found.enabled,
         ephemeral: found.ephemeral,
-        metadata: found.metadata,
+        metadata: found.metadata.into(),
         instance_id: None,
     }
 }

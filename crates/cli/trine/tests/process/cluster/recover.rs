@@ -66,10 +66,10 @@ fn node_with_corrupt_disk_rejoins_with_empty_one() {
     load.wait_for(WRITES);
     cluster.kill(2);
     let data = cluster.nodes[2].data.clone();
-    assert!(flip_a_bit_of(b"c0-", &data.join("log-3.redb")) > 0, "its writes are in its log");
+    assert!(flip_a_bit_of(b"c0-", &data.join("log-4a")) > 0, "its writes are in its log");
     cluster.start(2);
     let (_, code, log) = cluster.wait_exit(&[2]);
-    assert!(code == 1 && log.contains("log-3.redb is corrupt"), "{log}");
+    assert!(code == 1 && log.contains("log-4a is corrupt"), "{log}");
     assert!(
         log.contains("start the node with an empty data directory and the same settings"),
         "{log}"

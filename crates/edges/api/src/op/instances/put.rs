@@ -33,7 +33,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         healthy: true,
         enabled: registration.enabled.unwrap_or(true),
         ephemeral: registration.ephemeral.unwrap_or(true),
-        metadata: registration.metadata,
+        metadata: registration.metadata.into(),
         instance_id: None,
     };
     Ok(Plan::new(service_right(Action::Write, &service), |_| register(service, instance)))

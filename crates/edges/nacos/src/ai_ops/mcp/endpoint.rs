@@ -47,7 +47,7 @@ pub(super) fn instance(ip: &str, port: Option<i64>, ephemeral: bool) -> Result<I
         healthy: true,
         enabled: true,
         ephemeral,
-        metadata: BTreeMap::new(),
+        metadata: BTreeMap::new().into(),
         instance_id: None,
     })
 }

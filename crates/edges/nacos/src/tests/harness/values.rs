@@ -70,14 +70,14 @@ pub(in crate::tests) fn service(text: &str) -> ServiceView {
             healthy: !word.contains('!'),
             enabled: !word.contains('-'),
             ephemeral: !word.contains('°'),
-            metadata: BTreeMap::new(),
+            metadata: BTreeMap::new().into(),
             instance_id: None,
         }));
     }
     ServiceView {
         key,
         version: version.parse().unwrap(),
-        instances: instances.into(),
+        instances: instances.into_iter().collect(),
         protect_threshold,
         metadata,
     }

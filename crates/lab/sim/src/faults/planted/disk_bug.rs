@@ -93,13 +93,13 @@ impl DiskBug {
             Some(PlantedBug::VoteNotWritten) => {
                 for job in &mut jobs {
                     if let QueuedJob::Node(node::DiskJob::Persist { write, .. }) = job {
-                        write.hard_state = None;
+                        write.force().hard_state = None;
                     }
                 }
             }
             Some(PlantedBug::SnapshotRowsLost) => {
                 self.installed |= jobs.iter().any(
-                    |job| matches!(job, QueuedJob::Node(node::DiskJob::Persist { write, .. }) if write.install.is_some()),
+                    |job| matches!(job, QueuedJob::Node(node::DiskJob::Persist { write, .. }) if write.clone().into_value().install.is_some()),
                 );
             }
             Some(PlantedBug::IdentityNotWritten) => {

@@ -247,7 +247,7 @@ impl NodeBug {
                 PlantedBug::PushesEmpty,
                 Output::Notify { notification: Notification::Service { view, .. }, .. },
             ) if self.is_lost() => {
-                Arc::make_mut(view).instances = [].into();
+                Arc::make_mut(view).instances = naming::InstanceList::default();
             }
             (
                 PlantedBug::OldListsPublished,

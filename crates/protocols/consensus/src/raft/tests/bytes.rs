@@ -49,7 +49,7 @@ fn content() -> impl Strategy<Value = Content> {
         _ => MemberChange::Remove(NodeId(id)),
     });
     prop_oneof![
-        any::<Vec<u8>>().prop_map(|data| Content::Data(Blob(data.into()))),
+        any::<Vec<u8>>().prop_map(|data| Content::Data(data.into())),
         prop::collection::vec(change, 0..3).prop_map(Content::Members),
     ]
 }
@@ -165,8 +165,7 @@ fn append_without_preceding_entry_is_refused() {
     let mut world = World::new(Engine::Raft, 1, &[1, 2, 3]);
     let mut message = blank(MessageKind::Append, 1);
     message.index = 2;
-    message.entries =
-        vec![LogEntry { term: 1, index: 3, content: Content::Data(Blob(vec![7].into())) }];
+    message.entries = vec![LogEntry { term: 1, index: 3, content: Content::Data(vec![7].into()) }];
     world.step(1, Input::Message { from: NodeId(2), message: message.into() });
     let (_, last) = world.outputs.last().unwrap();
     let why = MessageFault::Invalid("it names no preceding entry");
@@ -196,7 +195,7 @@ fn impossible_acknowledgement_ends_the_term() {
 /// A valid log with the entries 2 to 4 after the initial snapshot.
 fn whole() -> RecoveredLog {
     let members = Members { voters: vec![NodeId(1)], ..Members::default() };
-    let entry = |index| LogEntry { term: 2, index, content: Content::Data(Blob("x".into())) };
+    let entry = |index| LogEntry { term: 2, index, content: Content::Data(b"x".to_vec().into()) };
     RecoveredLog {
         hard_state: Some(encode(&HardState { term: 2, vote: 1, commit: 3 })),
         snapshot: Some(encode(&SnapshotMeta { index: 1, term: 1, checksum: Some(0), members })),
@@ -313,7 +312,7 @@ fn delayed_rejection_keeps_next_index_above_match() {
         Input::Message { from: NodeId(2), message: message.into() }
     };
     for n in 0..3 {
-        step(Input::Propose { id: ProposalId(n), data: vec![1] });
+        step(Input::Propose { id: ProposalId(n), data: vec![1].into() });
     }
     step(reply(5, false));
     step(Input::Unreachable { peer: NodeId(2) });
@@ -334,7 +333,7 @@ fn records_of_first_version_are_read() {
     let snapshot = SnapshotMeta { index: 5, term: 2, members, checksum: None };
     let mut snapshot = first_version(encode(&snapshot));
     assert_eq!(snapshot.pop(), Some(0), "the checksum comes last");
-    let entry = LogEntry { term: 2, index: 6, content: Content::Data(Blob(vec![7].into())) };
+    let entry = LogEntry { term: 2, index: 6, content: Content::Data(vec![7].into()) };
     let recovered = RecoveredLog {
         hard_state: Some(first_version(encode(&HardState { term: 2, vote: 1, commit: 6 }))),
         snapshot: Some(snapshot),

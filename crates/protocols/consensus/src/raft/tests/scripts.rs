@@ -73,7 +73,7 @@ fn parse(words: &[&str]) -> (NodeId, Message) {
     }
     for text in fields.get("entries").into_iter().flat_map(|text| text.split(',')) {
         let (index, data) = text.split_once(':').unwrap();
-        let content = Content::Data(Blob(data.to_owned().into()));
+        let content = Content::Data(Vec::from(data).into());
         message.entries.push(LogEntry { term, index: index.parse().unwrap(), content });
     }
     if kind == MessageKind::Snapshot {
@@ -92,7 +92,7 @@ impl Subject for Conversation {
             ["start", ref voters @ ..] => *self = Self::new(voters),
             ["propose", id, data] => {
                 let id = ProposalId(id.parse().unwrap());
-                self.node.step(self.now, Input::Propose { id, data: data.into() });
+                self.node.step(self.now, Input::Propose { id, data: Vec::from(data).into() });
             }
             ["read", id] => {
                 let id = RequestId(id.parse().unwrap());
@@ -152,6 +152,7 @@ impl Conversation {
     fn show(&mut self, output: Output) -> Option<String> {
         Some(match output {
             Output::Persist { id, write } => {
+                let write = write.into_value();
                 let mut text = format!("persist {}", id.0);
                 if let Some((index, _)) = &write.install {
                     write!(text, " install={index}").unwrap();
@@ -183,7 +184,7 @@ impl Conversation {
                 format!("→ {to} {kind:?} term={} index={}{no}", message.term, message.index)
             }
             Output::Apply { index, data, proposal, .. } => {
-                let data = String::from_utf8(data).unwrap();
+                let data = String::from_utf8(data.to_vec()).unwrap();
                 let asker = proposal.map_or(String::new(), |id| format!(" for {id}"));
                 format!("apply {index} {data}{asker}")
             }

@@ -153,7 +153,10 @@ impl<E: Engine> Node<E> {
             Event::Crash => self.crash(),
             Event::Propose(_) | Event::Read { .. } if !self.engine.is_leader() => return None,
             Event::Propose(data) => {
-                self.step(Input::Propose { id: ProposalId(data.len() as u64), data: data.into() });
+                self.step(Input::Propose {
+                    id: ProposalId(data.len() as u64),
+                    data: Vec::from(data).into(),
+                });
             }
             Event::Read { applied } => self.step(Input::ReadIndex { id: RequestId(applied) }),
             Event::Wait => (0..WAIT_TICKS).for_each(|_| self.tick(&mut effects)),
@@ -238,14 +241,14 @@ impl<E: Engine> Node<E> {
     fn execute(&mut self, output: Output, effects: &mut Effects) {
         let facts = &mut self.facts;
         match output {
-            Output::Persist { id, write } => self.unsynced = Some((id, write)),
+            Output::Persist { id, write } => self.unsynced = Some((id, write.into_value())),
             Output::Send { to, message } => effects.sent.push((to.0, message)),
             Output::Apply { index: LogIndex(index), term, proposal, data } => {
                 assert!(index > self.applied, "entry {index} is applied out of order");
                 assert!(proposal.is_none_or(|id| id.0 == data.len() as u64), "wrong proposal");
                 facts.skipped.extend(self.applied + 1..index);
                 facts.acknowledged.extend(proposal.map(|_| data.len()));
-                let data = String::from_utf8(data).unwrap();
+                let data = String::from_utf8(data.to_vec()).unwrap();
                 facts.applied.insert(Entry { index, term: term.0, data });
                 self.applied = index;
             }

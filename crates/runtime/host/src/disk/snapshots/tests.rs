@@ -18,7 +18,7 @@ fn tables(applied: u64, keys: std::ops::Range<u16>, len: usize) -> QueuedJob {
     };
     QueuedJob::Node(node::DiskJob::Tables {
         applied: LogIndex(applied),
-        rows: keys.map(row).collect(),
+        rows: keys.map(row).map(Into::into).collect(),
     })
 }
 
@@ -52,7 +52,7 @@ fn behind(disk: &SimDisk) -> DiskWorker {
     let entries = (1..4).map(|index| (LogIndex(index), vec![7; 100])).collect();
     let write = LogWrite { entries, hard_state: Some(vec![1]), ..LogWrite::default() };
     let jobs = vec![
-        QueuedJob::Node(node::DiskJob::Persist { id: WriteId(1), write }),
+        QueuedJob::Node(node::DiskJob::Persist { id: WriteId(1), write: write.into() }),
         tables(1, 0..4, 10),
         QueuedJob::Node(node::DiskJob::Checkpoint),
         tables(2, 4..5, 10),
@@ -74,7 +74,7 @@ fn install() -> QueuedJob {
         hard_state: Some(vec![2]),
         ..LogWrite::default()
     };
-    QueuedJob::Node(node::DiskJob::Persist { id: WriteId(2), write })
+    QueuedJob::Node(node::DiskJob::Persist { id: WriteId(2), write: write.into() })
 }
 
 fn keys(worker: &mut DiskWorker) -> Vec<u16> {
@@ -167,7 +167,10 @@ fn install_on_full_disk_completes_when_space_is_free() {
         for index in 4..4 + u64::from(writes) {
             let entries = vec![(LogIndex(index), vec![7; 40_000])];
             let write = LogWrite { entries, ..LogWrite::default() };
-            worker.run(vec![QueuedJob::Node(node::DiskJob::Persist { id: WriteId(100), write })]);
+            worker.run(vec![QueuedJob::Node(node::DiskJob::Persist {
+                id: WriteId(100),
+                write: write.into(),
+            })]);
         }
         let mut done = worker.run(vec![install()]);
         if !is_persisted(&done) {

@@ -19,7 +19,7 @@ fn founded(engine: Engine, me: u64, voters: &[u64]) -> LogWrite {
         Consensus::recover(settings, Now::START, RecoveredLog::default()).expect("blank");
     loop {
         match consensus.poll().expect("the beginning of the log is written") {
-            Output::Persist { write, .. } => return write,
+            Output::Persist { write, .. } => return write.into_value(),
             _ => continue,
         }
     }

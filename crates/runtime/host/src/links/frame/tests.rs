@@ -6,7 +6,7 @@ use testkit::{Format, samples};
 fn message(entry: Vec<u8>) -> PeerMessage {
     let (proposal, term) = (base::ProposalId(1), base::Term(1));
     let leader_time = base::HybridTime(6);
-    let propose = ProposalMessage::Propose { proposal, term, leader_time, entry };
+    let propose = ProposalMessage::Propose { proposal, term, leader_time, entry: entry.into() };
     PeerMessage { time: base::HybridTime(7), payload: PeerPayload::Proposal(propose) }
 }
 

@@ -119,7 +119,7 @@ fn rolling_restart_turns_single_into_auto() {
 
 /// The first of these nodes must not serve its copy beside the primary, and keep the cache with it.
 #[test]
-fn rolling_restart_without_replicas_leaves_the_keys_on_the_last_node() {
+fn rolling_restart_without_replicas_keeps_keys_on_last_node() {
     let mut cluster = started("--cache-cluster single --cache-replicas 2");
     cluster = cluster.with_cache("--cache-cluster single");
     let last = node_at(&cluster, primary(cluster.stores()[0]).0);

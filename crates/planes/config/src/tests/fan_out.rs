@@ -1,0 +1,77 @@
+//! Changes that overtake the notifications of earlier ones.
+
+use super::scripts::key;
+use crate::{Config, Effect, Input, Output, Request, Settings, fan_out::LISTENERS_PER_STEP};
+use base::{ConnectionId, HybridTime, LogIndex, NodeId, Now, RequestId};
+use proptest::{collection::vec, prelude::*};
+use std::collections::BTreeSet;
+
+fn ask(config: &mut Config, request: Request) -> Option<Output> {
+    let from = ConnectionId { node: NodeId(1), boot: HybridTime(0), counter: 1 };
+    config.step(Now::START, Input::Request { from, id: RequestId(1), request });
+    config.poll()
+}
+
+/// Publishes one of two contents in turn, so a listener that misses a change finds its old md5 again.
+fn change(config: &mut Config, index: u64) {
+    let content = ["a", "b"][index as usize % 2].into();
+    let (cas_md5, details, author) = Default::default();
+    let request = Request::Publish { key: key("k"), content, cas_md5, details, author };
+    let Some(Output::Propose { command, .. }) = ask(config, request) else { panic!("refused") };
+    config.apply(LogIndex(index), command);
+}
+
+fn notified(config: &mut Config) -> Vec<u64> {
+    let listener = |output| match output {
+        Output::Effect(Effect::Notify { listener, .. }) => Some(listener),
+        _ => None,
+    };
+    let all: Vec<u64> = std::iter::from_fn(|| config.poll()).filter_map(listener).collect();
+    assert!(all.len() <= LISTENERS_PER_STEP);
+    all
+}
+
+#[test]
+fn overlapping_changes_spare_listeners_that_see_none_of_them() {
+    let config = &mut Config::new(Settings::default());
+    for listener in 0..70 {
+        let (items, audience) = (vec![(key("k"), "".into())], crate::Audience::default());
+        ask(config, Request::Listen { listener, items, audience });
+    }
+    // As after gray versions for other clients.
+    (0..3).for_each(|_| config.notify(&key("k")));
+    assert!(config.deadline().is_some());
+    while config.deadline().is_some() {
+        config.step(Now::START, Input::Wake);
+        assert!(notified(config).is_empty());
+    }
+}
+
+proptest! {
+    #[test]
+    fn each_listener_is_notified_once_after_the_last_change(count in 0..70_u64, wakes in vec(0..4_usize, 1..12)) {
+        let config = &mut Config::new(Settings::default());
+        for listener in 0..count {
+            let (items, audience) = (vec![(key("k"), "".into())], crate::Audience::default());
+            ask(config, Request::Listen { listener, items, audience });
+        }
+        let (mut ever, mut latest) = (BTreeSet::new(), Vec::new());
+        for (index, wakes) in (1..).zip(&wakes) {
+            change(config, index);
+            latest = notified(config);
+            for _ in 0..*wakes {
+                config.step(Now::START, Input::Wake);
+                latest.extend(notified(config));
+            }
+            ever.extend(latest.clone());
+        }
+        let room = (1 + wakes.iter().sum::<usize>()) * LISTENERS_PER_STEP;
+        prop_assert_eq!(ever.len(), room.min(count as usize), "none starves");
+        while config.deadline().is_some() {
+            config.step(Now::START, Input::Wake);
+            latest.extend(notified(config));
+        }
+        latest.sort_unstable();
+        prop_assert_eq!(latest, Vec::from_iter(0..count));
+    }
+}

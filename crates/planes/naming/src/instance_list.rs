@@ -1,0 +1,180 @@
+//! The instances of a service, as a persistent tree: a changed list shares all but one path with the former one.
+
+use crate::{Instance, InstanceAddress, model::compare};
+use immutable_chunkmap::set::Set;
+use std::{borrow::Borrow, cmp::Ordering, fmt, sync::Arc};
+
+/// Number of instances in one node of the tree. A change copies one of these chunks.
+const CHUNK_LEN: usize = 32;
+/// Estimated size of the chunk and the path that a change copies.
+const PATH_BYTES: u64 = 512;
+
+/// Instances, ordered by ip, port and cluster name, without duplicates. A clone copies one pointer.
+#[derive(Clone, Default)]
+pub struct InstanceList {
+    instances: Set<ByAddress, CHUNK_LEN>,
+    persistent_len: usize,
+    /// Estimated size of everything that changes have removed, since the list was created.
+    removed_bytes: u64,
+}
+
+impl InstanceList {
+    /// The instances in order.
+    pub fn iter(&self) -> impl Iterator<Item = &Arc<Instance>> {
+        self.instances.into_iter().map(|listed| &listed.0)
+    }
+
+    /// Number of instances.
+    #[must_use]
+    pub fn len(&self) -> usize {
+        self.instances.len()
+    }
+
+    /// Whether there are no instances.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// Number of persistent instances.
+    #[must_use]
+    pub fn persistent_len(&self) -> usize {
+        self.persistent_len
+    }
+
+    /// The instance at an address.
+    #[must_use]
+    pub fn get(&self, address: &InstanceAddress) -> Option<&Arc<Instance>> {
+        self.instances.get(address as &dyn HasAddress).map(|listed| &listed.0)
+    }
+
+    /// Estimated memory that this list does not share with a `newer` one, which was made from it. 0 if nothing has changed.
+    #[must_use]
+    pub fn bytes_beyond(&self, newer: &Self) -> usize {
+        newer.removed_bytes.saturating_sub(self.removed_bytes) as usize
+    }
+
+    /// Puts an instance at its address, or empties the address. Returns whether the list has changed.
+    pub fn set(&mut self, address: &InstanceAddress, instance: Option<Arc<Instance>>) -> bool {
+        let former = self.get(address).cloned();
+        if former == instance {
+            return false;
+        }
+        self.removed_bytes += PATH_BYTES;
+        if let Some(former) = former {
+            let texts = former.metadata.iter().map(|(key, value)| key.len() + value.len() + 64);
+            self.removed_bytes += (size_of::<Instance>() + texts.sum::<usize>()) as u64;
+            self.persistent_len -= usize::from(!former.ephemeral);
+            self.instances.remove_cow(&ByAddress(former));
+        }
+        if let Some(instance) = instance {
+            self.persistent_len += usize::from(!instance.ephemeral);
+            self.instances.insert_cow(ByAddress(instance));
+        }
+        true
+    }
+}
+
+impl FromIterator<Arc<Instance>> for InstanceList {
+    fn from_iter<I: IntoIterator<Item = Arc<Instance>>>(instances: I) -> Self {
+        let mut list = Self::default();
+        for instance in instances {
+            list.set(&InstanceAddress::of(&instance), Some(instance));
+        }
+        list
+    }
+}
+
+impl PartialEq for InstanceList {
+    fn eq(&self, other: &Self) -> bool {
+        self.iter().eq(other.iter())
+    }
+}
+
+impl fmt::Debug for InstanceList {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(self.iter()).finish()
+    }
+}
+
+#[derive(Clone)]
+struct ByAddress(Arc<Instance>);
+
+/// Lets the tree compare an instance with an address, so that it stores no keys.
+trait HasAddress {
+    fn address(&self) -> (&Arc<str>, u16, &Arc<str>);
+}
+
+impl HasAddress for ByAddress {
+    fn address(&self) -> (&Arc<str>, u16, &Arc<str>) {
+        (&self.0.ip, self.0.port, &self.0.cluster_name)
+    }
+}
+
+impl HasAddress for InstanceAddress {
+    fn address(&self) -> (&Arc<str>, u16, &Arc<str>) {
+        (&self.ip, self.port, &self.cluster_name)
+    }
+}
+
+impl Borrow<dyn HasAddress> for ByAddress {
+    fn borrow(&self) -> &(dyn HasAddress + 'static) {
+        self
+    }
+}
+
+macro_rules! order_by_address {
+    ($($type:ty),*) => {$(
+        impl Ord for $type {
+            fn cmp(&self, other: &Self) -> Ordering {
+                let (a, b) = (self.address(), other.address());
+                compare(a.0, b.0).then(a.1.cmp(&b.1)).then_with(|| compare(a.2, b.2))
+            }
+        }
+
+        impl PartialOrd for $type {
+            fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+                Some(self.cmp(other))
+            }
+        }
+
+        impl PartialEq for $type {
+            fn eq(&self, other: &Self) -> bool {
+                self.cmp(other).is_eq()
+            }
+        }
+
+        impl Eq for $type {}
+    )*};
+}
+
+order_by_address!(ByAddress, dyn HasAddress);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::{collection::vec, prelude::*};
+    use std::collections::BTreeMap;
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(16))]
+
+        #[test]
+        fn lists_behave_like_copies_of_a_sorted_map(changes in vec((0..300_u16, any::<Option<bool>>()), 0..900)) {
+            let sample: Instance = testkit::samples().remove(0);
+            let (mut list, mut model, mut past) = (InstanceList::default(), BTreeMap::new(), Vec::new());
+            for (port, kind) in changes {
+                let instance = Arc::new(Instance { port, ephemeral: kind == Some(true), ..sample.clone() });
+                let (address, instance) = (InstanceAddress::of(&instance), kind.and(Some(instance)));
+                let former = model.insert(port, instance.clone()).flatten();
+                prop_assert_eq!(former != instance, list.set(&address, instance.clone()));
+                past.push((list.clone(), model.clone()));
+            }
+            for (list, model) in past {
+                prop_assert!(list.iter().eq(model.values().flatten()));
+                prop_assert_eq!(list.len(), list.iter().count());
+                prop_assert_eq!(list.persistent_len(), list.iter().filter(|it| !it.ephemeral).count());
+            }
+        }
+    }
+}

@@ -1,0 +1,30 @@
+//! An attempt to write, until it is encoded.
+
+use crate::{CurrentConfig, Input, LargeEntry, command::Entry, requests::Waiter};
+use base::{Instant, ProposalId, Term};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Attempt {
+    pub(super) id: ProposalId,
+    pub(super) waiter: Waiter,
+    /// Time of the client's request.
+    pub(super) began: Instant,
+    /// Term whose leader has refused the last attempt, and would refuse this one.
+    pub(super) refused_in: Option<Term>,
+}
+
+/// A write that is too large to be encoded within a step.
+#[derive(Clone, Debug, PartialEq)]
+pub struct LargeWrite {
+    pub(super) attempt: Attempt,
+    pub(super) entry: Entry,
+}
+
+impl LargeWrite {
+    /// Encodes the write. The node must receive the result at once, because the write has no timeout meanwhile.
+    #[must_use]
+    pub fn encode(self, current: CurrentConfig<'_>) -> Input {
+        let entry = LargeEntry::new(self.entry.encode().into(), self.entry, current);
+        Input::Encoded(Box::new((self.attempt, entry)))
+    }
+}

@@ -7,7 +7,7 @@ use crate::{
 };
 use http::Method;
 use std::{
-    net::{Ipv4Addr, SocketAddr, TcpListener},
+    net::SocketAddr,
     path::Path,
     time::{Duration, Instant},
 };
@@ -45,7 +45,7 @@ impl Cluster {
     async fn start(kind: ServerKind, path: &Path) -> Result<Self, Problem> {
         let mut members = Vec::new();
         for _ in 0..NODES {
-            members.push(Member { api: server::free_address_pair()?, peer: free_address()? });
+            members.push(Member::on_free_ports()?);
         }
         let mut nodes = Vec::new();
         for number in 0..NODES {
@@ -55,6 +55,7 @@ impl Cluster {
                 .map_err(|source| Problem::System { what: "the secret", source })?;
             let settings = match kind {
                 ServerKind::Trine(_) => trine(&members, number, secret.display().to_string()),
+                ServerKind::Etcd => etcd(&members, number),
                 ServerKind::RNacos => r_nacos(&members, number),
             };
             let mut node = server::launch(kind, path, data, members[number].api, &settings)?;
@@ -77,9 +78,30 @@ impl Cluster {
 }
 
 /// Addresses of a node.
-struct Member {
-    api: SocketAddr,
+#[derive(Clone, Copy)]
+pub(crate) struct Member {
+    pub(crate) api: SocketAddr,
     peer: SocketAddr,
+}
+
+impl Member {
+    pub(crate) fn on_free_ports() -> Result<Self, Problem> {
+        Ok(Self { api: server::free_address_pair()?, peer: server::free_address_pair()? })
+    }
+}
+
+pub(crate) fn etcd(members: &[Member], number: usize) -> Vec<(&'static str, String)> {
+    let all: Vec<_> =
+        (0..).zip(members).map(|(at, it)| format!("n{at}=http://{}", it.peer)).collect();
+    let Member { api, peer } = members[number];
+    vec![
+        ("--name", format!("n{number}")),
+        ("--initial-cluster", all.join(",")),
+        ("--listen-client-urls", format!("http://{api}")),
+        ("--advertise-client-urls", format!("http://{api}")),
+        ("--listen-peer-urls", format!("http://{peer}")),
+        ("--initial-advertise-peer-urls", format!("http://{peer}")),
+    ]
 }
 
 fn trine(members: &[Member], number: usize, secret: String) -> Vec<(&'static str, String)> {
@@ -107,12 +129,6 @@ fn r_nacos(members: &[Member], number: usize) -> Vec<(&'static str, String)> {
     settings
 }
 
-fn free_address() -> Result<SocketAddr, Problem> {
-    TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
-        .and_then(|bound| bound.local_addr())
-        .map_err(|source| Problem::System { what: "a free port", source })
-}
-
 impl Cluster {
     async fn wait_formed(&self) -> Result<(), Problem> {
         let until = Instant::now() + FORM_TIMEOUT;
@@ -132,8 +148,10 @@ impl Cluster {
     /// Whether this node serves as one of three members.
     async fn is_formed(&self, node: &Server) -> bool {
         match self.kind {
-            ServerKind::Trine(_) => get_page(node, "/readyz").await.is_some(),
-            ServerKind::RNacos => get_page(node, "/nacos/v1/raft/metrics")
+            ServerKind::Trine(_) | ServerKind::Etcd => {
+                get_page(node.api, "/readyz").await.is_some()
+            }
+            ServerKind::RNacos => get_page(node.api, "/nacos/v1/raft/metrics")
                 .await
                 .is_some_and(|metrics| knows_members(&metrics, NODES)),
         }
@@ -144,9 +162,10 @@ impl Cluster {
         for (number, node) in self.nodes.iter().enumerate().filter(|(_, node)| node.is_alive()) {
             let (path, mark) = match self.kind {
                 ServerKind::Trine(_) => ("/metrics", "trine_raft_is_leader 1"),
+                ServerKind::Etcd => ("/metrics", "etcd_server_is_leader 1"),
                 ServerKind::RNacos => ("/nacos/v1/raft/metrics", "\"state\":\"Leader\""),
             };
-            if get_page(node, path).await.is_some_and(|page| page.contains(mark)) {
+            if get_page(node.api, path).await.is_some_and(|page| page.contains(mark)) {
                 return Some(number);
             }
         }
@@ -168,7 +187,7 @@ impl Cluster {
 async fn wait_member(node: &Server, members: usize) -> Result<(), Problem> {
     let until = Instant::now() + FORM_TIMEOUT;
     while Instant::now() < until {
-        if let Some(metrics) = get_page(node, "/nacos/v1/raft/metrics").await
+        if let Some(metrics) = get_page(node.api, "/nacos/v1/raft/metrics").await
             && knows_members(&metrics, members)
         {
             return Ok(());
@@ -185,8 +204,8 @@ fn knows_members(metrics: &str, members: usize) -> bool {
     count == members && !metrics.contains("\"current_leader\":null")
 }
 
-async fn get_page(node: &Server, path: &str) -> Option<String> {
-    let mut client = Http::open(node.api).await.ok()?;
+pub(crate) async fn get_page(api: SocketAddr, path: &str) -> Option<String> {
+    let mut client = Http::open(api).await.ok()?;
     let reply = client.call(Method::GET, path, String::new()).await.ok()?;
     String::from_utf8(reply.to_vec()).ok()
 }

@@ -35,12 +35,61 @@ const OUTGOING_LEN_MAX: usize = 64;
 const SETUP_RETRY: Duration = Duration::from_millis(20);
 const SETUP_TRIES_MAX: u32 = 250;
 
+/// An HTTP/2 connection for any gRPC service.
+#[derive(Clone)]
+pub(crate) struct Channel {
+    sender: SendRequest<Body>,
+    base: String,
+}
+
+impl Channel {
+    pub(crate) async fn open(address: SocketAddr) -> Result<Self, WrongReply> {
+        let connecting = tokio::time::timeout(REPLY_TIMEOUT, TcpStream::connect(address));
+        let stream = match connecting.await {
+            Ok(Ok(stream)) => stream,
+            Ok(Err(error)) => return Err(WrongReply(format!("connecting to {address}: {error}"))),
+            Err(_) => return Err(WrongReply(format!("connecting to {address}: timed out"))),
+        };
+        let _ = stream.set_nodelay(true); // an error only costs latency
+        let (sender, connection) = http2::handshake(TokioExecutor::new(), TokioIo::new(stream))
+            .await
+            .map_err(|error| WrongReply(format!("connecting to {address}: {error}")))?;
+        tokio::spawn(connection);
+        Ok(Self { sender, base: format!("http://{address}") })
+    }
+
+    fn request(&self, path: &str, body: Body) -> Result<Request<Body>, WrongReply> {
+        Request::post(format!("{}{path}", self.base))
+            .header(header::CONTENT_TYPE, "application/grpc")
+            .header(header::TE, "trailers")
+            .body(body)
+            .map_err(|error| WrongReply(format!("{path}: {error}")))
+    }
+
+    pub(crate) async fn unary<R: Message + Default>(
+        &mut self,
+        path: &str,
+        message: &impl Message,
+    ) -> Result<R, WrongReply> {
+        let request = self.request(path, Body::Whole(Some(frame(message))))?;
+        let exchange = async {
+            self.sender.ready().await.map_err(broken)?;
+            let response = self.sender.send_request(request).await.map_err(broken)?;
+            let mut reader = Reader::new(response.into_body());
+            let reply = reader.next().await?.ok_or_else(|| WrongReply::new("no message"))?;
+            reader.finish().await?;
+            Ok(reply)
+        };
+        let reply = tokio::time::timeout(REPLY_TIMEOUT, exchange).await;
+        reply.map_err(|_| WrongReply(format!("no answer within {REPLY_TIMEOUT:?}")))?
+    }
+}
+
 /// A connection that has completed the Nacos connection setup. It closes when the last clone is
 /// dropped.
 #[derive(Clone)]
 pub(crate) struct Grpc {
-    sender: SendRequest<Body>,
-    base: String,
+    channel: Channel,
     /// Keeps the stream open.
     _outgoing: mpsc::Sender<Bytes>,
 }
@@ -74,20 +123,9 @@ impl Grpc {
         address: SocketAddr,
         events: Option<mpsc::Sender<Event>>,
     ) -> Result<Self, WrongReply> {
-        let connecting = tokio::time::timeout(REPLY_TIMEOUT, TcpStream::connect(address));
-        let stream = match connecting.await {
-            Ok(Ok(stream)) => stream,
-            Ok(Err(error)) => return Err(WrongReply(format!("connecting to {address}: {error}"))),
-            Err(_) => return Err(WrongReply(format!("connecting to {address}: timed out"))),
-        };
-        let _ = stream.set_nodelay(true); // an error only costs latency
-        let (sender, connection) = http2::handshake(TokioExecutor::new(), TokioIo::new(stream))
-            .await
-            .map_err(|error| WrongReply(format!("connecting to {address}: {error}")))?;
-        tokio::spawn(connection);
+        let channel = Channel::open(address).await?;
         let (outgoing, queue) = mpsc::channel(OUTGOING_LEN_MAX);
-        let base = format!("http://{address}");
-        let mut grpc = Self { sender, base, _outgoing: outgoing };
+        let mut grpc = Self { channel, _outgoing: outgoing };
         let checked = grpc.call("ServerCheckRequest", "{}").await?;
         if kind(&checked) != "ServerCheckResponse" {
             return Err(WrongReply(format!("{} instead of ServerCheckResponse", kind(&checked))));
@@ -109,12 +147,13 @@ impl Grpc {
         events: Option<mpsc::Sender<Event>>,
     ) -> Result<(), WrongReply> {
         let setup = r#"{"clientVersion":"trine-bench","tenant":"","labels":{"source":"sdk","module":"naming"}}"#;
-        let first = frame("ConnectionSetupRequest", setup);
+        let first = frame(&payload("ConnectionSetupRequest", setup));
         let outgoing = self._outgoing.clone();
         outgoing.send(first).await.map_err(|_| WrongReply::new("the stream is closed"))?;
-        let request = self.request("/BiRequestStream/requestBiStream", Body::Queue(queue))?;
-        self.sender.ready().await.map_err(broken)?;
-        let response = self.sender.send_request(request);
+        let request =
+            self.channel.request("/BiRequestStream/requestBiStream", Body::Queue(queue))?;
+        self.channel.sender.ready().await.map_err(broken)?;
+        let response = self.channel.sender.send_request(request);
         let outgoing = outgoing.downgrade();
         tokio::spawn(async move {
             let Ok(response) = response.await else { return };
@@ -137,29 +176,10 @@ impl Grpc {
         Ok(())
     }
 
-    fn request(&self, path: &str, body: Body) -> Result<Request<Body>, WrongReply> {
-        Request::post(format!("{}{path}", self.base))
-            .header(header::CONTENT_TYPE, "application/grpc")
-            .header(header::TE, "trailers")
-            .body(body)
-            .map_err(|error| WrongReply(format!("{path}: {error}")))
-    }
-
     /// Sends a unary call, and returns the reply without checking its type or result code.
     pub(crate) async fn call(&mut self, kind: &str, json: &str) -> Result<Payload, WrongReply> {
-        let request = self.request("/Request/request", Body::Whole(Some(frame(kind, json))))?;
-        let exchange = async {
-            self.sender.ready().await.map_err(broken)?;
-            let response = self.sender.send_request(request).await.map_err(broken)?;
-            let mut reader = Reader::new(response.into_body());
-            let payload = reader.next().await?.ok_or_else(|| WrongReply::new("no message"))?;
-            reader.finish().await?;
-            Ok(payload)
-        };
-        match tokio::time::timeout(REPLY_TIMEOUT, exchange).await {
-            Ok(reply) => reply.map_err(|WrongReply(what)| WrongReply(format!("{kind}: {what}"))),
-            Err(_) => Err(WrongReply(format!("{kind}: no answer within {REPLY_TIMEOUT:?}"))),
-        }
+        let reply = self.channel.unary("/Request/request", &payload(kind, json)).await;
+        reply.map_err(|WrongReply(what)| WrongReply(format!("{kind}: {what}")))
     }
 
     /// Sends a unary call, and checks that the reply has the type `response` and the result code
@@ -207,15 +227,18 @@ fn confirmation(request: &Payload) -> Option<Bytes> {
     let response = kind(request).strip_suffix("Request")?;
     let id = read::<Head>(request).ok()?.request_id;
     let json = format!(r#"{{"resultCode":200,"errorCode":0,"requestId":"{id}"}}"#);
-    Some(frame(&format!("{response}Response"), &json))
+    Some(frame(&payload(&format!("{response}Response"), &json)))
+}
+
+fn payload(kind: &str, json: &str) -> Payload {
+    Payload {
+        metadata: Some(Metadata { r#type: kind.to_owned(), ..Metadata::default() }),
+        body: Some(Any { type_url: String::new(), value: Bytes::copy_from_slice(json.as_bytes()) }),
+    }
 }
 
 /// Encodes a message with its prefix.
-fn frame(kind: &str, json: &str) -> Bytes {
-    let payload = Payload {
-        metadata: Some(Metadata { r#type: kind.to_owned(), ..Metadata::default() }),
-        body: Some(Any { type_url: String::new(), value: Bytes::copy_from_slice(json.as_bytes()) }),
-    };
+fn frame(payload: &impl Message) -> Bytes {
     let length = payload.encoded_len();
     let mut bytes = BytesMut::with_capacity(PREFIX_BYTES + length);
     bytes.put_u8(0);
@@ -263,13 +286,13 @@ impl Reader {
         Self { body, buffer: BytesMut::new(), status: None }
     }
 
-    async fn next(&mut self) -> Result<Option<Payload>, WrongReply> {
+    async fn next<M: Message + Default>(&mut self) -> Result<Option<M>, WrongReply> {
         loop {
             if let Some(message) = self.cut()? {
-                let payload = Payload::decode(message);
+                let payload = M::decode(message);
                 return payload
                     .map(Some)
-                    .map_err(|error| WrongReply(format!("not a Payload: {error}")));
+                    .map_err(|error| WrongReply(format!("a malformed message: {error}")));
             }
             let Some(frame) = self.body.frame().await else { return Ok(None) };
             match frame.map_err(broken)?.into_data() {
@@ -287,7 +310,7 @@ impl Reader {
 
     /// Reads the end of a unary reply. Only successful trailers may follow the message.
     async fn finish(mut self) -> Result<(), WrongReply> {
-        if self.next().await?.is_some() {
+        if self.next::<()>().await?.is_some() {
             return Err(WrongReply::new("two messages in one answer"));
         }
         match self.status.as_deref() {

@@ -57,6 +57,7 @@ impl Counters {
             cpu_micros: each(cpu.as_secs_f64() * 1e6),
             p50: percentile(&micros, 50),
             p99: percentile(&micros, 99),
+            longest: percentile(&micros, 100),
             wrong: self.wrong.get(),
             first_wrong: self.first_wrong.borrow().clone(),
             ..Row::default()

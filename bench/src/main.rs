@@ -23,7 +23,10 @@
 #![forbid(unsafe_code)]
 #![allow(clippy::disallowed_methods)] // it measures real time on a real machine
 
+mod callgrind;
+mod chart;
 mod cluster;
+mod etcd;
 mod grpc;
 mod http;
 mod load;
@@ -40,7 +43,7 @@ use crate::{
     workload::Workload,
 };
 use base::Engine;
-use clap::{Parser, ValueEnum};
+use clap::Parser;
 use std::{net::SocketAddr, path::PathBuf, process::ExitCode, time::Duration};
 use tokio::task::LocalSet;
 
@@ -60,36 +63,30 @@ struct Cli {
     /// Run each workload with each of these consensus engines, such as raft,paxos,zab
     #[arg(long, value_name = "ENGINES", value_delimiter = ',', conflicts_with = "server")]
     consensus: Vec<Engine>,
-    /// Second server to compare with
-    #[arg(long, value_enum, requires = "against_bin")]
-    against: Option<Against>,
-    /// Binary of the second server
+    /// Binary of r-nacos to compare with
     #[arg(long, value_name = "PATH")]
-    against_bin: Option<PathBuf>,
+    r_nacos: Option<PathBuf>,
+    /// Binary of etcd to compare with
+    #[arg(long, value_name = "PATH")]
+    etcd: Option<PathBuf>,
+    /// Another build of Trine to compare with
+    #[arg(long, value_name = "PATH")]
+    other: Option<PathBuf>,
+    /// Write a chart for each compared server into this directory
+    #[arg(long, value_name = "DIRECTORY")]
+    charts: Option<PathBuf>,
     /// Length of each workload in seconds
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=600))]
     seconds: u64,
-    /// Size of each config in the workloads three-publish and three-commit, in bytes [default: about 500]
-    #[arg(long, value_name = "BYTES", value_parser = clap::value_parser!(u32).range(32..=1_000_000))]
-    content: Option<u32>,
+    /// Number of instances in scale, rounded down to a multiple of 100 000
+    #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u32).range(100_000..=1_000_000))]
+    instances: u32,
     /// Number of subscribers in push and three-push
     #[arg(long, default_value_t = 500, value_parser = clap::value_parser!(u16).range(1..=10_000))]
     subscribers: u16,
-    /// Run the workloads for this number of nodes, if none are named
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=3))]
-    nodes: u8,
-    /// Workloads; default: all for this number of nodes, except v3-twins
+    /// Workloads; default: those of the charts
     #[arg(value_enum)]
     workload: Vec<Workload>,
-}
-
-/// Kind of server to compare with.
-#[derive(Clone, Copy, Debug, ValueEnum)]
-enum Against {
-    /// r-nacos, or another build of it
-    RNacos,
-    /// Another build of Trine
-    Trine,
 }
 
 impl Cli {
@@ -104,57 +101,59 @@ impl Cli {
             None if self.consensus.is_empty() => vec![trine(None)],
             None => self.consensus.iter().copied().map(Some).map(trine).collect(),
         };
-        let second = self.against.zip(self.against_bin.clone()).map(|(kind, path)| match kind {
-            Against::RNacos => {
-                ServerSource::Binary { name: "r-nacos", kind: ServerKind::RNacos, path }
-            }
-            Against::Trine => {
-                ServerSource::Binary { name: "other", kind: ServerKind::Trine(None), path }
-            }
+        let peers = [
+            ("r-nacos", ServerKind::RNacos, &self.r_nacos),
+            ("etcd", ServerKind::Etcd, &self.etcd),
+            ("other", ServerKind::Trine(None), &self.other),
+        ];
+        let peers = peers.map(|(name, kind, path)| {
+            Some(ServerSource::Binary { name, kind, path: path.clone()? })
         });
-        first.into_iter().chain(second).collect()
+        first.into_iter().chain(peers.into_iter().flatten()).collect()
     }
 }
 
-fn main() -> ExitCode {
-    let cli = Cli::parse();
+fn runtime() -> Result<tokio::runtime::Runtime, Problem> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = match runtime {
-        Ok(runtime) => runtime,
-        Err(error) => {
-            eprintln!("no runtime: {error}");
-            return ExitCode::FAILURE;
-        }
-    };
-    let (rows, failed) = LocalSet::new().block_on(&runtime, run(&cli));
+    runtime.map_err(|source| Problem::System { what: "the runtime", source })
+}
+
+fn main() -> ExitCode {
+    match report(&Cli::parse()) {
+        Ok(true) => return ExitCode::SUCCESS,
+        Ok(false) => {}
+        Err(problem) => eprintln!("{problem}"),
+    }
+    ExitCode::FAILURE
+}
+
+/// Returns whether all workloads have run without a wrong reply.
+fn report(cli: &Cli) -> Result<bool, Problem> {
+    let (mut rows, failed) = LocalSet::new().block_on(&runtime()?, run(cli));
     println!("{}", row::table(&rows));
-    let wrong: Vec<&Row> = rows.iter().filter(|row| row.wrong > 0).collect();
-    for row in &wrong {
+    if let Some(directory) = &cli.charts {
+        for peer in cli.sources()[1..].iter().map(ServerSource::name) {
+            std::fs::write(directory.join(format!("{peer}.svg")), chart::beside(&rows, peer))
+                .map_err(|source| Problem::System { what: "a chart", source })?;
+        }
+    }
+    rows.retain(|row| row.wrong > 0);
+    for row in &rows {
         let first = row.first_wrong.as_ref().map_or("", |wrong| &wrong.0);
         eprintln!("{} ({}): {} wrong, first: {first}", row.workload, row.server, row.wrong);
     }
-    let costly: Vec<&Row> = rows.iter().filter(|row| row.exceeds_twin()).collect();
-    for row in &costly {
-        eprintln!("{} ({}): costs more than its twin of v1", row.workload, row.server);
-    }
-    if failed || !wrong.is_empty() || !costly.is_empty() {
-        ExitCode::FAILURE
-    } else {
-        ExitCode::SUCCESS
-    }
+    Ok(!failed && rows.is_empty())
 }
 
 /// Runs every workload with every server. Returns the rows, and true if a workload failed.
 async fn run(cli: &Cli) -> (Vec<Row>, bool) {
-    let all =
-        Workload::value_variants().iter().filter(|workload| workload.nodes() == cli.nodes).copied();
-    // `V3Twins` is not run by default, because it repeats other workloads and r-nacos lacks the v3
-    // API.
-    let all = all.filter(|workload| *workload != Workload::V3Twins);
-    let works = if cli.workload.is_empty() { all.collect() } else { cli.workload.clone() };
+    let works = if cli.workload.is_empty() { &Workload::CHARTED[..] } else { &cli.workload };
     let (mut rows, mut failed) = (Vec::new(), false);
-    for workload in works {
+    for &workload in works {
         for source in cli.sources() {
+            if matches!(source, ServerSource::Binary { kind, .. } if !workload.runs_with(kind)) {
+                continue;
+            }
             eprintln!("{workload:?} with {} …", source.name());
             match measure(workload, &source, cli).await {
                 Ok(measured) => rows
@@ -175,33 +174,30 @@ async fn measure(
     cli: &Cli,
 ) -> Result<Vec<Row>, Problem> {
     let length = Duration::from_secs(cli.seconds);
-    let (content, subscribers) = (cli.content, usize::from(cli.subscribers));
+    let subscribers = usize::from(cli.subscribers);
     match workload {
         Workload::Startup => workload::startup::run(source, length).await,
         Workload::Baseline => workload::baseline::run(&source.server().await?, length).await,
         Workload::Memory => workload::memory::run(&source.server().await?, length).await,
-        Workload::RegisterGrpc => {
-            workload::register_grpc::run(&source.server().await?, length).await
-        }
+        Workload::Register => workload::register::run(source, length).await,
+        Workload::LargeService => workload::register::in_large_service(source, length).await,
         Workload::QueryGrpc => workload::query_grpc::run(&source.server().await?, length).await,
         Workload::ListHttp => workload::list_http::run(&source.server().await?, length).await,
-        Workload::RegisterHttp => {
-            workload::register_http::run(&source.server().await?, length).await
-        }
         Workload::BeatHttp => workload::beat_http::run(&source.server().await?, length).await,
-        Workload::PublishHttp => workload::publish_http::run(&source.server().await?, length).await,
-        Workload::PublishGrpc => workload::publish_grpc::run(&source.server().await?, length).await,
-        Workload::ReadHttp => workload::read_http::run(&source.server().await?, length).await,
-        Workload::ReadGrpc => workload::read_grpc::run(&source.server().await?, length).await,
+        Workload::Commit => workload::commit::one_node(&source.server().await?, length).await,
+        Workload::Read => workload::read::run(&source.server().await?, length).await,
+        Workload::Stall => workload::stall::run(&source.server().await?, length).await,
+        Workload::Instructions => workload::instructions::of_operations(source).await,
+        Workload::Steps => workload::instructions::of_steps(source).await,
+        Workload::Scale => {
+            workload::scale::run(source.cluster().await?, (cli.instances / 100_000) as u16).await
+        }
         Workload::V3Twins => workload::v3_twins::run(source, length).await,
         Workload::Push => workload::push::run(&source.server().await?, length, subscribers).await,
         Workload::Listen => workload::listen::run(&source.server().await?, length).await,
         Workload::LongPolls => workload::long_polls::run(&source.server().await?, length).await,
-        Workload::ThreePublish => {
-            workload::three::publish(&source.cluster().await?, length, content).await
-        }
         Workload::ThreeCommit => {
-            workload::three::commit(&source.cluster().await?, length, content).await
+            workload::commit::three_nodes(&source.cluster().await?, length).await
         }
         Workload::ThreeListed => workload::three::listed(&source.cluster().await?, length).await,
         Workload::ThreePush => {

@@ -9,7 +9,7 @@ use std::time::Duration;
 pub(crate) struct Row {
     pub(crate) workload: String,
     pub(crate) server: &'static str,
-    pub(crate) goal: Option<Goal>,
+    pub(crate) measure: Measure,
     pub(crate) operations: u64,
     pub(crate) per_second: Option<f64>,
     /// Server CPU per operation, in µs.
@@ -18,6 +18,7 @@ pub(crate) struct Row {
     pub(crate) cpu_percent: Option<f64>,
     pub(crate) p50: Option<Duration>,
     pub(crate) p99: Option<Duration>,
+    pub(crate) longest: Option<Duration>,
     pub(crate) rss_bytes: Option<u64>,
     /// Bytes per second between the nodes of a cluster.
     pub(crate) link_bytes: Option<f64>,
@@ -25,75 +26,81 @@ pub(crate) struct Row {
     pub(crate) first_wrong: Option<WrongReply>,
 }
 
-/// Upper limit that a workload should stay below.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Goal {
-    /// Server CPU per operation, in µs.
-    CpuMicros(f64),
-    /// Server CPU per operation of a v3 call, relative to its twin: the equivalent v1 call in the
-    /// same run. Only this goal can fail a run, because the others depend on the machine.
-    Twin {
-        cpu_micros: f64,
-        ratio_max: f64,
-    },
-    /// Server CPU, in percent of one core.
-    CpuPercent(f64),
-    P99Millis(f64),
-    RssMegabytes(f64),
+/// The figure of a row by which servers are compared.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) enum Measure {
+    #[default]
+    Cpu,
+    CpuShare,
+    P50,
+    P99,
+    Longest,
+    Rate,
+    Memory,
+    /// A figure that has no column, with its unit.
+    Other(f64, &'static str),
 }
 
 impl Row {
-    pub(crate) fn with_goal(mut self, workload: &str, goal: Goal) -> Self {
-        self.workload = workload.to_owned();
-        self.goal = Some(goal);
-        self
+    pub(crate) fn of(workload: &str, value: f64, unit: &'static str) -> Self {
+        Self::default().with_measure(workload, Measure::Other(value, unit))
     }
 
-    /// Sets the name of the workload, for a row without a goal.
-    pub(crate) fn with_name(mut self, workload: &str) -> Self {
-        self.workload = workload.to_owned();
-        self
+    pub(crate) fn with_measure(self, workload: &str, measure: Measure) -> Self {
+        Self { workload: workload.to_owned(), measure, ..self }
     }
 
-    /// The measured value to compare with the goal. Without a goal, it is the CPU cost, or the p99
-    /// latency if CPU was not measured.
-    fn measured(&self) -> Option<f64> {
-        match self.goal {
-            None => self.cpu_micros.or(self.cpu_percent).or(self.p99.map(millis)),
-            Some(Goal::CpuMicros(_) | Goal::Twin { .. }) => self.cpu_micros,
-            Some(Goal::CpuPercent(_)) => self.cpu_percent,
-            Some(Goal::P99Millis(_)) => self.p99.map(millis),
-            Some(Goal::RssMegabytes(_)) => self.rss_bytes.map(megabytes),
+    /// Names the workload. Its measure is the CPU cost, or the p99 latency if CPU was not measured.
+    pub(crate) fn with_name(self, workload: &str) -> Self {
+        let cpu = self.cpu_micros.map(|_| Measure::Cpu);
+        let measure = cpu.or(self.cpu_percent.map(|_| Measure::CpuShare)).unwrap_or(Measure::P99);
+        self.with_measure(workload, measure)
+    }
+
+    /// Adds the result of a check. A wrong one fails the run.
+    pub(crate) fn check(&mut self, result: Result<(), WrongReply>) {
+        if let Err(wrong) = result {
+            self.wrong += 1;
+            self.first_wrong.get_or_insert(wrong);
         }
     }
 
-    /// Whether the call costs more than `ratio_max` times its v1 twin. Also true if either call was
-    /// not measured.
-    pub(crate) fn exceeds_twin(&self) -> bool {
-        let Some(Goal::Twin { cpu_micros: twin, ratio_max }) = self.goal else { return false };
-        twin == 0.0 || self.cpu_micros.is_none_or(|own| own > twin * ratio_max)
+    /// Fails the run if this row costs more than `ratio_max` times the `other` one, or if either was not measured.
+    pub(crate) fn check_ratio(&mut self, other: &Self, ratio_max: f64) {
+        let ratio = self.cost_beside(other);
+        if ratio.is_none_or(|ratio| ratio > ratio_max) {
+            let text = format!("{} times the cost of '{}'", shown(ratio, 2), other.workload);
+            self.check(Err(WrongReply(text)));
+        }
     }
 
-    fn goal_result(&self) -> String {
-        let (limit, unit) = match self.goal {
-            None => return String::new(),
-            Some(Goal::Twin { cpu_micros: twin, .. }) => {
-                let result = if self.exceeds_twin() { "failed" } else { "met" };
-                return format!(
-                    "×{} of v1: {result}",
-                    shown(self.cpu_micros.map(|own| own / twin), 2)
-                );
-            }
-            Some(Goal::CpuMicros(limit)) => (limit, "µs/op"),
-            Some(Goal::CpuPercent(limit)) => (limit, "% CPU"),
-            Some(Goal::P99Millis(limit)) => (limit, "ms p99"),
-            Some(Goal::RssMegabytes(limit)) => (limit, "MB"),
-        };
-        match self.measured() {
-            None => format!("{limit} {unit}: not measured"),
-            Some(value) if value <= limit => format!("{limit} {unit}: met"),
-            Some(value) => format!("{limit} {unit}: ×{:.1}", value / limit),
+    fn measured(&self) -> (Option<f64>, &'static str) {
+        match self.measure {
+            Measure::Cpu => (self.cpu_micros, "µs CPU"),
+            Measure::CpuShare => (self.cpu_percent, "% CPU"),
+            Measure::P50 => (self.p50.map(millis), "ms p50"),
+            Measure::P99 => (self.p99.map(millis), "ms p99"),
+            Measure::Longest => (self.longest.map(millis), "ms at most"),
+            Measure::Rate => (self.per_second, "per s"),
+            Measure::Memory => (self.rss_bytes.map(megabytes), "MB"),
+            Measure::Other(value, unit) => (Some(value), unit),
         }
+    }
+
+    /// The measured figure, and its unit.
+    pub(crate) fn figure(&self) -> (String, &'static str) {
+        let (value, unit) = self.measured();
+        (
+            shown(value, if value.is_some_and(|it| it < 10.0 && it.fract() > 0.0) { 2 } else { 0 }),
+            unit,
+        )
+    }
+
+    /// Cost of this row relative to another one. Less is better, so a rate is inverted.
+    pub(crate) fn cost_beside(&self, other: &Self) -> Option<f64> {
+        let ratio = self.measured().0? / other.measured().0?;
+        Some(if self.measure == Measure::Rate { ratio.recip() } else { ratio })
+            .filter(|it| it.is_normal())
     }
 }
 
@@ -109,48 +116,45 @@ fn shown(value: Option<f64>, digits: usize) -> String {
     value.map_or_else(String::new, |value| format!("{value:.digits$}"))
 }
 
-/// Formats all rows as a table. With several servers, the further rows of each workload contain their cost
-/// relative to the first server.
+/// The rows of each workload, in the order of their first appearance.
+pub(crate) fn by_workload(rows: &[Row]) -> Vec<Vec<&Row>> {
+    let mut groups: Vec<Vec<&Row>> = Vec::new();
+    for row in rows {
+        match groups.iter_mut().find(|group| group[0].workload == row.workload) {
+            Some(group) => group.push(row),
+            None => groups.push(vec![row]),
+        }
+    }
+    groups
+}
+
+/// Formats all rows as a table. `ratio` is the cost of the first server relative to that of the row.
 pub(crate) fn table(rows: &[Row]) -> Table {
     let mut table = Table::new();
-    table.load_style(comfy_table::presets::UTF8_HORIZONTAL_ONLY);
-    table.set_header([
-        "workload",
-        "server",
-        "ops",
-        "ops/s",
-        "CPU µs/op",
-        "CPU %",
-        "p50 ms",
-        "p99 ms",
-        "RSS MB",
-        "link B/s",
-        "wrong",
-        "goal",
-        "ratio",
-    ]);
-    for row in rows {
-        let first = rows.iter().find(|other| other.workload == row.workload);
-        let ratio = first.filter(|first| first.server != row.server).and_then(|first| {
-            Some(format!("{:.2}", row.measured()? / first.measured().filter(|own| *own > 0.0)?))
-        });
-        table.add_row([
-            row.workload.clone(),
-            row.server.to_owned(),
-            row.operations.to_string(),
-            shown(row.per_second, 0),
-            shown(row.cpu_micros, 1),
-            shown(row.cpu_percent, 2),
-            shown(row.p50.map(millis), 3),
-            shown(row.p99.map(millis), 3),
-            shown(row.rss_bytes.map(megabytes), 1),
-            shown(row.link_bytes, 0),
-            row.wrong.to_string(),
-            row.goal_result(),
-            ratio.unwrap_or_default(),
-        ]);
+    table.load_style(comfy_table::presets::NOTHING);
+    table.set_header(
+        "workload,server,figure,ratio,ops/s,CPU µs/op,p50 ms,p99 ms,RSS MB,link B/s,wrong"
+            .split(','),
+    );
+    for group in by_workload(rows) {
+        for (place, row) in group.iter().enumerate() {
+            let (figure, unit) = row.figure();
+            table.add_row([
+                row.workload.clone(),
+                row.server.to_owned(),
+                format!("{figure} {unit}"),
+                shown(group[0].cost_beside(row).filter(|_| place > 0), 2),
+                shown(row.per_second, 0),
+                shown(row.cpu_micros, 1),
+                shown(row.p50.map(millis), 3),
+                shown(row.p99.map(millis), 3),
+                shown(row.rss_bytes.map(megabytes), 1),
+                shown(row.link_bytes, 0),
+                row.wrong.to_string(),
+            ]);
+        }
     }
-    for column in table.column_iter_mut().skip(2).take(9) {
+    for column in table.column_iter_mut().skip(2) {
         column.set_cell_alignment(CellAlignment::Right);
     }
     table
@@ -161,12 +165,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn cost_above_twin_fails_only_beyond_noise() {
-        let row = |cpu_micros, goal| Row { cpu_micros, goal: Some(goal), ..Row::default() };
-        let twin = Goal::Twin { cpu_micros: 10.0, ratio_max: 1.2 };
-        assert_eq!(row(Some(11.5), twin).goal_result(), "×1.15 of v1: met");
-        assert_eq!(row(Some(12.5), twin).goal_result(), "×1.25 of v1: failed");
-        assert!(row(None, twin).exceeds_twin());
-        assert!(!row(Some(12.5), Goal::CpuMicros(10.0)).exceeds_twin());
+    fn ratio_fails_above_its_limit_and_without_a_figure() {
+        for (cpu_micros, wrong) in [(Some(11.5), 0), (Some(12.5), 1), (Some(0.0), 1), (None, 1)] {
+            let mut row = Row { cpu_micros, ..Row::default() };
+            row.check_ratio(&Row { cpu_micros: Some(10.0), ..Row::default() }, 1.2);
+            assert_eq!(row.wrong, wrong);
+        }
     }
 }

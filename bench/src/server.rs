@@ -1,13 +1,18 @@
 //! The server under load: a running one, or one that is started for a workload and stopped
 //! afterwards.
 
-use crate::{grpc::Grpc, problem::Problem};
+use crate::{
+    cluster::{self, Member},
+    grpc::Grpc,
+    problem::Problem,
+};
 use base::Engine;
 use std::{
     fs::File,
     net::{Ipv4Addr, SocketAddr, TcpListener},
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
+    sync::atomic::{AtomicU16, Ordering::Relaxed},
     time::{Duration, Instant},
 };
 use tokio::net::TcpStream;
@@ -25,6 +30,7 @@ pub(crate) enum ServerKind {
     /// Trine with this consensus engine, or with its default.
     Trine(Option<Engine>),
     RNacos,
+    Etcd,
 }
 
 /// Origin of the servers: a running process, or a binary.
@@ -46,7 +52,7 @@ impl ServerSource {
     pub(crate) async fn server(&self) -> Result<Server, Problem> {
         match self {
             Self::Running { api, pid } => {
-                let server = Server::at(*api, *pid, None);
+                let server = Server::at(ServerKind::Trine(None), *api, *pid, None);
                 server.wait_ready().await?;
                 Ok(server)
             }
@@ -63,6 +69,7 @@ impl ServerSource {
 
 /// Server under load.
 pub(crate) struct Server {
+    pub(crate) kind: ServerKind,
     pub(crate) api: SocketAddr,
     pub(crate) grpc: SocketAddr,
     pub(crate) pid: u32,
@@ -72,6 +79,7 @@ pub(crate) struct Server {
 /// A process started by this program, with its files. Dropping it ends the process.
 struct ChildProcess {
     child: Child,
+    command: Command,
     _data: tempfile::TempDir,
 }
 
@@ -93,11 +101,13 @@ pub(crate) fn start(
     path: &Path,
     data: tempfile::TempDir,
 ) -> Result<Server, Problem> {
-    launch(kind, path, data, free_address_pair()?, &[])
+    let member = Member::on_free_ports()?;
+    let settings = if kind == ServerKind::Etcd { cluster::etcd(&[member], 0) } else { Vec::new() };
+    launch(kind, path, data, member.api, &settings)
 }
 
 /// Starts a server at this address. `settings` make it a member of a cluster. They are command-line
-/// flags for Trine, and environment variables for r-nacos.
+/// flags for Trine and etcd, and environment variables for r-nacos.
 pub(crate) fn launch(
     kind: ServerKind,
     path: &Path,
@@ -117,7 +127,13 @@ pub(crate) fn launch(
                 command.arg(flag).arg(value);
             }
         }
+        ServerKind::Etcd => {
+            command.arg("--data-dir").arg(data.path().join("data"));
+            command.args(settings.iter().map(|(flag, value)| format!("{flag}={value}")));
+        }
         ServerKind::RNacos => {
+            // By default, it writes a line for each request. Trine does not.
+            command.env("RUST_LOG", "warn");
             command.env("RNACOS_HTTP_PORT", api.port().to_string());
             command.env("RNACOS_GRPC_PORT", (api.port() + GRPC_PORT_OFFSET).to_string());
             command.env("RNACOS_HTTP_CONSOLE_PORT", "0");
@@ -133,13 +149,33 @@ pub(crate) fn launch(
         .spawn()
         .map_err(|source| Problem::Start { path: path.to_owned(), source })?;
     let pid = child.id();
-    Ok(Server::at(api, pid, Some(ChildProcess { child, _data: data })))
+    Ok(Server::at(kind, api, pid, Some(ChildProcess { child, command, _data: data })))
 }
 
 impl Server {
-    fn at(api: SocketAddr, pid: u32, process: Option<ChildProcess>) -> Self {
+    fn at(kind: ServerKind, api: SocketAddr, pid: u32, process: Option<ChildProcess>) -> Self {
         let grpc = SocketAddr::new(api.ip(), api.port().saturating_add(GRPC_PORT_OFFSET));
-        Self { api, grpc, pid, process }
+        Self { kind, api, grpc: if kind == ServerKind::Etcd { api } else { grpc }, pid, process }
+    }
+
+    /// Stops the process in order, and starts it again with its data. Does not wait until it is ready.
+    pub(crate) async fn restart(&mut self) -> Result<(), Problem> {
+        let failed = |source| Problem::System { what: "the restart", source };
+        let process = self.process.as_mut().ok_or(Problem::NoCluster)?;
+        Command::new("kill").arg(self.pid.to_string()).status().map_err(failed)?;
+        while process.child.try_wait().map_err(failed)?.is_none() {
+            tokio::time::sleep(READY_RETRY).await;
+        }
+        process.child = process.command.spawn().map_err(failed)?;
+        self.pid = process.child.id();
+        Ok(())
+    }
+
+    async fn accepts_client(&self) -> bool {
+        if self.kind == ServerKind::Etcd {
+            return cluster::get_page(self.api, "/health").await.is_some();
+        }
+        Grpc::open(self.grpc, None).await.is_ok()
     }
 
     /// Kills a process started by this program, without an orderly stop.
@@ -173,7 +209,7 @@ impl Server {
     /// Waits until the server accepts a client.
     pub(crate) async fn wait_ready(&self) -> Result<(), Problem> {
         let until = Instant::now() + READY_TIMEOUT;
-        while Grpc::open(self.grpc, None).await.is_err() {
+        while !self.accepts_client().await {
             if Instant::now() > until {
                 return Err(Problem::NotReady { address: self.grpc, waited: READY_TIMEOUT });
             }
@@ -183,11 +219,14 @@ impl Server {
     }
 }
 
-/// Finds a loopback address whose port is free, and whose gRPC port is free too.
+/// Finds a loopback address whose port is free, and whose gRPC port is free too. They are below the ports of outgoing
+/// connections, so they stay free during a restart.
 pub(crate) fn free_address_pair() -> Result<SocketAddr, Problem> {
+    static TAKEN: AtomicU16 = AtomicU16::new(0);
+    let first = 10_000 + (std::process::id() % 10) as u16 * 2 * GRPC_PORT_OFFSET;
     let bind = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port));
     for _ in 0..PORT_TRIES_MAX {
-        let pair = bind(0).and_then(|api| {
+        let pair = bind(first + TAKEN.fetch_add(1, Relaxed) % GRPC_PORT_OFFSET).and_then(|api| {
             let address = api.local_addr()?;
             let port = address.port().checked_add(GRPC_PORT_OFFSET);
             bind(port.ok_or(std::io::ErrorKind::AddrNotAvailable)?)?;

@@ -2,24 +2,27 @@
 
 pub(crate) mod baseline;
 pub(crate) mod beat_http;
+pub(crate) mod commit;
 pub(crate) mod config;
+pub(crate) mod instructions;
 pub(crate) mod list_http;
 pub(crate) mod listen;
 pub(crate) mod long_polls;
 pub(crate) mod memory;
 pub(crate) mod naming;
-pub(crate) mod publish_grpc;
 pub(crate) mod publish_http;
 pub(crate) mod push;
 pub(crate) mod query_grpc;
-pub(crate) mod read_grpc;
+pub(crate) mod read;
 pub(crate) mod read_http;
-pub(crate) mod register_grpc;
-pub(crate) mod register_http;
+pub(crate) mod register;
+pub(crate) mod scale;
+pub(crate) mod stall;
 pub(crate) mod startup;
 pub(crate) mod three;
 pub(crate) mod v3_twins;
 
+use crate::server::ServerKind;
 use clap::ValueEnum;
 
 /// Default number of connections, for workloads that do not study the number of connections.
@@ -30,24 +33,28 @@ pub(crate) const CONNECTIONS: usize = 8;
 pub(crate) enum Workload {
     /// Calls without any work, to measure the cost of the protocols
     Baseline,
-    /// gRPC register, 1 and 8 in flight
-    RegisterGrpc,
+    /// New instances with the metadata of Spring Cloud and Dubbo, over gRPC and HTTP
+    Register,
+    /// New instances in services of 10 to 20 000, with and without subscribers
+    LargeService,
     /// gRPC query of 10 hosts, 1 and 8 in flight
     QueryGrpc,
     /// HTTP v1 list of 10 hosts, 8 connections
     ListHttp,
-    /// HTTP v1 register, 8 connections
-    RegisterHttp,
     /// HTTP v1 beat, 8 connections
     BeatHttp,
-    /// Config publish over HTTP, 32 clients; acknowledged when durable
-    PublishHttp,
-    /// Config publish over gRPC, 32 clients; acknowledged when durable
-    PublishGrpc,
-    /// Config read over HTTP, 8 connections
-    ReadHttp,
-    /// Config read over gRPC, 8 in flight
-    ReadGrpc,
+    /// Durable writes of 512 B to 1 MB; also with etcd
+    Commit,
+    /// Reads of configs of 1 KB and 1 MB; needs wrk
+    Read,
+    /// Longest wait of a registration while configs of 10 MiB are published
+    Stall,
+    /// Instructions for each operation; needs valgrind
+    Instructions,
+    /// Fails if the longest step of a node grows with the data; needs valgrind
+    Steps,
+    /// Three nodes with 100 000 configs and 10 000 connections; one is restarted, and another one killed
+    Scale,
     /// Nacos HTTP API v3 against v1, for instances and configs; fails if v3 needs clearly more CPU
     V3Twins,
     /// Time from a changed instance until all subscribers have received it
@@ -60,10 +67,7 @@ pub(crate) enum Workload {
     LongPolls,
     /// Time from the start of the process until its ports are open
     Startup,
-    /// Three nodes: config publish over gRPC at the leader and at a follower, 32 clients;
-    /// acknowledged when durable
-    ThreePublish,
-    /// Three nodes: config publish over gRPC at the leader, 1 client for the latency and 32 for the throughput
+    /// Three nodes: durable writes of 512 B to 1 MB; also with etcd
     ThreeCommit,
     /// Three nodes: time from a registration at one node until the others list it
     ThreeListed,
@@ -79,32 +83,27 @@ pub(crate) enum Workload {
 }
 
 impl Workload {
-    /// Number of nodes that the workload needs.
-    pub(crate) fn nodes(self) -> u8 {
-        match self {
-            Self::ThreePublish
-            | Self::ThreeCommit
-            | Self::ThreeListed
-            | Self::ThreePush
-            | Self::ThreeIdle
-            | Self::ThreeLeaderLost
-            | Self::ThreeNodeLost => 3,
-            Self::Baseline
-            | Self::RegisterGrpc
-            | Self::QueryGrpc
-            | Self::ListHttp
-            | Self::RegisterHttp
-            | Self::BeatHttp
-            | Self::PublishHttp
-            | Self::PublishGrpc
-            | Self::ReadHttp
-            | Self::ReadGrpc
-            | Self::V3Twins
-            | Self::Push
-            | Self::Listen
-            | Self::Memory
-            | Self::LongPolls
-            | Self::Startup => 1,
+    /// The workloads of the charts in the README.
+    pub(crate) const CHARTED: [Self; 12] = [
+        Self::Register,
+        Self::LargeService,
+        Self::QueryGrpc,
+        Self::BeatHttp,
+        Self::Push,
+        Self::Read,
+        Self::Listen,
+        Self::Stall,
+        Self::Memory,
+        Self::Commit,
+        Self::ThreeCommit,
+        Self::ThreeListed,
+    ];
+
+    pub(crate) fn runs_with(self, kind: ServerKind) -> bool {
+        match kind {
+            ServerKind::Trine(_) => true,
+            ServerKind::RNacos => !matches!(self, Self::V3Twins | Self::Steps | Self::Scale),
+            ServerKind::Etcd => matches!(self, Self::Commit | Self::ThreeCommit),
         }
     }
 }

@@ -6,7 +6,7 @@ use crate::{
     http::{Http, form},
     load,
     problem::{Problem, WrongReply},
-    row::{Goal, Row},
+    row::{Measure, Row},
     server::Server,
 };
 use http::Method;
@@ -36,7 +36,7 @@ pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, P
         beat(client, number % INSTANCES).await
     })
     .await?;
-    Ok(vec![row.with_goal("HTTP v1 beat", Goal::CpuMicros(10.0))])
+    Ok(vec![row.with_measure("HTTP v1 beat", Measure::Cpu)])
 }
 
 async fn beat(client: &mut Http, instance: u64) -> Result<(), WrongReply> {

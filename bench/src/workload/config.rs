@@ -43,6 +43,14 @@ pub(crate) fn content(number: u64) -> String {
     format!("{number:<CONTENT_BYTES$}.")
 }
 
+/// The largest content that fits a request of 10 MiB.
+pub(crate) const LARGEST_BYTES: usize = (10 << 20) - 1024;
+
+/// Content that is unique for each number, and needs no escapes.
+pub(crate) fn plain(number: u64, bytes: usize) -> String {
+    format!("{number:010}") + &"x".repeat(bytes - 10)
+}
+
 /// Content of `bytes` bytes that is unique for each number. Its lines resemble each other, as in a
 /// properties file.
 pub(crate) fn content_of(number: u64, bytes: usize) -> String {

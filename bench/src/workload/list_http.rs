@@ -9,7 +9,7 @@ use crate::{
     http::Http,
     load,
     problem::{Problem, WrongReply},
-    row::{Goal, Row},
+    row::{Measure, Row},
     server::Server,
 };
 use http::Method;
@@ -17,8 +17,6 @@ use std::time::Duration;
 
 const PATH: &str =
     "/nacos/v1/ns/instance/list?serviceName=DEFAULT_GROUP%40%40listed&namespaceId=public";
-
-const GOAL: Goal = Goal::CpuMicros(10.0);
 
 pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
     let mut owner = Grpc::open(server.grpc, None).await?;
@@ -31,7 +29,7 @@ pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, P
         info.verify(HOSTS)
     })
     .await?;
-    Ok(vec![row.with_goal(&format!("HTTP v1 list of {HOSTS} hosts"), GOAL)])
+    Ok(vec![row.with_measure(&format!("HTTP v1 list of {HOSTS} hosts"), Measure::Cpu)])
 }
 
 pub(crate) async fn connections(server: &Server) -> Result<Vec<Http>, Problem> {

@@ -3,11 +3,11 @@
 use super::config;
 use crate::{
     grpc::{Event, Grpc},
-    http::REPLY_TIMEOUT,
+    http::{Http, REPLY_TIMEOUT},
     load::Counters,
     problem::{Problem, WrongReply},
     process,
-    row::{Goal, Row},
+    row::{Measure, Row},
     server::Server,
 };
 use std::{
@@ -20,10 +20,12 @@ use tokio::{
 };
 
 const LISTENERS: usize = 500;
+/// Time in which all long polls reach the server.
+const POLLS_ARRIVE: Duration = Duration::from_millis(100);
 /// Maximum number of queued notifications of one listener.
 const EVENTS_LEN_MAX: usize = 16;
 
-struct Listener {
+pub(super) struct Listener {
     client: Grpc,
     events: Receiver<Event>,
 }
@@ -61,10 +63,40 @@ pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, P
     let mut row = counters.row(began.elapsed(), process::cpu(server.pid)?.saturating_sub(cpu));
     row.rss_bytes = Some(process::rss_bytes(server.pid)?);
     let name = format!("config change fetched by {LISTENERS} listeners");
-    Ok(vec![row.with_goal(&name, Goal::P99Millis(45.0))])
+    Ok(vec![row.with_measure(&name, Measure::P99), long_polls(server, length).await?])
 }
 
-async fn listen(server: &Server) -> Result<Listener, WrongReply> {
+/// The same with long polls. Each round creates another config.
+async fn long_polls(server: &Server, length: Duration) -> Result<Row, Problem> {
+    let (mut publisher, mut clients) = (Http::open(server.api).await?, Vec::new());
+    for _ in 0..LISTENERS {
+        clients.push(Http::open(server.api).await?);
+    }
+    let (counters, began, cpu) = (Counters::default(), Instant::now(), process::cpu(server.pid)?);
+    for number in (0..).take_while(|_| began.elapsed() < length) {
+        let (key, content) = (format!("polled-{number}"), config::content(number));
+        let mut polls = JoinSet::new();
+        for mut client in clients.drain(..) {
+            let (key, content) = (key.clone(), content.clone());
+            polls.spawn_local(async move {
+                let polled = super::long_polls::poll(&mut client, &key).await;
+                let read = config::read_http(&mut client, &key, &content).await;
+                (client, polled.and(read).map(|()| Instant::now()))
+            });
+        }
+        tokio::time::sleep(POLLS_ARRIVE).await;
+        let publishing = Instant::now();
+        config::publish_http(&mut publisher, &key, &content).await?;
+        for (client, fetched) in polls.join_all().await {
+            counters.count(fetched.map(|at| at - publishing));
+            clients.push(client);
+        }
+    }
+    let row = counters.row(began.elapsed(), process::cpu(server.pid)? - cpu);
+    Ok(row.with_measure(&format!("config change fetched by {LISTENERS} long polls"), Measure::P99))
+}
+
+pub(super) async fn listen(server: &Server) -> Result<Listener, WrongReply> {
     let (sender, events) = mpsc::channel(EVENTS_LEN_MAX);
     let mut client = Grpc::open(server.grpc, Some(sender)).await?;
     let json = r#"{"listen":true,"configListenContexts":[{"dataId":"listened","group":"DEFAULT_GROUP","tenant":"","md5":""}],"requestId":"1"}"#;
@@ -73,7 +105,7 @@ async fn listen(server: &Server) -> Result<Listener, WrongReply> {
 }
 
 /// Waits for the notification and reads the config. Returns the time at which the content arrived.
-async fn fetch(listener: &mut Listener, content: &str) -> Result<Instant, WrongReply> {
+pub(super) async fn fetch(listener: &mut Listener, content: &str) -> Result<Instant, WrongReply> {
     loop {
         let event = match tokio::time::timeout(REPLY_TIMEOUT, listener.events.recv()).await {
             Ok(Some(event)) => event,

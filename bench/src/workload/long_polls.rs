@@ -5,7 +5,7 @@ use crate::{
     load::Counters,
     problem::{Problem, WrongReply},
     process,
-    row::Row,
+    row::{Measure, Row},
     server::Server,
 };
 use http::Method;
@@ -28,11 +28,7 @@ pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, P
     for _ in 0..polls {
         let mut client = Http::open(server.api).await?;
         waiting.spawn_local(async move {
-            // The config does not exist and the md5 is empty, so the poll waits until the config is
-            // published.
-            let body = form(&[("Listening-Configs", "polled\u{2}DEFAULT_GROUP\u{2}\u{1}")]);
-            let reply =
-                client.call_within(POLL_TIMEOUT, Method::POST, LISTEN_PATH, body, HEADERS).await;
+            let reply = poll(&mut client, "polled").await;
             (Instant::now(), reply)
         });
     }
@@ -43,6 +39,7 @@ pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, P
     let spent = process::cpu(server.pid)?.saturating_sub(cpu);
     let mut held = Row {
         workload: format!("{polls} long polls that wait"),
+        measure: Measure::Memory,
         operations: polls as u64,
         cpu_percent: Some(100.0 * spent.as_secs_f64() / length.as_secs_f64()),
         rss_bytes: Some(process::rss_bytes(server.pid)?),
@@ -54,6 +51,12 @@ pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, P
     }
     let answered = reply(server, waiting).await?;
     Ok(vec![held, answered])
+}
+
+/// Waits until a config is created.
+pub(super) async fn poll(client: &mut Http, key: &str) -> Result<bytes::Bytes, WrongReply> {
+    let body = form(&[("Listening-Configs", &format!("{key}\u{2}DEFAULT_GROUP\u{2}\u{1}"))]);
+    client.call_within(POLL_TIMEOUT, Method::POST, LISTEN_PATH, body, HEADERS).await
 }
 
 async fn reply(

@@ -6,7 +6,7 @@ use crate::{
     grpc::Grpc,
     problem::Problem,
     process,
-    row::{Goal, Row},
+    row::{Measure, Row},
     server::Server,
 };
 use std::time::{Duration, Instant};
@@ -65,9 +65,9 @@ pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, P
     let registered = format!("memory, {thousands} 000 instances");
     let nothing = format!("idle, {thousands} 000 instances");
     Ok(vec![
-        idle.with_goal("memory, idle", Goal::RssMegabytes(20.0)),
-        filled.with_goal(&registered, Goal::RssMegabytes(60.0)),
-        still.with_goal(&nothing, Goal::CpuPercent(0.5)),
+        idle.with_measure("memory, idle", Measure::Memory),
+        filled.with_measure(&registered, Measure::Memory),
+        still.with_measure(&nothing, Measure::CpuShare),
     ])
 }
 

@@ -6,12 +6,10 @@ use crate::{
     http::Http,
     load,
     problem::Problem,
-    row::{Goal, Row},
+    row::{Measure, Row},
     server::Server,
 };
 use std::{cell::RefCell, rc::Rc, time::Duration};
-
-const GOAL: Goal = Goal::CpuMicros(80.0);
 
 pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
     let workers = publishers(server).await?;
@@ -33,7 +31,7 @@ pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, P
         }
     }
     let name = format!("config publish HTTP, {PUBLISHERS} clients");
-    Ok(vec![row.with_goal(&name, GOAL)])
+    Ok(vec![row.with_measure(&name, Measure::Cpu)])
 }
 
 /// Opens one connection per publisher. Each is paired with the number of the config that it

@@ -7,7 +7,7 @@ use crate::{
     load::Counters,
     problem::{Problem, WrongReply},
     process,
-    row::{Goal, Row},
+    row::{Measure, Row},
     server::Server,
 };
 use serde::Deserialize;
@@ -61,7 +61,7 @@ pub(crate) async fn run(
     let mut row = counters.row(began.elapsed(), process::cpu(server.pid)?.saturating_sub(cpu));
     row.rss_bytes = Some(process::rss_bytes(server.pid)?);
     let name = format!("changed instance seen by {subscribers_count} subscribers");
-    Ok(vec![row.with_goal(&name, Goal::P99Millis(60.0))])
+    Ok(vec![row.with_measure(&name, Measure::P99)])
 }
 
 pub(super) async fn subscribe(address: SocketAddr) -> Result<(Grpc, Receiver<Event>), WrongReply> {

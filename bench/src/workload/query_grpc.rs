@@ -5,7 +5,7 @@ use crate::{
     grpc::Grpc,
     load,
     problem::Problem,
-    row::{Goal, Row},
+    row::{Measure, Row},
     server::Server,
 };
 use std::time::Duration;
@@ -24,7 +24,7 @@ pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, P
         )
         .await?;
         let name = format!("gRPC query of {HOSTS} hosts, {in_flight} in flight");
-        rows.push(row.with_goal(&name, Goal::CpuMicros(14.0)));
+        rows.push(row.with_measure(&name, Measure::Cpu));
     }
     Ok(rows)
 }

@@ -5,12 +5,10 @@ use crate::{
     http::Http,
     load,
     problem::Problem,
-    row::{Goal, Row},
+    row::{Measure, Row},
     server::Server,
 };
 use std::time::Duration;
-
-const GOAL: Goal = Goal::CpuMicros(9.0);
 
 /// Publishes the config `read`, and returns its content.
 pub(crate) async fn publish(server: &Server) -> Result<String, Problem> {
@@ -26,5 +24,5 @@ pub(crate) async fn run(server: &Server, length: Duration) -> Result<Vec<Row>, P
     let operation =
         async move |client: &mut Http, _| config::read_http(client, "read", &content).await;
     let row = load::closed_loop(server, length, workers, operation).await?;
-    Ok(vec![row.with_goal("config read HTTP", GOAL)])
+    Ok(vec![row.with_measure("config read HTTP", Measure::Cpu)])
 }

@@ -5,7 +5,7 @@ use crate::{
     load::Counters,
     problem::Problem,
     process,
-    row::{Goal, Row},
+    row::{Measure, Row},
     server::{self, ServerSource},
 };
 use std::time::{Duration, Instant};
@@ -37,5 +37,5 @@ pub(crate) async fn run(source: &ServerSource, length: Duration) -> Result<Vec<R
         |counters: &Counters, cpu| Row { per_second: None, ..counters.row(began.elapsed(), cpu) };
     let served = Row { workload: "until a client is served".to_owned(), ..row(&served, cpu) };
     let open = Row { cpu_micros: None, ..row(&open, Duration::ZERO) };
-    Ok(vec![open.with_goal("until the ports are open", Goal::P99Millis(50.0)), served])
+    Ok(vec![open.with_measure("until the ports are open", Measure::P99), served])
 }

@@ -4,14 +4,9 @@ mod idle;
 mod leader_lost;
 mod listed;
 mod node_lost;
-mod publish;
 mod push;
 
 pub(crate) use self::{
-    idle::run as idle,
-    leader_lost::run as leader_lost,
-    listed::run as listed,
-    node_lost::run as node_lost,
-    publish::{commit, run as publish},
-    push::run as push,
+    idle::run as idle, leader_lost::run as leader_lost, listed::run as listed,
+    node_lost::run as node_lost, push::run as push,
 };

@@ -9,14 +9,14 @@ use super::{
     config::{self, PUBLISHERS},
     list_http::{self, connections},
     naming::{self, HOSTS},
-    publish_http, read_http, register_http,
+    publish_http, read_http, register,
 };
 use crate::{
     grpc::Grpc,
     http::{Http, form},
     load,
     problem::{Problem, WrongReply},
-    row::{Goal, Row},
+    row::Row,
     server::{Server, ServerSource},
 };
 use http::Method;
@@ -44,10 +44,9 @@ pub(crate) async fn run(source: &ServerSource, length: Duration) -> Result<Vec<R
             v1.extend(twins.v1(&source.server().await?, length).await?);
             v3.push(twins.v3(&source.server().await?, length).await?);
         }
-        let v1 = cheapest(v1);
-        let cpu_micros = v1.cpu_micros.unwrap_or_default();
-        let goal = Some(Goal::Twin { cpu_micros, ratio_max: twins.ratio_max() });
-        rows.extend([v1, Row { goal, ..cheapest(v3) }]);
+        let (v1, mut v3) = (cheapest(v1), cheapest(v3));
+        v3.check_ratio(&v1, twins.ratio_max());
+        rows.extend([v1, v3]);
     }
     Ok(rows)
 }
@@ -67,7 +66,7 @@ impl Twins {
     async fn v1(self, server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
         match self {
             Self::List => list_http::run(server, length).await,
-            Self::Register => register_http::run(server, length).await,
+            Self::Register => register::run_http(server, length).await,
             Self::Read => read_http::run(server, length).await,
             Self::Publish => publish_http::run(server, length).await,
         }
@@ -125,7 +124,7 @@ async fn list(server: &Server, length: Duration) -> Result<Row, Problem> {
 
 async fn register(server: &Server, length: Duration) -> Result<Row, Problem> {
     let operation = async |client: &mut Http, number| {
-        let request = (Method::POST, "/nacos/v3/admin/ns/instance", register_http::body(number));
+        let request = (Method::POST, "/nacos/v3/admin/ns/instance", register::body(number));
         call(client, request, |data: String| data == "ok").await
     };
     let row = load::closed_loop(server, length, connections(server).await?, operation).await?;

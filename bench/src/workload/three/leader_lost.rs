@@ -11,7 +11,7 @@ use crate::{
     http::Http,
     load::Counters,
     problem::{Problem, WrongReply},
-    row::{Goal, Row},
+    row::{Measure, Row},
     server::ServerSource,
 };
 use std::{
@@ -67,9 +67,9 @@ pub(crate) async fn run(source: &ServerSource) -> Result<Vec<Row>, Problem> {
     let readable =
         Row { per_second: None, cpu_micros: None, p50: None, p99: None, ..row(&readable) };
     Ok(vec![
-        resumed.with_goal(
+        resumed.with_measure(
             "three nodes: leader killed, until writes go on (ops: failed ones)",
-            Goal::P99Millis(5_000.0),
+            Measure::P99,
         ),
         readable.with_name("three nodes: leader killed, acknowledged writes read at both others"),
     ])

@@ -8,7 +8,7 @@ use crate::{
     http::{Http, REPLY_TIMEOUT},
     load::Counters,
     problem::{Problem, WrongReply},
-    row::{Goal, Row},
+    row::{Measure, Row},
 };
 use std::{
     net::SocketAddr,
@@ -39,7 +39,7 @@ pub(crate) async fn run(cluster: &Cluster, length: Duration) -> Result<Vec<Row>,
         }
     }
     let row = Row { cpu_micros: None, ..counters.row(began.elapsed(), Duration::ZERO) };
-    Ok(vec![row.with_goal("three nodes: registered, listed at the others", Goal::P99Millis(100.0))])
+    Ok(vec![row.with_measure("three nodes: registered, listed at the others", Measure::P99)])
 }
 
 async fn wait_until_listed(

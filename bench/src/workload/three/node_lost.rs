@@ -8,7 +8,7 @@ use crate::{
     http::REPLY_TIMEOUT,
     load::Counters,
     problem::Problem,
-    row::{Goal, Row},
+    row::{Measure, Row},
 };
 use std::time::{Duration, Instant};
 
@@ -40,8 +40,8 @@ pub(crate) async fn run(mut cluster: Cluster) -> Result<Vec<Row>, Problem> {
     }
     let row = counters.row(killed.elapsed(), Duration::ZERO);
     let row = Row { per_second: None, cpu_micros: None, ..row };
-    Ok(vec![row.with_goal(
+    Ok(vec![row.with_measure(
         "three nodes: one killed with its clients, until they are gone",
-        Goal::P99Millis(25_000.0),
+        Measure::P99,
     )])
 }

@@ -12,7 +12,7 @@ use crate::{
     load::Counters,
     problem::Problem,
     process,
-    row::{Goal, Row},
+    row::{Measure, Row},
 };
 use std::time::{Duration, Instant};
 
@@ -50,5 +50,5 @@ pub(crate) async fn run(
     let row = counters.row(began.elapsed(), process::cpu_of(&processes)?.saturating_sub(cpu));
     let name =
         format!("three nodes: changed, seen by {subscribers_count} subscribers of the others");
-    Ok(vec![row.with_goal(&name, Goal::P99Millis(150.0))])
+    Ok(vec![row.with_measure(&name, Measure::P99)])
 }

@@ -1,0 +1,102 @@
+//! Durable writes to many keys over gRPC: configs, or values of etcd. Afterwards all are read back.
+
+use super::config::{self, PUBLISHERS};
+use crate::{
+    cluster::{Cluster, NODES},
+    etcd,
+    grpc::{Channel, Grpc},
+    load,
+    problem::{Problem, WrongReply},
+    row::{Measure, Row},
+    server::{Server, ServerKind},
+};
+use std::{cell::RefCell, collections::BTreeMap, rc::Rc, time::Duration};
+
+/// Number of clients, and size of a content.
+const CASES: [(usize, usize); 4] = [(1, 512), (PUBLISHERS, 512), (8, 32_000), (1, 1_000_000)];
+/// Total size of the keys of a case.
+const KEYS_BYTES: usize = 8_000_000;
+
+enum Writer {
+    Nacos(Grpc),
+    Etcd(Channel),
+}
+
+impl Writer {
+    async fn open(server: &Server) -> Result<Self, WrongReply> {
+        Ok(match server.kind {
+            ServerKind::Etcd => Self::Etcd(Channel::open(server.grpc).await?),
+            _ => Self::Nacos(Grpc::open(server.grpc, None).await?),
+        })
+    }
+
+    async fn write(&mut self, key: &str, content: &str) -> Result<(), WrongReply> {
+        match self {
+            Self::Nacos(client) => config::publish_grpc(client, key, content).await,
+            Self::Etcd(channel) => etcd::put(channel, key, content).await,
+        }
+    }
+
+    async fn verify(&mut self, key: &str, content: &str) -> Result<(), WrongReply> {
+        match self {
+            Self::Nacos(client) => config::read_grpc(client, key, content).await,
+            Self::Etcd(channel) => etcd::verify(channel, key, content).await,
+        }
+    }
+}
+
+pub(crate) async fn one_node(server: &Server, length: Duration) -> Result<Vec<Row>, Problem> {
+    let mut rows = Vec::new();
+    for case in CASES {
+        rows.push(measure("one node", std::slice::from_ref(server), 0, case, length).await?);
+    }
+    Ok(rows)
+}
+
+pub(crate) async fn three_nodes(cluster: &Cluster, length: Duration) -> Result<Vec<Row>, Problem> {
+    let mut rows = Vec::new();
+    for case in CASES {
+        let leader = cluster.expect_leader().await?;
+        rows.push(measure("three nodes", &cluster.nodes, leader, case, length).await?);
+    }
+    let follower = (cluster.expect_leader().await? + 1) % NODES;
+    rows.push(
+        measure("three nodes, at a follower", &cluster.nodes, follower, CASES[1], length).await?,
+    );
+    Ok(rows)
+}
+
+/// Writes at the node with this number, and reads at the next.
+async fn measure(
+    place: &str,
+    nodes: &[Server],
+    number: usize,
+    (clients, bytes): (usize, usize),
+    length: Duration,
+) -> Result<Row, Problem> {
+    let mut workers = Vec::new();
+    for worker in 0..clients {
+        workers.push((worker, Writer::open(&nodes[number]).await?));
+    }
+    let written = Rc::new(RefCell::new(BTreeMap::new()));
+    let (newest, lines) = (written.clone(), config::content_of(0, bytes - 10));
+    let operation = async move |(worker, writer): &mut (usize, Writer), count| {
+        let own = count as usize % (KEYS_BYTES / bytes / clients);
+        let (key, content) =
+            (format!("{number}-{clients}-{bytes}-{worker}-{own}"), format!("{count:010}{lines}"));
+        writer.write(&key, &content).await?;
+        newest.borrow_mut().insert(key, content);
+        Ok(())
+    };
+    let processes: Vec<u32> = nodes.iter().map(|node| node.pid).collect();
+    let mut row = load::closed_loop_on(&processes, length, workers, operation).await?;
+    let next = &nodes[(number + 1) % nodes.len()];
+    let mut reader = Writer::open(next).await?;
+    for (key, content) in written.take() {
+        if row.wrong == 0 && reader.verify(&key, &content).await.is_err() {
+            row.check(config::wait_until_readable(next.api, &key, &content).await);
+        }
+    }
+    let measure = if clients == 1 { Measure::P50 } else { Measure::Rate };
+    Ok(row.with_measure(&format!("write of {bytes} B, {place}, {clients} in flight"), measure))
+}

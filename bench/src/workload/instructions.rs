@@ -1,0 +1,144 @@
+//! Instructions of whole operations, and of the longest step of a node.
+
+use super::{
+    config, listen,
+    naming::{self, Framework},
+    push, register,
+};
+use crate::{
+    callgrind::Callgrind,
+    grpc::Grpc,
+    http::Http,
+    problem::{Problem, WrongReply},
+    row::Row,
+    server::ServerSource,
+};
+use std::time::{Duration, Instant};
+
+const OPERATIONS: u64 = 500;
+/// Time within which a change reaches the warm-start snapshot.
+const SETTLE: Duration = Duration::from_secs(7);
+const PUSH_TIMEOUT: Duration = Duration::from_secs(120);
+/// The longest step at the largest size, relative to that at the smallest.
+const STEP_RATIO_MAX: f64 = 2.0;
+
+/// Instructions of all threads outside of the kernel, for each operation.
+pub(crate) async fn of_operations(source: &ServerSource) -> Result<Vec<Row>, Problem> {
+    let counter = Callgrind::new(source, false)?;
+    let server = counter.source.server().await?;
+    let (mut grpc, mut http) =
+        (Grpc::open(server.grpc, None).await?, Http::open(server.api).await?);
+    let mut rows = Vec::new();
+    for name in ["write", "read, HTTP", "read, gRPC", "Spring, HTTP", "Spring, gRPC", "Dubbo, gRPC"]
+    {
+        let first = rows.len() as u64 * OPERATIONS;
+        let work = async {
+            for number in 0..OPERATIONS {
+                let (key, content) = (number.to_string(), config::content_of(number, 512));
+                match name {
+                    "write" => config::publish_grpc(&mut grpc, &key, &content).await,
+                    "read, HTTP" => config::read_http(&mut http, &key, &content).await,
+                    "read, gRPC" => config::read_grpc(&mut grpc, &key, &content).await,
+                    "Spring, HTTP" => register::over_http(&mut http, first + number).await,
+                    "Spring, gRPC" => {
+                        register::over_grpc(&mut grpc, Framework::Spring, first + number).await
+                    }
+                    _ => register::over_grpc(&mut grpc, Framework::Dubbo, first + number).await,
+                }?;
+            }
+            Ok(())
+        };
+        let total: u64 = counter.count(&[server.pid], work).await?.iter().sum();
+        rows.push(Row::of(name, (total / OPERATIONS) as f64, "instructions"));
+    }
+    Ok(rows)
+}
+
+/// Fails if the longest step grows with a service, a config, or the number of their subscribers and listeners.
+pub(crate) async fn of_steps(source: &ServerSource) -> Result<Vec<Row>, Problem> {
+    let counter = &Callgrind::new(source, true)?;
+    let pairs = [
+        compare("instances", [10, 20_000], async |size| service(counter, size as u16, 0).await)
+            .await?,
+        compare("subscribers", [10, 1_000], async |size| service(counter, 10, size).await).await?,
+        compare("listeners", [10, 1_000], async |size| listeners(counter, size).await).await?,
+        compare("bytes of a config", [1_000, config::LARGEST_BYTES], async |size| {
+            content(counter, size).await
+        })
+        .await?,
+    ];
+    Ok(pairs.concat())
+}
+
+async fn compare(
+    what: &str,
+    [small, large]: [usize; 2],
+    steps: impl AsyncFn(usize) -> Result<Vec<u64>, Problem>,
+) -> Result<[Row; 2], Problem> {
+    let longest = async |size| {
+        let longest = steps(size).await?.into_iter().max().unwrap_or(0);
+        Ok::<_, Problem>(Row::of(
+            &format!("longest step with {size} {what}"),
+            longest as f64,
+            "instructions",
+        ))
+    };
+    let (small, mut large) = (longest(small).await?, longest(large).await?);
+    large.check_ratio(&small, STEP_RATIO_MAX);
+    Ok([small, large])
+}
+
+/// An instance is registered, pushed, lost with its connection, and the service is written to the warm-start snapshot.
+async fn service(counter: &Callgrind, hosts: u16, subscribers: usize) -> Result<Vec<u64>, Problem> {
+    let server = counter.source.server().await?;
+    let (_owners, mut clients) = (naming::fill(server.grpc, "pushed", hosts).await?, Vec::new());
+    for _ in 0..subscribers {
+        clients.push(push::subscribe(server.grpc).await?);
+    }
+    let mut client = Grpc::open(server.grpc, None).await?;
+    let work = async {
+        naming::register(&mut client, "pushed", ("10.0.0.2", 8_080), 7).await?;
+        for (_, events) in &mut clients {
+            push::wait_for_push(events, 7, Instant::now() + PUSH_TIMEOUT).await?;
+        }
+        drop(client);
+        tokio::time::sleep(SETTLE).await;
+        Ok(())
+    };
+    counter.count(&[server.pid], work).await
+}
+
+async fn listeners(counter: &Callgrind, count: usize) -> Result<Vec<u64>, Problem> {
+    let (server, mut listeners) = (counter.source.server().await?, Vec::new());
+    for _ in 0..count {
+        listeners.push(listen::listen(&server).await?);
+    }
+    let work = async {
+        config::publish_http(&mut Http::open(server.api).await?, "listened", "a").await?;
+        for listener in &mut listeners {
+            listen::fetch(listener, "a").await?;
+        }
+        Ok(())
+    };
+    counter.count(&[server.pid], work).await
+}
+
+/// A config is published at each of three nodes. The last time, it is unchanged.
+async fn content(counter: &Callgrind, bytes: usize) -> Result<Vec<u64>, Problem> {
+    let cluster = counter.source.cluster().await?;
+    let work = async {
+        for (node, number) in cluster.nodes.iter().zip([1, 2, 2]) {
+            let content = config::plain(number, bytes);
+            let mut publisher = Http::open(node.api).await?;
+            // Under Valgrind, the write can take longer than the node waits for its outcome.
+            if config::publish_http(&mut publisher, "large", &content).await.is_err() {
+                tokio::time::sleep(SETTLE * 2).await;
+            }
+            for node in &cluster.nodes {
+                config::wait_until_readable(node.api, "large", &content).await?;
+            }
+        }
+        Ok::<_, WrongReply>(())
+    };
+    counter.count(&cluster.processes(), work).await
+}

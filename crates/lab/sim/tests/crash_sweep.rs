@@ -7,7 +7,7 @@ use common::{acknowledged, assert_sound, crashes, finish, publisher, started_dis
 use sim::{Fault, World};
 use storage::{SimDisk, Survivors};
 
-const PUBLISHES: u64 = 12;
+const PUBLISHES: u64 = 14;
 
 /// Number of disk operations of the whole workload, including the start.
 fn operations(disk: &SimDisk) -> u64 {

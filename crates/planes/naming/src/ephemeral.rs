@@ -134,6 +134,7 @@ impl Ephemeral {
             if let Some(forwarded) = &mut self.forwarded {
                 forwarded.changed.push(key.clone());
             }
+            self.by_client.unhide(&key);
             if !is_indexed {
                 let exists = !matches!(change, Change::Deleted | Change::Dropped);
                 self.update_index(&key, exists);
@@ -146,6 +147,7 @@ impl Ephemeral {
                     }
                 }
                 Change::Hidden => {
+                    self.by_client.hide(&key);
                     context.instance_event(Kind::OrphanHidden, &key.service, &key.address);
                 }
                 Change::Written => superseded.extend(self.closed_superseded_by(&key)),

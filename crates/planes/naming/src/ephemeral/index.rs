@@ -10,8 +10,10 @@ use std::{collections::BTreeSet, ops::Bound, sync::Arc};
 pub(crate) struct ClientIndex {
     keys: BTreeSet<ClientOrderedKey>,
     http_clients_count: usize,
-    /// Number of registrations in each namespace.
-    pub(super) usage: Usage,
+    /// Expired orphans. They use no quota: they stay for minutes, and would keep out the clients that return late.
+    hidden: BTreeSet<RegistrationKey>,
+    /// Number of the other registrations in each namespace.
+    pub(crate) usage: Usage,
 }
 
 impl ClientIndex {
@@ -32,6 +34,20 @@ impl ClientIndex {
                 self.http_clients_count + usize::from(is_first) - usize::from(was_last);
         }
         changed
+    }
+
+    /// Releases the quota of a registration that is in the index.
+    pub(super) fn hide(&mut self, key: &RegistrationKey) {
+        if self.hidden.insert(key.clone()) {
+            self.usage.remove(&key.service.namespace, 1);
+        }
+    }
+
+    /// Undoes `hide`. Must precede every other change of a registration.
+    pub(super) fn unhide(&mut self, key: &RegistrationKey) {
+        if self.hidden.remove(key) {
+            self.usage.add(&key.service.namespace, 1);
+        }
     }
 
     #[cfg(test)]

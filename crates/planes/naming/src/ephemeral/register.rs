@@ -59,7 +59,7 @@ impl Ephemeral {
             connection.check_limit(context, added, former.len(), wanted.len())?;
         }
         let check = |count: usize| {
-            let change = (&*service.namespace, former.len() as u64, count as u64);
+            let change = (&*service.namespace, 0, count.saturating_sub(former.len()) as u64);
             self.by_client.usage.check(context.settings.instances_max as u64, [change])
         };
         // Otherwise the clients of a lost node would be refused because of their own orphans.
@@ -71,10 +71,10 @@ impl Ephemeral {
         Ok(Replacement { instances, addresses, removed })
     }
 
-    /// Whether the address has one registration, whose client is not connected here. A second one usually replaces it. If not,
+    /// Whether the address has one listed registration, whose client is not connected here. A second one usually replaces it. If not,
     /// a namespace still has at most twice its quota.
     fn may_return_to(&self, service: &ServiceRef, address: &Arc<InstanceAddress>) -> bool {
-        let mut there = self.at_address(service, address);
+        let mut there = self.at_address(service, address).filter(|(_, it)| it.listed());
         there
             .next()
             .is_some_and(|(key, it)| !self.registrations.owns(it) || self.is_closed_here(key, it))

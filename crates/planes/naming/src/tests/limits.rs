@@ -339,3 +339,15 @@ fn client_returns_to_a_full_namespace() {
     assert!(!conversation.command("register c1 web 10.0.0.1:80").contains("refused"));
     assert!(conversation.command("register c2 web 10.0.0.1:80").contains("refused"));
 }
+
+#[test]
+fn expired_orphans_use_no_quota() {
+    let mut conversation = Conversation::new();
+    for command in ["open c1", "register c1 web 10.0.0.1:80", "+6s", "restart", "+60s", "open c1"] {
+        conversation.command(command);
+    }
+    conversation.naming.context.settings.instances_max = 2;
+    assert!(!conversation.command("register c1 web 10.0.0.2:80").contains("refused"));
+    conversation.command("+900s");
+    assert!(conversation.command("register c1 db 10.0.0.2:80").contains("refused"));
+}

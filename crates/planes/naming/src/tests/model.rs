@@ -440,6 +440,8 @@ fn check_indexes(naming: &Naming) {
     let keys: BTreeSet<ClientOrderedKey> =
         stored.after(None).map(|(key, _)| ClientOrderedKey::from(key.clone())).collect();
     assert_eq!(*ephemeral.by_client().keys(), keys);
+    let counted = stored.after(None).filter(|(_, entry)| entry.listed()).count();
+    assert_eq!(ephemeral.by_client().usage.total(), counted as u64);
     let (mut instances, mut subscriptions, mut listed) = (0, 0, 0);
     for (key, service) in naming.views.after(None) {
         let list = naming.instances(key);

@@ -123,6 +123,10 @@ async fn write_chunks<W: AsyncWrite + Unpin>(
             return Err(PeerError::ClosedByPeer);
         }
         bytes = &bytes[written..];
+        // Encrypting a large entry for each follower would otherwise occupy all threads, and delay requests and heartbeats.
+        if bytes.len() > CHUNK_BYTES {
+            tokio::task::yield_now().await;
+        }
     }
     Ok(())
 }
@@ -134,5 +138,20 @@ async fn with_timeout<T>(
     match tokio::time::timeout(stall_timeout, write).await {
         Ok(written) => written.map_err(PeerError::at(Step::Frames)),
         Err(_) => Err(PeerError::Stalled(stall_timeout)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn large_frame_lets_other_tasks_run() {
+        let other = tokio::spawn(async {});
+        let mut frame = Some(Bytes::from(vec![0; 3 * CHUNK_BYTES]));
+        let mut writer = FrameWriter::new(Vec::new(), Duration::from_secs(60));
+        writer.write(|| frame.take()).await.unwrap();
+        assert!(other.is_finished());
+        assert_eq!(writer.sink.len(), LEN_BYTES + 3 * CHUNK_BYTES);
     }
 }

@@ -11,7 +11,7 @@ use crate::{
     http::Http,
     problem::{Problem, WrongReply},
     row::Row,
-    server::ServerSource,
+    server::{Server, ServerSource},
 };
 use std::time::{Duration, Instant};
 
@@ -19,6 +19,8 @@ const OPERATIONS: u64 = 500;
 /// Time within which a change reaches the warm-start snapshot.
 const SETTLE: Duration = Duration::from_secs(7);
 const PUSH_TIMEOUT: Duration = Duration::from_secs(120);
+/// The largest config in a cluster. Valgrind is so slow that a larger one would run into the timeouts between the nodes.
+const REPLICATED_BYTES_MAX: usize = 500_000;
 /// The longest step at the largest size, relative to that at the smallest.
 const STEP_RATIO_MAX: f64 = 2.0;
 
@@ -63,7 +65,11 @@ pub(crate) async fn of_steps(source: &ServerSource) -> Result<Vec<Row>, Problem>
         compare("subscribers", [10, 1_000], async |size| service(counter, 10, size).await).await?,
         compare("listeners", [10, 1_000], async |size| listeners(counter, size).await).await?,
         compare("bytes of a config", [1_000, config::LARGEST_BYTES], async |size| {
-            content(counter, size).await
+            content(counter, &[counter.source.server().await?], size).await
+        })
+        .await?,
+        compare("bytes of a config, three nodes", [1_000, REPLICATED_BYTES_MAX], async |size| {
+            content(counter, &counter.source.cluster().await?.nodes, size).await
         })
         .await?,
     ];
@@ -123,22 +129,21 @@ async fn listeners(counter: &Callgrind, count: usize) -> Result<Vec<u64>, Proble
     counter.count(&[server.pid], work).await
 }
 
-/// A config is published at each of three nodes. The last time, it is unchanged.
-async fn content(counter: &Callgrind, bytes: usize) -> Result<Vec<u64>, Problem> {
-    let cluster = counter.source.cluster().await?;
+/// A config is published three times, at the nodes in turn. The last time, it is unchanged.
+async fn content(counter: &Callgrind, nodes: &[Server], bytes: usize) -> Result<Vec<u64>, Problem> {
     let work = async {
-        for (node, number) in cluster.nodes.iter().zip([1, 2, 2]) {
+        for (node, number) in nodes.iter().cycle().zip([1, 2, 2]) {
             let content = config::plain(number, bytes);
             let mut publisher = Http::open(node.api).await?;
             // Under Valgrind, the write can take longer than the node waits for its outcome.
             if config::publish_http(&mut publisher, "large", &content).await.is_err() {
                 tokio::time::sleep(SETTLE * 2).await;
             }
-            for node in &cluster.nodes {
+            for node in nodes {
                 config::wait_until_readable(node.api, "large", &content).await?;
             }
         }
         Ok::<_, WrongReply>(())
     };
-    counter.count(&cluster.processes(), work).await
+    counter.count(&Vec::from_iter(nodes.iter().map(|node| node.pid)), work).await
 }

@@ -90,4 +90,4 @@ pub const PUSHES_PER_WAKE: usize = 8;
 /// Maximum number of idle services that one `Wake` removes from the lists.
 pub const RETIRED_PER_WAKE: usize = 1000;
 /// Maximum number of registrations that one `Wake` writes to a warm-start snapshot or restores from it.
-pub const WARM_START_REGISTRATIONS_PER_WAKE: usize = 32;
+pub const WARM_START_REGISTRATIONS_PER_WAKE: usize = 16;

@@ -269,7 +269,11 @@ impl FaultPeriods {
     }
 
     /// End of this machine's last pause that overlaps the span from `from` to `to`.
-    fn pause_end(&self, machine: usize, (from, to): (Instant, Instant)) -> Option<Instant> {
+    pub(crate) fn pause_end(
+        &self,
+        machine: usize,
+        (from, to): (Instant, Instant),
+    ) -> Option<Instant> {
         let pauses = self.pauses.get(&machine).into_iter().flatten();
         pauses.filter(|span| span.overlaps(from, to)).filter_map(|span| span.to).max()
     }

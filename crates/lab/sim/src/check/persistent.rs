@@ -36,8 +36,8 @@ struct PersistentHistory<'a> {
 
 pub(crate) fn check(history: &History) -> Findings {
     let mut findings = Findings::of("persistent");
-    let instances = PersistentHistory::read(history);
     let faults = FaultPeriods::read(history);
+    let instances = PersistentHistory::read(history, &faults);
     for (at, event) in history {
         let (machine, lists): (usize, Vec<(Instant, &ServiceList)>) = match event {
             Event::Scanned { machine, lists, .. } => {
@@ -73,18 +73,27 @@ pub(crate) fn check(history: &History) -> Findings {
 }
 
 impl<'a> PersistentHistory<'a> {
-    fn read(history: &'a History) -> Self {
+    fn read(history: &'a History, faults: &FaultPeriods) -> Self {
         let mut instances = Self::default();
         for (at, event) in history {
-            if let Event::Client { event: ClientEvent::Persistent(instance, step), .. } = event {
+            if let Event::Client {
+                machine, event: ClientEvent::Persistent(instance, step), ..
+            } = event
+            {
                 instances.services.insert(&instance.service);
-                instances.instances.entry(instance).or_default().push((*at, Change::Step(*step)));
+                // A paused node executes a request when it resumes, even if the client has given up and gone on elsewhere.
+                let is_request =
+                    matches!(step, PersistentStep::RegisterSent | PersistentStep::DeregisterSent);
+                let resumed = faults.pause_end(*machine, (*at, *at)).filter(|_| is_request);
+                let changes = [*at].into_iter().chain(resumed).map(|at| (at, Change::Step(*step)));
+                instances.instances.entry(instance).or_default().extend(changes);
             } else if let Event::DiskRestored { as_of, .. } = event {
                 for events in instances.instances.values_mut() {
                     events.push((*at, Change::Restored { as_of: *as_of }));
                 }
             }
         }
+        instances.instances.values_mut().for_each(|events| events.sort_by_key(|(at, _)| *at));
         instances
     }
 
@@ -179,6 +188,15 @@ mod tests {
         assert_eq!(found(&[registered.clone(), left.clone(), empty(5)]), 0);
         assert_eq!(found(&[registered.clone(), left, restart(5, false), shown(7)]), 1);
         assert_eq!(found(&[registered, vec![listed(3, &["a:1", "b:2"])]]), 1, "never registered");
+    }
+
+    #[test]
+    fn request_to_a_paused_node_can_take_effect_when_it_resumes() {
+        use PersistentStep::{DeregisterSent, Deregistered, RegisterSent};
+        let pause = vec![(at(1), Event::Paused { machine: 0, duration: Duration::from_secs(9) })];
+        let steps = [pause, step(2, RegisterSent), step(3, DeregisterSent), step(4, Deregistered)];
+        assert_eq!(found(&[steps.concat(), vec![listed(5, &["a:1"])]]), 1);
+        assert_eq!(found(&[steps.concat(), vec![listed(11, &["a:1"])]]), 0);
     }
 
     #[test]

@@ -111,7 +111,7 @@ pub struct CacheSettings {
     pub is_optional: bool,
     /// Settings of the cluster bus. `CacheCluster::Auto` uses only the announced addresses.
     pub bus: BusSettings,
-    /// Only used if [`Self::has_map`], or after an adoption.
+    /// Only used if the cache has a map of shards, or after an adoption.
     pub shards: ShardSettings,
 }
 

@@ -21,7 +21,11 @@ impl MetadataPool {
     /// Replaces the metadata and the cluster name of an instance by the stored copies.
     pub(crate) fn share(&mut self, instance: &mut Instance) {
         self.share_text(&mut instance.cluster_name);
-        instance.metadata = self.maps.share(&instance.metadata, |map| {
+        self.share_map(&mut instance.metadata);
+    }
+
+    pub(crate) fn share_map(&mut self, map: &mut Arc<BTreeMap<Arc<str>, Arc<str>>>) {
+        *map = self.maps.share(map, |map| {
             let mut text = |text| self.texts.share(text, Arc::clone);
             Arc::new(map.iter().map(|(key, value)| (text(key), text(value))).collect())
         });

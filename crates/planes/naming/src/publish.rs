@@ -48,7 +48,12 @@ impl Naming {
         let (mut instances, mut has_changed) = (former.instances.clone(), false);
         let all = if changes.is_whole { self.all_addresses(key, &instances) } else { Vec::new() };
         for address in changes.addresses.iter().chain(&all) {
-            has_changed |= instances.set(address, self.instance_at(key, address));
+            let mut shown = self.instance_at(key, address);
+            // An instance without another owner was just built, as by an override.
+            if let Some(built) = shown.as_mut().and_then(Arc::get_mut) {
+                self.context.pool.share_map(&mut built.metadata);
+            }
+            has_changed |= instances.set(address, shown);
         }
         let metadata = self.replicated.state().get(key).and_then(|state| state.metadata.clone());
         let is_created = metadata.is_some() && !is_listed;

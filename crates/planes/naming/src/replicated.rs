@@ -96,6 +96,8 @@ impl Replicated {
 fn shared(context: &mut Context, mut change: StateChange) -> StateChange {
     if let StateChange::PutInstance(_, instance) = &mut change {
         context.pool.share(Arc::make_mut(instance));
+    } else if let StateChange::PutOverride(_, _, instance_override) = &mut change {
+        context.pool.share_map(&mut instance_override.metadata);
     }
     change
 }

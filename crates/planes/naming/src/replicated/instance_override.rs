@@ -18,7 +18,7 @@ use std::{collections::BTreeMap, sync::Arc};
 pub(crate) struct InstanceOverride {
     pub(crate) enabled: Option<bool>,
     pub(crate) weight: Option<f64>,
-    pub(crate) metadata: BTreeMap<Arc<str>, Arc<str>>,
+    pub(crate) metadata: Arc<BTreeMap<Arc<str>, Arc<str>>>,
     /// Revision of the last edit.
     pub(crate) revision: Revision,
     /// Whether the override never expires. The module `rows` encodes this field.
@@ -76,7 +76,7 @@ impl InstanceOverride {
         let mut shown = Instance::clone(instance);
         shown.enabled = self.enabled.unwrap_or(shown.enabled);
         shown.weight = self.weight.unwrap_or(shown.weight);
-        for (key, value) in &self.metadata {
+        for (key, value) in &*self.metadata {
             Arc::make_mut(&mut shown.metadata).insert(key.clone(), value.clone());
         }
         Arc::new(shown)
@@ -88,21 +88,23 @@ impl InstanceOverride {
         match edit {
             Edit::Replace { enabled, weight, metadata } => {
                 (self.enabled, self.weight) = (Some(*enabled), Some(*weight));
-                self.metadata = metadata.clone();
+                self.metadata = Arc::new(metadata.clone());
             }
             Edit::Patch { enabled, weight, metadata } => {
                 self.enabled = enabled.or(self.enabled);
                 self.weight = weight.or(self.weight);
-                self.metadata = metadata.clone().unwrap_or(self.metadata);
+                self.metadata = metadata.clone().map_or(self.metadata, Arc::new);
             }
-            Edit::AddMetadata(metadata) => self.metadata.extend(metadata.clone()),
+            Edit::AddMetadata(metadata) => {
+                Arc::make_mut(&mut self.metadata).extend(metadata.clone())
+            }
             Edit::RemoveMetadata(keys) => keys.iter().for_each(|key| {
-                self.metadata.remove(key);
+                Arc::make_mut(&mut self.metadata).remove(key);
             }),
             Edit::Fields { enabled, weight, metadata } => {
                 self.enabled = enabled.applied_to(self.enabled);
                 self.weight = weight.applied_to(self.weight);
-                self.metadata = metadata.clone().unwrap_or(self.metadata);
+                self.metadata = metadata.clone().map_or(self.metadata, Arc::new);
             }
             Edit::DisableUntilEnabled => (self.enabled, self.is_lasting) = (Some(false), true),
         }

@@ -99,6 +99,25 @@ fn disturb(naming: &mut Naming, now: &mut Now, closed: &mut u64, number: u8) {
     naming.step(now, Input::Wake);
 }
 
+#[test]
+fn equal_overridden_metadata_is_stored_once() {
+    let (mut naming, service) = (naming(1), service("db"));
+    for (index, name) in [(1, "10.0.0.1:80"), (3, "10.0.0.2:80")] {
+        let instance = Instance { ephemeral: false, ..instance(&[name]) };
+        let (addresses, edit) =
+            (vec![InstanceAddress::of(&instance)], Edit::AddMetadata(metadata(3)));
+        naming.apply(LogIndex(index), Command::Register { service: service.clone(), instance });
+        naming.apply(
+            LogIndex(index + 1),
+            Command::EditInstances { service: service.clone(), addresses, edit },
+        );
+    }
+    let shown = naming.views.get(&service).unwrap().view.instances.iter().map(|it| &it.metadata);
+    let overrides = naming.replicated.state().get(&service).unwrap().overrides.values();
+    let all: Vec<_> = shown.chain(overrides.map(|it| &it.metadata)).map(Arc::as_ptr).collect();
+    assert_eq!(all, [all[0]; 4]);
+}
+
 proptest! {
     /// Two nodes that apply the same log get equal rows, outcomes and states, whatever ephemeral instances they have.
     /// The rows restore the state, and the views match it.

@@ -21,6 +21,7 @@
 //! * With [`Persist::Always`], no reply leaves before all changes that it can show are durable. With [`Persist::Everysec`],
 //!   no write is acknowledged while a change is older than a second and not durable.
 //! * With `shards::Acks::Replica`, a write is acknowledged only after every awaited replica has confirmed it.
+//! * While the files take changes, `WAIT` counts no replica for a write that is not in the own log.
 //! * The reply to a `CLUSTER` command leaves after the nodes file has its change.
 //! * The replies of one client keep their order. If one cannot be sent, the connection closes.
 //! * Only `poll` touches files or releases replies. So a store whose caller never polls again is as harmless as a crashed one.
@@ -38,7 +39,10 @@ pub use surface::{
 };
 pub use worker::{DiskJob, DiskOutput, DiskReport, DiskWorker, Save};
 
-use crate::{Facts, Store, replication::new_id};
+use crate::{
+    Facts, Store,
+    replication::{LogStage, new_id},
+};
 use base::{Instant, Now, Rng};
 use files::Files;
 use full_sync::FullSyncs;
@@ -307,10 +311,11 @@ impl StoreHost {
             self.phase = Phase::Failed;
             return self.outputs.push_back(Output::Failed(error));
         }
-        self.store.sync_import(|| self.files.sync(&mut self.outputs));
-        self.store.answer_switch(holds_replies, || self.files.sync(&mut self.outputs));
-        if self.store.follow_disk(self.files.progress()) {
-            self.files.sync(&mut self.outputs);
+        let mut sync = || self.files.flush(LogStage::Durable, &mut self.outputs);
+        self.store.sync_import(&mut sync);
+        self.store.answer_switch(holds_replies, sync);
+        if let Some(stage) = self.store.follow_disk(self.files.progress()) {
+            self.files.flush(stage, &mut self.outputs);
         }
         self.full_syncs.begin(&mut self.store, &mut self.outputs);
         self.store.send_export();

@@ -21,7 +21,7 @@ mod link;
 mod replicas;
 mod transfer;
 
-pub(crate) use durable::{DiskWait, LogProgress};
+pub(crate) use durable::{LogProgress, LogStage};
 pub(crate) use handover::Handover;
 pub use link::LinkRequest;
 pub(crate) use link::Upstream;

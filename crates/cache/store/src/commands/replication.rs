@@ -3,7 +3,7 @@
 
 use super::{Context, Handler};
 use crate::{
-    replication::{DiskWait, Replica, ReplicaState, ReplicaWait},
+    replication::{LogStage, Replica, ReplicaState, ReplicaWait},
     session::Waits,
 };
 use base::{Duration, LogIndex};
@@ -268,28 +268,33 @@ fn role(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// `WAIT REPLICAS TIMEOUT` returns the number of replicas that have applied all changes made before this command.
 fn wait(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    begin_wait(context, None)
+    begin_wait(context, LogStage::Written, false)
 }
 
 /// `WAITAOF LOCAL REPLICAS TIMEOUT` returns whether these changes are on the own disk, and on how many disks of replicas.
 fn wait_for_disks(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let is_needed = match context.integer(1)? {
-        local @ 0..=1 => local == 1,
+    let stage = match context.integer(1)? {
+        0 => LogStage::Written,
+        1 => LogStage::Durable,
         _ => return Err("ERR value is out of range, value must between 0 and 1".into()),
     };
     if context.integer(2)? < 0 {
         return Err("ERR value is out of range, must be positive".into());
     }
-    if is_needed && context.state.persistence.sync.is_none() {
+    if stage == LogStage::Durable && context.state.persistence.sync.is_none() {
         return Err(
             "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.".into()
         );
     }
-    begin_wait(context, Some(DiskWait { is_needed, end: None }))
+    begin_wait(context, stage, true)
 }
 
 /// The last two arguments are the number of replicas and the timeout.
-fn begin_wait(context: &mut Context<'_, '_>, disk: Option<DiskWait>) -> Result<(), CommandError> {
+fn begin_wait(
+    context: &mut Context<'_, '_>,
+    stage: LogStage,
+    counts_disks: bool,
+) -> Result<(), CommandError> {
     let last = context.args.len() - 1;
     let replicas = usize::try_from(context.integer(last - 1)?).unwrap_or(0);
     let timeout = u64::try_from(context.integer(last)?)
@@ -305,7 +310,7 @@ fn begin_wait(context: &mut Context<'_, '_>, disk: Option<DiskWait>) -> Result<(
     let (client, offset) = (context.session.caller.client, context.state.replication.backlog.end);
     let until =
         (timeout > 0).then(|| context.state.now.instant.after(Duration::from_millis(timeout)));
-    let wait = ReplicaWait { client, replicas, offset, until, disk };
+    let wait = ReplicaWait { client, replicas, offset, until, log_end: None, stage, counts_disks };
     if wait.is_met(context.state) || !context.session.caller.may_wait {
         wait.reply(context.state, &mut context.reply);
     } else {

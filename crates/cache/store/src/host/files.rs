@@ -7,7 +7,12 @@ use super::{
     DiskJob, DiskReport, DiskWorker, Notice, Output, Persist,
     worker::{Job, WorkerSetup},
 };
-use crate::{Store, cluster::Mark, persistence::SaveRequest, replication::LogProgress};
+use crate::{
+    Store,
+    cluster::Mark,
+    persistence::SaveRequest,
+    replication::{LogProgress, LogStage},
+};
 use aof::{Directory, Error, Recovery};
 use base::{Duration, Instant, Rng};
 use std::{collections::VecDeque, mem, sync::Arc};
@@ -113,20 +118,22 @@ impl Files {
         Ok(())
     }
 
-    /// Makes the log durable without delay, and returns its end.
-    pub fn sync(&self, outputs: &mut Outputs) -> u64 {
+    /// Brings the log to `stage` without delay, and returns its end.
+    pub fn flush(&self, stage: LogStage, outputs: &mut Outputs) -> u64 {
         let Self::Open(log) = self else { return 0 };
-        log.push(Job::Sync, outputs);
+        log.push(Job::Flush(stage), outputs);
         log.end
     }
 
     /// `None` without files that take changes.
     pub fn progress(&self) -> Option<LogProgress> {
-        let Self::Open(Log { end, durable, has_failed: false, is_replacing: false, .. }) = *self
+        let Self::Open(Log {
+            end, written, durable, has_failed: false, is_replacing: false, ..
+        }) = *self
         else {
             return None;
         };
-        Some(LogProgress { end, durable })
+        Some(LogProgress { end, written, durable })
     }
 
     pub fn take_report(&mut self, store: &mut Store, report: DiskReport) {

@@ -4,6 +4,7 @@ use super::{Notice, Persist};
 use crate::{
     cluster::Mark,
     persistence::{FilesStatus, SaveRequest, SaveStatus},
+    replication::LogStage,
 };
 use aof::{BaseWriter, Directory, Error, LogWriter};
 use base::{Duration, Instant, Now, Rng};
@@ -31,13 +32,13 @@ impl DiskJob {
     /// Whether the caller should pass it on at once, without collecting further jobs.
     #[must_use]
     pub fn is_urgent(&self) -> bool {
-        matches!(self.job, Job::Sync)
+        matches!(self.job, Job::Flush(_))
     }
 }
 
 pub(super) enum Job {
-    /// Make the log durable now.
-    Sync,
+    /// Bring the log to this stage now.
+    Flush(LogStage),
     /// Append these bytes to the log.
     Log(Vec<u8>),
     /// Write all keys to a file.
@@ -207,7 +208,9 @@ impl DiskWorker {
 
     fn handle(&mut self, now: Now, job: Job, mark: Option<Mark>) -> Result<(), Error> {
         match job {
-            Job::Sync => self.sync()?,
+            // The earlier jobs have written it.
+            Job::Flush(LogStage::Written) => {}
+            Job::Flush(LogStage::Durable) => self.sync()?,
             Job::Log(log) => self.append(now, log, mark)?,
             Job::Save(SaveRequest::Dump, snapshot) => {
                 self.dump_started = now.instant;

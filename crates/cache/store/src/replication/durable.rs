@@ -1,12 +1,13 @@
-//! `WAITAOF`: how far the own disk and the disks of the replicas have come.
+//! `WAIT` and `WAITAOF`: how far the own disk and the disks of the replicas have come.
 
 use super::ReplicaState;
 use crate::{Store, state::StoreState};
 
 /// Bytes of the log since the start of the store.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct LogProgress {
     pub end: u64,
+    pub written: u64,
     pub durable: u64,
 }
 
@@ -18,12 +19,22 @@ pub(super) struct DurableOffset {
     next: Option<(u64, u64)>,
 }
 
-/// What a client in `WAITAOF` needs of the own disk.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct DiskWait {
-    pub is_needed: bool,
-    /// Position of the log after its writes. `None` until the end of the turn.
-    pub end: Option<u64>,
+/// How far a change has come on its way to the own disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum LogStage {
+    /// It survives the end of the process.
+    Written,
+    /// It survives a power failure.
+    Durable,
+}
+
+impl LogProgress {
+    fn at(self, stage: LogStage) -> u64 {
+        match stage {
+            LogStage::Written => self.written,
+            LogStage::Durable => self.durable,
+        }
+    }
 }
 
 impl StoreState {
@@ -34,24 +45,25 @@ impl StoreState {
         online.filter(|it| it.durable_offset >= Some(offset)).count()
     }
 
-    /// Whether the log is durable up to `end`, or else with all writes so far.
-    pub(crate) fn is_durable(&self, end: Option<u64>) -> bool {
+    /// Whether the log has reached `stage` up to `end`, or else with all writes so far.
+    pub(crate) fn has_logged(&self, stage: LogStage, end: Option<u64>) -> bool {
         let has_news = self.keyspace.log_len() > 0 || !self.replication.taken.is_empty();
         let is_enough = |log: LogProgress| {
-            end.or((!has_news).then_some(log.end)).is_some_and(|end| end <= log.durable)
+            end.or((!has_news).then_some(log.end)).is_some_and(|end| end <= log.at(stage))
         };
         self.replication.log.is_some_and(is_enough)
     }
 }
 
 impl Store {
-    /// Called after the log of a turn is written. `log` is `None` while nothing can become durable. Returns whether a
-    /// client has begun to wait for the disk.
-    pub(crate) fn follow_disk(&mut self, log: Option<LogProgress>) -> bool {
+    /// Called after the log of a turn is written. `log` is `None` while nothing can become durable. Returns the stage
+    /// for which a client has begun to wait.
+    pub(crate) fn follow_disk(&mut self, log: Option<LogProgress>) -> Option<LogStage> {
         let replication = &mut self.state.replication;
         let log = log.filter(|_| !replication.replaces_files);
         let before = std::mem::replace(&mut replication.log, log);
-        let Some(LogProgress { end, durable }) = log else { return false };
+        replication.has_offsets |= before != log && !replication.waits.is_empty();
+        let LogProgress { end, durable, .. } = log?;
         if let Some(link) = replication.link.as_mut().filter(|link| link.is_online()) {
             let (position, offset) =
                 *link.durable.next.get_or_insert((end, replication.backlog.end));
@@ -60,13 +72,11 @@ impl Store {
                 link.durable = DurableOffset { offset: Some(offset), next: None };
             }
         }
-        let mut wants_sync = false;
-        for wait in replication.waits.iter_mut().filter_map(|wait| wait.disk.as_mut()) {
-            wants_sync |= wait.end.is_none() && wait.is_needed;
-            replication.has_offsets |=
-                wait.end.is_none() || before.is_none_or(|it| it.durable < durable);
-            wait.end.get_or_insert(end);
+        let mut wanted = None;
+        for wait in replication.waits.iter_mut().filter(|wait| wait.log_end.is_none()) {
+            (wait.log_end, replication.has_offsets) = (Some(end), true);
+            wanted = wanted.max(Some(wait.stage));
         }
-        wants_sync
+        wanted
     }
 }

@@ -1,6 +1,6 @@
 //! The replicas of this store. Here, "the file" is the RDB file with all keys that a replica receives in a full synchronisation.
 
-use super::{ReplicationEvent, new_id, transfer::STREAM_DATABASE};
+use super::{LogStage, ReplicationEvent, new_id, transfer::STREAM_DATABASE};
 use crate::{Store, pause::PauseSource, state::StoreState};
 use base::{Duration, Instant};
 use keyspace::{ClientId, Database, Dialect, Reply, SnapshotWriter, write_command};
@@ -90,13 +90,20 @@ pub(crate) struct ReplicaWait {
     pub replicas: usize,
     pub offset: u64,
     pub until: Option<Instant>,
-    /// `Some` for `WAITAOF`, which counts only the replicas that have the offset on disk.
-    pub disk: Option<super::DiskWait>,
+    /// Position of the log after its writes. `None` until the end of the turn.
+    pub log_end: Option<u64>,
+    /// What it needs of the own log.
+    pub stage: LogStage,
+    /// True for `WAITAOF`, which counts only the replicas that have the offset on disk.
+    pub counts_disks: bool,
 }
 
 impl ReplicaWait {
     fn count(&self, state: &StoreState) -> usize {
-        if self.disk.is_some() {
+        // A primary that restarts without a write takes it from its replicas too, by the full sync.
+        if state.replication.log.is_some() && !state.has_logged(LogStage::Written, self.log_end) {
+            0
+        } else if self.counts_disks {
             state.durable_replicas(self.offset)
         } else {
             state.replicas_at(self.offset)
@@ -105,13 +112,13 @@ impl ReplicaWait {
 
     pub fn is_met(&self, state: &StoreState) -> bool {
         self.count(state) >= self.replicas
-            && self.disk.is_none_or(|disk| !disk.is_needed || state.is_durable(disk.end))
+            && (self.stage != LogStage::Durable || state.has_logged(self.stage, self.log_end))
     }
 
     pub fn reply(&self, state: &StoreState, reply: &mut Reply<'_>) {
-        if let Some(disk) = self.disk {
+        if self.counts_disks {
             reply.array(2);
-            reply.integer(state.is_durable(disk.end).into());
+            reply.integer(state.has_logged(LogStage::Durable, self.log_end).into());
         }
         reply.integer(self.count(state) as i64);
     }

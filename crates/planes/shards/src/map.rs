@@ -254,6 +254,14 @@ impl Voters {
         [&self.current].into_iter().chain(&self.former)
     }
 
+    /// Whether `node` and the `removed` nodes could keep each other's leases alive without knowing of their removal.
+    /// With up to three voters they cannot: `node` is then one of the last two, and must agree to its removal.
+    #[must_use]
+    pub fn needs(&self, node: NodeId, removed: &BTreeSet<NodeId>) -> bool {
+        let stays = |voter| voter != node && !removed.contains(&voter);
+        self.lists().any(|list| list.len() > 3 && list.contains(&node) && !is_majority(list, stays))
+    }
+
     /// The nodes of both lists.
     #[must_use]
     pub fn all(&self) -> BTreeSet<NodeId> {

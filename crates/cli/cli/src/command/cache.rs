@@ -99,6 +99,9 @@ pub(crate) enum Verb {
     Restart {
         /// Number of the store on its node, or its name, such as n1/2
         store: String,
+        /// Restart it even if it answers and has keys that are only in memory
+        #[arg(long)]
+        accept_loss: bool,
     },
 }
 
@@ -162,14 +165,23 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::Promote { shard, .. } => cache_shards::promote(client, shard).await?,
         Verb::Adopt => cache_switch::run(client, "adopt").await?,
         Verb::Release => cache_switch::run(client, "release").await?,
-        Verb::Restart { store } => restart(client, format, &store).await?,
+        Verb::Restart { store, accept_loss } => {
+            restart(client, format, &store, accept_loss).await?
+        }
     }
     Ok(())
 }
 
-async fn restart(client: &Client, format: Format, store: &str) -> Result<(), Failure> {
-    let call = Call::new(Method::POST, &["v1", "cache", "stores", store, "restart"]);
-    let written: WriteResult = client.call(call).await?;
+async fn restart(
+    client: &Client,
+    format: Format,
+    store: &str,
+    accept_loss: bool,
+) -> Result<(), Failure> {
+    let call = Call::new(Method::POST, &["v1", "cache", "stores", store, "restart"])
+        .with("accept_loss", accept_loss.then_some(true));
+    // The node first waits this long for an answer of the old store.
+    let written: WriteResult = client.with_more_time(Duration::from_secs(5)).call(call).await?;
     super::service::print_write_result(format, &written, "restarted", "nothing was restarted");
     Ok(())
 }

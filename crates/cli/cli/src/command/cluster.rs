@@ -38,6 +38,9 @@ pub(crate) enum Verb {
         /// Remove the node even if it owns slots of the cache, or other voters do not answer
         #[arg(long)]
         force: bool,
+        /// Remove it even if it may hold leases of the cache together with nodes that were removed just before. Stop them all first
+        #[arg(long)]
+        accept_loss: bool,
     },
     /// Compare the service lists of all nodes with those of the node at --server
     Verify {
@@ -126,8 +129,8 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             }
         }
         Verb::JoinToken(token) => return join_token(client, format, token).await,
-        Verb::Remove { node, force } => {
-            let written = remove(client, &node, force).await?;
+        Verb::Remove { node, force, accept_loss } => {
+            let written = remove(client, &node, force, accept_loss).await?;
             service::print_write_result(format, &written, "removed", "there was nothing to remove");
         }
         Verb::Agreement { since, at } => {
@@ -373,8 +376,14 @@ fn advice(members: &[Member]) -> Option<String> {
 }
 
 /// Removes a node. In the mode `auto`, it is drained first; with `force`, its primaries only hand over.
-async fn remove(client: &Client, node: &str, force: bool) -> Result<WriteResult, Failure> {
-    let call = Call::new(Method::DELETE, &["v1", "cluster", "members", node]);
+async fn remove(
+    client: &Client,
+    node: &str,
+    force: bool,
+    accept_loss: bool,
+) -> Result<WriteResult, Failure> {
+    let call = Call::new(Method::DELETE, &["v1", "cluster", "members", node])
+        .with("accept_loss", accept_loss.then_some(true));
     if force {
         match cache_shards::hand_over_all(client, node).await {
             Err(failure) if failure.code() != "not-auto" => {

@@ -61,6 +61,10 @@ const fn flag(name: &'static str, description: &'static str) -> QueryParameter {
 }
 
 const QUERY: &[QueryParameter] = &[
+    flag(
+        "accept_loss",
+        "Whether to go on although keys or acknowledged writes of the cache can be lost",
+    ),
     text("action", "`r` to read, `w` to write, or `rw`"),
     text(
         "after",

@@ -447,6 +447,10 @@ impl Subject for Conversation {
                     view.names.grant(NodeId(node), &Arc::from(*name), &view.removed);
                 }
             }
+            ["removed", node] => {
+                let view = self.views.cluster.as_mut().map(Arc::make_mut).expect("a cluster");
+                view.removed.insert(NodeId(node.parse().expect("a number")));
+            }
             ["cache", "at", node] => {
                 let view = self.views.cluster.as_mut().map(Arc::make_mut).expect("a cluster");
                 view.cache =

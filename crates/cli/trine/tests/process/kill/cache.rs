@@ -106,6 +106,7 @@ fn cache_refuses_changes_until_disk_works_again() {
         "set key refused",
         "-MISCONF Errors writing to the AOF file: No such file",
     );
+    assert!(server.fails(5, "cache restart 1").contains("its disk fails"));
     std::fs::rename(&hidden, &files).expect("it exists");
     ask_until(&mut client, "set key after", "+OK");
     ask_until(&mut client, "save", "+OK");
@@ -126,4 +127,30 @@ fn commands_behind_save_are_restored_once() {
     server.process.kill();
     let (_server, mut client) = start(&home, "always");
     assert_eq!(counter(&mut client), 1);
+}
+
+#[test]
+fn writes_that_wait_confirms_survive_kills_with_everysec() {
+    let [home, other] = [Home::new(), Home::new()];
+    let (_replica, mut operator) = start(&other, "never");
+    for round in 0..4 {
+        let (mut server, mut client) = start(&home, "everysec");
+        let follow = format!("replicaof 127.0.0.1 {}", server.address("redis").port());
+        ask_until(&mut operator, &follow, "+OK");
+        ask_until(&mut client, "wait 1 0", ":1");
+        assert_eq!(client.ask("incr counter"), Some(format!(":{}", round + 1)));
+        ask_until(&mut client, "wait 1 0", ":1");
+        server.process.kill();
+    }
+}
+
+#[test]
+fn restart_gives_up_keys_only_with_consent() {
+    let home = Home::new();
+    let (server, mut client) = start(&home, "never");
+    ask_until(&mut client, "set key 1", "+OK");
+    assert!(server.fails(5, "cache restart 1").contains("only in memory"));
+    assert_eq!(client.ask("dbsize").as_deref(), Some(":1"));
+    server.run("cache restart 1 --accept-loss");
+    assert_eq!(Connection::open(server.address("redis")).ask("dbsize").as_deref(), Some(":0"));
 }

@@ -4,6 +4,7 @@ use crate::problem::Problem;
 use api_types::ShardState;
 use base::NodeId;
 use shards::{Acks, Shard, ShardId, StoreName, View};
+use std::collections::BTreeSet;
 
 const NOT_REMOVED: &str = "the member was not removed";
 
@@ -29,6 +30,25 @@ pub(crate) fn check(view: &View, node: NodeId, name: &str) -> Result<(), Problem
         NOT_REMOVED,
         format!("{name} has stores of these shards: {}", held.join(", ")),
         format!("run `trine cache drain {name}` first, or use `--force` (`force=true`)"),
+    ))
+}
+
+/// Fails if `node` and the nodes that are `removed` could go on as a second cache behind a partition.
+pub(crate) fn check_leases(
+    view: &View,
+    removed: &BTreeSet<NodeId>,
+    node: NodeId,
+    name: &str,
+) -> Result<(), Problem> {
+    if view.map.shards.is_empty() || !view.map.voters.needs(node, removed) {
+        return Ok(());
+    }
+    Err(Problem::conflict(
+        NOT_REMOVED,
+        format!(
+            "{name} and the nodes that were removed before are half of the cache's voters: behind a partition, they would go on acknowledging writes"
+        ),
+        "try again in 10 s; if this stays, make sure that all of them have stopped, and use `--accept-loss` (`accept_loss=true`)",
     ))
 }
 

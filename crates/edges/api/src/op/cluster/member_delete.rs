@@ -1,5 +1,5 @@
 //! DELETE /v1/cluster/members/{node}: removes a node from the cluster for good. With `force=true`, even if it owns slots
-//! of the cache, or if remaining voters do not answer.
+//! of the cache, or if remaining voters do not answer. With `accept_loss=true`, even if its leases could stay valid.
 
 use crate::{
     all_nodes, names,
@@ -15,13 +15,17 @@ use edge::{Right, ask};
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let name = request.segment(0).to_owned();
     let forced = request.params.take_as("force", "`true` or `false`")?.unwrap_or(false);
+    let accepts_loss = request.params.take_as("accept_loss", "`true` or `false`")?.unwrap_or(false);
     Ok(Plan::new(Right::To(Action::Write, Resource::Server), move |cx| {
-        check_and_remove(cx, &name, forced)
+        let node = names::member(&name, cx.views)?;
+        if let Some(cluster) = cx.views.cluster().filter(|_| !accepts_loss) {
+            cache::removal::check_leases(&cx.views.shards(), &cluster.removed, node, &name)?;
+        }
+        check_and_remove(cx, node, &name, forced)
     }))
 }
 
-fn check_and_remove(cx: &Context<'_>, name: &str, forced: bool) -> Next {
-    let node = names::member(name, cx.views)?;
+fn check_and_remove(cx: &Context<'_>, node: NodeId, name: &str, forced: bool) -> Next {
     let is_member =
         cx.views.cluster().is_some_and(|view| view.members.iter().any(|it| it.node == node));
     if forced || !is_member {

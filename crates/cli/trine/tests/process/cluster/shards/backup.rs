@@ -186,7 +186,7 @@ fn restore_of_keys_can_be_repeated_after_each_failure() {
 
     ask_at(store, "flushall");
     let restore = stalled_restore(store, || server.spawn_command("backup restore-keys backup"));
-    server.run("cache restart 1");
+    server.run("cache restart 1 --accept-loss");
     let (code, _, errors) = restore.finish();
     assert!(code == 0 && errors.contains("begins again"), "{errors}");
     assert_eq!(digests(store), expected);

@@ -4,7 +4,7 @@ use super::ReplicaState;
 use crate::{Store, state::StoreState};
 
 /// Bytes of the log since the start of the store.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct LogProgress {
     pub end: u64,
     pub written: u64,
@@ -62,7 +62,8 @@ impl Store {
         let replication = &mut self.state.replication;
         let log = log.filter(|_| !replication.replaces_files);
         let before = std::mem::replace(&mut replication.log, log);
-        replication.has_offsets |= before != log && !replication.waits.is_empty();
+        let reached = |log: Option<LogProgress>| log.map(|it| (it.written, it.durable));
+        replication.has_offsets |= reached(before) != reached(log) && !replication.waits.is_empty();
         let LogProgress { end, durable, .. } = log?;
         if let Some(link) = replication.link.as_mut().filter(|link| link.is_online()) {
             let (position, offset) =

@@ -50,7 +50,7 @@ impl LoneNode {
         let history = rows.clone();
         let mut lone =
             Self { node, now, applied: LogIndex(0), writes: Vec::new(), history, halted: false };
-        lone.step(Input::Restore(rows));
+        lone.step(Input::restore(rows));
         lone.step(Input::Restored);
         for _ in 0..WAKES_MAX {
             if lone.halted {

@@ -90,7 +90,7 @@ impl Config {
         self.outputs.push_back(Output::Event(published, subject(&entry.key)));
         self.put(Arc::clone(&entry));
         if operation == Operation::Insert {
-            self.notify_existence(&entry.key, true);
+            self.announce(&entry.key);
         }
         rows.push(rows::entry(&entry));
         self.formal_version_changed(replaced.as_deref(), &entry, rows);

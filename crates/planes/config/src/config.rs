@@ -4,6 +4,7 @@ use crate::{
     Audience, Author, Command, ConfigKey, Content, Details, Effect, Entry, Grays, HistoryRow,
     Input, LoadedRows, Output, Refusal, Reply, Request, Rollout, StampedChange, StampedContent,
     ViewUpdate,
+    announcements::Announcement,
     check::{self, CONTENT_BYTES_MAX},
     fan_out::FanOut,
     history::{HISTORY_REPLY_BYTES_MAX, HISTORY_ROWS_MAX, History, Retention},
@@ -11,9 +12,10 @@ use crate::{
     many,
     model::Pattern,
     rollout::Driver,
-    rows,
+    rows::{self, DecodedRow, DecodedRows},
+    scans::Scan,
 };
-use base::{ConnectionId, Instant, Now, RequestId, Revision, Row};
+use base::{ConnectionId, Instant, Now, RequestId, Revision};
 use md5::{Digest, Md5};
 use plane::{Usage, Watchers};
 use std::{
@@ -65,9 +67,13 @@ pub struct Config {
     pub(crate) restoring: bool,
     pub(crate) listeners: Listeners,
     pub(crate) fan_out: FanOut,
+    /// Unfinished queries about listeners. They take turns.
+    pub(crate) scans: VecDeque<Scan>,
+    /// Unfinished announcements to watchers, oldest first.
+    pub(crate) announcements: VecDeque<Announcement>,
     /// Time of the latest step.
     now: Instant,
-    watchers: Watchers<Pattern>,
+    pub(crate) watchers: Watchers<Pattern>,
     loads: BTreeMap<u64, HistoryReader>,
     load_last: u64,
     pub(crate) outputs: VecDeque<Output>,
@@ -111,6 +117,8 @@ impl Config {
             restoring: false,
             listeners: Listeners::default(),
             fan_out: FanOut::default(),
+            scans: VecDeque::new(),
+            announcements: VecDeque::new(),
             now: Instant::START,
             watchers: Watchers::default(),
             loads: BTreeMap::new(),
@@ -131,6 +139,7 @@ impl Config {
             Input::Closed(connection) => {
                 self.listeners.close(connection);
                 self.watchers.close(connection);
+                self.cancel_scans(connection);
             }
             Input::Request { from, id, request } => self.request(now, from, id, request),
             Input::Restore(piece) => self.restore(piece),
@@ -142,8 +151,11 @@ impl Config {
             Input::Observed { rollout, started, instances, listeners } => {
                 self.continue_rollout(now, (rollout, started), instances, listeners);
             }
+            Input::Buckets { from, id, key } => self.scan_buckets(from, id, key),
             Input::Wake => {
                 self.continue_fan_out();
+                self.continue_announcement();
+                self.continue_scan();
                 self.observe_rollouts(now);
             }
         }
@@ -157,7 +169,9 @@ impl Config {
     /// Time at which `Input::Wake` is due.
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
-        if self.fan_out.is_idle() { self.driver.deadline() } else { Some(self.now) }
+        let is_idle =
+            self.fan_out.is_idle() && self.announcements.is_empty() && self.scans.is_empty();
+        if is_idle { self.driver.deadline() } else { Some(self.now) }
     }
 
     #[must_use]
@@ -244,10 +258,8 @@ impl Config {
             }
             Request::Watch { pattern } => self.watch(to, pattern).map(reply),
             Request::Unwatch { pattern } => Ok(reply(self.unwatch(to, &pattern))),
-            Request::ListenersAt { address } => {
-                Ok(reply(Reply::ListenersAt(self.listeners.at(&address))))
-            }
-            Request::Listeners { key } => Ok(reply(self.listeners_of(&key))),
+            Request::ListenersAt { address } => return self.scan_address(to, id, address),
+            Request::Listeners { key } => return self.scan_listeners(to, id, key),
         };
         self.outputs.push_back(answer.unwrap_or_else(|refusal| reply(Reply::Refused(refusal))));
     }
@@ -266,10 +278,6 @@ impl Config {
         let change = StampedChange::new(key, cas_md5, Some(stamp(content, details, &author)?));
         let changes = vec![StampedChange { may_create: true, ..change }];
         Ok(Command::Publish { changes, author, at_ms, message })
-    }
-
-    fn listeners_of(&self, key: &ConfigKey) -> Reply {
-        Reply::Listeners(self.listeners.to(key, self.visible_md5(key)))
     }
 
     fn watch(&mut self, connection: ConnectionId, pattern: Pattern) -> Result<Reply, Refusal> {
@@ -360,42 +368,29 @@ impl Config {
         self.driver.reset();
     }
 
-    fn restore(&mut self, piece: Vec<Row>) {
+    fn restore(&mut self, DecodedRows(piece): DecodedRows) {
         self.restoring = true;
-        for row in piece {
-            if let Err(why) = self.restore_row(&row) {
-                self.outputs.push_back(Output::Halt(why));
-                return;
-            }
+        match piece {
+            Ok(rows) => rows.into_iter().for_each(|row| self.restore_row(row)),
+            Err(why) => self.outputs.push_back(Output::Halt(why)),
         }
     }
 
-    fn restore_row(&mut self, row: &Row) -> Result<(), String> {
-        let Some(value) = &row.value else {
-            return Err(format!("config table {}: a deleted row in a snapshot", row.table));
-        };
-        match row.table {
-            rows::ENTRIES => {
-                let entry = Arc::new(rows::read_entry(&row.key, value)?);
+    fn restore_row(&mut self, row: DecodedRow) {
+        match row {
+            DecodedRow::Entry(entry) => {
                 let known = self.before_reset.remove(&entry.key).is_some();
                 self.put(Arc::clone(&entry));
                 if !known {
-                    self.notify_existence(&entry.key, true);
+                    self.announce(&entry.key);
                 }
             }
-            rows::GRAYS => self.put_gray(rows::read_gray(&row.key, value)?),
-            rows::HISTORY => self.history.insert(&rows::read_history(&row.key, value)?),
-            rows::ROLLOUTS => {
-                let rollout = rows::read_rollout(&row.key, value)?;
-                self.rollouts.insert(rollout.key.clone(), Arc::new(rollout));
-            }
-            table => {
-                return Err(format!(
-                    "config has no table {table}: a newer build wrote the data, so upgrade this node"
-                ));
+            DecodedRow::Gray(gray) => self.put_gray(*gray),
+            DecodedRow::History(row) => self.history.insert(&row),
+            DecodedRow::Rollout(rollout) => {
+                self.rollouts.insert(rollout.key.clone(), rollout);
             }
         }
-        Ok(())
     }
 
     /// Ends a restore. Publishes the restored gray versions, and removes the views of old entries that the new state does
@@ -408,7 +403,7 @@ impl Config {
         for key in std::mem::take(&mut self.before_reset).into_keys() {
             self.outputs.push_back(Output::Publish(ViewUpdate::Removed(key.clone())));
             self.notify(&key);
-            self.notify_existence(&key, false);
+            self.announce(&key);
         }
     }
 
@@ -428,19 +423,13 @@ impl Config {
         self.contents_bytes.remove(&key.namespace, weight_of(&entry));
         self.outputs.push_back(Output::Publish(ViewUpdate::Removed(key.clone())));
         self.notify(key);
-        self.notify_existence(key, false);
+        self.announce(key);
         Some(entry)
     }
 
-    /// Notifies the watchers of matching patterns that a config was created or removed.
-    pub(crate) fn notify_existence(&mut self, key: &ConfigKey, exists: bool) {
-        for to in self.watchers.matching(|pattern| pattern.takes(key)) {
-            self.outputs.push_back(Output::Effect(Effect::Existence {
-                to,
-                key: key.clone(),
-                exists,
-            }));
-        }
+    /// The formal version that readers see, also during a restore.
+    pub(crate) fn published_entry(&self, key: &ConfigKey) -> Option<&Arc<Entry>> {
+        self.entries.get(key).or_else(|| self.before_reset.get(key))
     }
 }
 

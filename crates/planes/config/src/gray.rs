@@ -144,13 +144,12 @@ impl Config {
         self.notify(key);
     }
 
+    /// Also publishes unchanged versions, because comparing them would read their contents.
     pub(crate) fn publish_restored_grays(&mut self) {
         let keys: BTreeSet<ConfigKey> =
             self.grays.keys().chain(self.published_grays.keys()).cloned().collect();
         for key in keys {
-            if self.grays.get(&key) != self.published_grays.get(&key) {
-                self.publish_grays(&key);
-            }
+            self.publish_grays(&key);
         }
     }
 
@@ -162,8 +161,7 @@ impl Config {
 
     /// Md5 of the formal version. Empty if there is none.
     pub(crate) fn formal_md5(&self, key: &ConfigKey) -> Arc<str> {
-        let entry = self.entries.get(key).or_else(|| self.before_reset.get(key));
-        entry.map_or_else(|| Arc::from(""), |entry| Arc::clone(&entry.md5))
+        self.published_entry(key).map_or_else(|| Arc::from(""), |entry| Arc::clone(&entry.md5))
     }
 }
 

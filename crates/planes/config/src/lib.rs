@@ -61,9 +61,14 @@
 //!
 //! # Watching names
 //!
-//! A connection can watch name patterns (fuzzy watch). It receives one notification for each matching config that is
-//! created or removed, even if several of its patterns match. A client that first starts the watch and then reads the
-//! existing names from the views misses nothing. Duplicate notifications are harmless.
+//! A connection can watch name patterns (fuzzy watch). For each matching config that is created or removed, it receives a
+//! notification that tells whether the config exists now. A client that first starts the watch and then reads the existing
+//! names from the views misses nothing. Duplicate notifications are harmless.
+//!
+//! # Work in several steps
+//!
+//! Notifications of listeners (`fan_out.rs`), those of watchers (`announcements.rs`) and queries about listeners
+//! (`scans.rs`) each visit a fixed number of clients in one step. They keep a cursor, and `Input::Wake` continues there.
 //!
 //! # Invariants
 //!
@@ -93,6 +98,7 @@
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]
 
+mod announcements;
 mod apply;
 mod check;
 mod config;
@@ -110,6 +116,7 @@ mod patch;
 mod request;
 mod rollout;
 mod rows;
+mod scans;
 mod surface;
 #[cfg(test)]
 mod tests;
@@ -140,5 +147,5 @@ pub use rollout::{
     GUARDED_INSTANCES_MAX, GuardedInstances, GuardedService, ROLLOUTS_MAX, Rollout, RolloutCommand,
     RolloutGuard, RolloutPlan, RolloutRefusal, RolloutRequest, RolloutState,
 };
-pub use rows::{GRAYS as GRAYS_TABLE, HISTORY as HISTORY_TABLE, decode_history};
+pub use rows::{DecodedRows, GRAYS as GRAYS_TABLE, HISTORY as HISTORY_TABLE, decode_history};
 pub use surface::{Applied, Effect, Input, LoadedRows, Output, ViewUpdate};

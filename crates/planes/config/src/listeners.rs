@@ -1,7 +1,7 @@
 //! Index of listeners. For each key that a client listens to, it stores the md5 of the content that the client has, and the
 //! md5 of the version that the client should have.
 
-use crate::{Audience, ConfigKey, KeyListener, Refusal};
+use crate::{Audience, ConfigKey, Refusal};
 use base::ConnectionId;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -33,6 +33,20 @@ struct ListenedKey {
     md5: Arc<str>,
     /// Properties of the client, from the latest `Listen` for this key.
     audience: Arc<Audience>,
+}
+
+/// A listener with one of its keys.
+pub(crate) struct Listening<'a> {
+    pub listener: Listener,
+    pub key: &'a ConfigKey,
+    pub held_md5: &'a Arc<str>,
+    pub audience: &'a Arc<Audience>,
+}
+
+impl<'a> Listening<'a> {
+    fn new(listener: Listener, (key, held): (&'a ConfigKey, &'a ListenedKey)) -> Self {
+        Self { listener, key, held_md5: &held.held_md5, audience: &held.audience }
+    }
 }
 
 /// Invariant: `by_key` is the inverse of `by_listener`, and neither contains empty sets.
@@ -147,39 +161,43 @@ impl Listeners {
         (md5, is_new, &held.audience)
     }
 
-    /// Listeners of a key, with the md5 of the content that they hold.
-    pub fn to(&self, key: &ConfigKey, seen_by: impl Fn(&Audience) -> Arc<str>) -> Vec<KeyListener> {
-        let listeners = self.by_key.get(key).into_iter().flatten();
-        listeners
-            .map(|listener| {
-                let held = &self.by_listener[listener][key];
-                KeyListener {
-                    connection: listener.0,
-                    audience: Arc::clone(&held.audience),
-                    md5: Arc::clone(&held.held_md5),
-                    is_current: held.held_md5 == seen_by(&held.audience),
-                }
-            })
-            .collect()
+    /// Number of listeners of a key.
+    pub fn count(&self, key: &ConfigKey) -> usize {
+        self.by_key.get(key).map_or(0, BTreeSet::len)
     }
 
-    /// Keys that the clients at `address` listen to, each with an md5. If several clients listen to a key, the first client's
-    /// md5 is returned. The address is read from a listener's first key, because all its keys have the same address.
-    pub fn at(&self, address: &str) -> Vec<(ConfigKey, Arc<str>)> {
-        let mut shown = BTreeMap::new();
-        for keys in self.by_listener.values() {
-            let first = keys.values().next().expect("no listener has an empty set");
-            if !first.audience.addresses.iter().any(|own| **own == *address) {
-                continue;
-            }
-            for (key, held) in keys {
-                if shown.len() >= LISTENERS_SHOWN_MAX {
-                    break;
-                }
-                shown.entry(key).or_insert_with(|| Arc::clone(&held.held_md5));
-            }
-        }
-        shown.into_iter().map(|(key, md5)| (key.clone(), md5)).collect()
+    pub fn last(&self) -> Option<Listener> {
+        self.by_listener.keys().next_back().copied()
+    }
+
+    /// Like `after`, with the state of each listener.
+    pub fn to(
+        &self,
+        key: &ConfigKey,
+        after: Option<Listener>,
+    ) -> impl Iterator<Item = Listening<'_>> {
+        self.after(key, after).map(|listener| {
+            let held = self.by_listener[&listener].get_key_value(key);
+            Listening::new(listener, held.expect("the inverse of by_key"))
+        })
+    }
+
+    /// The listeners and their keys after this pair, in order. A listener that is not at `address` appears with one key
+    /// only, so the work for each item is constant. All keys of a listener have the same address.
+    pub fn at(
+        &self,
+        address: &Arc<str>,
+        after: Option<(Listener, ConfigKey)>,
+    ) -> impl Iterator<Item = Listening<'_>> {
+        let first = after.as_ref().map_or(Bound::Unbounded, |(it, _)| Bound::Included(it));
+        self.by_listener.range((first, Bound::Unbounded)).flat_map(move |(&listener, keys)| {
+            let visited = after.as_ref().filter(|(it, _)| *it == listener);
+            let first = visited.map_or(Bound::Unbounded, |(_, key)| Bound::Excluded(key));
+            let any = keys.values().next().expect("no listener has an empty set");
+            let count = if any.audience.addresses.contains(address) { usize::MAX } else { 1 };
+            let rest = keys.range((first, Bound::Unbounded)).take(count);
+            rest.map(move |held| Listening::new(listener, held))
+        })
     }
 
     fn of(

@@ -8,7 +8,7 @@ use crate::{
 };
 use base::{Limit, Revision};
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
@@ -277,8 +277,8 @@ pub enum Reply {
     /// Answer to `CheckMany`: the outcome with which the changes would be refused, if any.
     Checked(Option<Outcome>),
     /// Answer to `ListenersAt`: the keys, each with the md5 of the content that the client holds. Contains at most
-    /// `LISTENERS_SHOWN_MAX` keys.
-    ListenersAt(Vec<(ConfigKey, Arc<str>)>),
+    /// `LISTENERS_SHOWN_MAX` keys. If several clients listen to a key, the md5 is that of the first client.
+    ListenersAt(BTreeMap<ConfigKey, Arc<str>>),
     /// The request was refused and changed nothing.
     Refused(Refusal),
 }
@@ -341,6 +341,8 @@ pub enum Refusal {
     ListenersFull { limit: usize },
     #[error("{limit} patterns are watched already: watch fewer")]
     TooManyPatterns { limit: usize },
+    #[error("{limit} queries about listeners are running on this node already")]
+    TooManyScans { limit: usize },
     #[error("history is unreadable: {0}")]
     Unreadable(String),
 }
@@ -384,7 +386,9 @@ impl Refusal {
             | Self::ChangesTooLarge { .. }
             | Self::TooManyChanges { .. } => Some(limits::CONFIG_CONTENT),
             Self::DetailTooLong { .. } | Self::TooManyTags { .. } => Some(limits::CONFIG_DETAILS),
-            Self::TooManyListeners { .. } | Self::ListenersFull { .. } => Some(limits::LISTENERS),
+            Self::TooManyListeners { .. }
+            | Self::ListenersFull { .. }
+            | Self::TooManyScans { .. } => Some(limits::LISTENERS),
             Self::TooManyPatterns { .. } => Some(plane::limits::PATTERNS),
             Self::NoChanges
             | Self::ChangedTwice { .. }

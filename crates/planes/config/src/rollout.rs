@@ -45,7 +45,9 @@ mod driver;
 
 pub(crate) use driver::Driver;
 
-use crate::{Author, Command, Config, ConfigKey, Content, GrayRule, Output, Refusal, Reply, check};
+use crate::{
+    Audience, Author, Command, Config, ConfigKey, Content, GrayRule, Output, Refusal, Reply, check,
+};
 use base::{ConnectionId, Duration, Now, RequestId, Revision};
 use md5::{Digest, Md5};
 use serde::{Deserialize, Serialize};
@@ -258,23 +260,12 @@ impl Rollout {
 }
 
 impl Config {
-    /// Buckets of the clients on this node that listen to the config. Omits clients that see another gray version (beta,
-    /// tag or labels), because the rollout does not affect them.
-    #[must_use]
-    pub fn listener_buckets(&self, key: &ConfigKey) -> Vec<u64> {
-        let grays = self.published_grays.get(key);
-        let audiences = self
-            .listeners
-            .to(key, self.visible_md5(key))
-            .into_iter()
-            .map(|listener| listener.audience);
-        audiences
-            .filter(|audience| {
-                let gray = grays.and_then(|grays| grays.of(audience));
-                gray.is_none_or(|gray| matches!(gray.rule, GrayRule::Rollout { .. }))
-            })
-            .filter_map(|audience| audience.bucket(key))
-            .collect()
+    /// Bucket of a client. `None` if it sees another gray version (beta, tag or labels), because the rollout then does
+    /// not affect it.
+    pub(crate) fn rollout_bucket(&self, key: &ConfigKey, audience: &Audience) -> Option<u64> {
+        let gray = self.published_grays.get(key).and_then(|grays| grays.of(audience));
+        let is_affected = gray.is_none_or(|gray| matches!(gray.rule, GrayRule::Rollout { .. }));
+        is_affected.then(|| audience.bucket(key))?
     }
 
     pub(crate) fn rollout_request(
@@ -328,12 +319,11 @@ pub(crate) fn bucket_of(key: &ConfigKey, address: &str) -> u64 {
 /// Returns a bucket limit such that `percent` of the buckets in `listeners` are below it, rounded
 /// up to a whole listener. Without listeners, the limit covers `percent` of the whole bucket range.
 pub(crate) fn limit_of(percent: u8, mut listeners: Vec<u64>) -> u64 {
-    listeners.sort_unstable();
     let count = (listeners.len() * usize::from(percent)).div_ceil(100);
-    match count.checked_sub(1).and_then(|last| listeners.get(last)) {
+    match count.checked_sub(1) {
         _ if percent >= 100 => u64::MAX,
         // Saturates, because the buckets come from other nodes and may have any value.
-        Some(last) => last.saturating_add(1),
+        Some(last) => listeners.select_nth_unstable(last).1.saturating_add(1),
         None => (1_u64 << 63) / 100 * u64::from(percent),
     }
 }

@@ -17,6 +17,39 @@ const VERSION: u8 = 2;
 /// Format version of history rows that have a message. The message is encoded after the other fields.
 const VERSION_WITH_MESSAGE: u8 = 3;
 
+/// Rows for `Input::Restore`, or the reason why one of them is unreadable. Decoding copies the contents, so the thread that
+/// has read the rows creates this value.
+#[derive(Clone, Debug, PartialEq)]
+pub struct DecodedRows(pub(crate) Result<Vec<DecodedRow>, String>);
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum DecodedRow {
+    Entry(Arc<Entry>),
+    Gray(Box<Gray>),
+    History(Box<HistoryRow>),
+    Rollout(Arc<Rollout>),
+}
+
+impl From<Vec<Row>> for DecodedRows {
+    fn from(rows: Vec<Row>) -> Self {
+        Self(rows.into_iter().map(read).collect())
+    }
+}
+
+fn read(Row { table, key, value }: Row) -> Result<DecodedRow, String> {
+    let value =
+        value.ok_or_else(|| format!("config table {table}: a deleted row in a snapshot"))?;
+    match table {
+        ENTRIES => Ok(DecodedRow::Entry(read_entry(&key, &value)?.into())),
+        GRAYS => Ok(DecodedRow::Gray(read_gray(&key, &value)?.into())),
+        HISTORY => Ok(DecodedRow::History(read_history(&key, &value)?.into())),
+        ROLLOUTS => Ok(DecodedRow::Rollout(read_rollout(&key, &value)?.into())),
+        _ => Err(format!(
+            "config has no table {table}: a newer build wrote the data, so upgrade this node"
+        )),
+    }
+}
+
 pub(crate) fn entry_key(key: &ConfigKey) -> Vec<u8> {
     let ConfigKey { namespace, group, data_id } = key;
     let mut bytes = Vec::with_capacity(namespace.len() + group.len() + data_id.len() + 14);

@@ -1,9 +1,10 @@
 //! Inputs and outputs of the plane.
 
 use crate::{
-    Command, ConfigKey, Entry, Grays, GuardedInstances, GuardedService, Outcome, Reply, Request,
+    Command, ConfigKey, DecodedRows, Entry, Grays, GuardedInstances, GuardedService, Outcome,
+    Reply, Request,
 };
-use base::{ConnectionId, Deferred, RequestId, Revision, Row};
+use base::{ConnectionId, Deferred, NodeId, RequestId, Revision, Row};
 use std::sync::Arc;
 
 /// History rows from [`crate::decode_history`], newest first, or the reason why they are unreadable.
@@ -11,7 +12,7 @@ pub type LoadedRows = Result<Vec<crate::HistoryRow>, String>;
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Input {
-    /// A connection closed. Its listeners and watches end.
+    /// A connection closed. Its listeners, watches and unfinished queries about listeners end.
     Closed(ConnectionId),
     /// A client request. The plane emits either one `Reply` or one `Propose`. After a `Propose`, the node sends the outcome
     /// of the proposal to the client.
@@ -23,7 +24,7 @@ pub enum Input {
     },
     /// Some rows of the state tables. The rows may arrive in any order. Used when the node starts, and while a snapshot is
     /// installed.
-    Restore(Vec<Row>),
+    Restore(DecodedRows),
     /// Clear the state. The rows of a snapshot follow as `Restore`. Each restored entry is published at once. Readers keep
     /// all other old views until `Restored`.
     Reset,
@@ -47,11 +48,12 @@ pub enum Input {
         /// Log index at which the rollout started, copied from the `Observe`.
         started: Revision,
         instances: GuardedInstances,
-        /// Buckets of the listeners of all nodes ([`Config::listener_buckets`]), if requested.
-        ///
-        /// [`Config::listener_buckets`]: crate::Config::listener_buckets
+        /// Buckets of the listeners of all nodes (`Effect::Buckets`), if requested.
         listeners: Option<Vec<u64>>,
     },
+    /// The leader requests the buckets of the clients on this node that a rollout of `key` affects. `Effect::Buckets`
+    /// follows, unless too many requests are unfinished.
+    Buckets { from: NodeId, id: u64, key: ConfigKey },
     /// The deadline has passed.
     Wake,
 }
@@ -85,6 +87,8 @@ pub enum Effect {
     },
     /// A config that matches a watched pattern was created or removed.
     Existence { to: ConnectionId, key: ConfigKey, exists: bool },
+    /// Answer to an `Input::Buckets`, with its sender and id.
+    Buckets { to: NodeId, id: u64, buckets: Vec<u64> },
     /// Read at most `limit` rows of a table in descending order, from key `from` down to key `until`, both inclusive.
     /// Answer with `Input::Loaded`.
     Load {

@@ -7,4 +7,5 @@ mod many;
 mod patches;
 mod refusals;
 mod rollouts;
+mod scans;
 mod scripts;

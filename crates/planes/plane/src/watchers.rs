@@ -1,7 +1,10 @@
 //! Subscriptions to names by pattern, for Nacos's fuzzy watches.
 
 use base::ConnectionId;
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Bound,
+};
 
 /// Maximum number of patterns per connection, as in Nacos. Further ones are rejected.
 pub const PATTERNS_PER_CONNECTION_MAX: usize = 20;
@@ -67,6 +70,24 @@ impl<P: Ord + Clone> Watchers<P> {
     pub fn matching(&self, matches: impl Fn(&P) -> bool) -> BTreeSet<ConnectionId> {
         let matching = self.by_pattern.iter().filter(|(pattern, _)| matches(pattern));
         matching.flat_map(|(_, connections)| connections).copied().collect()
+    }
+
+    /// The watches after this one, in order, each with the result of `matches`. A pattern that does not match appears
+    /// with one connection only, so the work for each item is constant.
+    pub fn after(
+        &self,
+        after: Option<(P, ConnectionId)>,
+        matches: impl Fn(&P) -> bool,
+    ) -> impl Iterator<Item = (&P, ConnectionId, bool)> {
+        let first = after.as_ref().map_or(Bound::Unbounded, |(it, _)| Bound::Included(it));
+        self.by_pattern.range((first, Bound::Unbounded)).flat_map(move |(pattern, connections)| {
+            let visited = after.as_ref().filter(|(it, _)| it == pattern);
+            let first = visited.map_or(Bound::Unbounded, |(_, it)| Bound::Excluded(it));
+            let matches = matches(pattern);
+            let count = if matches { usize::MAX } else { 1 };
+            let rest = connections.range((first, Bound::Unbounded)).take(count);
+            rest.map(move |connection| (pattern, *connection, matches))
+        })
     }
 
     fn remove(&mut self, connection: ConnectionId, pattern: &P) {

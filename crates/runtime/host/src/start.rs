@@ -209,7 +209,7 @@ impl Host {
         next: Option<(u8, Option<Vec<u8>>)>,
     ) {
         if !rows.is_empty() {
-            self.push_input(Input::Restore(rows));
+            self.push_input(Input::restore(rows));
         }
         if let Some((table, after)) = next {
             self.push_disk_job(node::DiskJob::Restore { table, after }.into());

@@ -73,7 +73,7 @@ impl BackupCheck {
         };
         self.gray_versions += count(config::GRAYS_TABLE);
         self.config_changes += count(config::HISTORY_TABLE);
-        self.step(Input::Restore(rows))
+        self.step(Input::restore(rows))
     }
 
     /// Checks that the rows do not contradict each other. Returns the number of items of each kind.

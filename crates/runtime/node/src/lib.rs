@@ -96,7 +96,7 @@ pub use inspect::{Inspection, published_changes};
 pub use large_entries::{CurrentConfig, LargeEntry};
 pub use notice::{MemberNotice, Notice};
 pub use peers::{PeerMessage, PeerPayload};
-pub use planes::{RESTORED_TABLES, ViewUpdate};
+pub use planes::{RESTORED_TABLES, RestoredPiece, ViewUpdate};
 pub use proposals::{Attempt, LargeWrite, PROPOSALS_MAX, ProposalMessage, ProposalRefusal};
 pub use queries::{
     ClientsQuery, NodeQuery, QUERIES_MAX, QueryId, QueryMessage, QueryReply, REPLY_TIMEOUT,
@@ -225,7 +225,7 @@ impl Node {
                 self.registration_denied(client, &service, address, why);
             }
             Input::Request { from, id, request } => self.request(from, id, request),
-            Input::Restore(rows) => self.restore(rows),
+            Input::Restore(piece) => self.restore(*piece),
             Input::WarmStart(pieces) => self.warm_start(pieces),
             Input::Restored => self.restored(),
             Input::PeerUp { address, peer } => self.peer_up(address, peer),

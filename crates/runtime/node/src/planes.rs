@@ -12,15 +12,15 @@ mod naming;
 mod shards;
 
 pub(crate) use self::shards::PROTOCOL as SHARDS_PROTOCOL;
-pub use list::ViewUpdate;
 pub(crate) use list::{Command, Planes, each_plane};
+pub use list::{RestoredPiece, ViewUpdate};
 
 use crate::{Halt, NO_CLIENT, Node, Output, Settings};
 use base::{
     ConnectionId, Deferred, HybridClock, HybridTime, LogIndex, NodeId, Now, RequestId, Rng, Row,
 };
 use edge::Reply;
-use std::{collections::BTreeMap, ops::Range};
+use std::ops::Range;
 
 /// Maximum number of tables per plane. Table `t` of plane `p` has the number `16 * p + t` on disk.
 const TABLES_PER_PLANE: u8 = 16;
@@ -97,7 +97,6 @@ pub(crate) trait ListedPlane: Sized {
 
     const WAKE: Self::Input;
     const RESET: Self::Input;
-    const RESTORE: fn(Vec<Row>) -> Self::Input;
 
     fn of(node: &Node) -> &Self;
     fn of_mut(node: &mut Node) -> &mut Self;
@@ -207,19 +206,10 @@ impl Node {
     }
 
     /// Passes rows of the state tables to their planes.
-    pub(crate) fn restore_planes(&mut self, rows: Vec<Row>) {
-        let mut by_plane: BTreeMap<u8, Vec<Row>> = BTreeMap::new();
-        for row in rows {
-            let (plane, table) = table_of(row.table);
-            by_plane.entry(plane).or_default().push(Row { table, ..row });
-        }
-        let now = self.now;
-        each_plane!(P => {
-            let rows = by_plane.remove(&P::NUMBER).unwrap_or_default();
-            P::of_mut(self).step(now, P::RESTORE(rows));
-        });
-        if let Some((plane, rows)) = by_plane.pop_first() {
-            let table = plane * TABLES_PER_PLANE + rows[0].table;
+    pub(crate) fn restore_planes(&mut self, piece: RestoredPiece) {
+        let unknown_table = piece.unknown_table;
+        self.planes.restore(self.now, piece);
+        if let Some(table) = unknown_table {
             self.halt(Halt::permanent(format!(
                 "state table {table} is unknown to this build: start the build that wrote it"
             )));

@@ -260,11 +260,15 @@ impl Node {
                 self.outputs.push_back(Output::Read { from, id, read });
             }
             NodeQuery::Listeners(key) => {
-                let mut buckets = self.planes.config.listener_buckets(&key);
-                buckets.truncate(LISTENERS_MAX);
-                self.send_query_reply(from, id, QueryReply::Buckets(buckets));
+                self.planes.config.step(self.now, config::Input::Buckets { from, id: id.0, key });
             }
         }
+    }
+
+    /// Sends the config plane's reply to `NodeQuery::Listeners`.
+    pub(crate) fn buckets_reply(&mut self, to: NodeId, id: QueryId, mut buckets: Vec<u64>) {
+        buckets.truncate(LISTENERS_MAX);
+        self.send_query_reply(to, id, QueryReply::Buckets(buckets));
     }
 
     /// Sends a reply of the `host` crate. Adds the number of subscriptions, which only the registry knows.
@@ -329,11 +333,11 @@ impl Node {
                 self.reply(to, request, kind.merge(replies, silent));
             }
             QueryOrigin::Rollout(observation) => {
-                let buckets = replies.into_values().flat_map(|reply| match reply {
+                let buckets = replies.into_values().map(|reply| match reply {
                     QueryReply::Buckets(buckets) => buckets,
                     _ => Vec::new(),
                 });
-                self.report_rollout(observation, Some(buckets.collect()));
+                self.report_rollout(observation, Some(buckets.collect::<Vec<_>>().concat()));
             }
         }
     }

@@ -2,14 +2,14 @@
 //! cluster.
 
 use crate::{
-    Halt, InitialSecrets, Node, Output, Phase, ReadStatus,
+    Halt, InitialSecrets, Node, Output, Phase, ReadStatus, RestoredPiece,
     disk_latency::DiskLatency,
     planes::{Command, NodeEvent, PlaneStart, Planes},
     proposals::Proposals,
     reads::Reads,
 };
 use base::{
-    ConnectionId, HybridClock, HybridTime, NodeId, Now, RecoveredLog, RequestId, Rng, Row, Term,
+    ConnectionId, HybridClock, HybridTime, NodeId, Now, RecoveredLog, RequestId, Rng, Term,
 };
 use edge::Counters;
 use journal::{Cause, Journal, Kind, Subject};
@@ -141,11 +141,11 @@ impl Node {
         node
     }
 
-    pub(crate) fn restore(&mut self, rows: Vec<Row>) {
+    pub(crate) fn restore(&mut self, piece: RestoredPiece) {
         let expected = self.phase == Phase::Restoring || self.reloading.is_some();
         assert!(expected, "rows come before `Restored`, or after a snapshot");
         self.cause = Cause::Start;
-        self.restore_planes(rows);
+        self.restore_planes(piece);
     }
 
     pub(crate) fn restored(&mut self) {

@@ -1,6 +1,8 @@
 //! Inputs, outputs and views of a whole node.
 
-use crate::{ClientsQuery, DiskJob, Notice, PeerMessage, QueryId, QueryReply, ViewUpdate};
+use crate::{
+    ClientsQuery, DiskJob, Notice, PeerMessage, QueryId, QueryReply, RestoredPiece, ViewUpdate,
+};
 use base::{ConnectionId, Instant, LogIndex, NodeId, RequestId, Row};
 use edge::{NodeRead, Notification, Reply, Request};
 use membership::{Address, Introduction};
@@ -58,7 +60,7 @@ pub enum Input {
         request: Request,
     },
     /// Rows of the state tables, at start or after `DiskJob::Restore`.
-    Restore(Vec<Row>),
+    Restore(Box<RestoredPiece>),
     /// The warm-start snapshot: its pieces, oldest first.
     WarmStart(Vec<Vec<u8>>),
     /// All rows of the state tables were passed in by `Restore`. The node now joins its cluster, or continues after
@@ -152,6 +154,14 @@ pub enum Input {
     Leave,
     /// The deadline has passed.
     Wake,
+}
+
+impl Input {
+    /// Creates an `Input::Restore`. Call this outside of the node's lock, because it decodes the contents of configs.
+    #[must_use]
+    pub fn restore(rows: Vec<Row>) -> Self {
+        Self::Restore(Box::new(RestoredPiece::new(rows)))
+    }
 }
 
 /// Read status of the node. It determines the freshness of reads from the views.

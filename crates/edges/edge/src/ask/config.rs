@@ -70,7 +70,7 @@ requests! {
         { Reply::HistoryPage { count, rows } => (count, rows) }
     Watch { pattern: config::Pattern } -> () { Reply::Watching => () }
     Unwatch { pattern: config::Pattern } -> () { Reply::Watching => () }
-    ListenersAt { address: Arc<str> } -> Vec<(ConfigKey, Arc<str>)> { Reply::ListenersAt(md5s) => md5s }
+    ListenersAt { address: Arc<str> } -> Vec<(ConfigKey, Arc<str>)> { Reply::ListenersAt(md5s) => Vec::from_iter(md5s) }
 }
 
 fn published(outcome: Outcome) -> Published {

@@ -1,6 +1,6 @@
 //! Property tests: `apply` is deterministic, matches a simple model, and its rows restore the same state.
 
-use super::scripts::{key, publish, publish_gray};
+use super::scripts::{connection, key, publish, publish_gray};
 use crate::{
     Audience, Author, Command, Config, Effect, Entry, Gray, GrayName, GrayRule, HistoryRow, Input,
     Operation, Outcome, Output, Settings, ViewUpdate, history::Retention, md5_hex, rows,
@@ -297,7 +297,7 @@ fn restored(tables: &Tables, piece: usize) -> Config {
     // The rows are restored in reverse order, to test that any order works.
     let rows: Vec<Row> = tables.rows().into_iter().rev().collect();
     for rows in rows.chunks(piece) {
-        config.step(Now::START, Input::Restore(rows.to_vec()));
+        config.step(Now::START, Input::Restore(rows.to_vec().into()));
     }
     config.step(Now::START, Input::Restored);
     while config.poll().is_some() {}
@@ -338,7 +338,7 @@ proptest! {
     fn junk_rows_never_panic(table in 0..4u8, key: Vec<u8>, mut value: Vec<u8>) {
         value.insert(0, 2);
         let mut config = small();
-        config.step(Now::START, Input::Restore(vec![Row { table, key, value: Some(value) }]));
+        config.step(Now::START, Input::Restore(vec![Row { table, key, value: Some(value) }].into()));
         prop_assert!(matches!(config.poll(), Some(Output::Halt(_))));
     }
 }
@@ -396,7 +396,7 @@ proptest! {
         }
         config.step(Now::START, Input::Reset);
         for row in tables.rows() {
-            config.step(Now::START, Input::Restore(vec![row]));
+            config.step(Now::START, Input::Restore(vec![row].into()));
         }
         config.step(Now::START, Input::Restored);
         while let Some(output) = config.poll() {
@@ -446,4 +446,22 @@ fn entry_may_shrink_above_quota() {
     assert_eq!(put(&mut config, "contents"), Outcome::QuotaExceeded { bytes_max: 100 });
     assert_eq!(put(&mut config, "another"), Outcome::Published(Revision(3)));
     assert_eq!(put(&mut config, "less"), Outcome::Published(Revision(4)));
+}
+
+#[test]
+fn restore_takes_decoded_content_by_reference() {
+    let mut tables = Tables::default();
+    let mut config = small();
+    let (from, id) = (connection("1"), RequestId(1));
+    let request = publish("k", "content", None);
+    config.step(Now::START, Input::Request { from, id, request });
+    let Some(Output::Propose { command, .. }) = config.poll() else { panic!("refused") };
+    tables.write(config.apply(LogIndex(1), command).rows);
+    let decoded = crate::DecodedRows::from(tables.rows());
+    let restored = || {
+        let mut config = small();
+        config.step(Now::START, Input::Restore(decoded.clone()));
+        config.entry(&key("k")).expect("restored").content.clone()
+    };
+    assert!(Arc::ptr_eq(&restored(), &restored()));
 }

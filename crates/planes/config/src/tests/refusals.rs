@@ -67,7 +67,7 @@ fn unreadable_row_halts_node() {
     ];
     for row in rows {
         let mut config = Config::new(Settings::default());
-        config.step(Now::START, Input::Restore(vec![row]));
+        config.step(Now::START, Input::Restore(vec![row].into()));
         let Some(Output::Halt(why)) = config.poll() else { panic!("no halt") };
         assert!(why.starts_with("config"), "{why}");
     }

@@ -1,6 +1,6 @@
 //! Property tests of rollouts: the choice of clients is stable, and the rows restore the same state.
 
-use super::scripts::{connection, key, publish, publish_gray, start_rollout};
+use super::scripts::{buckets, connection, key, publish, publish_gray, start_rollout};
 use crate::{
     Audience, Author, Command, Config, Effect, GrayName, GrayRule, GuardedInstances, Input, Output,
     Request, RolloutRequest, Settings, md5_hex,
@@ -113,7 +113,7 @@ impl Simulation {
                     assert_ne!(before, Some(md5), "a redundant notification");
                 }
                 Output::Effect(Effect::Observe { rollout, started, needs_listeners, .. }) => {
-                    let listeners = needs_listeners.then(|| self.config.listener_buckets(&rollout));
+                    let listeners = needs_listeners.then(|| buckets(&self.config, &rollout));
                     let instances = healthy.iter().enumerate();
                     let instances = instances.map(|(n, healthy)| (n.to_string().into(), *healthy));
                     let (version, instances) = (self.index, instances.collect());
@@ -135,7 +135,7 @@ impl Simulation {
 
     fn restored(&self) -> Config {
         let mut config = Config::new(Settings::default());
-        config.step(self.now, Input::Restore(self.tables.rows()));
+        config.step(self.now, Input::Restore(self.tables.rows().into()));
         config.step(self.now, Input::Restored);
         config
     }

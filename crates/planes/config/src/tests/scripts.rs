@@ -85,6 +85,15 @@ pub(super) fn start_rollout(
     })
 }
 
+/// The answer to `Input::Buckets`, without its steps.
+pub(super) fn buckets(config: &Config, key: &ConfigKey) -> Vec<u64> {
+    config
+        .listeners
+        .to(key, None)
+        .filter_map(|it| config.rollout_bucket(key, it.audience))
+        .collect()
+}
+
 fn gray_rule(text: &str) -> GrayRule {
     match text.split_once(':').expect("beta:ADDRESSES or tag:TAG") {
         ("beta", addresses) => GrayRule::Beta(addresses.into()),
@@ -362,7 +371,7 @@ impl Conversation {
                     instances: addresses.iter().map(instance).collect(),
                 },
             };
-            let listeners = needs_listeners.then(|| self.config.listener_buckets(&rollout));
+            let listeners = needs_listeners.then(|| buckets(&self.config, &rollout));
             let observed = Input::Observed { rollout, started, instances, listeners };
             self.config.step(self.now, observed);
         }
@@ -390,7 +399,7 @@ impl Conversation {
             let kept = *table != 0
                 || crate::rows::read_entry(key, value).is_ok_and(|entry| wanted(&entry));
             let row = Row { table: *table, key: key.clone(), value: Some(value.clone()) };
-            self.config.step(self.now, Input::Restore(kept.then_some(row).into_iter().collect()));
+            self.config.step(self.now, Input::Restore(Vec::from_iter(kept.then_some(row)).into()));
         }
         self.drain();
         self.config.step(self.now, Input::Restored);
@@ -467,6 +476,7 @@ impl Conversation {
                 "proposed internally".to_owned()
             }
             Output::Halt(why) => format!("HALT {why}"),
+            Output::Effect(Effect::Buckets { .. }) => unreachable!("no script requests them"),
             Output::Event(..) => String::new(),
         }
     }
@@ -516,7 +526,7 @@ impl Conversation {
             Reply::Checked(refusal) => format!("checked: {refusal:?}"),
             Reply::Watching => "watching".to_owned(),
             Reply::ListenersAt(held) => {
-                let line = |(key, md5): &(ConfigKey, std::sync::Arc<str>)| {
+                let line = |(key, md5): (&ConfigKey, &std::sync::Arc<str>)| {
                     format!("{} as {}", key.data_id, self.contents[md5.as_ref()])
                 };
                 format!("there {:?}", held.iter().map(line).collect::<Vec<_>>())

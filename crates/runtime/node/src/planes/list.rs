@@ -1,11 +1,11 @@
 //! The list of all planes, and the code that is generated from the list.
 
-use super::{ListedPlane, Plane, PlaneOutput, PlaneStart};
+use super::{ListedPlane, Plane, PlaneOutput, PlaneStart, TABLES_PER_PLANE, table_of};
 use crate::{Node, ReadStatus};
-use base::{LogIndex, Row};
+use base::{LogIndex, Now, Row};
 use edge::Reply;
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 /// Defines everything that has one field, variant or match arm for each plane. The list is at the end of this file.
 macro_rules! planes {
@@ -18,6 +18,32 @@ macro_rules! planes {
         impl Planes {
             pub(crate) fn new(start: &PlaneStart<'_>) -> Self {
                 Self { $($name: Plane::create(start),)* }
+            }
+
+            pub(super) fn restore(&mut self, now: Now, piece: RestoredPiece) {
+                $(self.$name.step(now, piece.$name);)*
+            }
+        }
+
+        /// Rows of the state tables, as one input for each plane. [`Input::restore`](crate::Input::restore) creates it.
+        #[derive(Clone, Debug, PartialEq)]
+        pub struct RestoredPiece {
+            $($name: $name::Input,)*
+            /// A table that belongs to no plane of this build.
+            pub(super) unknown_table: Option<u8>,
+        }
+
+        impl RestoredPiece {
+            pub(crate) fn new(rows: Vec<Row>) -> Self {
+                let mut by_plane: BTreeMap<u8, Vec<Row>> = BTreeMap::new();
+                for row in rows {
+                    let (plane, table) = table_of(row.table);
+                    by_plane.entry(plane).or_default().push(Row { table, ..row });
+                }
+                Self {
+                    $($name: $name::Input::Restore(by_plane.remove(&$number).unwrap_or_default().into()),)*
+                    unknown_table: by_plane.pop_first().map(|(plane, rows)| plane * TABLES_PER_PLANE + rows[0].table),
+                }
             }
         }
 
@@ -63,7 +89,6 @@ macro_rules! planes {
 
             const WAKE: Self::Input = $name::Input::Wake;
             const RESET: Self::Input = $name::Input::Reset;
-            const RESTORE: fn(Vec<Row>) -> Self::Input = $name::Input::Restore;
 
             fn of(node: &Node) -> &Self {
                 &node.planes.$name

@@ -1,6 +1,7 @@
 //! Several nodes with simulated disks and links.
 
 mod locks;
+mod rollouts;
 mod steps;
 mod time;
 
@@ -207,7 +208,7 @@ impl Cluster {
         let rows = disk.tables.rows();
         self.seen.insert(id, Seen::default());
         self.nodes.insert(id, Node::new(settings, self.now, rng, recovered));
-        self.step(id, Input::Restore(rows));
+        self.step(id, Input::restore(rows));
         self.step(id, Input::Restored);
         let others: Vec<NodeId> = self.nodes.keys().copied().filter(|other| *other != id).collect();
         for other in others {
@@ -319,7 +320,7 @@ impl Cluster {
             }
             Output::Disk(DiskJob::Restore { .. }) => {
                 let rows = disk.tables.rows();
-                self.step(id, Input::Restore(rows));
+                self.step(id, Input::restore(rows));
                 self.step(id, Input::Restored);
             }
             Output::Encode(write) => self.step(id, write.encode(&|_| None)),

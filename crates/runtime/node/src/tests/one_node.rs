@@ -98,7 +98,7 @@ impl OneNode {
         self.node = node(self.now, &self.durable);
         self.tables = (self.durable.log.applied, self.durable.tables.clone());
         if self.durable.tables != Tables::default() {
-            self.node.step(self.now, Input::Restore(self.durable.tables.rows()));
+            self.node.step(self.now, Input::restore(self.durable.tables.rows()));
         }
         if !self.warm_start.is_empty() {
             self.node.step(self.now, Input::WarmStart(self.warm_start.clone()));

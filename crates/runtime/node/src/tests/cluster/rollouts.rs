@@ -1,0 +1,41 @@
+//! Rollouts with listeners on several nodes.
+
+use super::Cluster;
+use crate::{ViewUpdate, tests::config_key};
+use base::NodeId;
+use config::{Audience, Author, Request, RolloutPlan, RolloutRequest};
+use testkit::{Subject, duration};
+
+// Each node needs several steps to collect the buckets of its listeners.
+#[test]
+fn rollout_step_counts_listeners_of_all_nodes() {
+    let mut cluster = Cluster::new(3, false);
+    cluster.wait(duration("5s"));
+    cluster.run_step(&["publish", "leader", "k", "old"]);
+    cluster.wait(duration("1s"));
+    let nodes: Vec<NodeId> = cluster.nodes.keys().copied().collect();
+    let audience =
+        |at: u64| Audience { addresses: vec![at.to_string().into()], ..Audience::default() };
+    for (listener, node) in (0..150).zip(nodes.iter().cycle()) {
+        let items = vec![(config_key("k"), "".into())];
+        let listen = Request::Listen { listener, items, audience: audience(listener) };
+        cluster.ask(*node, edge::Request::Config(listen));
+    }
+    let start = RolloutRequest::Start {
+        key: config_key("k"),
+        content: "new".into(),
+        encrypted_data_key: None,
+        cas_md5: None,
+        plan: Box::new(RolloutPlan { steps: vec![40, 100], interval_ms: 10_000, guard: None }),
+        author: Author::default(),
+    };
+    cluster.ask(nodes[0], edge::Request::Config(Request::Rollout(start)));
+    cluster.wait(duration("500ms"));
+    let grays = |view| match view {
+        ViewUpdate::Config(config::ViewUpdate::Grays(grays)) => Some(grays),
+        _ => None,
+    };
+    let grays = cluster.nodes[&nodes[0]].views_from_scratch().into_iter().find_map(grays);
+    let grays = grays.expect("the rollout runs");
+    assert_eq!((0..150).filter(|at| grays.of(&audience(*at)).is_some()).count(), 60);
+}

@@ -87,6 +87,19 @@ pub(crate) async fn read_http(
     if reply == content { Ok(()) } else { Err(WrongReply::expected("the content", &reply)) }
 }
 
+/// Sends the queries of an operator: the listeners of a config, those at the address of this program, and the history.
+pub(crate) async fn inspect(client: &mut Http, data_id: &str) -> Result<(), WrongReply> {
+    let key = format!("dataId={data_id}&group=DEFAULT_GROUP");
+    for path in [
+        format!("/nacos/v1/cs/configs/listener?{key}"),
+        "/nacos/v1/cs/listener?ip=127.0.0.1".to_owned(),
+        format!("/nacos/v1/cs/history?search=accurate&{key}"),
+    ] {
+        client.call(Method::GET, &path, String::new()).await?;
+    }
+    Ok(())
+}
+
 pub(crate) async fn publish_grpc(
     client: &mut Grpc,
     data_id: &str,

@@ -9,7 +9,7 @@ use crate::{
     callgrind::Callgrind,
     grpc::Grpc,
     http::Http,
-    problem::{Problem, WrongReply},
+    problem::Problem,
     row::Row,
     server::{Server, ServerSource},
 };
@@ -114,6 +114,7 @@ async fn service(counter: &Callgrind, hosts: u16, subscribers: usize) -> Result<
     counter.count(&[server.pid], work).await
 }
 
+/// A config is published, fetched by its listeners, and inspected.
 async fn listeners(counter: &Callgrind, count: usize) -> Result<Vec<u64>, Problem> {
     let (server, mut listeners) = (counter.source.server().await?, Vec::new());
     for _ in 0..count {
@@ -124,12 +125,12 @@ async fn listeners(counter: &Callgrind, count: usize) -> Result<Vec<u64>, Proble
         for listener in &mut listeners {
             listen::fetch(listener, "a").await?;
         }
-        Ok(())
+        config::inspect(&mut Http::open(server.api).await?, "listened").await
     };
     counter.count(&[server.pid], work).await
 }
 
-/// A config is published three times, at the nodes in turn. The last time, it is unchanged.
+/// A config is published three times, at the nodes in turn. The last time, it is unchanged. Then it is inspected.
 async fn content(counter: &Callgrind, nodes: &[Server], bytes: usize) -> Result<Vec<u64>, Problem> {
     let work = async {
         for (node, number) in nodes.iter().cycle().zip([1, 2, 2]) {
@@ -143,7 +144,7 @@ async fn content(counter: &Callgrind, nodes: &[Server], bytes: usize) -> Result<
                 config::wait_until_readable(node.api, "large", &content).await?;
             }
         }
-        Ok::<_, WrongReply>(())
+        config::inspect(&mut Http::open(nodes[0].api).await?, "large").await
     };
     counter.count(&Vec::from_iter(nodes.iter().map(|node| node.pid)), work).await
 }

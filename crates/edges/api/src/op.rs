@@ -110,7 +110,7 @@ fn naming_refusal(refusal: &naming::Refusal) -> Problem {
             Problem::not_found(why, "`trine instance list SERVICE` lists all of them")
         }
         naming::Refusal::Busy { .. } => {
-            Problem::limit("nothing was compared", why, "try again in a moment")
+            Problem::limit("nothing was read", why, "try again in a moment")
         }
         naming::Refusal::NoLink(_) => Problem::conflict(
             "nothing was compared",

@@ -4,7 +4,6 @@ use crate::{
     Audience, Author, Command, ConfigKey, Content, Details, Effect, Entry, Grays, HistoryRow,
     Input, LoadedRows, Output, Refusal, Reply, Request, Rollout, StampedChange, StampedContent,
     ViewUpdate,
-    announcements::Announcement,
     check::{self, CONTENT_BYTES_MAX},
     fan_out::FanOut,
     history::{HISTORY_REPLY_BYTES_MAX, HISTORY_ROWS_MAX, History, Retention},
@@ -17,7 +16,7 @@ use crate::{
 };
 use base::{ConnectionId, Instant, Now, RequestId, Revision};
 use md5::{Digest, Md5};
-use plane::{Usage, Watchers};
+use plane::{Notices, Usage, Watchers};
 use std::{
     collections::{BTreeMap, VecDeque},
     sync::Arc,
@@ -69,11 +68,9 @@ pub struct Config {
     pub(crate) fan_out: FanOut,
     /// Unfinished queries about listeners. They take turns.
     pub(crate) scans: VecDeque<Scan>,
-    /// Unfinished announcements to watchers, oldest first.
-    pub(crate) announcements: VecDeque<Announcement>,
     /// Time of the latest step.
     now: Instant,
-    pub(crate) watchers: Watchers<Pattern>,
+    watchers: Watchers<Pattern>,
     loads: BTreeMap<u64, HistoryReader>,
     load_last: u64,
     pub(crate) outputs: VecDeque<Output>,
@@ -118,7 +115,6 @@ impl Config {
             listeners: Listeners::default(),
             fan_out: FanOut::default(),
             scans: VecDeque::new(),
-            announcements: VecDeque::new(),
             now: Instant::START,
             watchers: Watchers::default(),
             loads: BTreeMap::new(),
@@ -154,7 +150,8 @@ impl Config {
             Input::Buckets { from, id, key } => self.scan_buckets(from, id, key),
             Input::Wake => {
                 self.continue_fan_out();
-                self.continue_announcement();
+                let notices = self.watchers.continue_announcing();
+                self.notify_existence(notices);
                 self.continue_scan();
                 self.observe_rollouts(now);
             }
@@ -170,7 +167,7 @@ impl Config {
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
         let is_idle =
-            self.fan_out.is_idle() && self.announcements.is_empty() && self.scans.is_empty();
+            self.fan_out.is_idle() && !self.watchers.is_announcing() && self.scans.is_empty();
         if is_idle { self.driver.deadline() } else { Some(self.now) }
     }
 
@@ -425,6 +422,20 @@ impl Config {
         self.notify(key);
         self.announce(key);
         Some(entry)
+    }
+
+    /// Begins to notify the watchers of matching patterns that a config was created or removed.
+    pub(crate) fn announce(&mut self, key: &ConfigKey) {
+        let notices = self.watchers.announce(key);
+        self.notify_existence(notices);
+    }
+
+    fn notify_existence(&mut self, notices: Notices<ConfigKey>) {
+        for (to, key) in notices {
+            // The config may have changed again. A watch that began since then must not receive the earlier state.
+            let exists = self.published_entry(&key).is_some();
+            self.outputs.push_back(Output::Effect(Effect::Existence { to, key, exists }));
+        }
     }
 
     /// The formal version that readers see, also during a restore.

@@ -8,7 +8,7 @@ use std::{
     sync::Arc,
 };
 
-/// Maximum number of listeners or watchers that one step visits for a change or a query. `Input::Wake` continues.
+/// Maximum number of listeners that one step visits for a change or a query. `Input::Wake` continues.
 pub(crate) const LISTENERS_PER_STEP: usize = 16;
 /// A round with this many states keeps no more, and notifies all listeners.
 const STATES_MAX: usize = 16;

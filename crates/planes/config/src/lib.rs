@@ -67,7 +67,7 @@
 //!
 //! # Work in several steps
 //!
-//! Notifications of listeners (`fan_out.rs`), those of watchers (`announcements.rs`) and queries about listeners
+//! Notifications of listeners (`fan_out.rs`), those of watchers (`plane::Watchers`) and queries about listeners
 //! (`scans.rs`) each visit a fixed number of clients in one step. They keep a cursor, and `Input::Wake` continues there.
 //!
 //! # Invariants
@@ -98,7 +98,6 @@
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]
 
-mod announcements;
 mod apply;
 mod check;
 mod config;

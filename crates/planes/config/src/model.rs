@@ -40,6 +40,14 @@ impl Pattern {
     }
 }
 
+impl plane::NamePattern for Pattern {
+    type Name = ConfigKey;
+
+    fn selects(&self, key: &ConfigKey) -> bool {
+        self.takes(key)
+    }
+}
+
 /// Attributes of a config besides its content. An attribute that is not set is an empty string.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Details {

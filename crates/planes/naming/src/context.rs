@@ -33,8 +33,8 @@ pub(crate) struct ServiceChanges {
     pub(crate) addresses: Vec<Arc<InstanceAddress>>,
     /// Whether registrations changed, not only the replicated state.
     pub(crate) registrations: bool,
-    /// Whether to build the whole list anew.
-    pub(crate) is_whole: bool,
+    /// Address from which on the list must be built anew. This can take several steps.
+    pub(crate) rebuild_from: Option<Arc<InstanceAddress>>,
 }
 
 impl Context {

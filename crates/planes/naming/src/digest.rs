@@ -1,13 +1,22 @@
 //! Checksums of service lists, which show whether nodes list the same instances.
 
-use crate::{Instance, InstanceAddress, ServiceKey, ephemeral::Ephemeral, view::Views};
+use crate::{
+    Instance, InstanceAddress, InstanceList, Naming, Reply, ServiceKey,
+    ephemeral::Ephemeral,
+    scan::{Cursor, Scan},
+    service_ref::ServiceRef,
+    view::Views,
+};
 use base::NodeId;
 use distro::RecordState;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeSet, hash::Hasher, sync::Arc};
+use std::{collections::BTreeSet, hash::Hasher, mem::take, sync::Arc};
 
 /// Number of instances at which a page of checksums ends. The service that reaches this total is still included.
 pub(crate) const DIGESTED_INSTANCES_PER_PAGE: usize = 20_000;
+
+/// Size that the encoding of most instances does not exceed.
+const USUAL_INSTANCE_BYTES_MAX: usize = 1_000;
 
 /// Checksum of a service. It is equal on all nodes that list the same instances.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,7 +58,8 @@ pub fn differing_addresses(
 
 /// Checksum that detects accidental differences, not forged ones.
 pub(crate) fn checksum(instance: &Instance) -> u64 {
-    let bytes = postcard::to_allocvec(instance).expect("an instance is plain data");
+    let buffer = Vec::with_capacity(USUAL_INSTANCE_BYTES_MAX);
+    let bytes = postcard::to_extend(instance, buffer).expect("an instance is plain data");
     let mut hasher = siphasher::sip::SipHasher13::new();
     hasher.write(&bytes);
     hasher.finish()
@@ -62,17 +72,43 @@ pub(crate) fn instance_digests(
     service: &ServiceKey,
 ) -> Vec<InstanceDigest> {
     let shared = views.shared_key(service);
-    let listed = views.get(service).filter(|service| service.is_listed);
-    let instances = listed.map(|listed| listed.view.instances.clone()).unwrap_or_default();
-    let digest = |instance: &Arc<Instance>| {
-        let address = Arc::new(InstanceAddress::of(instance));
-        let shown = ephemeral.shown_at(&shared, &address).filter(|_| instance.ephemeral);
-        InstanceDigest {
-            sum: checksum(instance),
-            owner: shown.map(|entry| entry.version.incarnation.node),
-            orphan: shown.is_some_and(|entry| entry.state != RecordState::Living),
-            address: InstanceAddress::clone(&address),
+    instances_of(views, service).iter().map(|it| instance_digest(ephemeral, &shared, it)).collect()
+}
+
+fn instances_of(views: &Views, service: &ServiceKey) -> InstanceList {
+    views.get(service).map(|service| service.view.instances.clone()).unwrap_or_default()
+}
+
+fn instance_digest(
+    ephemeral: &Ephemeral,
+    service: &ServiceRef,
+    instance: &Instance,
+) -> InstanceDigest {
+    let address = Arc::new(InstanceAddress::of(instance));
+    let shown = ephemeral.shown_at(service, &address).filter(|_| instance.ephemeral);
+    InstanceDigest {
+        sum: checksum(instance),
+        owner: shown.map(|entry| entry.version.incarnation.node),
+        orphan: shown.is_some_and(|entry| entry.state != RecordState::Living),
+        address: InstanceAddress::clone(&address),
+    }
+}
+
+impl Naming {
+    /// Like [`instance_digests`], but in several steps.
+    pub(crate) fn digest(&self, service: &ServiceKey) -> impl Scan + use<> {
+        let mut found = self.room_for_instances(service, usize::MAX);
+        let service = self.views.shared_key(service);
+        let mut cursor = Cursor::at(InstanceAddress::clone(&InstanceAddress::first()));
+        move |naming: &Self| {
+            let instances = instances_of(&naming.views, &service);
+            let is_complete = cursor.read(&mut found, usize::MAX, |next| {
+                let digests = instances
+                    .iter_from(next)
+                    .map(|it| instance_digest(&naming.ephemeral, &service, it));
+                digests.map(|digest| (digest.address.clone(), Some(digest)))
+            });
+            is_complete.then(|| Reply::Digest(take(&mut found)))
         }
-    };
-    instances.iter().map(digest).collect()
+    }
 }

@@ -30,6 +30,9 @@ use std::{
     sync::Arc,
 };
 
+/// A registration with its key.
+pub(crate) type KeyedEntry<'a> = (&'a RegistrationKey, &'a Entry<Registration>);
+
 /// Registrations of all nodes, and the clients of this node.
 #[derive(Debug)]
 pub(crate) struct Ephemeral {
@@ -275,22 +278,38 @@ impl Ephemeral {
         service: &ServiceRef,
         address: &Arc<InstanceAddress>,
     ) -> Option<&Entry<Registration>> {
-        shown(self.at_address(service, address))
+        shown(self.at_address(service, address)).map(|(_, entry)| entry)
     }
 
     /// Listed instances of a service, as their clients registered them.
     pub(crate) fn list(&self, service: &ServiceRef) -> Vec<Arc<Instance>> {
-        let first = RegistrationKey::first_of(service.clone());
-        let in_service = self.registrations.from(&first).take_while(|(key, _)| key.is_of(service));
-        let mut in_service = in_service.peekable();
-        let mut listed = Vec::new();
-        while let Some((key, _)) = in_service.peek() {
-            let address = &key.address;
+        let listed = self.shown_from(service, InstanceAddress::first()).filter_map(|(_, it)| it);
+        listed.map(|(_, entry)| entry.value.instance.clone()).collect()
+    }
+
+    /// The addresses with registrations in a service, from `first` on, each with the registration that is shown there.
+    pub(crate) fn shown_from(
+        &self,
+        service: &ServiceRef,
+        first: Arc<InstanceAddress>,
+    ) -> impl Iterator<Item = (Arc<InstanceAddress>, Option<KeyedEntry<'_>>)> {
+        let mut in_service =
+            self.in_service_from(RegistrationKey::first_at(service.clone(), first)).peekable();
+        std::iter::from_fn(move || {
+            let address = in_service.peek()?.0.address.clone();
             let same_address =
-                std::iter::from_fn(|| in_service.next_if(|(key, _)| key.address == *address));
-            listed.extend(shown(same_address).map(|entry| entry.value.instance.clone()));
-        }
-        listed
+                std::iter::from_fn(|| in_service.next_if(|(key, _)| key.address == address));
+            let shown = shown(same_address);
+            Some((address, shown))
+        })
+    }
+
+    /// The registrations of a service from a key on, including hidden ones.
+    pub(crate) fn in_service_from(
+        &self,
+        first: RegistrationKey,
+    ) -> impl Iterator<Item = KeyedEntry<'_>> {
+        self.registrations.from(&first).take_while(move |(key, _)| key.is_of(&first.service))
     }
 
     /// Finds the registration that a client refers to. An HTTP client has one per service, so its cluster name need not
@@ -319,11 +338,7 @@ impl Ephemeral {
 
 /// Selects the registration that is shown at an address: the listed one whose ownership period
 /// ([`distro::Incarnation`]) began last.
-fn shown<'a>(
-    registrations: impl Iterator<Item = (&'a RegistrationKey, &'a Entry<Registration>)>,
-) -> Option<&'a Entry<Registration>> {
-    registrations
-        .map(|(_, entry)| entry)
-        .filter(|entry| entry.listed())
-        .max_by_key(|entry| entry.version.incarnation)
+fn shown<'a>(registrations: impl Iterator<Item = KeyedEntry<'a>>) -> Option<KeyedEntry<'a>> {
+    let listed = registrations.filter(|(_, entry)| entry.listed());
+    listed.max_by_key(|(_, entry)| entry.version.incarnation)
 }

@@ -147,6 +147,8 @@ impl HealthChecks {
     pub(crate) fn deadline(&self, context: &Context) -> Option<Instant> {
         let statuses = self.statuses.deadline().map(|at| context.time.on_real_clock(at));
         let checks = self.schedule.deadline(context.settings.checks_at_once_max);
+        // A backlog of checks is due now. Its old due times would make the node appear to have been paused.
+        let checks = checks.map(|at| at.max(context.time.instant()));
         statuses.into_iter().chain(checks).min()
     }
 

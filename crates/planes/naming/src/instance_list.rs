@@ -1,8 +1,14 @@
 //! The instances of a service, as a persistent tree: a changed list shares all but one path with the former one.
 
-use crate::{Instance, InstanceAddress, model::compare};
+use crate::{Instance, InstanceAddress, digest::checksum, model::compare};
 use immutable_chunkmap::set::Set;
-use std::{borrow::Borrow, cmp::Ordering, fmt, sync::Arc};
+use std::{
+    borrow::Borrow,
+    cmp::Ordering,
+    fmt,
+    ops::{Bound, RangeBounds},
+    sync::Arc,
+};
 
 /// Number of instances in one node of the tree. A change copies one of these chunks.
 const CHUNK_LEN: usize = 32;
@@ -14,6 +20,8 @@ const PATH_BYTES: u64 = 512;
 pub struct InstanceList {
     instances: Set<ByAddress, CHUNK_LEN>,
     persistent_len: usize,
+    /// Sum of the checksums of all instances.
+    checksum: u64,
     /// Estimated size of everything that changes have removed, since the list was created.
     removed_bytes: u64,
 }
@@ -22,6 +30,16 @@ impl InstanceList {
     /// The instances in order.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<Instance>> {
         self.instances.into_iter().map(|listed| &listed.0)
+    }
+
+    /// The instances in order, from an address on.
+    pub(crate) fn iter_from(&self, first: InstanceAddress) -> impl Iterator<Item = &Arc<Instance>> {
+        self.instances.range::<dyn HasAddress, _>(Onward(first)).map(|listed| &listed.0)
+    }
+
+    /// A checksum that is equal for lists with equal instances.
+    pub(crate) fn checksum(&self) -> u64 {
+        self.checksum
     }
 
     /// Number of instances.
@@ -65,10 +83,12 @@ impl InstanceList {
             let texts = former.metadata.iter().map(|(key, value)| key.len() + value.len() + 64);
             self.removed_bytes += (size_of::<Instance>() + texts.sum::<usize>()) as u64;
             self.persistent_len -= usize::from(!former.ephemeral);
+            self.checksum = self.checksum.wrapping_sub(checksum(&former));
             self.instances.remove_cow(&ByAddress(former));
         }
         if let Some(instance) = instance {
             self.persistent_len += usize::from(!instance.ephemeral);
+            self.checksum = self.checksum.wrapping_add(checksum(&instance));
             self.instances.insert_cow(ByAddress(instance));
         }
         true
@@ -123,6 +143,19 @@ impl Borrow<dyn HasAddress> for ByAddress {
     }
 }
 
+/// An address and all greater ones.
+struct Onward(InstanceAddress);
+
+impl RangeBounds<dyn HasAddress> for Onward {
+    fn start_bound(&self) -> Bound<&(dyn HasAddress + 'static)> {
+        Bound::Included(&self.0)
+    }
+
+    fn end_bound(&self) -> Bound<&(dyn HasAddress + 'static)> {
+        Bound::Unbounded
+    }
+}
+
 macro_rules! order_by_address {
     ($($type:ty),*) => {$(
         impl Ord for $type {
@@ -168,10 +201,13 @@ mod tests {
                 let (address, instance) = (InstanceAddress::of(&instance), kind.and(Some(instance)));
                 let former = model.insert(port, instance.clone()).flatten();
                 prop_assert_eq!(former != instance, list.set(&address, instance.clone()));
+                let later = model.range(port..).filter_map(|(_, instance)| instance.as_ref());
+                prop_assert!(list.iter_from(address).eq(later));
                 past.push((list.clone(), model.clone()));
             }
             for (list, model) in past {
                 prop_assert!(list.iter().eq(model.values().flatten()));
+                prop_assert_eq!(list.checksum(), list.iter().map(|it| checksum(it)).fold(0, u64::wrapping_add));
                 prop_assert_eq!(list.len(), list.iter().count());
                 prop_assert_eq!(list.persistent_len(), list.iter().filter(|it| !it.ephemeral).count());
             }

@@ -77,6 +77,7 @@
 //! health_check   checks of persistent instances                       reads `replicated`
 //! view           service lists, subscriptions, watches, pushes
 //! peers          forwarding, comparison, readiness, handoff           uses `ephemeral` and `view`
+//! scan           queries of operators that take several steps         reads all parts
 //! warm_start     writes and restores the snapshot on disk             uses `ephemeral` and `view`
 //! ```
 //!
@@ -84,7 +85,8 @@
 //!
 //! ```text
 //! view:      instances(view) = for each address the persistent instance if there is one, else the listed registration
-//!            with the greatest incarnation; each with the override of its address
+//!            with the greatest incarnation; each with the override of its address; during a rebuild, its health
+//!            may still be that of the former checker
 //! forwarded: each request of a client is answered once, within `FORWARD_TIMEOUT` if it is forwarded; a forwarded request
 //!            is not forwarded again; its effects lose against later writes of the node that forwarded it
 //! left:      after Left: other nodes own the registrations of HTTP clients, if any replied in time, and
@@ -97,7 +99,8 @@
 //! compared:  a view shows only records that Distro lists, and so compares with the peers
 //! version:   each view of a service has a greater version than all earlier ones, also after the service was removed
 //! order:     a view precedes the Reply to the request that caused it, and every Push of it (a service that is
-//!            not listed has an empty view, which is pushed to subscribers but not published)
+//!            not listed has an empty view, which is pushed to subscribers but not published); the last views after
+//!            `UpdateCluster` precede only the Reply to a later `Clusters`
 //! lists:     published ⇔ Service was sent and no ServiceRemoved since; ServiceRemoved only when the view is empty
 //! push:      a subscriber's pushed version ≤ the view's; when no push is planned, every subscriber has the new content
 //! stamp:     if there are other nodes, the view that answers a subscription is not older than its connection
@@ -113,17 +116,19 @@
 //!   a connection, and watches over `plane::PATTERNS_PER_CONNECTION_MAX` or `plane::PATTERNS_MAX`.
 //! * Refused by `apply`: more than `PERSISTENT_INSTANCES_MAX`, `SERVICES_WITH_METADATA_MAX`, `OVERRIDES_MAX` or
 //!   `CLUSTERS_WITH_SETTINGS_MAX`.
+//! * Refused: more than `SCANS_MAX` unfinished scans, or `VERIFICATIONS_MAX` comparisons.
 //! * Executed by this node instead of forwarded: requests while `FORWARDS_PENDING_MAX` others wait for a reply.
 //! * Delayed: health checks over `Settings::checks_at_once_max`.
 //! * Truncated: a warm-start snapshot over `WARM_START_BYTES_MAX`.
 //!
-//! Long work (a closed connection, expired beats, a warm-start snapshot, pushes to many subscribers, idle services) is
-//! split into pieces of a fixed size. `Input::Wake` continues it.
+//! Long work (a closed connection, expired beats, a warm-start snapshot, pushes to many subscribers or watchers, idle
+//! services, scans, rebuilt lists) is split into pieces of a fixed size. `Input::Wake` continues it.
 //!
 //! # What is left out
 //!
 //! Selectors are stored but select nothing. The number of ephemeral instances and services per node is not limited. The
-//! switch to the state of a Raft snapshot (`Input::Restored`) is not split into pieces.
+//! switch to the state of a Raft snapshot (`Input::Restored`) is not split into pieces. Neither is the comparison of a
+//! service that two nodes list differently, because its instances travel in one message.
 #![forbid(unsafe_code)]
 
 mod clients;
@@ -148,6 +153,7 @@ mod registry;
 mod replicated;
 mod reply;
 mod request;
+mod scan;
 mod service_ref;
 mod settings;
 mod subscribers;

@@ -2,10 +2,12 @@
 
 use crate::{
     ClientId, ClientName, InstanceAddress, Naming, Reply, ServiceKey,
-    ephemeral::key::RegistrationKey, limits::CLIENTS_OF_SERVICE_MAX,
+    ephemeral::KeyedEntry,
+    limits::CLIENTS_OF_SERVICE_MAX,
+    scan::{Cursor, Scan},
 };
 use base::NodeId;
-use std::{collections::BTreeMap, time::Duration};
+use std::{mem::take, time::Duration};
 
 /// Client that provides an instance.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,31 +27,29 @@ pub struct Provider {
 impl Naming {
     /// Returns the client of each listed ephemeral instance. If several clients registered the same instance, returns
     /// the client whose registration is shown.
-    pub(crate) fn providers(&self, service: &ServiceKey) -> Reply {
-        let registrations = self.ephemeral.registrations();
-        let first = RegistrationKey::first_of(self.views.shared_key(service));
-        let in_service =
-            registrations.from(&first).take_while(|(key, _)| key.is_of(&first.service));
-        let mut shown = BTreeMap::new();
-        for (key, entry) in in_service.filter(|(_, entry)| entry.listed()) {
-            let newest = shown.entry(&key.address).or_insert((key, entry));
-            if entry.version.incarnation > newest.1.version.incarnation {
-                *newest = (key, entry);
-            }
+    pub(crate) fn providers(&self, service: &ServiceKey) -> impl Scan + use<> {
+        let mut found = self.room_for_instances(service, CLIENTS_OF_SERVICE_MAX);
+        let service = self.views.shared_key(service);
+        let mut cursor = Cursor::at(InstanceAddress::first());
+        move |naming: &Self| {
+            let is_complete = cursor.read(&mut found, CLIENTS_OF_SERVICE_MAX, |next| {
+                let addresses = naming.ephemeral.shown_from(&service, next);
+                addresses.map(|(address, shown)| (address, shown.map(|it| naming.provider(it))))
+            });
+            is_complete.then(|| Reply::Providers(take(&mut found)))
         }
-        let now = self.context.time.activity().instant;
-        let providers = shown.into_values().map(|(key, entry)| Provider {
+    }
+
+    fn provider(&self, (key, entry): KeyedEntry<'_>) -> Provider {
+        let sends_beats = matches!(*key.client, ClientId::Address { .. })
+            && self.ephemeral.registrations().owns(entry);
+        Provider {
             address: InstanceAddress::clone(&key.address),
             client: ClientName::from(&*key.client),
             owner: entry.version.incarnation.node,
             since_ms: entry.version.incarnation.at.unix_ms(),
-            silent: match *key.client {
-                ClientId::Address { .. } if registrations.owns(entry) => {
-                    Some(now.since(entry.last_seen))
-                }
-                ClientId::Address { .. } | ClientId::Connection(_) => None,
-            },
-        });
-        Reply::Providers(providers.take(CLIENTS_OF_SERVICE_MAX).collect())
+            silent: sends_beats
+                .then(|| self.context.time.activity().instant.since(entry.last_seen)),
+        }
     }
 }

@@ -4,7 +4,7 @@
 //! services get new views.
 
 use crate::{
-    Instance, InstanceAddress, InstanceList, Naming, ViewUpdate, content::PersistentContent,
+    Instance, InstanceAddress, Naming, ViewUpdate, content::PersistentContent,
     context::ServiceChanges, service_ref::ServiceRef,
 };
 use std::sync::Arc;
@@ -46,8 +46,9 @@ impl Naming {
         }
         let (former, is_listed) = (service.view.clone(), service.is_listed);
         let (mut instances, mut has_changed) = (former.instances.clone(), false);
-        let all = if changes.is_whole { self.all_addresses(key, &instances) } else { Vec::new() };
-        for address in changes.addresses.iter().chain(&all) {
+        let rebuilt =
+            changes.rebuild_from.as_ref().map(|first| self.rebuild_piece(key, &instances, first));
+        for address in changes.addresses.iter().chain(rebuilt.iter().flatten()) {
             let mut shown = self.instance_at(key, address);
             // An instance without another owner was just built, as by an override.
             if let Some(built) = shown.as_mut().and_then(Arc::get_mut) {
@@ -62,18 +63,6 @@ impl Naming {
         }
         let clock = self.ephemeral.clock();
         self.views.publish(&mut self.context, clock, key, instances, metadata);
-    }
-
-    /// The addresses that a list has, and those that it should have.
-    fn all_addresses(
-        &self,
-        service: &ServiceRef,
-        list: &InstanceList,
-    ) -> Vec<Arc<InstanceAddress>> {
-        list.iter()
-            .chain(&self.instances(service))
-            .map(|it| InstanceAddress::of(it).into())
-            .collect()
     }
 
     /// Builds the list of a service. Each address appears once, with its persistent instance or the registration whose

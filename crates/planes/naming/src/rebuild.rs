@@ -2,36 +2,80 @@
 //!
 //! Both ways must give the same list. The simulator checks that, and an operator's repair enforces it.
 
-use crate::{Naming, ServiceKey, ServiceView, ViewUpdate, service_ref::ServiceRef};
-use std::{collections::BTreeSet, sync::Arc};
+use crate::{
+    InstanceAddress, InstanceList, Naming, ServiceKey, ServiceView, ViewUpdate,
+    limits::REBUILT_PER_WAKE, service_ref::ServiceRef,
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
-/// Number of instances and services at which one `Wake` stops to rebuild lists.
-const REBUILT_PER_WAKE: usize = 1_000;
-
-/// Progress of building all lists anew.
+/// Progress of building lists anew, after a change of a checker or for a repair.
 #[derive(Debug, Default)]
 pub(crate) struct Rebuild {
-    /// Last service that was rebuilt.
-    after: Option<ServiceKey>,
+    /// Lists that are partly built, each with its next address. It has at most one entry for each service.
+    unfinished: BTreeMap<ServiceRef, Arc<InstanceAddress>>,
+    /// Whether a repair builds all lists, one after the other.
+    is_repairing: bool,
+    /// Last service that the repair has begun.
+    after: Option<ServiceRef>,
+}
+
+impl Rebuild {
+    pub(crate) fn is_running(&self) -> bool {
+        self.is_repairing || !self.unfinished.is_empty()
+    }
+
+    pub(crate) fn is_unfinished(&self, service: &ServiceKey) -> bool {
+        self.unfinished.contains_key(service)
+    }
 }
 
 impl Naming {
+    /// Starts to build all lists anew.
     pub(crate) fn begin_rebuild(&mut self) {
-        self.rebuild = Some(Rebuild::default());
+        (self.rebuild.is_repairing, self.rebuild.after) = (true, None);
     }
 
-    /// Marks the next services, so that `publish_changed` builds their whole lists.
+    /// Marks one service, so that `publish_changed` builds the next piece of its list.
     pub(crate) fn continue_rebuild(&mut self) {
-        let Some(Rebuild { after }) = self.rebuild.take() else { return };
-        let mut rebuilt = 0;
-        for (key, service) in self.views.after(after.as_ref()) {
-            self.context.changes_of(key.clone()).is_whole = true;
-            rebuilt += 1 + service.view.instances.len();
-            if rebuilt >= REBUILT_PER_WAKE {
-                self.rebuild = Some(Rebuild { after: Some(ServiceKey::clone(key)) });
-                return;
-            }
+        let next = self.rebuild.unfinished.pop_first().or_else(|| self.next_to_repair());
+        if let Some((service, first)) = next {
+            self.context.changes_of(service).rebuild_from.get_or_insert(first);
         }
+    }
+
+    fn next_to_repair(&mut self) -> Option<(ServiceRef, Arc<InstanceAddress>)> {
+        let rebuild = &mut self.rebuild;
+        if !rebuild.is_repairing {
+            return None;
+        }
+        let next = self.views.after(rebuild.after.as_deref()).next().map(|(key, _)| key.clone());
+        (rebuild.is_repairing, rebuild.after) = (next.is_some(), next.clone());
+        Some((next?, InstanceAddress::first()))
+    }
+
+    /// Returns the next addresses from `first` on that a list has or should have, and notes where to continue.
+    pub(crate) fn rebuild_piece(
+        &mut self,
+        service: &ServiceRef,
+        list: &InstanceList,
+        first: &Arc<InstanceAddress>,
+    ) -> Vec<Arc<InstanceAddress>> {
+        let count = REBUILT_PER_WAKE + 1;
+        let listed = list.iter_from(InstanceAddress::clone(first)).take(count);
+        let persistent = self.replicated.state().addresses_from(service, first).take(count);
+        let registered = self.ephemeral.shown_from(service, first.clone()).take(count);
+        let owned = listed.map(|it| InstanceAddress::of(it)).chain(persistent.cloned());
+        let all: BTreeSet<_> = owned.map(Arc::new).chain(registered.map(|(at, _)| at)).collect();
+        let mut addresses = all.into_iter();
+        let piece = addresses.by_ref().take(REBUILT_PER_WAKE).collect();
+        match addresses.next() {
+            Some(next) => self.rebuild.unfinished.insert(service.clone(), next),
+            None => self.rebuild.unfinished.remove(service),
+        };
+        piece
     }
 
     /// Builds the switches and the views of all services with instances or properties, without using any earlier view. All

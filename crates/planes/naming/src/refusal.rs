@@ -54,10 +54,10 @@ pub enum Refusal {
     /// The request edits instances of a service that does not exist.
     #[error("there is no service {0}")]
     NoSuchService(ServiceKey),
-    /// Too many comparisons of nodes are running.
-    #[error("{limit} comparisons are under way already")]
+    /// Too many comparisons of nodes, or queries of large services, are running.
+    #[error("{limit} queries of this kind are under way already")]
     Busy {
-        /// Maximum number of running comparisons.
+        /// Maximum number of running queries.
         limit: usize,
     },
     /// There is no link to the node.

@@ -9,6 +9,7 @@ use crate::{
     peers::Peers,
     rebuild::Rebuild,
     replicated::Replicated,
+    scan::Scans,
     view::Views,
     warm_start::{WarmStart, warm_start_high_water},
 };
@@ -32,8 +33,10 @@ pub struct Naming {
     pub(crate) peers: Peers,
     /// The service lists on disk.
     pub(crate) warm_start: WarmStart,
-    /// Progress of building all lists anew; `None` unless a repair runs.
-    pub(crate) rebuild: Option<Rebuild>,
+    /// Progress of building lists anew.
+    pub(crate) rebuild: Rebuild,
+    /// Unfinished queries of operators.
+    pub(crate) scans: Scans,
 }
 
 impl Naming {
@@ -49,7 +52,8 @@ impl Naming {
             views: Views::default(),
             peers: Peers::new(now.instant),
             warm_start: WarmStart::default(),
-            rebuild: None,
+            rebuild: Rebuild::default(),
+            scans: Scans::default(),
         }
     }
 
@@ -107,7 +111,7 @@ impl Naming {
             push,
             self.peers.deadline(),
             self.warm_start.deadline(context),
-            self.rebuild.is_some().then(|| context.time.instant()),
+            (self.rebuild.is_running() || !self.scans.is_empty()).then(|| context.time.instant()),
         ];
         deadlines.into_iter().flatten().min()
     }
@@ -120,6 +124,12 @@ impl Naming {
         } else {
             None
         };
+        if let Command::SetHealth { service, address, .. } = &command
+            && self.rebuild.is_unfinished(service)
+        {
+            // The list may still show the result of a check, even if the command changes no state.
+            self.context.changes_of(service.clone().into()).addresses.push(address.clone().into());
+        }
         let applied = self.replicated.apply(&mut self.context, index, command);
         if let Some(service) = removed
             && applied.outcome == Outcome::Done
@@ -214,6 +224,7 @@ impl Naming {
     }
 
     fn close(&mut self, id: ConnectionId) {
+        self.scans.close(id);
         self.views.close(&mut self.context, id);
         let persistent = PersistentContent::new(self.replicated.state(), &self.health_checks);
         self.ephemeral.close(&mut self.context, persistent, id);
@@ -243,6 +254,8 @@ impl Naming {
         self.health_checks.start_due(&mut self.context, self.replicated.state());
         self.continue_rebuild();
         self.publish_changed();
+        self.continue_scan();
+        self.views.continue_notifying(&mut self.context);
         self.views.retire_idle(&mut self.context);
         self.replicated.delete_unused_overrides(&mut self.context);
         if !self.is_restoring() {

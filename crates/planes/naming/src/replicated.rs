@@ -49,13 +49,9 @@ impl Replicated {
         if let Some((key, address)) = change.touches() {
             let changes = context.changes_of(key.clone().into());
             changes.addresses.extend(address.map(Arc::new));
-            if let StateChange::PutCluster(_, name, _) | StateChange::DropCluster(_, name) = &change
-            {
+            if matches!(change, StateChange::PutCluster(..) | StateChange::DropCluster(..)) {
                 // The checker of a cluster name decides whether health check results are shown.
-                let instances = self.state.get(key).map(|service| service.instances.keys());
-                let addresses = instances.into_iter().flatten();
-                let in_cluster = addresses.filter(|address| address.cluster_name == *name);
-                changes.addresses.extend(in_cluster.cloned().map(Arc::new));
+                changes.rebuild_from = Some(InstanceAddress::first());
             }
         }
         self.state.change(shared(context, change));

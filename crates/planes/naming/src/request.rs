@@ -127,6 +127,7 @@ pub enum Request {
         edit: Edit,
     },
     /// Sets how the instances of a cluster name are checked. From then on the service stays listed until it is removed.
+    /// The list of a large service follows in several steps. `Clusters` waits for them.
     UpdateCluster {
         /// The service. It does not have to exist.
         service: ServiceKey,
@@ -146,7 +147,7 @@ pub enum Request {
     },
     /// Sets a switch.
     Switch(Switch),
-    /// Returns the settings of a service's cluster names.
+    /// Returns the settings of a service's cluster names. The reply follows the views that show their effect.
     Clusters {
         /// Service of the cluster names.
         service: ServiceKey,
@@ -226,7 +227,7 @@ pub enum Request {
     },
     /// Returns the counters of this node.
     Count,
-    /// Returns the subscribers of a service on this node. Subscribers with equal descriptions are listed once.
+    /// Returns the subscribers of a service on this node, one entry per connection.
     Subscribers {
         /// Service of the subscribers.
         service: ServiceKey,

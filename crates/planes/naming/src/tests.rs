@@ -9,5 +9,6 @@ mod limits;
 mod model;
 mod net;
 mod replicated_state;
+mod scans;
 mod scripts;
 mod two_nodes;

@@ -9,15 +9,13 @@ mod subscription;
 mod watch;
 
 pub(crate) use service::Service;
+pub(crate) use subscription::Subscription;
 
 pub use watch::Pattern;
 
 use crate::{
     InstanceList, ServiceDigest, ServiceKey, ServiceKind, ServiceMetadata, ServiceView, ViewUpdate,
-    context::Context,
-    digest::{DIGESTED_INSTANCES_PER_PAGE, checksum},
-    limits::DIGESTS_PER_PAGE,
-    model::share,
+    context::Context, digest::DIGESTED_INSTANCES_PER_PAGE, limits::DIGESTS_PER_PAGE, model::share,
     service_ref::ServiceRef,
 };
 use base::{ConnectionId, HybridClock, HybridTime, Instant, Now};
@@ -87,10 +85,11 @@ impl Views {
         self.services.get(key).is_some_and(|service| service.is_listed)
     }
 
-    /// Time of the next work: now if subscriptions of closed connections remain to be removed, otherwise the time at
-    /// which the next idle service is removed from the lists.
+    /// Time of the next work: now if subscriptions of closed connections remain to be removed or watchers to be
+    /// notified, otherwise the time at which the next idle service is removed from the lists.
     pub(crate) fn deadline(&self, context: &Context) -> Option<Instant> {
-        let unfinished = self.has_closed().then(|| context.time.instant());
+        let unfinished =
+            (self.has_closed() || self.watchers.is_announcing()).then(|| context.time.instant());
         let idle = self.idle.first().map(|(at, _)| *at);
         unfinished.into_iter().chain(idle).min()
     }
@@ -192,7 +191,7 @@ impl Views {
             services.push(ServiceDigest {
                 service: ServiceKey::clone(key),
                 instances: instances.len(),
-                sum: instances.iter().fold(0, |sum, one| sum.wrapping_add(checksum(one))),
+                sum: instances.checksum(),
             });
         }
         (services, false)

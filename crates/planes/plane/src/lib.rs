@@ -9,7 +9,9 @@ mod quota;
 mod watchers;
 
 pub use quota::Usage;
-pub use watchers::{PATTERNS_MAX, PATTERNS_PER_CONNECTION_MAX, Watchers};
+pub use watchers::{
+    NamePattern, Notices, PATTERNS_MAX, PATTERNS_PER_CONNECTION_MAX, WATCHES_PER_STEP, Watchers,
+};
 
 use base::{ConnectionId, RequestId, Row};
 use journal::{Kind, Subject};

@@ -4,13 +4,13 @@
 //! The health checker applies to persistent instances. Each instance is checked by one node (see the `naming` crate). The
 //! health status can be set through the API only if the checker is `NONE` (see module `health`).
 
-use super::fields::{apply, write_guard};
+use super::fields::{success_response, write_guard};
 use crate::{
-    operation::{Operation, check},
+    operation::{Next, Operation, Step, check, respond},
     wire::{error::ApiError, form::Form, json},
 };
 use edge::ask;
-use naming::{Checker, ClusterSettings};
+use naming::{Checker, ClusterSettings, ServiceKey};
 use serde::{Deserialize, Serialize};
 
 pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
@@ -25,8 +25,17 @@ pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
     let metadata = form.metadata()?.unwrap_or_default();
     let settings = ClusterSettings { checker, check_port, checks_instance_port, metadata };
     Ok(Operation::new(write_guard(&service), move |_| {
-        apply(ask::naming::UpdateCluster { service, cluster_name, settings }, "")
+        let change =
+            ask::naming::UpdateCluster { service: service.clone(), cluster_name, settings };
+        Step::ask(change, |_, ()| confirm_when_listed(service))
     }))
+}
+
+/// Responds when the list of the service shows the change. A refusal to wait is ignored, because the change is stored.
+fn confirm_when_listed(service: ServiceKey) -> Next {
+    Step::try_ask(ask::naming::Clusters { service }, |context, _| {
+        respond(success_response(context.transport, ""))
+    })
 }
 
 fn checker(text: &str) -> Result<Checker, ApiError> {

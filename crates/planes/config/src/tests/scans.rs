@@ -3,7 +3,7 @@
 use super::scripts::{key, publish};
 use crate::{
     Audience, Author, Config, Effect, Input, Output, Pattern, Refusal, Reply, Request, Settings,
-    announcements::ANNOUNCEMENTS_MAX, fan_out::LISTENERS_PER_STEP, md5_hex, scans::SCANS_MAX,
+    md5_hex, scans::SCANS_MAX,
 };
 use base::{ConnectionId, HybridTime, LogIndex, NodeId, Now, RequestId};
 use std::{collections::BTreeMap, ops::Range};
@@ -135,19 +135,9 @@ fn watchers_end_with_the_latest_state() {
     step(config, Input::Closed(connection(32)));
     watch(config, 301, "k*");
     steps.extend(finish(config));
-    assert!(steps.iter().all(|outputs| announced(outputs).len() <= LISTENERS_PER_STEP));
+    assert!(steps.iter().all(|outputs| announced(outputs).len() <= plane::WATCHES_PER_STEP));
     let all = announced(&steps.concat());
     assert!(!all.contains(&(301, true)), "this watch began after the removal");
     let expected = (2..=300).step_by(2).chain([301]).map(|client| (client, client == 32));
     assert_eq!(BTreeMap::from_iter(all), expected.collect());
-}
-
-#[test]
-fn full_queue_of_announcements_loses_none() {
-    let config = &mut Config::new(Settings::default());
-    (1..=20).for_each(|client| watch(config, client, "first"));
-    config.announce(&key("first"));
-    (0..ANNOUNCEMENTS_MAX).for_each(|_| config.announce(&key("later")));
-    assert_eq!(config.announcements.len(), ANNOUNCEMENTS_MAX);
-    assert_eq!(announced(&step(config, Input::Applied)).len(), 20);
 }

@@ -93,6 +93,16 @@ impl ReplicatedState {
         self.get(service).map_or_else(BTreeMap::new, |service| service.clusters.clone())
     }
 
+    /// Addresses of the persistent instances of a service, from `first` on.
+    pub(crate) fn addresses_from<'a>(
+        &'a self,
+        service: &ServiceKey,
+        first: &InstanceAddress,
+    ) -> impl Iterator<Item = &'a InstanceAddress> + use<'a> {
+        let instances = self.get(service).map(|service| service.instances.range(first..));
+        instances.into_iter().flatten().map(|(address, _)| address)
+    }
+
     pub(crate) fn clients_count(&self) -> usize {
         self.clients.len()
     }

@@ -11,6 +11,7 @@ use base::{ConnectionId, HybridClock};
 use journal::Kind;
 use std::{
     collections::{BTreeSet, VecDeque},
+    ops::Bound,
     sync::Arc,
 };
 
@@ -177,14 +178,14 @@ impl Views {
         self.subscriptions_count
     }
 
-    /// Subscribers of a service, by connection.
-    pub(crate) fn subscribers(
+    /// Subscriptions to a service, from a connection on.
+    pub(crate) fn subscriptions_from(
         &self,
         key: &ServiceKey,
-    ) -> impl Iterator<Item = (ConnectionId, &Arc<Subscriber>)> {
+        first: Bound<ConnectionId>,
+    ) -> impl Iterator<Item = (&ConnectionId, &Subscription)> {
         let service = self.services.get(key).into_iter();
-        let subscribers = service.flat_map(|service| &service.subscribers);
-        subscribers.map(|(id, subscription)| (*id, &subscription.subscriber))
+        service.flat_map(move |service| service.subscribers.range((first, Bound::Unbounded)))
     }
 
     /// Services that a connection subscribes to, each with the description that the client sent.

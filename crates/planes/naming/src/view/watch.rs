@@ -6,6 +6,7 @@
 use super::Views;
 use crate::{Effect, Refusal, ServiceKey, context::Context};
 use base::{ConnectionId, matches_pattern};
+use plane::{NamePattern, Notices};
 use std::sync::Arc;
 
 /// Selects services by name. In the group and the name, `*` matches any characters.
@@ -29,6 +30,14 @@ impl Pattern {
     }
 }
 
+impl NamePattern for Pattern {
+    type Name = ServiceKey;
+
+    fn selects(&self, service: &ServiceKey) -> bool {
+        self.matches(service)
+    }
+}
+
 impl Views {
     pub(crate) fn watch(&mut self, from: ConnectionId, pattern: Pattern) -> Result<(), Refusal> {
         if !self.connections.contains_key(&from) {
@@ -44,9 +53,18 @@ impl Views {
 
     /// Notifies the watchers of a service. Must be called after the service was added to the lists or removed from
     /// them.
-    pub(super) fn notify_watchers(&self, context: &mut Context, service: &ServiceKey) {
-        for to in self.watchers.matching(|pattern| pattern.matches(service)) {
-            context.effect(Effect::Watched { to, service: service.clone() });
-        }
+    pub(super) fn notify_watchers(&mut self, context: &mut Context, service: &ServiceKey) {
+        notify(context, self.watchers.announce(service));
+    }
+
+    /// Notifies the next watchers of one service.
+    pub(crate) fn continue_notifying(&mut self, context: &mut Context) {
+        notify(context, self.watchers.continue_announcing());
+    }
+}
+
+fn notify(context: &mut Context, notices: Notices<ServiceKey>) {
+    for (to, service) in notices {
+        context.effect(Effect::Watched { to, service });
     }
 }

@@ -1,0 +1,229 @@
+//! Queries, rebuilds and notifications that take several steps.
+
+use super::{
+    net::{Net, id, service},
+    scripts::instance,
+};
+use crate::*;
+use base::{ConnectionId, Duration, HybridTime, RequestId};
+use std::sync::Arc;
+
+/// Number of instances or subscribers of a large service.
+const LARGE: u16 = 200;
+
+fn connection(number: u16) -> ConnectionId {
+    ConnectionId { node: id(0), boot: HybridTime(2), counter: number.into() }
+}
+
+fn at(port: u16) -> Instance {
+    instance(&[&format!("10.0.0.1:{port}")])
+}
+
+fn send_on(net: &mut Net, number: u16, request: Request) {
+    let from = connection(number);
+    net.step(0, Input::Opened(from));
+    net.step(0, Input::Request { from, id: RequestId(0), request });
+    net.forget_replies();
+}
+
+/// A client registers the instance with its number as port, and subscribes to the service.
+fn join(net: &mut Net, number: u16) {
+    let client = ClientId::Connection(connection(number));
+    send_on(net, number, Request::Register { client, service: service(), instance: at(number) });
+    let subscriber = Subscriber { address: number.to_string().into(), ..Subscriber::default() };
+    let clusters = Arc::new([]);
+    send_on(net, number, Request::Subscribe { service: service(), clusters, subscriber });
+}
+
+fn large_service() -> Net {
+    let mut net = Net::new(1, &Settings::default());
+    (1..=LARGE).for_each(|number| join(&mut net, number));
+    net
+}
+
+/// A large service of persistent instances, whose checks have all failed.
+fn large_unhealthy_service() -> Net {
+    let settings = Settings { checks_at_once_max: CHECKS_AT_ONCE_MAX, ..Settings::default() };
+    let mut net = Net::new(1, &settings);
+    net.unhealthy = Some(vec!["10.0.0.1"]);
+    (1..=LARGE).for_each(|port| put(&mut net, port));
+    net.wait(Duration::from_secs(30));
+    assert_eq!(healthy_count(&net), 0);
+    net
+}
+
+fn put(net: &mut Net, port: u16) {
+    let instance = Instance { ephemeral: false, ..at(port) };
+    net.apply(&Command::Register { service: service(), instance });
+}
+
+fn check_as(net: &mut Net, checker: Checker) {
+    let settings = ClusterSettings { checker, ..ClusterSettings::default() };
+    let cluster_name = "DEFAULT".into();
+    net.apply(&Command::UpdateCluster { service: service(), cluster_name, settings });
+}
+
+fn listed(net: &Net) -> &InstanceList {
+    &net.views[0][&service()].instances
+}
+
+fn healthy_count(net: &Net) -> usize {
+    listed(net).iter().filter(|instance| instance.healthy).count()
+}
+
+fn assert_list_is_right(net: &Net) {
+    assert!(listed(net).iter().eq(&net.nodes[0].instances(&service().into())));
+}
+
+/// Wakes the node until it replies. Also returns the number of these steps.
+fn finish(net: &mut Net, request: u64) -> (Reply, usize) {
+    for steps in 0..usize::from(LARGE) {
+        if let Some(reply) = net.reply(request) {
+            return (reply, steps);
+        }
+        assert!(net.nodes[0].deadline().is_some_and(|due| due <= net.now.instant));
+        net.step(0, Input::Wake);
+    }
+    panic!("no reply");
+}
+
+fn queries() -> [Request; 5] {
+    [
+        Request::Providers { service: service() },
+        Request::PublishersOf { service: service() },
+        Request::Subscribers { service: service() },
+        Request::SubscribingClients { service: service() },
+        Request::Digest { service: service() },
+    ]
+}
+
+/// Numbers of the clients in a reply.
+fn numbers(reply: Reply) -> Vec<u16> {
+    let number = |subscriber: &Subscriber| subscriber.address.parse().expect("a number");
+    match reply {
+        Reply::Providers(all) => all.iter().map(|one| one.address.port).collect(),
+        Reply::Publishers(all) => all.iter().map(|(_, address)| address.port).collect(),
+        Reply::Digest(all) => all.iter().map(|one| one.address.port).collect(),
+        Reply::Subscribers(all) => all.iter().map(number).collect(),
+        Reply::SubscribingClients(all) => {
+            assert_eq!(all.count, all.clients.len());
+            all.clients.iter().map(|one| number(&one.subscriber)).collect()
+        }
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn query_of_large_service_is_complete_after_many_steps() {
+    let mut net = large_service();
+    for query in queries() {
+        let request = net.send(0, query);
+        let (reply, steps) = finish(&mut net, request);
+        assert_eq!(numbers(reply), Vec::from_iter(1..=LARGE));
+        assert_eq!(steps, usize::from(LARGE) / SCANNED_PER_WAKE);
+    }
+}
+
+/// Clients leave before the cursor, at it and after it, and one joins after it.
+#[test]
+fn query_during_changes_lists_each_remaining_client_once() {
+    let next = SCANNED_PER_WAKE as u16 + 1;
+    for query in queries() {
+        let mut net = large_service();
+        let request = net.send(0, query);
+        for number in [1, next, 100] {
+            net.step(0, Input::Closed(connection(number)));
+        }
+        join(&mut net, LARGE + 1);
+        let expected = (1..=LARGE + 1).filter(|number| ![next, 100].contains(number));
+        assert_eq!(numbers(finish(&mut net, request).0), Vec::from_iter(expected));
+    }
+}
+
+#[test]
+fn publishers_include_all_persistent_instances() {
+    let mut net = large_service();
+    (LARGE + 1..=2 * LARGE).for_each(|port| put(&mut net, port));
+    let request = net.send(0, Request::PublishersOf { service: service() });
+    assert_eq!(numbers(finish(&mut net, request).0), Vec::from_iter(1..=2 * LARGE));
+}
+
+#[test]
+fn scans_over_limit_are_refused_until_connection_closes() {
+    let mut net = large_service();
+    let query = || Request::Providers { service: service() };
+    (0..SCANS_MAX).for_each(|_| send_on(&mut net, 1, query()));
+    assert_eq!(net.request(0, query()), Reply::Refused(Refusal::Busy { limit: SCANS_MAX }));
+    let small = Request::Providers { service: super::scripts::service("other") };
+    assert_eq!(net.request(0, small), Reply::Providers(Vec::new()));
+    net.step(0, Input::Closed(connection(1)));
+    assert!(net.nodes[0].scans.is_empty());
+}
+
+#[test]
+fn new_checker_is_shown_in_pieces_before_clusters_reply() {
+    let mut net = large_unhealthy_service();
+    check_as(&mut net, Checker::None);
+    assert_eq!(healthy_count(&net), REBUILT_PER_WAKE);
+    let request = net.send(0, Request::Clusters { service: service() });
+    let (_, steps) = finish(&mut net, request);
+    assert_eq!(steps + 1, usize::from(LARGE) / REBUILT_PER_WAKE);
+    assert_eq!(healthy_count(&net), usize::from(LARGE));
+    assert_list_is_right(&net);
+}
+
+#[test]
+fn writes_during_rebuild_are_shown_at_once() {
+    let mut net = large_unhealthy_service();
+    check_as(&mut net, Checker::None);
+    // The instance was registered as healthy, so this command changes no state.
+    let address = InstanceAddress::of(&at(LARGE));
+    net.apply(&Command::SetHealth { service: service(), address: address.clone(), healthy: true });
+    assert!(listed(&net).get(&address).is_some_and(|instance| instance.healthy));
+    put(&mut net, LARGE + 1);
+    assert_eq!(listed(&net).len(), usize::from(LARGE) + 1);
+    // A second change begins again at the first address.
+    net.step(0, Input::Wake);
+    check_as(&mut net, Checker::Tcp);
+    net.wait(Duration::from_millis(1));
+    assert_list_is_right(&net);
+}
+
+/// The damaged list lacks every second instance, and has one that nobody registered.
+#[test]
+fn repair_restores_large_list_in_pieces() {
+    let mut net = large_service();
+    let ports = (1..=LARGE).step_by(2).chain([LARGE + 1]);
+    let damaged = ports.map(|port| Arc::new(at(port))).collect();
+    let Naming { views, context, ephemeral, .. } = &mut net.nodes[0];
+    views.publish(context, ephemeral.clock(), &service().into(), damaged, None);
+    net.nodes[0].begin_rebuild();
+    net.step(0, Input::Wake);
+    assert_eq!(listed(&net).len(), (usize::from(LARGE) + REBUILT_PER_WAKE) / 2 + 1);
+    net.wait(Duration::from_millis(1));
+    assert_list_is_right(&net);
+    assert!(!net.nodes[0].rebuild.is_running());
+}
+
+#[test]
+fn many_watchers_are_notified_in_pieces() {
+    let mut net = Net::new(1, &Settings::default());
+    for number in 1..=LARGE {
+        let pattern = Pattern { namespace: "public".into(), group: "*".into(), name: "s*".into() };
+        send_on(&mut net, number, Request::Watch { pattern });
+    }
+    let (naming, now, mut notified) = (&mut net.nodes[0], net.now, Vec::new());
+    let metadata = ServiceMetadata::default();
+    naming.apply(base::LogIndex(1), Command::CreateService { service: service(), metadata });
+    while naming.deadline() == Some(now.instant) {
+        let before = notified.len();
+        while let Some(output) = naming.poll() {
+            if let Output::Effect(Effect::Watched { to, .. }) = output {
+                notified.push(to);
+            }
+        }
+        assert!(notified.len() - before <= plane::WATCHES_PER_STEP);
+        naming.step(now, Input::Wake);
+    }
+    assert_eq!(notified, Vec::from_iter((1..=LARGE).map(connection)));
+}

@@ -1,5 +1,7 @@
 //! Instructions of whole operations, and of the longest step of a node.
 
+mod registry;
+
 use super::{
     config, listen,
     naming::{self, Framework},
@@ -63,6 +65,14 @@ pub(crate) async fn of_steps(source: &ServerSource) -> Result<Vec<Row>, Problem>
         compare("instances", [10, 20_000], async |size| service(counter, size as u16, 0).await)
             .await?,
         compare("subscribers", [10, 1_000], async |size| service(counter, 10, size).await).await?,
+        compare("queried instances", [10, 20_000], async |size| {
+            registry::queries(counter, size).await
+        })
+        .await?,
+        compare("checked instances", [10, 20_000], async |size| {
+            registry::checker(counter, size).await
+        })
+        .await?,
         compare("listeners", [10, 1_000], async |size| listeners(counter, size).await).await?,
         compare("bytes of a config", [1_000, config::LARGEST_BYTES], async |size| {
             content(counter, &[counter.source.server().await?], size).await

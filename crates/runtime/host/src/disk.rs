@@ -15,6 +15,8 @@ use storage::{Disk, Error, Location};
 
 /// Maximum number of rows per piece while the state tables are restored.
 const RESTORE_ROWS_MAX: usize = 512;
+/// Size of the values at which such a piece ends. The history can have hundreds of rows of 10 MiB.
+const RESTORE_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Maximum size of the rows that were applied since the last checkpoint and are not durable yet. Above it, a checkpoint is
 /// made.
 const UNSETTLED_BYTES_MAX: usize = 8 * 1024 * 1024;
@@ -238,11 +240,10 @@ impl DiskWorker {
                     return Err(error);
                 }
                 let range = storage::Range {
-                    table,
                     from: Bound::Included(until),
                     until: Bound::Included(from),
-                    limit,
                     reverse: true,
+                    ..storage::Range::all(table, limit)
                 };
                 let rows = self.disk.range(&range).map_err(|error| error.to_string());
                 let rows = rows.and_then(|rows| config::decode_history(&rows));
@@ -335,22 +336,24 @@ impl DiskWorker {
             self.repeat(DiskJob::Restore { table, after });
             return Err(error);
         }
-        let mut rows: Vec<Row> = Vec::new();
+        let (mut rows, mut bytes) = (Vec::<Row>::new(), 0);
         let mut next = Some((table, after));
         // One piece can contain rows of several tables, because most tables are small. This saves round trips to the disk
         // thread when the node starts.
         while let Some((table, after)) = next.take() {
             let mut range = storage::Range::all(table, RESTORE_ROWS_MAX - rows.len());
+            range.bytes = RESTORE_BYTES_MAX - bytes;
             if let Some(key) = after {
                 range.from = Bound::Excluded(key);
             }
             let found = self.disk.range(&range)?;
+            bytes += found.iter().map(|(_, value)| value.len()).sum::<usize>();
             rows.extend(found.into_iter().map(|(key, value)| Row {
                 table,
                 key,
                 value: Some(value),
             }));
-            if rows.len() == RESTORE_ROWS_MAX {
+            if rows.len() == RESTORE_ROWS_MAX || bytes >= RESTORE_BYTES_MAX {
                 next = Some((table, rows.last().map(|row| row.key.clone())));
                 break;
             }

@@ -41,6 +41,8 @@ pub struct Range {
     pub until: Bound<Vec<u8>>,
     /// Maximum number of rows.
     pub limit: usize,
+    /// Size of the values after which no further row is read.
+    pub bytes: usize,
     /// Whether to start at the greatest key.
     pub reverse: bool,
 }
@@ -49,7 +51,8 @@ impl Range {
     /// Selects a whole table, up to `limit` rows.
     #[must_use]
     pub fn all(table: u8, limit: usize) -> Self {
-        Self { table, from: Bound::Unbounded, until: Bound::Unbounded, limit, reverse: false }
+        let (from, until) = (Bound::Unbounded, Bound::Unbounded);
+        Self { table, from, until, limit, bytes: usize::MAX, reverse: false }
     }
 }
 
@@ -160,12 +163,13 @@ impl Tables {
         let mut found = rows
             .range::<&[u8]>((from.as_ref().map(Vec::as_slice), until.as_ref().map(Vec::as_slice)))
             .map_err(|error| self.file.convert_error(error))?;
-        let mut answer = Vec::new();
-        while answer.len() < range.limit {
+        let (mut answer, mut bytes) = (Vec::new(), 0);
+        while answer.len() < range.limit && bytes < range.bytes {
             let next = if range.reverse { found.next_back() } else { found.next() };
             let Some(row) = next else { break };
             let (key, sealed) = row.map_err(|error| self.file.convert_error(error))?;
             let value = unseal(FILE, key.value(), sealed.value())?;
+            bytes += value.len();
             answer.push((key.value()[1..].to_vec(), value));
         }
         Ok(answer)

@@ -115,3 +115,20 @@ fn small_tables_share_a_piece_when_restored() {
     }
     assert_eq!((found, pieces), (expected, 3));
 }
+
+#[test]
+fn large_rows_are_restored_in_several_pieces() {
+    let place = Location::Memory(storage::MemoryDisk::default());
+    let OpenedDisk { mut worker, .. } = DiskWorker::open(place).expect("empty");
+    let large = |key| Row { value: Some(vec![key; RESTORE_BYTES_MAX / 2]), ..row(key) }.into();
+    let rows = (1..=3).map(large).collect();
+    worker.run(vec![DiskJob::Tables { applied: LogIndex(1), rows }.into()]);
+    let (mut pieces, mut next) = (Vec::new(), Some((RESTORED_TABLES.start, None)));
+    while let Some((table, after)) = next {
+        let done = worker.run(vec![DiskJob::Restore { table, after }.into()]).pop();
+        let Some(DiskDone::Piece { rows, next: rest }) = done else { panic!("not a piece") };
+        pieces.push(Vec::from_iter(rows.iter().map(|row| row.key[0])));
+        next = rest;
+    }
+    assert_eq!(pieces, [vec![1, 2], vec![3]]);
+}

@@ -65,7 +65,7 @@ pub const WARM_START_BYTES_MAX: usize = 64 << 20;
 /// Maximum number of services in one page of checksums.
 pub const DIGESTS_PER_PAGE: usize = 1_000;
 /// Maximum number of clients, or of services, in one page. One step reads a page.
-pub const CLIENTS_PER_PAGE: usize = 32;
+pub const CLIENTS_PER_PAGE: usize = 16;
 /// Maximum number of publishers or subscribers that are listed for one service.
 pub const CLIENTS_OF_SERVICE_MAX: usize = 10_000;
 /// Maximum number of differing services that one peer reports.
@@ -94,6 +94,6 @@ pub const REBUILT_PER_WAKE: usize = 4;
 /// Maximum number of idle services that one `Wake` removes from the lists.
 pub const RETIRED_PER_WAKE: usize = 1000;
 /// Maximum number of entries of a table that one step reads for a query.
-pub const SCANNED_PER_WAKE: usize = 16;
+pub const SCANNED_PER_WAKE: usize = 8;
 /// Maximum number of registrations that one `Wake` writes to a warm-start snapshot or restores from it.
 pub const WARM_START_REGISTRATIONS_PER_WAKE: usize = 16;

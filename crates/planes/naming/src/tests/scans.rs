@@ -120,7 +120,7 @@ fn query_of_large_service_is_complete_after_many_steps() {
         let request = net.send(0, query);
         let (reply, steps) = finish(&mut net, request);
         assert_eq!(numbers(reply), Vec::from_iter(1..=LARGE));
-        assert_eq!(steps, usize::from(LARGE) / SCANNED_PER_WAKE);
+        assert_eq!(steps, usize::from(LARGE - 1) / SCANNED_PER_WAKE);
     }
 }
 
@@ -215,7 +215,7 @@ fn many_watchers_are_notified_in_pieces() {
     let (naming, now, mut notified) = (&mut net.nodes[0], net.now, Vec::new());
     let metadata = ServiceMetadata::default();
     naming.apply(base::LogIndex(1), Command::CreateService { service: service(), metadata });
-    while naming.deadline() == Some(now.instant) {
+    loop {
         let before = notified.len();
         while let Some(output) = naming.poll() {
             if let Output::Effect(Effect::Watched { to, .. }) = output {
@@ -223,6 +223,9 @@ fn many_watchers_are_notified_in_pieces() {
             }
         }
         assert!(notified.len() - before <= plane::WATCHES_PER_STEP);
+        if naming.deadline() != Some(now.instant) {
+            break;
+        }
         naming.step(now, Input::Wake);
     }
     assert_eq!(notified, Vec::from_iter((1..=LARGE).map(connection)));

@@ -26,15 +26,17 @@ pub(super) async fn queries(counter: &Callgrind, hosts: usize) -> Result<Vec<u64
         subscribers.push(push::subscribe(server.grpc).await?);
     }
     tokio::time::sleep(SETTLE).await;
+    // The merged response of all nodes would exceed its limits of size and time.
+    let pushed =
+        list(&mut Http::open(server.api).await?, "/v1/services/pushed/instances", "items").await?;
+    let node = pushed.first().and_then(|instance| instance["owner"].as_str()).unwrap_or_default();
+    let own = |path| format!("/v1/services/{path}?node={node}");
     let work = async {
         let http = &mut Http::open(server.api).await?;
         let publishers = "/nacos/v2/ns/client/service/publisher/list?serviceName=large";
         verify_len(&list(http, publishers, "data").await?, hosts.min(PUBLISHERS_MAX))?;
-        verify_len(&list(http, "/v1/services/large/instances", "items").await?, hosts)?;
-        verify_len(
-            &list(http, "/v1/services/pushed/subscribers", "items").await?,
-            subscribers.len(),
-        )?;
+        verify_len(&list(http, &own("large/instances"), "items").await?, hosts)?;
+        verify_len(&list(http, &own("pushed/subscribers"), "items").await?, subscribers.len())?;
         list(http, "/nacos/v1/ns/service/subscribers?serviceName=pushed", "subscribers").await?;
         list(http, "/nacos/v2/ns/client/list", "data").await?;
         verify_len(&list(http, "/v1/cluster/verify", "differences").await?, 0)
@@ -82,7 +84,7 @@ async fn wait_until_unhealthy(http: &mut Http) -> Result<(), WrongReply> {
 }
 
 async fn healthy(http: &mut Http) -> Result<Vec<Value>, WrongReply> {
-    let mut instances = list(http, "/v1/services/checked/instances", "items").await?;
+    let mut instances = list(http, "/v1/services/checked", "instances").await?;
     instances.retain(|instance| instance["healthy"] == true);
     Ok(instances)
 }

@@ -21,6 +21,7 @@ const OPERATIONS: u64 = 500;
 /// Time within which a change reaches the warm-start snapshot.
 const SETTLE: Duration = Duration::from_secs(7);
 const PUSH_TIMEOUT: Duration = Duration::from_secs(120);
+const PUBLISH_TRIES_MAX: u32 = 3;
 /// The largest config in a cluster. Valgrind is so slow that a larger one would run into the timeouts between the nodes.
 const REPLICATED_BYTES_MAX: usize = 500_000;
 /// The longest step at the largest size, relative to that at the smallest.
@@ -93,6 +94,7 @@ async fn compare(
 ) -> Result<[Row; 2], Problem> {
     let longest = async |size| {
         let longest = steps(size).await?.into_iter().max().unwrap_or(0);
+        eprintln!("  {size} {what}: {longest}");
         Ok::<_, Problem>(Row::of(
             &format!("longest step with {size} {what}"),
             longest as f64,
@@ -145,9 +147,12 @@ async fn content(counter: &Callgrind, nodes: &[Server], bytes: usize) -> Result<
     let work = async {
         for (node, number) in nodes.iter().cycle().zip([1, 2, 2]) {
             let content = config::plain(number, bytes);
-            let mut publisher = Http::open(node.api).await?;
-            // Under Valgrind, the write can take longer than the node waits for its outcome.
-            if config::publish_http(&mut publisher, "large", &content).await.is_err() {
+            // Under Valgrind, a write can take longer than the node waits for its outcome, or meet an election.
+            for _ in 0..PUBLISH_TRIES_MAX {
+                let mut publisher = Http::open(node.api).await?;
+                if config::publish_http(&mut publisher, "large", &content).await.is_ok() {
+                    break;
+                }
                 tokio::time::sleep(SETTLE * 2).await;
             }
             for node in nodes {

@@ -52,7 +52,7 @@ impl Http {
         headers: &[(&'static str, &'static str)],
     ) -> Result<Bytes, WrongReply> {
         let mut request = Request::builder().method(method).uri(path).header("host", &self.host);
-        if !form.is_empty() {
+        if !form.is_empty() && !headers.iter().any(|(name, _)| *name == header::CONTENT_TYPE) {
             request = request.header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
         }
         for (name, value) in headers {

@@ -10,11 +10,12 @@ use super::{
 use crate::{
     callgrind::Callgrind,
     grpc::Grpc,
-    http::Http,
-    problem::Problem,
+    http::{Http, form},
+    problem::{Problem, WrongReply},
     row::Row,
     server::{Server, ServerSource},
 };
+use http::Method;
 use std::time::{Duration, Instant};
 
 const OPERATIONS: u64 = 500;
@@ -74,9 +75,15 @@ pub(crate) async fn of_steps(source: &ServerSource) -> Result<Vec<Row>, Problem>
             registry::checker(counter, size).await
         })
         .await?,
+        compare("guarded instances", [10, 20_000], async |size| rollout(counter, size).await)
+            .await?,
         compare("listeners", [10, 1_000], async |size| listeners(counter, size).await).await?,
         compare("bytes of a config", [1_000, config::LARGEST_BYTES], async |size| {
             content(counter, &[counter.source.server().await?], size).await
+        })
+        .await?,
+        compare("bytes of a gray version", [1_000, 1_000_000], async |size| {
+            gray(counter, size).await
         })
         .await?,
         compare("bytes of a config, three nodes", [1_000, REPLICATED_BYTES_MAX], async |size| {
@@ -138,6 +145,56 @@ async fn listeners(counter: &Callgrind, count: usize) -> Result<Vec<u64>, Proble
             listen::fetch(listener, "a").await?;
         }
         config::inspect(&mut Http::open(server.api).await?, "listened").await
+    };
+    counter.count(&[server.pid], work).await
+}
+
+/// A content is rolled out to 10 to 1 000 listeners, while a guard watches a service.
+async fn rollout(counter: &Callgrind, hosts: usize) -> Result<Vec<u64>, Problem> {
+    let (server, mut listeners) = (counter.source.server().await?, Vec::new());
+    let _owners = naming::fill(server.grpc, "guarded", hosts as u16).await?;
+    config::publish_http(&mut Http::open(server.api).await?, "listened", "a").await?;
+    for _ in 0..(hosts / 20).max(10) {
+        listeners.push(listen::listen(&server).await?);
+    }
+    tokio::time::sleep(SETTLE).await;
+    let plan =
+        r#"{"content":"b","steps":[50,100],"interval_ms":2000,"guard":{"service":"guarded"}}"#;
+    let (path, json) = ("/v1/configs/listened/rollout", [("content-type", "application/json")]);
+    let work = async {
+        let (mut http, until) = (Http::open(server.api).await?, Instant::now() + PUSH_TIMEOUT);
+        http.call_within(PUSH_TIMEOUT, Method::POST, path, plan.into(), &json).await?;
+        loop {
+            tokio::time::sleep(SETTLE).await;
+            let state = http.call(Method::GET, path, String::new()).await?;
+            if String::from_utf8_lossy(&state).contains(r#""published""#) {
+                return Ok(());
+            }
+            if Instant::now() > until {
+                return Err(WrongReply::expected("a published rollout", &state));
+            }
+        }
+    };
+    counter.count(&[server.pid], work).await
+}
+
+/// The same gray version is published twice.
+async fn gray(counter: &Callgrind, bytes: usize) -> Result<Vec<u64>, Problem> {
+    let (server, content) = (counter.source.server().await?, config::plain(1, bytes));
+    let body = form(&[
+        ("dataId", "gray"),
+        ("group", "DEFAULT_GROUP"),
+        ("tag", "t"),
+        ("content", &content),
+    ]);
+    let work = async {
+        for _ in 0..2 {
+            Http::open(server.api)
+                .await?
+                .call(Method::POST, "/nacos/v1/cs/configs", body.clone())
+                .await?;
+        }
+        Ok(())
     };
     counter.count(&[server.pid], work).await
 }

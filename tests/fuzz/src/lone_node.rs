@@ -90,7 +90,8 @@ impl LoneNode {
                         }
                     }
                     Output::Reply { reply, .. } => replies.push(reply),
-                    Output::Encode(write) => inputs.insert(0, write.encode(&|_| None)),
+                    Output::Encode(write) => inputs.insert(0, write.encode(&|_, _| None)),
+                    Output::Compute(it) => inputs.insert(0, Input::Computed(it.into_value())),
                     Output::Halt(_) => self.halted = true,
                     Output::Publish(_)
                     | Output::Notify { .. }

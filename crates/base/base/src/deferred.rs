@@ -2,9 +2,10 @@
 
 use alloc::sync::Arc;
 use core::fmt;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// A value that the thread which needs it computes, such as the encoding of a large config. So the step of the node, for which
-/// all requests wait, only passes pointers on. The computation must be pure: then this prints and compares like its value.
+/// all requests wait, only passes pointers on. The computation must be pure: then this prints, compares and encodes like its value.
 #[derive(Clone)]
 pub struct Deferred<T>(State<T>);
 
@@ -38,13 +39,13 @@ impl<T> Deferred<T> {
     }
 
     /// Adds a pure step to the computation.
-    pub fn map(self, change: fn(T) -> T) -> Self
+    pub fn map<U: 'static>(self, change: fn(T) -> U) -> Deferred<U>
     where
         T: 'static,
     {
         match self.0 {
             State::Ready(value) => change(value).into(),
-            State::Later(compute) => Self::new(move || change(compute())),
+            State::Later(compute) => Deferred::new(move || change(compute())),
         }
     }
 }
@@ -68,3 +69,15 @@ impl<T: Clone + PartialEq> PartialEq for Deferred<T> {
 }
 
 impl<T: Clone + Eq> Eq for Deferred<T> {}
+
+impl<T: Clone + Serialize> Serialize for Deferred<T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.clone().into_value().serialize(serializer)
+    }
+}
+
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for Deferred<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        T::deserialize(deserializer).map(Self::from)
+    }
+}

@@ -147,6 +147,7 @@ impl Config {
             Input::Observed { rollout, started, instances, listeners } => {
                 self.continue_rollout(now, (rollout, started), instances, listeners);
             }
+            Input::Decided(decision) => self.rollout_decided(decision),
             Input::Buckets { from, id, key } => self.scan_buckets(from, id, key),
             Input::Wake => {
                 self.continue_fan_out();

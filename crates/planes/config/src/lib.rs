@@ -143,8 +143,9 @@ pub use past::{PastVersion, StampedPastVersion};
 pub use patch::{DetailsPatch, GrayPatch, Patch};
 pub use request::{Command, KeyListener, Outcome, Refusal, Reply, Request};
 pub use rollout::{
-    GUARDED_INSTANCES_MAX, GuardedInstances, GuardedService, ROLLOUTS_MAX, Rollout, RolloutCommand,
-    RolloutGuard, RolloutPlan, RolloutRefusal, RolloutRequest, RolloutState,
+    Baseline, GUARDED_INSTANCES_MAX, GuardedInstances, GuardedService, ROLLOUTS_MAX, Rollout,
+    RolloutCommand, RolloutDecision, RolloutGuard, RolloutPlan, RolloutRefusal, RolloutRequest,
+    RolloutState,
 };
 pub use rows::{DecodedRows, GRAYS as GRAYS_TABLE, HISTORY as HISTORY_TABLE, decode_history};
 pub use surface::{Applied, Effect, Input, LoadedRows, Output, ViewUpdate};

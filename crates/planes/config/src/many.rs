@@ -77,16 +77,25 @@ impl StampedContent {
 }
 
 impl crate::Command {
-    /// Replaces contents by the equal ones of the `current` entries. `apply` then finds them unchanged without reading them.
-    pub fn share_contents(&mut self, current: impl Fn(&ConfigKey) -> Option<Arc<Entry>>) {
-        let Self::Publish { changes, .. } = self else { return };
-        for StampedChange { key, to, .. } in changes {
-            if let Some((to, entry)) = to.as_mut().zip(current(key))
-                && to.md5 == entry.md5
-                && to.content == entry.content
-            {
-                to.content = Arc::clone(&entry.content);
+    /// Replaces contents by equal ones that `published` finds for their key and md5. `apply` then finds them unchanged
+    /// without reading them.
+    pub fn share_contents(&mut self, published: impl Fn(&ConfigKey, &str) -> Option<Arc<str>>) {
+        let share = |key: &ConfigKey, md5: &str, content: &mut Arc<str>| {
+            if let Some(equal) = published(key, md5).filter(|found| found == content) {
+                *content = equal;
             }
+        };
+        match self {
+            Self::Publish { changes, .. } => {
+                for StampedChange { key, to, .. } in changes {
+                    to.iter_mut().for_each(|to| share(key, &to.md5, &mut to.content));
+                }
+            }
+            Self::PublishGray { key, md5, content, .. } => share(key, md5, content),
+            Self::PatchGray { patch, .. } => {
+                share(&patch.key, &patch.content.md5, &mut patch.content.content);
+            }
+            _ => {}
         }
     }
 }

@@ -14,8 +14,8 @@
 //!
 //! ```text
 //!  request ──► Start ─► log        the content is a gray version that nobody sees yet
-//!  leader's timer ──► Observe ──► Observed ──► Continue ─► log     next step, or the formal version
-//!                                         └──► Unhealthy ─► log    the guard counts instances
+//!  leader's timer ──► Observe ──► Observed ──► Decide ──► Decided ──► Continue ─► log     next step, or the formal version
+//!                                                                └──► Unhealthy ─► log    the guard counts instances
 //! ```
 //!
 //! * All state is in the Raft log. A new leader restarts the timer of the current step, so a step may last longer than
@@ -41,14 +41,17 @@
 //! Publishing the content that is being rolled out completes the rollout.
 
 mod apply;
+mod baseline;
 mod driver;
 
+pub use baseline::Baseline;
 pub(crate) use driver::Driver;
+pub use driver::RolloutDecision;
 
 use crate::{
     Audience, Author, Command, Config, ConfigKey, Content, GrayRule, Output, Refusal, Reply, check,
 };
-use base::{ConnectionId, Duration, Now, RequestId, Revision};
+use base::{ConnectionId, Deferred, Duration, Now, RequestId, Revision};
 use md5::{Digest, Md5};
 use serde::{Deserialize, Serialize};
 use std::{
@@ -136,9 +139,8 @@ pub struct Rollout {
     pub changed_ms: u64,
     /// Author of the last change of `state`. If the leader made the change automatically, this is `started_by`.
     pub changed_by: Author,
-    /// Instances of the guarded service before the first step. Maps each address to whether the instance was healthy.
-    /// Cleared when the rollout ends.
-    pub baseline: BTreeMap<Arc<str>, bool>,
+    /// Instances of the guarded service before the first step. Cleared when the rollout ends.
+    pub baseline: Baseline,
     /// Addresses of the instances that have become unhealthy or disappeared since the first step.
     pub unhealthy: BTreeSet<Arc<str>>,
 }
@@ -186,9 +188,8 @@ pub enum RolloutCommand {
         step: u32,
         /// The step reaches the clients with a bucket below this limit ([`GrayRule::Rollout`]).
         below: u64,
-        /// Instances of the guarded service. Maps each address to whether the instance is healthy. Filled only in the
-        /// command that begins the first step.
-        baseline: BTreeMap<Arc<str>, bool>,
+        /// Instances of the guarded service. Filled only in the command that begins the first step.
+        baseline: Baseline,
         at_ms: u64,
     },
     /// Reports instances that have become unhealthy or disappeared. Proposed by the leader.
@@ -225,7 +226,7 @@ pub enum GuardedInstances {
     Listed {
         version: u64,
         /// Address of each instance, and whether it is healthy.
-        instances: BTreeMap<Arc<str>, bool>,
+        instances: Deferred<BTreeMap<Arc<str>, bool>>,
     },
 }
 
@@ -245,13 +246,15 @@ impl Rollout {
 
     /// Instances that have become unhealthy or have disappeared, and that `self.unhealthy` does not contain yet.
     fn newly_unhealthy(&self, instances: &BTreeMap<Arc<str>, bool>) -> Vec<Arc<str>> {
-        let was_healthy = self.baseline.iter().filter(|(_, healthy)| **healthy);
+        let baseline: BTreeMap<Arc<str>, bool> =
+            self.baseline.iter().map(|(address, healthy)| (address.into(), healthy)).collect();
+        let was_healthy = baseline.iter().filter(|(_, healthy)| **healthy);
         let lost = was_healthy.filter(|(address, _)| instances.get(*address) != Some(&true));
         // New instances are counted only if the baseline is below its size limit. A full baseline may have been truncated,
         // so an instance that is missing from it may be old.
-        let is_complete = self.baseline.len() < GUARDED_INSTANCES_MAX;
+        let is_complete = baseline.len() < GUARDED_INSTANCES_MAX;
         let new = instances.iter().filter(|(address, healthy)| {
-            is_complete && !**healthy && !self.baseline.contains_key(*address)
+            is_complete && !**healthy && !baseline.contains_key(*address)
         });
         let unhealthy = lost.chain(new).map(|(address, _)| address);
         let uncounted = unhealthy.filter(|address| !self.unhealthy.contains(*address));

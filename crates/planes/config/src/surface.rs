@@ -2,7 +2,7 @@
 
 use crate::{
     Command, ConfigKey, DecodedRows, Entry, Grays, GuardedInstances, GuardedService, Outcome,
-    Reply, Request,
+    Reply, Request, RolloutDecision,
 };
 use base::{ConnectionId, Deferred, NodeId, RequestId, Revision, Row};
 use std::sync::Arc;
@@ -48,9 +48,11 @@ pub enum Input {
         /// Log index at which the rollout started, copied from the `Observe`.
         started: Revision,
         instances: GuardedInstances,
-        /// Buckets of the listeners of all nodes (`Effect::Buckets`), if requested.
-        listeners: Option<Vec<u64>>,
+        /// Buckets of the listeners of each node (`Effect::Buckets`), if requested.
+        listeners: Option<Vec<Vec<u64>>>,
     },
+    /// Answer to an `Effect::Decide`.
+    Decided(RolloutDecision),
     /// The leader requests the buckets of the clients on this node that a rollout of `key` affects. `Effect::Buckets`
     /// follows, unless too many requests are unfinished.
     Buckets { from: NodeId, id: u64, key: ConfigKey },
@@ -115,4 +117,6 @@ pub enum Effect {
         /// Whether the answer must contain the buckets of the listeners of all nodes.
         needs_listeners: bool,
     },
+    /// Evaluate an observation in the background. Answer once with `Input::Decided`.
+    Decide(Deferred<RolloutDecision>),
 }

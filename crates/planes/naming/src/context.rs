@@ -1,9 +1,9 @@
 //! Shared by all parts of the registry: settings, time, the other nodes, and the outputs of the current step.
 
 use crate::{
-    Effect, InstanceAddress, Output, PeerMessage, ServiceKey, Settings, Switches, ViewUpdate,
-    metadata_pool::MetadataPool, nodes::Nodes, peers::PeerBody, service_ref::ServiceRef,
-    time::Time,
+    Effect, InstanceAddress, InstanceList, Output, PeerMessage, ServiceKey, Settings, Switches,
+    ViewUpdate, metadata_pool::MetadataPool, nodes::Nodes, peers::PeerBody,
+    service_ref::ServiceRef, time::Time,
 };
 use base::{NodeId, Now};
 use journal::{Kind, Subject};
@@ -35,6 +35,8 @@ pub(crate) struct ServiceChanges {
     pub(crate) registrations: bool,
     /// Address from which on the list must be built anew. This can take several steps.
     pub(crate) rebuild_from: Option<Arc<InstanceAddress>>,
+    /// A complete list that replaces the published one, before `addresses` are updated.
+    pub(crate) draft: Option<InstanceList>,
 }
 
 impl Context {

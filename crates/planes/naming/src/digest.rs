@@ -65,17 +65,18 @@ pub(crate) fn checksum(instance: &Instance) -> u64 {
     hasher.finish()
 }
 
-/// Returns the checksums of one service, instance by instance.
-pub(crate) fn instance_digests(
-    views: &Views,
-    ephemeral: &Ephemeral,
-    service: &ServiceKey,
-) -> Vec<InstanceDigest> {
-    let shared = views.shared_key(service);
-    instances_of(views, service).iter().map(|it| instance_digest(ephemeral, &shared, it)).collect()
+/// Returns the checksums of a list, instance by instance, without their owners.
+pub(crate) fn instance_digests(instances: &InstanceList) -> Vec<InstanceDigest> {
+    let digest = |instance: &Arc<Instance>| InstanceDigest {
+        address: InstanceAddress::of(instance),
+        sum: checksum(instance),
+        owner: None,
+        orphan: false,
+    };
+    instances.iter().map(digest).collect()
 }
 
-fn instances_of(views: &Views, service: &ServiceKey) -> InstanceList {
+pub(crate) fn instances_of(views: &Views, service: &ServiceKey) -> InstanceList {
     views.get(service).map(|service| service.view.instances.clone()).unwrap_or_default()
 }
 
@@ -95,7 +96,7 @@ fn instance_digest(
 }
 
 impl Naming {
-    /// Like [`instance_digests`], but in several steps.
+    /// Like [`instance_digests`], but with the owners, and in several steps.
     pub(crate) fn digest(&self, service: &ServiceKey) -> impl Scan + use<> {
         let mut found = self.room_for_instances(service, usize::MAX);
         let service = self.views.shared_key(service);

@@ -1,14 +1,8 @@
 //! The instances of a service, as a persistent tree: a changed list shares all but one path with the former one.
 
 use crate::{Instance, InstanceAddress, digest::checksum, model::compare};
-use immutable_chunkmap::set::Set;
-use std::{
-    borrow::Borrow,
-    cmp::Ordering,
-    fmt,
-    ops::{Bound, RangeBounds},
-    sync::Arc,
-};
+use immutable_chunkmap::{map::NodeRef, set::Set};
+use std::{borrow::Borrow, cmp::Ordering, fmt, sync::Arc};
 
 /// Number of instances in one node of the tree. A change copies one of these chunks.
 const CHUNK_LEN: usize = 32;
@@ -32,9 +26,27 @@ impl InstanceList {
         self.instances.into_iter().map(|listed| &listed.0)
     }
 
-    /// The instances in order, from an address on.
+    /// The instances in order, from an address on. The library's `range` is not used, because it visits all chunks before
+    /// its start.
     pub(crate) fn iter_from(&self, first: InstanceAddress) -> impl Iterator<Item = &Arc<Instance>> {
-        self.instances.range::<dyn HasAddress, _>(Onward(first)).map(|listed| &listed.0)
+        let is_before = |listed: &ByAddress| <dyn HasAddress>::lt(listed, &first);
+        // Chunks to visit, the next one last, each with the number of its instances to skip. Their right subtrees follow them.
+        let (mut path, mut next) = (Vec::new(), self.instances.root());
+        while let Some(chunk) = next {
+            let skipped = partition_point(&chunk, is_before);
+            if skipped == chunk.len() {
+                next = chunk.right();
+            } else {
+                next = chunk.left().filter(|_| skipped == 0);
+                path.push((chunk, skipped));
+            }
+        }
+        let chunks = std::iter::from_fn(move || {
+            let (chunk, skipped) = path.pop()?;
+            path.extend(std::iter::successors(chunk.right(), Chunk::left).map(|it| (it, 0)));
+            Some(chunk.pairs().skip(skipped))
+        });
+        chunks.flatten().map(|(listed, ())| &listed.0)
     }
 
     /// A checksum that is equal for lists with equal instances.
@@ -143,17 +155,14 @@ impl Borrow<dyn HasAddress> for ByAddress {
     }
 }
 
-/// An address and all greater ones.
-struct Onward(InstanceAddress);
+type Chunk<'a> = NodeRef<'a, ByAddress, (), CHUNK_LEN>;
 
-impl RangeBounds<dyn HasAddress> for Onward {
-    fn start_bound(&self) -> Bound<&(dyn HasAddress + 'static)> {
-        Bound::Included(&self.0)
+/// Number of instances at the start of a chunk that satisfy `is_before`.
+fn partition_point(chunk: &Chunk<'_>, is_before: impl Fn(&ByAddress) -> bool) -> usize {
+    if chunk.pairs().last().is_none_or(|(last, ())| is_before(last)) {
+        return chunk.len();
     }
-
-    fn end_bound(&self) -> Bound<&(dyn HasAddress + 'static)> {
-        Bound::Unbounded
-    }
+    chunk.pairs().take_while(|(listed, ())| is_before(listed)).count()
 }
 
 macro_rules! order_by_address {

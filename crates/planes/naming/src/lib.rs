@@ -122,13 +122,12 @@
 //! * Truncated: a warm-start snapshot over `WARM_START_BYTES_MAX`.
 //!
 //! Long work (a closed connection, expired beats, a warm-start snapshot, pushes to many subscribers or watchers, idle
-//! services, scans, rebuilt lists) is split into pieces of a fixed size. `Input::Wake` continues it.
+//! services, scans, rebuilt lists, the switch to a Raft snapshot) is split into pieces of a fixed size. `Input::Wake`
+//! continues it.
 //!
 //! # What is left out
 //!
-//! Selectors are stored but select nothing. The number of ephemeral instances and services per node is not limited. The
-//! switch to the state of a Raft snapshot (`Input::Restored`) is not split into pieces. Neither is the comparison of a
-//! service that two nodes list differently, because its instances travel in one message.
+//! Selectors are stored but select nothing. The number of services per node is not limited.
 #![forbid(unsafe_code)]
 
 mod clients;
@@ -158,6 +157,7 @@ mod service_ref;
 mod settings;
 mod subscribers;
 mod surface;
+mod switch;
 #[cfg(test)]
 mod tests;
 mod time;
@@ -180,7 +180,7 @@ pub use model::{
     ServiceMetadata, ServiceView,
 };
 pub use peers::{
-    CATCH_UP_TIMEOUT, CatchUp, Convergence, Difference, FORWARD_TIMEOUT, LEAVE_TIMEOUT,
+    CATCH_UP_TIMEOUT, CatchUp, Comparison, Convergence, Difference, FORWARD_TIMEOUT, LEAVE_TIMEOUT,
     PeerMessage, VERIFY_TIMEOUT, VerifyReport,
 };
 pub use providers::Provider;

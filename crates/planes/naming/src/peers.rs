@@ -8,7 +8,7 @@ mod verify;
 pub use catch_up::{CATCH_UP_TIMEOUT, CatchUp, Convergence};
 pub use forwarding::FORWARD_TIMEOUT;
 pub use handoff::LEAVE_TIMEOUT;
-pub use verify::{Difference, VERIFY_TIMEOUT, VerifyReport};
+pub use verify::{Comparison, Difference, VERIFY_TIMEOUT, VerifyReport};
 
 use crate::{Naming, Registration, ephemeral::key::RegistrationKey, health_check::CheckKey};
 use base::{ConnectionId, HybridTime, Instant, NodeId};
@@ -56,6 +56,12 @@ impl PeerMessage {
         &mut self,
     ) -> Option<&mut distro::Message<RegistrationKey, Registration>> {
         if let PeerBody::Registrations(message) = &mut self.0 { Some(message) } else { None }
+    }
+
+    /// Estimated size of a message whose encoding reads whole lists, and so must not happen within a step.
+    #[must_use]
+    pub fn deferred_bytes(&self) -> Option<usize> {
+        if let PeerBody::VerifyReply(reply) = &self.0 { Some(reply.bytes) } else { None }
     }
 
     /// Whether a client waits for the message. Such a message must not queue behind long ones.
@@ -161,7 +167,7 @@ impl Naming {
             PeerBody::ForwardRequest(request) => self.execute_forwarded(from, *request),
             PeerBody::ForwardReply(reply) => self.receive_forward_reply(from, reply),
             PeerBody::VerifyRequest(request) => {
-                verify::reply(&mut self.context, &self.views, &self.ephemeral, from, request);
+                verify::reply(&mut self.context, &self.views, from, request);
             }
             PeerBody::VerifyReply(reply) => self.receive_verify_reply(from, reply),
             PeerBody::HandoffBatch(batch) => {

@@ -28,7 +28,7 @@ impl Naming {
     }
 
     /// Updates the timers that depend on whether an address shows an instance.
-    fn review_address(&mut self, service: &ServiceRef, address: &Arc<InstanceAddress>) {
+    pub(crate) fn review_address(&mut self, service: &ServiceRef, address: &Arc<InstanceAddress>) {
         let state = self.replicated.state().get(service);
         let instance_override = state.and_then(|state| state.overrides.get(&**address));
         let can_expire = instance_override.is_some_and(|change| !change.is_lasting);
@@ -45,14 +45,14 @@ impl Naming {
             self.warm_start.mark_outdated(&self.context, key, service);
         }
         let (former, is_listed) = (service.view.clone(), service.is_listed);
-        let (mut instances, mut has_changed) = (former.instances.clone(), false);
+        let mut instances = changes.draft.as_ref().unwrap_or(&former.instances).clone();
+        let mut has_changed = instances.checksum() != former.instances.checksum();
         let rebuilt =
             changes.rebuild_from.as_ref().map(|first| self.rebuild_piece(key, &instances, first));
         for address in changes.addresses.iter().chain(rebuilt.iter().flatten()) {
-            let mut shown = self.instance_at(key, address);
-            // An instance without another owner was just built, as by an override.
-            if let Some(built) = shown.as_mut().and_then(Arc::get_mut) {
-                self.context.pool.share_map(&mut built.metadata);
+            let shown = self.shared_instance_at(key, address);
+            if let Some(draft) = self.drafts.get_mut(&**key) {
+                draft.set(address, shown.clone());
             }
             has_changed |= instances.set(address, shown);
         }
@@ -70,6 +70,20 @@ impl Naming {
     pub(crate) fn instances(&self, service: &ServiceRef) -> Vec<Arc<Instance>> {
         let persistent = PersistentContent::new(self.replicated.state(), &self.health_checks);
         persistent.list(service, self.ephemeral.list(service))
+    }
+
+    /// Like `instance_at`, with metadata from the pool.
+    pub(crate) fn shared_instance_at(
+        &mut self,
+        service: &ServiceRef,
+        address: &Arc<InstanceAddress>,
+    ) -> Option<Arc<Instance>> {
+        let mut shown = self.instance_at(service, address);
+        // An instance without another owner was just built, as by an override.
+        if let Some(built) = shown.as_mut().and_then(Arc::get_mut) {
+            self.context.pool.share_map(&mut built.metadata);
+        }
+        shown
     }
 
     /// Returns the instance that is shown at an address.

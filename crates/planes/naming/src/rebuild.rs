@@ -8,6 +8,7 @@ use crate::{
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::Bound::{Excluded, Unbounded},
     sync::Arc,
 };
 
@@ -16,6 +17,8 @@ use std::{
 pub(crate) struct Rebuild {
     /// Lists that are partly built, each with its next address. It has at most one entry for each service.
     unfinished: BTreeMap<ServiceRef, Arc<InstanceAddress>>,
+    /// Service of the last piece. The lists take turns.
+    last: Option<ServiceRef>,
     /// Whether a repair builds all lists, one after the other.
     is_repairing: bool,
     /// Last service that the repair has begun.
@@ -40,7 +43,13 @@ impl Naming {
 
     /// Marks one service, so that `publish_changed` builds the next piece of its list.
     pub(crate) fn continue_rebuild(&mut self) {
-        let next = self.rebuild.unfinished.pop_first().or_else(|| self.next_to_repair());
+        let Rebuild { unfinished, last, .. } = &self.rebuild;
+        let later = unfinished
+            .range::<ServiceRef, _>((last.as_ref().map_or(Unbounded, Excluded), Unbounded));
+        let next =
+            later.chain(unfinished).next().map(|(service, first)| (service.clone(), first.clone()));
+        let next = next.or_else(|| self.next_to_repair());
+        self.rebuild.last = next.as_ref().map(|(service, _)| service.clone());
         if let Some((service, first)) = next {
             self.context.changes_of(service).rebuild_from.get_or_insert(first);
         }

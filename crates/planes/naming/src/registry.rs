@@ -1,7 +1,8 @@
 //! The registry of one node: passes each input to the parts that need it, and publishes the changes.
 
 use crate::{
-    Applied, Command, Counts, Input, Outcome, Output, ServiceKey, ServiceView, Settings,
+    Applied, Command, Counts, Input, InstanceList, Outcome, Output, ServiceKey, ServiceView,
+    Settings,
     content::PersistentContent,
     context::Context,
     ephemeral::Ephemeral,
@@ -14,7 +15,7 @@ use crate::{
     warm_start::{WarmStart, warm_start_high_water},
 };
 use base::{ConnectionId, HybridClock, HybridTime, Instant, LogIndex, NodeId, Now};
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 /// The registry of one node.
 #[derive(Debug)]
@@ -37,6 +38,8 @@ pub struct Naming {
     pub(crate) rebuild: Rebuild,
     /// Unfinished queries of operators.
     pub(crate) scans: Scans,
+    /// Unpublished lists during the switch to a Raft snapshot.
+    pub(crate) drafts: BTreeMap<ServiceKey, InstanceList>,
 }
 
 impl Naming {
@@ -54,6 +57,7 @@ impl Naming {
             warm_start: WarmStart::default(),
             rebuild: Rebuild::default(),
             scans: Scans::default(),
+            drafts: BTreeMap::new(),
         }
     }
 
@@ -77,7 +81,7 @@ impl Naming {
             Input::WarmStart(pieces) => self.restore_warm_start(pieces),
             Input::Restore(piece) => self.replicated.restore(&mut self.context, &piece),
             Input::Reset => self.replicated.begin_restore(),
-            Input::Restored => self.replicated.end_restore(&mut self.context),
+            Input::Restored => self.end_restore(),
             Input::PeerUp(peer) => self.peer_up(peer),
             Input::PeerDown(peer) => self.peer_down(peer),
             Input::Peer { from, message } => self.receive(from, message),
@@ -85,6 +89,7 @@ impl Naming {
             Input::NodeGone { node, last_seen } => self.node_gone(node, last_seen),
             Input::Moving(id) => self.ephemeral.set_moving(&self.context, id),
             Input::SlowClient(id) => self.ephemeral.set_slow(id),
+            Input::Compared(comparison) => self.compared(comparison),
             Input::Leave => self.leave(),
             Input::Wake => self.wake(),
         }
@@ -103,22 +108,24 @@ impl Naming {
         let context = &self.context;
         // During a restore, pushes wait for the complete lists.
         let push = if self.is_restoring() { None } else { self.views.push_deadline(context) };
+        let is_busy = self.rebuild.is_running() || !self.scans.is_empty() || self.is_switching();
         let deadlines = [
             self.ephemeral.deadline(context),
-            self.replicated.deadline(),
+            // Timers that have waited for a switch are due now. Their old times would look like a pause of the node.
+            self.replicated.deadline().map(|at| at.max(context.time.instant())),
             self.health_checks.deadline(context),
             self.views.deadline(context),
             push,
             self.peers.deadline(),
             self.warm_start.deadline(context),
-            (self.rebuild.is_running() || !self.scans.is_empty()).then(|| context.time.instant()),
+            is_busy.then(|| context.time.instant()),
         ];
         deadlines.into_iter().flatten().min()
     }
 
     /// Applies an entry of the Raft log. The caller must execute the outputs before it reports the outcome.
     pub fn apply(&mut self, index: LogIndex, command: Command) -> Applied {
-        self.replicated.end_restore(&mut self.context);
+        self.end_restore();
         let removed = if let Command::RemoveService { service } = &command {
             Some(service.clone())
         } else {
@@ -252,6 +259,7 @@ impl Naming {
         self.expire_verifications();
         self.ephemeral.check_beats(&mut self.context);
         self.health_checks.start_due(&mut self.context, self.replicated.state());
+        self.continue_switch();
         self.continue_rebuild();
         self.publish_changed();
         self.continue_scan();

@@ -9,6 +9,7 @@ mod command;
 pub(crate) mod instance_override;
 mod override_expiry;
 pub(crate) mod propose;
+mod restore;
 pub(crate) mod rows;
 pub(crate) mod state;
 mod switches;
@@ -19,9 +20,10 @@ pub use command::{Applied, Command, Edit, FieldEdit, Outcome};
 pub use override_expiry::OVERRIDE_KEEP_TIME;
 pub use switches::{BEAT_INTERVAL_MS, ServerStatus, Switch, Switches};
 
-use crate::{InstanceAddress, Output, context::Context};
-use base::{Instant, Row};
+use crate::{InstanceAddress, context::Context};
+use base::Instant;
 use override_expiry::OverrideExpiry;
+use restore::Snapshots;
 use state::{ReplicatedState, StateChange};
 use std::sync::Arc;
 
@@ -29,8 +31,7 @@ use std::sync::Arc;
 #[derive(Debug, Default)]
 pub(crate) struct Replicated {
     state: ReplicatedState,
-    /// State from a snapshot that is still being received.
-    incoming: Option<ReplicatedState>,
+    snapshots: Snapshots,
     override_expiry: OverrideExpiry,
 }
 
@@ -44,48 +45,29 @@ impl Replicated {
         self.override_expiry.deadline()
     }
 
+    /// Whether a change decides anew if a list shows the results of health checks.
+    fn toggles_checks(&self, change: &StateChange) -> bool {
+        let (service, name, new) = match change {
+            StateChange::PutCluster(service, name, settings) => (service, name, Some(settings)),
+            StateChange::DropCluster(service, name) => (service, name, None),
+            _ => return false,
+        };
+        let former = self.state.get(service).and_then(|state| state.clusters.get(name));
+        let [was_off, is_off] =
+            [former, new].map(|it| it.is_some_and(|it| it.checker == Checker::None));
+        was_off != is_off
+    }
+
     /// Makes a change and marks the affected addresses for publishing.
     fn change(&mut self, context: &mut Context, change: StateChange) {
         if let Some((key, address)) = change.touches() {
             let changes = context.changes_of(key.clone().into());
             changes.addresses.extend(address.map(Arc::new));
-            if matches!(change, StateChange::PutCluster(..) | StateChange::DropCluster(..)) {
-                // The checker of a cluster name decides whether health check results are shown.
+            if self.toggles_checks(&change) {
                 changes.rebuild_from = Some(InstanceAddress::first());
             }
         }
         self.state.change(shared(context, change));
-    }
-
-    /// Restores rows of the state tables. Rows that are read at start take effect at once. Rows of a received snapshot
-    /// take effect in `end_restore`.
-    pub(crate) fn restore(&mut self, context: &mut Context, piece: &[Row]) {
-        for row in piece {
-            let change = match rows::read(row) {
-                Ok(change) => change,
-                Err(why) => return context.output(Output::Halt(why)),
-            };
-            match &mut self.incoming {
-                Some(incoming) => incoming.change(shared(context, change)),
-                None => self.change(context, change),
-            }
-        }
-    }
-
-    /// Starts to receive a snapshot. The former state stays visible until `end_restore`, so services do not look
-    /// smaller than they are.
-    pub(crate) fn begin_restore(&mut self) {
-        self.incoming = Some(ReplicatedState::default());
-    }
-
-    /// Ends a restore. The state of a snapshot takes effect.
-    pub(crate) fn end_restore(&mut self, context: &mut Context) {
-        let Some(incoming) = self.incoming.take() else { return };
-        let former = std::mem::replace(&mut self.state, incoming);
-        for (key, addresses) in former.addresses().chain(self.state.addresses()) {
-            let addresses = addresses.cloned().map(Arc::<InstanceAddress>::new);
-            context.changes_of(key.clone().into()).addresses.extend(addresses);
-        }
     }
 }
 

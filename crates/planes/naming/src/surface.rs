@@ -1,10 +1,10 @@
 //! Inputs and outputs of the registry.
 
 use crate::{
-    Check, ClusterNames, Command, PeerMessage, Reply, Request, ServiceKey, ServiceView, Switches,
-    WarmStartPiece,
+    Check, ClusterNames, Command, Comparison, PeerMessage, Reply, Request, ServiceKey, ServiceView,
+    Switches, WarmStartPiece,
 };
-use base::{ConnectionId, HybridTime, Instant, NodeId, RequestId, Row};
+use base::{ConnectionId, Deferred, HybridTime, Instant, NodeId, RequestId, Row};
 use std::sync::Arc;
 
 /// An input of `Naming::step`.
@@ -48,7 +48,8 @@ pub enum Input {
     Restore(Vec<Row>),
     /// Clears the replicated state. A snapshot follows as `Restore`. Readers keep their views until `Restored`.
     Reset,
-    /// All `Restore` inputs were sent. The first `apply` after a restore implies it.
+    /// All `Restore` inputs were sent. The first `apply` after a restore implies it. The views of a snapshot follow in
+    /// several steps, see [`Naming::is_switching`](crate::Naming::is_switching).
     Restored,
     /// A link to a peer is open. It replaces an earlier link to the same peer.
     PeerUp(NodeId),
@@ -82,6 +83,8 @@ pub enum Input {
         /// Whether the instance gave the expected answer in time.
         healthy: bool,
     },
+    /// Result of an [`Effect::Compare`].
+    Compared(Comparison),
     /// The node is about to stop. The registry hands off the registrations of HTTP clients, completes the warm-start
     /// snapshot, and then emits `Effect::Left`.
     Leave,
@@ -131,6 +134,8 @@ pub enum Effect {
     },
     /// Checks the health of an instance in the background. `Input::Checked` returns the result once.
     Check(Check),
+    /// Compares lists in the background. `Input::Compared` returns the result once.
+    Compare(Deferred<Comparison>),
     /// Writes a piece of the warm-start snapshot to disk in the background. `Input::WarmStart` returns it after a
     /// restart.
     WarmStart(WarmStartPiece),

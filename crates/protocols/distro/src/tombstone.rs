@@ -2,7 +2,7 @@
 //! them.
 
 use crate::Version;
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::BTreeMap;
 use base::{Duration, Instant};
 
 /// Lifetime of a tombstone. A node that was disconnected for longer may bring the deleted record
@@ -16,13 +16,14 @@ pub const TOMBSTONES_MAX: usize = 200_000;
 #[derive(Debug)]
 pub(crate) struct Tombstones<K> {
     by_key: BTreeMap<K, (Version, Instant)>,
-    /// Expiry times, oldest first. A key that was deleted repeatedly has several entries.
-    queue: VecDeque<(Instant, K)>,
+    /// Expiry times, oldest first. A key that was deleted repeatedly has several entries. This is a map by
+    /// sequence number, because a `VecDeque` copies its entries when it grows.
+    queue: BTreeMap<u64, (Instant, K)>,
 }
 
 impl<K: Ord + Clone> Tombstones<K> {
     pub(crate) fn new() -> Self {
-        Self { by_key: BTreeMap::new(), queue: VecDeque::new() }
+        Self { by_key: BTreeMap::new(), queue: BTreeMap::new() }
     }
 
     pub(crate) fn version(&self, key: &K) -> Option<Version> {
@@ -32,7 +33,8 @@ impl<K: Ord + Clone> Tombstones<K> {
     pub(crate) fn insert(&mut self, now: Instant, key: K, version: Version) {
         let until = now.after(TOMBSTONE_KEEP_TIME);
         self.by_key.insert(key.clone(), (version, until));
-        self.queue.push_back((until, key));
+        let number = self.queue.last_key_value().map_or(0, |(last, _)| last + 1);
+        self.queue.insert(number, (until, key));
         if self.queue.len() > TOMBSTONES_MAX {
             self.collect_oldest();
         }
@@ -44,7 +46,7 @@ impl<K: Ord + Clone> Tombstones<K> {
     }
 
     pub(crate) fn deadline(&self) -> Option<Instant> {
-        self.queue.front().map(|(until, _)| *until)
+        self.queue.first_key_value().map(|(_, (until, _))| *until)
     }
 
     /// Drops expired tombstones, at most `count_max` of them.
@@ -62,7 +64,7 @@ impl<K: Ord + Clone> Tombstones<K> {
     }
 
     fn collect_oldest(&mut self) {
-        let Some((until, key)) = self.queue.pop_front() else { return };
+        let Some((_, (until, key))) = self.queue.pop_first() else { return };
         if self.by_key.get(&key).is_some_and(|(_, at)| *at == until) {
             self.by_key.remove(&key);
         }

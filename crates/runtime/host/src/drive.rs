@@ -102,6 +102,10 @@ impl Host {
                     self.push_input(Input::Secrets(initial));
                     self.run(now, &[]);
                 }
+                TaskResult::Computed(result) => {
+                    self.push_input(Input::Computed(result));
+                    self.run(now, &[]);
+                }
                 TaskResult::NodeRead(read) => self.answer_node_read(now, read),
                 TaskResult::Reply(_) => unreachable!("only sessions want replies"),
             },
@@ -176,7 +180,7 @@ impl Host {
             has_driven = true;
             match stepped {
                 Ok(large_writes) => large_writes.into_iter().for_each(|write| {
-                    self.push_input(write.encode(&|key| self.views.config(key)));
+                    self.push_input(write.encode(&|key, md5| self.published_content(key, md5)));
                 }),
                 Err(panic) => {
                     return self
@@ -224,6 +228,14 @@ impl Host {
         large_writes
     }
 
+    /// The content with this md5 among the formal and gray versions of a config.
+    pub(crate) fn published_content(&self, key: &config::ConfigKey, md5: &str) -> Option<Arc<str>> {
+        let (formal, grays) = (self.views.config(key), self.views.grays(key));
+        let grays = grays.iter().flat_map(|grays| grays.versions.values());
+        let mut entries = formal.as_deref().into_iter().chain(grays.map(|gray| &gray.entry));
+        entries.find(|entry| *entry.md5 == *md5).map(|entry| Arc::clone(&entry.content))
+    }
+
     fn carry_out(&self, now: Now, output: Output, ready: &mut Ready) {
         match output {
             Output::Publish(update) => self.publish(now, update, ready),
@@ -250,6 +262,7 @@ impl Host {
                 let read = RequestedRead { query: (from, id), read, received };
                 self.push_node_work(Task::NodeRead(read));
             }
+            Output::Compute(computation) => self.push_node_work(Task::Compute(computation)),
             Output::Left => {
                 self.left.store(true, Ordering::Relaxed);
                 self.state_signal.raise();

@@ -147,6 +147,7 @@ fn lane(input: &Input) -> Lane {
         | Input::Loaded { .. }
         | Input::Encoded(_)
         | Input::Decoded(_)
+        | Input::Computed(_)
         | Input::Secrets(_)
         | Input::DiskFull(_)
         | Input::IdentityKept

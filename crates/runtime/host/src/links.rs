@@ -369,7 +369,7 @@ impl Host {
         let bytes = frame.len();
         match frame::decode(&frame)? {
             Frame::Message(message) => {
-                let entries = message.large_entries(&|key| edge::Views::config(&self.views, key));
+                let entries = message.large_entries(&|key, md5| self.published_content(key, md5));
                 if !entries.is_empty() {
                     self.push_input(Input::Decoded(entries));
                 }

@@ -1,10 +1,10 @@
-//! Jobs for worker threads: bcrypt, config archives, comparisons of configs, parts of backups, and reads that other nodes
-//! have forwarded. Each job can take tens of milliseconds.
+//! Jobs for worker threads: bcrypt, config archives, comparisons of configs, parts of backups, computations of the
+//! node, and reads that other nodes have forwarded. Each job can take tens of milliseconds.
 
-use base::{ConnectionId, Instant, NodeId, RequestId};
+use base::{ConnectionId, Deferred, Instant, NodeId, RequestId};
 use bytes::Bytes;
 use edge::{Backup, ContentPair, HostReply, NodeRead};
-use node::{InitialSecrets, QueryId};
+use node::{Computed, InitialSecrets, QueryId};
 use std::{
     collections::{BTreeMap, VecDeque},
     net::IpAddr,
@@ -54,6 +54,7 @@ pub(crate) enum Task {
     Compare(Vec<ContentPair>),
     Secrets { token_key: access::Secret, password: String, cost: u32, salt: [u8; 16] },
     NodeRead(RequestedRead),
+    Compute(Deferred<Box<Computed>>),
 }
 
 /// Read that another node has forwarded. The session that answers it runs on the worker thread, because a large response
@@ -129,6 +130,8 @@ pub(crate) enum TaskResult {
     Reply(HostReply),
     /// Secrets for the node.
     Secrets(InitialSecrets),
+    /// Result of a computation of the node.
+    Computed(Box<Computed>),
     /// Read for another node, which `Host::work_done` answers on the worker thread.
     NodeRead(RequestedRead),
 }
@@ -163,6 +166,7 @@ impl Work {
                 let password_hash = Some(hash_password(&password, cost, salt));
                 TaskResult::Secrets(InitialSecrets { token_key, password_hash })
             }
+            Task::Compute(computation) => TaskResult::Computed(computation.into_value()),
             Task::NodeRead(read) => TaskResult::NodeRead(read),
         };
         WorkResult { owner: self.owner, result }
@@ -187,6 +191,7 @@ impl std::fmt::Debug for Task {
             Self::Inspect(_) => "Inspect(..)",
             Self::Pack(_) => "Pack(..)",
             Self::ReadBackup(_) => "ReadBackup(..)",
+            Self::Compute(_) => "Compute(..)",
             Self::Compare(_) => "Compare(..)",
             Self::Secrets { .. } => "Secrets(..)",
             Self::NodeRead(_) => "NodeRead(..)",
@@ -200,6 +205,7 @@ impl std::fmt::Debug for TaskResult {
             Self::Reply(HostReply::Verified(true)) => "Verified(true)",
             Self::Reply(HostReply::Verified(false)) => "Verified(false)",
             Self::Reply(_) => "Reply(..)",
+            Self::Computed(_) => "Computed(..)",
             Self::Secrets(_) => "Secrets(..)",
             Self::NodeRead(_) => "NodeRead(..)",
         })

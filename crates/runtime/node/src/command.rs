@@ -2,6 +2,8 @@
 
 use crate::planes::Command;
 use base::{HybridTime, NodeId, ProposalId};
+use config::{Command::Rollout, RolloutCommand::Continue};
+use consensus::LARGE_BYTES_MIN;
 use membership::PROTOCOLS;
 use serde::{Deserialize, Serialize};
 
@@ -45,8 +47,19 @@ impl Entry {
         postcard::to_extend(self, bytes).expect("a command is plain data")
     }
 
-    /// Size of the encoding. Finding it reads no texts.
-    pub(crate) fn size(&self) -> usize {
+    /// Whether the entry is too large to be encoded within a step.
+    pub(crate) fn is_large(&self) -> bool {
+        match &self.command {
+            // `size` would visit each instance of the baseline.
+            Command::Config(Rollout(Continue { baseline, .. })) => {
+                baseline.bytes() >= LARGE_BYTES_MIN
+            }
+            _ => self.size() >= LARGE_BYTES_MIN,
+        }
+    }
+
+    /// Size of the encoding. Finding it reads no contents.
+    fn size(&self) -> usize {
         let counter = postcard::ser_flavors::Size::default();
         1 + postcard::serialize_with_flavor(self, counter).expect("a command is plain data")
     }

@@ -12,6 +12,14 @@ use base::{LogIndex, NodeId, ProposalId, Term};
 use journal::{Cause, Kind, Subject};
 use std::collections::VecDeque;
 
+/// Progress of the planes in reading a snapshot.
+#[derive(Default)]
+pub(crate) struct Reload {
+    /// Delayed outputs of consensus that concern the replicated state.
+    held: VecDeque<consensus::Output>,
+    pub(crate) has_all_rows: bool,
+}
+
 impl Node {
     /// Handles the next output of consensus. Returns whether there was one.
     pub(crate) fn pump_engine(&mut self) -> bool {
@@ -21,7 +29,7 @@ impl Node {
         match &mut self.reloading {
             // While the planes reload after a snapshot, hold back the outputs that need their
             // state. All other outputs pass, so that elections and messages continue.
-            Some(held) if needs_state(&output) => held.push_back(output),
+            Some(reload) if needs_state(&output) => reload.held.push_back(output),
             Some(_) | None => self.consensus_output(output),
         }
         true
@@ -127,20 +135,25 @@ impl Node {
         self.step_proposals(proposals::Input::SnapshotInstalled);
         self.applied = index;
         self.rows_flushed = index;
-        self.reloading = Some(VecDeque::new());
+        self.reloading = Some(Reload::default());
         let now = self.now;
         each_plane!(P => P::of_mut(self).step(now, P::RESET));
         self.disk(DiskJob::Restore { table: RESTORED_TABLES.start, after: None });
     }
 
-    /// Handles the outputs of consensus that were held back while the planes reloaded.
-    pub(crate) fn reloaded(&mut self, mut held: VecDeque<consensus::Output>) {
+    /// Ends the reload once the views show the whole snapshot, and handles the outputs of consensus that were held back.
+    pub(crate) fn finish_reload(&mut self) {
+        let is_switching = self.planes.naming.is_switching();
+        let finished = self.reloading.take_if(|reload| reload.has_all_rows && !is_switching);
+        let Some(Reload { mut held, .. }) = finished else { return };
+        // The last views must be published before a waiting read is confirmed.
+        self.pump_planes();
         self.advanced(self.applied);
         while let Some(output) = held.pop_front() {
             self.consensus_output(output);
-            if let Some(held_again) = &mut self.reloading {
+            if let Some(next) = &mut self.reloading {
                 // This output has started to restore another snapshot. The remaining outputs wait for its rows.
-                held_again.append(&mut held);
+                next.held.append(&mut held);
             }
         }
     }

@@ -4,16 +4,19 @@
 //! receives a large entry from a peer decodes it (`Input::Decoded`). Both ways, the node knows the command before consensus
 //! returns its bytes. This only saves time: without it, as in the replay after a start, the node decodes the entry itself.
 
-use crate::{PeerMessage, PeerPayload, ProposalMessage, command::Entry, planes::Command};
+use crate::{
+    PeerMessage, PeerPayload, ProposalMessage, QueryMessage, QueryReply, command::Entry,
+    planes::Command,
+};
 use config::ConfigKey;
-use consensus::Data;
+use consensus::{Data, LARGE_BYTES_MIN};
 use std::sync::Arc;
 
 /// Maximum number of entries that are kept. Their size is bounded by the log and the waiting writes, which have their bytes.
 const KEPT_MAX: usize = 1024;
 
-/// Returns the published version of a config.
-pub type CurrentConfig<'a> = &'a dyn Fn(&ConfigKey) -> Option<Arc<config::Entry>>;
+/// Returns the content with this md5 among the published versions of a config.
+pub type PublishedContent<'a> = &'a dyn Fn(&ConfigKey, &str) -> Option<Arc<str>>;
 
 /// A large entry in both forms.
 #[derive(Clone, Debug, PartialEq)]
@@ -23,9 +26,9 @@ pub struct LargeEntry {
 }
 
 impl LargeEntry {
-    pub(crate) fn new(data: Data, mut entry: Entry, current: CurrentConfig<'_>) -> Self {
+    pub(crate) fn new(data: Data, mut entry: Entry, published: PublishedContent<'_>) -> Self {
         if let Command::Config(command) = &mut entry.command {
-            command.share_contents(current);
+            command.share_contents(published);
         }
         Self { data, entry }
     }
@@ -39,10 +42,10 @@ impl LargeEntry {
 impl PeerMessage {
     /// Decodes the large entries in this message, for `Input::Decoded`.
     #[must_use]
-    pub fn large_entries(&self, current: CurrentConfig<'_>) -> Vec<LargeEntry> {
+    pub fn large_entries(&self, published: PublishedContent<'_>) -> Vec<LargeEntry> {
         let decode = |data: &Data| {
             let entry = data.is_large().then(|| Entry::decode(data))?.ok()?;
-            Some(LargeEntry::new(data.clone(), entry, current))
+            Some(LargeEntry::new(data.clone(), entry, published))
         };
         match &self.payload {
             PeerPayload::Consensus(message) => message.data().filter_map(decode).collect(),
@@ -53,14 +56,22 @@ impl PeerMessage {
         }
     }
 
-    /// Estimated size of the log entries in this message.
+    /// Estimated size of a message that is too long to be encoded within a step.
     #[must_use]
-    pub fn entry_bytes(&self) -> usize {
-        match &self.payload {
+    pub fn deferred_bytes(&self) -> Option<usize> {
+        let bytes = match &self.payload {
             PeerPayload::Consensus(message) => message.entry_bytes(),
             PeerPayload::Proposal(ProposalMessage::Propose { entry, .. }) => entry.len(),
+            PeerPayload::Naming(message) => return message.deferred_bytes(),
+            PeerPayload::Query(QueryMessage::Reply { reply, .. }) => match reply {
+                QueryReply::Response(response) => response.body.len(),
+                // Numbers take much longer to encode than a text of the same size.
+                QueryReply::Buckets(all) if !all.is_empty() => return Some(size_of_val(&all[..])),
+                _ => 0,
+            },
             _ => 0,
-        }
+        };
+        (bytes >= LARGE_BYTES_MIN).then_some(bytes)
     }
 }
 

@@ -71,6 +71,7 @@ mod backup;
 mod clock_watch;
 mod command;
 mod commit;
+mod computation;
 mod disk_job;
 mod disk_latency;
 mod explain;
@@ -90,10 +91,11 @@ mod surface;
 
 pub use backup::{BackupCheck, BackupCounts, is_backed_up};
 pub use command::removals;
+pub use computation::Computed;
 pub use consensus;
 pub use disk_job::DiskJob;
 pub use inspect::{Inspection, published_changes};
-pub use large_entries::{CurrentConfig, LargeEntry};
+pub use large_entries::{LargeEntry, PublishedContent};
 pub use notice::{MemberNotice, Notice};
 pub use peers::{PeerMessage, PeerPayload};
 pub use planes::{RESTORED_TABLES, RestoredPiece, ViewUpdate};
@@ -169,9 +171,8 @@ pub struct Node {
     clocks: clock_watch::ClockWatch,
     proposals: Proposals,
     reads: Reads,
-    /// Delayed outputs of consensus that concern the replicated state, while the tables are read again after a
-    /// snapshot.
-    reloading: Option<VecDeque<consensus::Output>>,
+    /// Set while the tables are read again after a snapshot.
+    reloading: Option<commit::Reload>,
     /// Requests that wait for replies of other nodes.
     queries: queries::Queries,
     agreements: agreement::Agreements,
@@ -265,6 +266,7 @@ impl Node {
             }
             Input::Encoded(it) => self.step_proposals(proposals::Input::Encoded(it)),
             Input::Decoded(entries) => self.proposals.large.keep(entries),
+            Input::Computed(result) => self.computed(*result),
             Input::Secrets(initial) => self.secrets(initial),
             Input::StoreReport(store, it) => self.step_shards(shards::Input::Report(store, *it)),
             Input::StoreLoad(store, it) => self.step_shards(shards::Input::Load(store, *it)),
@@ -375,6 +377,7 @@ impl Node {
         self.initialize();
         self.step_reads(reads::Input::Wake);
         self.expire_queries();
+        self.finish_reload();
     }
 
     fn step_membership(&mut self, input: membership::Input) {

@@ -242,10 +242,10 @@ impl Proposals {
     fn attempt(&mut self, now: Instant, attempt: Attempt, command: Command) {
         let origin = Origin { node: self.me, generation: self.generation, proposal: attempt.id };
         let entry = Entry { origin, command };
-        if entry.size() < consensus::LARGE_BYTES_MIN {
-            self.encoded(now, attempt, entry.encode().into());
-        } else {
+        if entry.is_large() {
             self.outputs.push_back(Output::Encode(Box::new(LargeWrite { attempt, entry })));
+        } else {
+            self.encoded(now, attempt, entry.encode().into());
         }
     }
 

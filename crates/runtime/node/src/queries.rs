@@ -337,7 +337,7 @@ impl Node {
                     QueryReply::Buckets(buckets) => buckets,
                     _ => Vec::new(),
                 });
-                self.report_rollout(observation, Some(buckets.collect::<Vec<_>>().concat()));
+                self.report_rollout(observation, Some(buckets.collect()));
             }
         }
     }

@@ -2,7 +2,7 @@
 //! that the rollout's guard watches, and the config's listeners on all nodes.
 
 use crate::Node;
-use base::{Duration, NodeId, Revision};
+use base::{Deferred, Duration, NodeId, Revision};
 use config::{ConfigKey, GuardedInstances, GuardedService, Input};
 use naming::{Instance, ServiceKey};
 use std::sync::Arc;
@@ -22,8 +22,12 @@ pub(crate) struct Observation {
 
 impl Node {
     /// Passes the observed state to the config plane. `listeners` holds the rollout buckets of the listening clients of
-    /// all nodes, if they were requested.
-    pub(crate) fn report_rollout(&mut self, observation: Observation, listeners: Option<Vec<u64>>) {
+    /// each node, if they were requested.
+    pub(crate) fn report_rollout(
+        &mut self,
+        observation: Observation,
+        listeners: Option<Vec<Vec<u64>>>,
+    ) {
         let Observation { rollout, started, guard } = observation;
         let instances = guard.map_or(GuardedInstances::Unchanged, |(service, version)| {
             self.guarded_instances(service, version)
@@ -48,7 +52,8 @@ impl Node {
         let is_outdated = |peer: &NodeId| {
             !is_down(*peer) && self.registry_lag(*peer).0.is_none_or(|lag| lag > REGISTRY_LAG_MAX)
         };
-        if !self.serves || self.planes.naming.is_restoring() || self.peers.iter().any(is_outdated) {
+        let is_complete = self.serves && self.is_whole() && !self.planes.naming.is_restoring();
+        if !is_complete || self.peers.iter().any(is_outdated) {
             return GuardedInstances::Unknown;
         }
         let GuardedService { namespace, group, name } = service;
@@ -57,8 +62,9 @@ impl Node {
         if known == Some(version) {
             return GuardedInstances::Unchanged;
         }
-        let instances = view.into_iter().flat_map(|view| view.instances.iter());
-        let instances = instances.map(|instance| (address(instance), instance.healthy)).collect();
+        let list = view.map(|view| view.instances.clone()).unwrap_or_default();
+        let instances =
+            Deferred::new(move || list.iter().map(|it| (address(it), it.healthy)).collect());
         GuardedInstances::Listed { version, instances }
     }
 }

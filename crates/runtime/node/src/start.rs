@@ -150,8 +150,9 @@ impl Node {
 
     pub(crate) fn restored(&mut self) {
         self.notify_planes(NodeEvent::Restored);
-        if let Some(held) = self.reloading.take() {
-            return self.reloaded(held);
+        if let Some(reload) = &mut self.reloading {
+            reload.has_all_rows = true;
+            return self.finish_reload();
         }
         self.phase = Phase::Forming;
         self.step_membership(membership::Input::Restored);

@@ -137,6 +137,8 @@ pub enum Input {
     Encoded(Box<(crate::Attempt, crate::LargeEntry)>),
     /// The large entries of a peer's message that follows. This input is optional.
     Decoded(Vec<crate::LargeEntry>),
+    /// Result of `Output::Compute`.
+    Computed(Box<crate::Computed>),
     /// Reply to `Output::NeedSecrets`.
     Secrets(InitialSecrets),
     /// A report of the store with this number.
@@ -245,6 +247,8 @@ pub enum Output {
     NeedSecrets,
     /// Encode a write without holding the node's lock, and step the node with the result.
     Encode(Box<crate::LargeWrite>),
+    /// Compute a value on a worker thread, and return it once as `Input::Computed`.
+    Compute(base::Deferred<Box<crate::Computed>>),
     /// This node must stop. No output follows.
     Halt(Halt),
 }

@@ -276,7 +276,7 @@ pub(super) fn rollout() -> config::Rollout {
         changed: Revision(14),
         changed_ms: 1_795_232_661_000,
         changed_by: author,
-        baseline: BTreeMap::new(),
+        baseline: config::Baseline::default(),
         unhealthy: BTreeSet::from(["10.0.0.1:8080".into()]),
     }
 }

@@ -61,6 +61,8 @@ pub fn host_settings() -> Settings {
         cluster: host::ClusterSettings::alone(),
         naming: naming::Settings {
             checks_at_once_max: naming::CHECKS_AT_ONCE_MAX,
+            // So that even a small snapshot takes several steps.
+            rows_switched_per_wake: 1,
             ..naming::Settings::default()
         },
         // Small enough for several checkpoints in a run with large configs.

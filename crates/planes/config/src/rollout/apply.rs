@@ -1,8 +1,8 @@
 //! Applies the commands of rollouts.
 
 use super::{
-    ENDED_MAX, ROLLOUTS_MAX, ROLLOUTS_PER_NAMESPACE_MAX, Rollout, RolloutCommand, RolloutPlan,
-    RolloutRefusal, RolloutState,
+    Baseline, ENDED_MAX, ROLLOUTS_MAX, ROLLOUTS_PER_NAMESPACE_MAX, Rollout, RolloutCommand,
+    RolloutPlan, RolloutRefusal, RolloutState,
 };
 use crate::{
     Applied, Config, ConfigKey, Details, DetailsPatch, Entry, Gray, GrayName, GrayRule, Outcome,
@@ -113,7 +113,7 @@ impl Config {
                 changed: revision,
                 changed_ms: at_ms,
                 changed_by: author,
-                baseline: BTreeMap::new(),
+                baseline: Baseline::default(),
                 unhealthy: BTreeSet::new(),
             };
             self.store_rollout(rollout, &mut applied.rows);
@@ -126,7 +126,7 @@ impl Config {
         &mut self,
         mut rollout: Rollout,
         below: u64,
-        baseline: BTreeMap<Arc<str>, bool>,
+        baseline: Baseline,
         by: Publication,
     ) -> Applied {
         let key = rollout.key.clone();
@@ -250,7 +250,7 @@ impl Config {
         rows: &mut Vec<Deferred<Row>>,
     ) {
         let mut rollout = Rollout::clone(&self.rollouts[key]);
-        rollout.baseline.clear();
+        rollout.baseline = Baseline::default();
         rollout.set_state(end, by);
         self.store_rollout(rollout, rows);
         if let Some(oldest) = self.surplus_result() {

@@ -1,12 +1,13 @@
 //! Drives the running rollouts on the leader. Reads the guarded instances once a second, and begins the next step when the
-//! interval of the current step has elapsed.
+//! interval of the current step has elapsed. A worker compares the instances and chooses the listeners (`Effect::Decide`), because
+//! there can be many of both.
 
 use super::{
     GUARDED_INSTANCES_MAX, GuardedInstances, Rollout, RolloutCommand, RolloutState, limit_of,
 };
 use crate::{Command, Config, ConfigKey, Effect, Output};
-use base::{Duration, Instant, Now, Revision};
-use std::collections::BTreeMap;
+use base::{Deferred, Duration, Instant, Now, Revision};
+use std::collections::{BTreeMap, BTreeSet};
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Delay before the leader tries again to begin a step that is due. It exceeds one second, because the nodes need up to a
@@ -20,6 +21,19 @@ pub(crate) struct Driver {
     /// Whether rollouts have changed since the timers were set.
     is_outdated: bool,
     timers: BTreeMap<ConfigKey, StepTimer>,
+    /// Configs with an unanswered `Effect::Decide`. Their observations are dropped, so a slow worker gets no backlog.
+    deciding: BTreeSet<ConfigKey>,
+}
+
+/// Result of `Effect::Decide`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RolloutDecision {
+    key: ConfigKey,
+    /// `Rollout::changed` at the time of the observation.
+    changed: Revision,
+    /// As in `StepTimer`.
+    checked_version: Option<u64>,
+    command: Option<Box<RolloutCommand>>,
 }
 
 #[derive(Debug)]
@@ -37,7 +51,7 @@ impl Driver {
         self.is_outdated = true;
     }
 
-    /// Removes all timers before a snapshot is restored. They are set again after the next command.
+    /// Removes all timers, as before a snapshot is restored. `update_step_timers` sets them again.
     pub(crate) fn reset(&mut self) {
         self.timers.clear();
         self.is_outdated = true;
@@ -62,7 +76,8 @@ impl StepTimer {
 impl Config {
     pub(crate) fn set_leader(&mut self, now: Now, is_leader: bool) {
         if self.driver.is_leader != is_leader {
-            self.driver = Driver { is_leader, is_outdated: true, timers: BTreeMap::new() };
+            self.driver.is_leader = is_leader;
+            self.driver.reset();
             self.update_step_timers(now);
         }
     }
@@ -98,47 +113,72 @@ impl Config {
         }
     }
 
-    /// Handles `Input::Observed`. Proposes `Unhealthy` if the guard finds newly unhealthy
-    /// instances, or else `Continue` if the next step is due.
+    /// Handles `Input::Observed`.
     pub(crate) fn continue_rollout(
         &mut self,
         now: Now,
         (key, started): (ConfigKey, Revision),
         instances: GuardedInstances,
-        listeners: Option<Vec<u64>>,
+        listeners: Option<Vec<Vec<u64>>>,
     ) {
         // The rollout may have ended, or this node may no longer be the leader.
-        let Some(timer) = self.driver.timers.get_mut(&key) else { return };
+        let Some(timer) = self.driver.timers.get(&key) else { return };
         let rollout = self.rollouts.get(&key).filter(|rollout| rollout.started == started);
         let Some(rollout) = rollout.cloned() else { return };
-        let at_ms = now.unix_ms;
-        let mut baseline = BTreeMap::new();
-        match instances {
-            GuardedInstances::Unknown => return,
-            GuardedInstances::Unchanged => {}
-            GuardedInstances::Listed { instances, .. }
-                if rollout.state == RolloutState::Pending =>
-            {
-                baseline = instances.into_iter().take(GUARDED_INSTANCES_MAX).collect();
-            }
-            GuardedInstances::Listed { version, instances } => {
-                let instances = rollout.newly_unhealthy(&instances);
-                if !instances.is_empty() {
-                    let unhealthy = RolloutCommand::Unhealthy { key, started, instances, at_ms };
-                    return self.propose_rollout(unhealthy);
-                }
-                timer.checked_version = Some(version);
-            }
+        let listeners = listeners.filter(|_| timer.ends <= now.instant);
+        let has_news = match instances {
+            GuardedInstances::Unknown => false,
+            GuardedInstances::Unchanged => listeners.is_some(),
+            GuardedInstances::Listed { .. } => true,
+        };
+        if has_news && self.driver.deciding.insert(key) {
+            let decide =
+                move || rollout.decide(now.unix_ms, instances.clone(), listeners.as_deref());
+            self.outputs.push_back(Output::Effect(Effect::Decide(Deferred::new(decide))));
         }
-        let Some(listeners) = listeners.filter(|_| timer.ends <= now.instant) else { return };
-        let step = rollout.next_step();
-        let percent = rollout.plan.steps.get(step).copied().unwrap_or(100);
-        let (step, below) = (step as u32, limit_of(percent, listeners));
-        let next = RolloutCommand::Continue { key, started, step, below, baseline, at_ms };
-        self.propose_rollout(next);
     }
 
-    fn propose_rollout(&mut self, command: RolloutCommand) {
-        self.outputs.push_back(Output::ProposeInternal(Command::Rollout(command)));
+    /// Handles `Input::Decided`. A decision is dropped if its step has ended, or this node no longer leads.
+    pub(crate) fn rollout_decided(&mut self, decision: RolloutDecision) {
+        let RolloutDecision { key, changed, checked_version, command } = decision;
+        self.driver.deciding.remove(&key);
+        let timer = self.driver.timers.get_mut(&key).filter(|timer| timer.changed == changed);
+        let Some(timer) = timer else { return };
+        timer.checked_version = checked_version.or(timer.checked_version);
+        self.outputs.extend(command.map(|it| Output::ProposeInternal(Command::Rollout(*it))));
+    }
+}
+
+impl Rollout {
+    /// Chooses `Unhealthy` if the guard finds newly unhealthy instances, or else `Continue` if `listeners` are given.
+    fn decide(
+        &self,
+        at_ms: u64,
+        instances: GuardedInstances,
+        listeners: Option<&[Vec<u64>]>,
+    ) -> RolloutDecision {
+        let (key, started, changed) = (self.key.clone(), self.started, self.changed);
+        let mut decision =
+            RolloutDecision { key: key.clone(), changed, checked_version: None, command: None };
+        let mut baseline = BTreeMap::new();
+        if let GuardedInstances::Listed { version, instances } = instances {
+            let instances = instances.into_value();
+            if self.state == RolloutState::Pending {
+                baseline = instances.into_iter().take(GUARDED_INSTANCES_MAX).collect();
+            } else {
+                let instances = self.newly_unhealthy(&instances);
+                if !instances.is_empty() {
+                    let unhealthy = RolloutCommand::Unhealthy { key, started, instances, at_ms };
+                    return RolloutDecision { command: Some(unhealthy.into()), ..decision };
+                }
+                decision.checked_version = Some(version);
+            }
+        }
+        let Some(listeners) = listeners else { return decision };
+        let (step, baseline) = (self.next_step(), baseline.into());
+        let percent = self.plan.steps.get(step).copied().unwrap_or(100);
+        let (step, below) = (step as u32, limit_of(percent, listeners.concat()));
+        let next = RolloutCommand::Continue { key, started, step, below, baseline, at_ms };
+        RolloutDecision { command: Some(next.into()), ..decision }
     }
 }

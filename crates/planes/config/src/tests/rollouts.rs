@@ -113,13 +113,16 @@ impl Simulation {
                     assert_ne!(before, Some(md5), "a redundant notification");
                 }
                 Output::Effect(Effect::Observe { rollout, started, needs_listeners, .. }) => {
-                    let listeners = needs_listeners.then(|| buckets(&self.config, &rollout));
+                    let listeners = needs_listeners.then(|| vec![buckets(&self.config, &rollout)]);
                     let instances = healthy.iter().enumerate();
                     let instances = instances.map(|(n, healthy)| (n.to_string().into(), *healthy));
-                    let (version, instances) = (self.index, instances.collect());
+                    let (version, instances) = (self.index, BTreeMap::from_iter(instances).into());
                     let instances = GuardedInstances::Listed { version, instances };
                     let observed = Input::Observed { rollout, started, instances, listeners };
                     self.config.step(self.now, observed);
+                }
+                Output::Effect(Effect::Decide(it)) => {
+                    self.config.step(self.now, Input::Decided(it.into_value()))
                 }
                 _ => {}
             }
@@ -139,6 +142,33 @@ impl Simulation {
         config.step(self.now, Input::Restored);
         config
     }
+}
+
+/// Lets a step become due, and returns the decision that a worker would compute, if the plane requests one.
+fn pending_decision(Simulation { config, now, .. }: &mut Simulation) -> Option<Input> {
+    *now = now.after(Duration::from_secs(11));
+    let (rollout, started) = (key("a"), config.rollouts[&key("a")].started);
+    let (instances, listeners) = (GuardedInstances::Unchanged, Some(Vec::new()));
+    config.step(*now, Input::Observed { rollout, started, instances, listeners });
+    let Output::Effect(Effect::Decide(decision)) = config.poll()? else { panic!("no decision") };
+    Some(Input::Decided(decision.into_value()))
+}
+
+#[test]
+fn slow_decision_gets_no_backlog_and_spares_next_rollout() {
+    let mut simulation = Simulation::new();
+    simulation.run(Step::Publish(1));
+    simulation.run(Step::Start(2, vec![100]));
+    let late = pending_decision(&mut simulation).expect("the first step is due");
+    for step in [Step::ChangeLeader, Step::Stop, Step::Start(3, vec![100])] {
+        simulation.run(step);
+        assert_eq!(pending_decision(&mut simulation), None);
+    }
+    simulation.config.step(simulation.now, late);
+    assert_eq!(simulation.config.poll(), None);
+    let timely = pending_decision(&mut simulation).expect("the worker is free");
+    simulation.config.step(simulation.now, timely);
+    assert!(matches!(simulation.config.poll(), Some(Output::ProposeInternal(_))));
 }
 
 #[test]

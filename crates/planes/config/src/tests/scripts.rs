@@ -368,10 +368,10 @@ impl Conversation {
                 ["unknown"] => GuardedInstances::Unknown,
                 addresses => GuardedInstances::Listed {
                     version: 1,
-                    instances: addresses.iter().map(instance).collect(),
+                    instances: addresses.iter().map(instance).collect::<BTreeMap<_, _>>().into(),
                 },
             };
-            let listeners = needs_listeners.then(|| buckets(&self.config, &rollout));
+            let listeners = needs_listeners.then(|| vec![buckets(&self.config, &rollout)]);
             let observed = Input::Observed { rollout, started, instances, listeners };
             self.config.step(self.now, observed);
         }
@@ -474,6 +474,10 @@ impl Conversation {
             Output::ProposeInternal(command) => {
                 self.proposed.push_back((connection("0"), command));
                 "proposed internally".to_owned()
+            }
+            Output::Effect(Effect::Decide(decision)) => {
+                self.config.step(self.now, Input::Decided(decision.into_value()));
+                String::new()
             }
             Output::Halt(why) => format!("HALT {why}"),
             Output::Effect(Effect::Buckets { .. }) => unreachable!("no script requests them"),

@@ -10,25 +10,30 @@
 //! a reported difference is usually a lasting one. The exception is a peer with more unsent records than a link carries
 //! at once (`Convergence::unsent`); a second comparison shows whether the difference remains. A peer is reported as
 //! silent if a message is lost or the reply takes longer than `VERIFY_TIMEOUT`.
+//!
+//! No step reads the instances of a list. It takes the immutable list, which the writer of the link encodes, or a worker compares.
 
 use super::PeerBody;
 use crate::{
-    InstanceAddress, InstanceDigest, Naming, Refusal, Reply, ServiceDigest, ServiceKey,
+    Effect, InstanceAddress, InstanceDigest, InstanceList, Naming, Refusal, Reply, ServiceDigest,
+    ServiceKey,
     context::Context,
-    digest::{differing_addresses, instance_digests},
-    ephemeral::Ephemeral,
+    digest::{differing_addresses, instance_digests, instances_of},
     execute::Response,
     limits::{
         ADDRESSES_PER_DIFFERENCE_MAX, DIFFERENCES_PER_PEER_MAX, DIGESTS_PER_PAGE, VERIFICATIONS_MAX,
     },
     view::Views,
 };
-use base::{ConnectionId, Duration, Instant, NodeId, RequestId};
+use base::{ConnectionId, Deferred, Duration, Instant, NodeId, RequestId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Timeout for the replies of other nodes.
 pub const VERIFY_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Estimated size of an encoded `InstanceDigest`, or of the name of a service.
+const DIGEST_BYTES: usize = 48;
 
 /// Result of a comparison, for one page of services.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -78,14 +83,45 @@ pub(crate) struct VerifyReply {
     number: u64,
     services: Vec<(ServiceKey, PeerList)>,
     more: bool,
+    /// Estimated size of the encoding; known only to the sender.
+    #[serde(skip)]
+    pub(super) bytes: usize,
+}
+
+/// Result of comparing the reply of one peer with the lists of this node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Comparison {
+    number: u64,
+    differences: Vec<Difference>,
 }
 
 /// Instances of a service, as a peer lists them.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 enum PeerList {
-    Instances(Vec<InstanceDigest>),
+    Instances(Deferred<Vec<InstanceDigest>>),
     /// Number of instances, if they do not fit into a message.
     Count(usize),
+}
+
+impl PeerList {
+    /// Returns `None` if the lists have become equal since the request was sent.
+    fn difference(
+        &self,
+        peer: NodeId,
+        service: &ServiceKey,
+        ours: &InstanceList,
+    ) -> Option<Difference> {
+        let (addresses_count, mut addresses) = match self.clone() {
+            Self::Instances(theirs) => {
+                let addresses = differing_addresses(&instance_digests(ours), &theirs.into_value());
+                (addresses.len(), addresses)
+            }
+            Self::Count(count) => (count, Vec::new()),
+        };
+        addresses.truncate(ADDRESSES_PER_DIFFERENCE_MAX);
+        let service = service.clone();
+        (addresses_count > 0).then_some(Difference { peer, service, addresses_count, addresses })
+    }
 }
 
 /// A comparison that waits for replies.
@@ -96,6 +132,8 @@ struct Verification {
     due: Instant,
     /// Peers that have not replied yet.
     waiting_for: BTreeSet<NodeId>,
+    /// Number of replies that a worker is comparing.
+    comparing: usize,
     report: VerifyReport,
 }
 
@@ -109,7 +147,7 @@ pub(crate) struct Verifications {
 impl Verifications {
     pub(super) fn deadline(&self) -> Option<Instant> {
         // All comparisons have the same timeout, so the oldest one is due first.
-        self.running.first_key_value().map(|(_, verification)| verification.due)
+        self.running.values().find(|one| !one.waiting_for.is_empty()).map(|one| one.due)
     }
 
     /// Starts a comparison of the services after `after`, or refuses it if too many are running.
@@ -141,7 +179,8 @@ impl Verifications {
             context.send(*peer, PeerBody::VerifyRequest(request));
         }
         let due = context.time.instant().after(VERIFY_TIMEOUT);
-        self.running.insert(number, Verification { to, id, due, waiting_for, report });
+        self.running
+            .insert(number, Verification { to, id, due, waiting_for, comparing: 0, report });
         Ok(())
     }
 
@@ -164,20 +203,15 @@ impl Verifications {
     /// Removes a comparison that waits for no more replies.
     fn take_finished(&mut self) -> Option<Verification> {
         let mut running = self.running.iter();
-        let (number, _) = running.find(|(_, verification)| verification.waiting_for.is_empty())?;
+        let (number, _) =
+            running.find(|(_, one)| one.waiting_for.is_empty() && one.comparing == 0)?;
         let number = *number;
         self.running.remove(&number)
     }
 }
 
 /// Replies to a peer with the services that this node lists differently.
-pub(super) fn reply(
-    context: &mut Context,
-    views: &Views,
-    ephemeral: &Ephemeral,
-    from: NodeId,
-    request: VerifyRequest,
-) {
+pub(super) fn reply(context: &mut Context, views: &Views, from: NodeId, request: VerifyRequest) {
     let VerifyRequest { number, after, until, services: theirs } = request;
     if theirs.len() > DIGESTS_PER_PAGE || (until.is_some() && after >= until) {
         return context.invalid_message(from, "request for a comparison");
@@ -206,11 +240,13 @@ pub(super) fn reply(
         let list = if is_too_large {
             PeerList::Count(count)
         } else {
-            PeerList::Instances(instance_digests(views, ephemeral, key))
+            let instances = instances_of(views, key);
+            PeerList::Instances(Deferred::new(move || instance_digests(&instances)))
         };
         services.push((key.clone(), list));
     }
-    context.send(from, PeerBody::VerifyReply(VerifyReply { number, services, more }));
+    let bytes = (1 + services.len() + instances_count) * DIGEST_BYTES;
+    context.send(from, PeerBody::VerifyReply(VerifyReply { number, services, more, bytes }));
 }
 
 impl Naming {
@@ -227,7 +263,7 @@ impl Naming {
     }
 
     pub(super) fn receive_verify_reply(&mut self, from: NodeId, reply: VerifyReply) {
-        let VerifyReply { number, services, more } = reply;
+        let VerifyReply { number, services, more, .. } = reply;
         if services.len() > DIFFERENCES_PER_PEER_MAX {
             return self.context.invalid_message(from, "reply to a comparison");
         }
@@ -235,24 +271,26 @@ impl Naming {
         if !verification.waiting_for.remove(&from) {
             return;
         }
-        for (service, theirs) in services {
-            let (addresses_count, mut addresses) = match theirs {
-                PeerList::Instances(theirs) => {
-                    let ours = instance_digests(&self.views, &self.ephemeral, &service);
-                    let addresses = differing_addresses(&ours, &theirs);
-                    (addresses.len(), addresses)
-                }
-                PeerList::Count(count) => (count, Vec::new()),
-            };
-            addresses.truncate(ADDRESSES_PER_DIFFERENCE_MAX);
-            // No difference is reported if the lists have become equal since the request was sent.
-            if addresses_count > 0 {
-                let difference = Difference { peer: from, service, addresses_count, addresses };
-                verification.report.differences.push(difference);
-            }
-        }
         verification.report.more_differences |= more;
         verification.report.answered.push(from);
+        if services.is_empty() {
+            return self.reply_to_verifications();
+        }
+        verification.comparing += 1;
+        let ours: Vec<_> = services.iter().map(|(key, _)| instances_of(&self.views, key)).collect();
+        self.context.effect(Effect::Compare(Deferred::new(move || {
+            let lists = services.iter().zip(&ours);
+            let found =
+                lists.filter_map(|((key, theirs), ours)| theirs.difference(from, key, ours));
+            Comparison { number, differences: found.collect() }
+        })));
+    }
+
+    pub(crate) fn compared(&mut self, Comparison { number, differences }: Comparison) {
+        let verification = self.peers.verifications.running.get_mut(&number);
+        let verification = verification.expect("a verification waits for its comparisons");
+        verification.comparing -= 1;
+        verification.report.differences.extend(differences);
         self.reply_to_verifications();
     }
 
@@ -268,6 +306,7 @@ impl Naming {
             let Verification { to, id, mut report, .. } = finished;
             report.silent.sort_unstable();
             report.answered.sort_unstable();
+            report.differences.sort_by_key(|difference| difference.peer);
             self.reply(to, id, Reply::VerifyReport(Box::new(report)));
         }
     }

@@ -61,6 +61,10 @@ impl Replicated {
     /// Proposes to delete the overrides whose instances have been gone for long enough. If the command is lost, it is
     /// proposed again later.
     pub(crate) fn delete_unused_overrides(&mut self, context: &mut Context) {
+        if self.has_outdated() {
+            // Some timers still belong to the overrides of the former state.
+            return;
+        }
         let now = context.time.instant();
         let mut unused: BTreeMap<ServiceKey, Vec<(InstanceAddress, Revision)>> = BTreeMap::new();
         for _ in 0..OVERRIDES_DELETED_PER_WAKE {

@@ -195,12 +195,20 @@ impl ReplicatedState {
         }
     }
 
-    /// All addresses with a persistent instance or an override, by service.
-    pub(super) fn addresses(
-        &self,
-    ) -> impl Iterator<Item = (&ServiceKey, impl Iterator<Item = &InstanceAddress>)> {
-        self.services
-            .iter()
-            .map(|(key, service)| (key, service.instances.keys().chain(service.overrides.keys())))
+    /// Removes one row of the first service. Returns the service, and the address if the row has one.
+    pub(super) fn remove_first_row(&mut self) -> Option<(ServiceKey, Option<InstanceAddress>)> {
+        let (key, service) = self.services.first_key_value()?;
+        let removal = if let Some(address) = service.instances.keys().next() {
+            StateChange::DropInstance(key.clone(), address.clone())
+        } else if let Some(address) = service.overrides.keys().next() {
+            StateChange::DropOverride(key.clone(), address.clone())
+        } else if let Some(name) = service.clusters.keys().next() {
+            StateChange::DropCluster(key.clone(), name.clone())
+        } else {
+            StateChange::DropMetadata(key.clone())
+        };
+        let touched = removal.touches().map(|(key, address)| (key.clone(), address));
+        self.change(removal);
+        touched
     }
 }

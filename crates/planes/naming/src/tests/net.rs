@@ -164,6 +164,9 @@ impl Net {
                     self.checked[index] += 1;
                     self.checks.push((index, check));
                 }
+                Output::Effect(Effect::Compare(it)) => {
+                    self.nodes[index].step(self.now, Input::Compared(it.into_value()))
+                }
                 Output::Halt(why) => panic!("{why}"),
                 Output::Effect(Effect::Left) => self.left[index] = true,
                 Output::Effect(Effect::WarmStart(piece)) => {

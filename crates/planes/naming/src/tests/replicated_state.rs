@@ -118,6 +118,12 @@ fn equal_overridden_metadata_is_stored_once() {
     assert_eq!(all, [all[0]; 4]);
 }
 
+fn contents(naming: &Naming) -> Vec<(ServiceKey, InstanceList, Option<Arc<ServiceMetadata>>)> {
+    let views = naming.views.after(None).map(|(_, service)| &service.view);
+    let views = views.filter(|view| !view.is_blank());
+    views.map(|view| (view.key.clone(), view.instances.clone(), view.metadata.clone())).collect()
+}
+
 proptest! {
     /// Two nodes that apply the same log get equal rows, outcomes and states, whatever ephemeral instances they have.
     /// The rows restore the state, and the views match it.
@@ -161,6 +167,35 @@ proptest! {
         busy_restored.step(now, Input::Restore(rows));
         busy_restored.step(now, Input::Restored);
         prop_assert_eq!(quiet.replicated.state(), busy_restored.replicated.state());
+    }
+
+    /// While the lists switch to a snapshot, each shows the former state or the new one. Timers of the former state are due meanwhile.
+    #[test]
+    fn lists_switch_to_any_snapshot(
+        before in proptest::collection::vec(commands(), 0..40),
+        after in proptest::collection::vec(commands(), 0..40),
+    ) {
+        let settings = Settings { rows_switched_per_wake: 1, ..Settings::default() };
+        let mut node = Naming::new(settings, Now::START, NodeId(1), HybridClock::default());
+        let (mut leader, mut tables) = (naming(2), testkit::Tables::default());
+        for (index, command) in (1..).zip(before) {
+            node.apply(LogIndex(index), command);
+        }
+        for (index, command) in (1..).zip(after) {
+            tables.write(leader.apply(LogIndex(index), command).rows);
+        }
+        let (former, wanted) = (contents(&node), contents(&leader));
+        let now = Now::START.after(OVERRIDE_KEEP_TIME);
+        node.step(now, Input::Reset);
+        tables.rows().chunks(3).for_each(|piece| node.step(now, Input::Restore(piece.to_vec())));
+        node.step(now, Input::Restored);
+        while node.is_switching() {
+            prop_assert!(contents(&node).iter().all(|it| former.contains(it) || wanted.contains(it)));
+            prop_assert!(node.deadline().is_some_and(|at| at <= now.instant));
+            node.step(now, Input::Wake);
+        }
+        node.step(now, Input::Wake);
+        prop_assert_eq!(contents(&node), wanted);
     }
 
     /// An invalid row stops the node without a panic.

@@ -4,7 +4,10 @@ use super::{
     net::{Net, id, service},
     scripts::instance,
 };
-use crate::*;
+use crate::{
+    replicated::{rows, state::StateChange},
+    *,
+};
 use base::{ConnectionId, Duration, HybridTime, RequestId};
 use std::sync::Arc;
 
@@ -169,6 +172,28 @@ fn new_checker_is_shown_in_pieces_before_clusters_reply() {
     let (_, steps) = finish(&mut net, request);
     assert_eq!(steps + 1, usize::from(LARGE) / REBUILT_PER_WAKE);
     assert_eq!(healthy_count(&net), usize::from(LARGE));
+    assert_list_is_right(&net);
+}
+
+#[test]
+fn cluster_settings_with_equal_checks_need_no_rebuild() {
+    let mut net = large_unhealthy_service();
+    check_as(&mut net, Checker::Tcp);
+    assert!(!net.nodes[0].rebuild.is_running());
+}
+
+#[test]
+fn changes_during_switch_are_shown_at_once_and_kept() {
+    let mut net = large_service();
+    let instances = (LARGE + 2..3 * LARGE).map(|port| Instance { ephemeral: false, ..at(port) });
+    let rows = instances.map(|it| rows::row(&StateChange::PutInstance(service(), it.into())));
+    for input in [Input::Reset, Input::Restore(rows.collect()), Input::Restored] {
+        net.step(0, input);
+    }
+    join(&mut net, LARGE + 1);
+    assert_eq!(listed(&net).len(), usize::from(LARGE + 1));
+    net.wait(Duration::from_millis(1));
+    assert_eq!(listed(&net).len(), usize::from(3 * LARGE - 1));
     assert_list_is_right(&net);
 }
 

@@ -481,7 +481,7 @@ impl Conversation {
             | Output::Effect(Effect::Check(_))
             | Output::Effect(Effect::WarmStart(_))
             | Output::Halt(_)
-            | Output::Effect(Effect::Left)
+            | Output::Effect(Effect::Left | Effect::Compare(_))
             | Output::Event(..) => {}
         }
     }
@@ -534,6 +534,7 @@ impl Conversation {
                 }
                 Output::Halt(reason) => format!("halt: {reason}"),
                 Output::Effect(Effect::Left) => "left".to_owned(),
+                Output::Effect(Effect::Compare(_)) => unreachable!("scripts have no peers"),
                 Output::Effect(Effect::WarmStart(piece)) => {
                     self.store(piece);
                     "snapshot".into()

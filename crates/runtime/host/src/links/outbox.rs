@@ -4,7 +4,7 @@ use super::frame;
 use crate::Signal;
 use base::Deferred;
 use bytes::Bytes;
-use node::{PeerMessage, consensus::LARGE_BYTES_MIN};
+use node::PeerMessage;
 use std::{collections::VecDeque, sync::Arc};
 
 /// Maximum size of the frames that wait on the urgent lane. Its messages are short, so a peer that falls this far
@@ -19,15 +19,18 @@ pub const BULK_BYTES_MAX: usize = 32 << 20;
 pub(crate) struct QueuedFrame {
     /// The writer of the link computes it, without holding a lock.
     pub(crate) frame: Deferred<Bytes>,
-    /// Size without compression. For a message with long entries, an estimate.
+    /// Size without compression. For a long message, an estimate.
     pub(crate) bytes: usize,
 }
 
 impl QueuedFrame {
     pub(crate) fn of_message(message: PeerMessage) -> Self {
-        let bytes = message.entry_bytes();
-        if bytes >= LARGE_BYTES_MIN {
-            return Self { frame: Deferred::new(move || frame::of_message(&message)), bytes };
+        if let Some(bytes) = message.deferred_bytes() {
+            let frame = Deferred::new(move || {
+                let plain = frame::of_message(&message);
+                if frame::is_compressible(&message) { frame::compressed(plain) } else { plain }
+            });
+            return Self { frame, bytes };
         }
         let plain = frame::of_message(&message);
         if !frame::is_compressible(&message) {

@@ -1,7 +1,7 @@
 //! Connects the config center to the node.
 
 use super::{AppliedCommand, ListedPlane, NodeEvent, Plane, PlaneStart};
-use crate::{DiskJob, Node, QueryId, rollouts::Observation};
+use crate::{Computed, DiskJob, Node, QueryId, rollouts::Observation};
 use base::LogIndex;
 use config::{Command, Config, Effect, Input, Reply};
 use edge::Notification;
@@ -56,6 +56,7 @@ impl Plane for Config {
                 let table = Self::table_on_disk(table);
                 node.disk(DiskJob::Load { id, table, from, until, limit });
             }
+            Effect::Decide(it) => node.compute(it.map(Computed::Rollout)),
             Effect::Observe { rollout, started, guard, needs_listeners } => {
                 let observation = Observation { rollout, started, guard };
                 if needs_listeners {

@@ -1,7 +1,7 @@
 //! Connects the registry to the node.
 
 use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
-use crate::{DiskJob, LeaveStep, Node, PeerPayload};
+use crate::{Computed, DiskJob, LeaveStep, Node, PeerPayload};
 use base::LogIndex;
 use edge::Notification;
 use naming::{Command, Effect, Input, Naming, Reply};
@@ -55,6 +55,7 @@ impl Plane for Naming {
             Effect::Peer { to, message } => node.send(to, PeerPayload::Naming(message)),
             Effect::Check(check) => node.outputs.push_back(crate::Output::Check(check)),
             Effect::WarmStart(piece) => node.disk(DiskJob::WarmStart(piece)),
+            Effect::Compare(it) => node.compute(it.map(Computed::Comparison)),
             Effect::Left => node.left(LeaveStep::Registry),
         }
     }

@@ -1,6 +1,6 @@
 //! An attempt to write, until it is encoded.
 
-use crate::{CurrentConfig, Input, LargeEntry, command::Entry, requests::Waiter};
+use crate::{Input, LargeEntry, PublishedContent, command::Entry, requests::Waiter};
 use base::{Instant, ProposalId, Term};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,8 +23,8 @@ pub struct LargeWrite {
 impl LargeWrite {
     /// Encodes the write. The node must receive the result at once, because the write has no timeout meanwhile.
     #[must_use]
-    pub fn encode(self, current: CurrentConfig<'_>) -> Input {
-        let entry = LargeEntry::new(self.entry.encode().into(), self.entry, current);
+    pub fn encode(self, published: PublishedContent<'_>) -> Input {
+        let entry = LargeEntry::new(self.entry.encode().into(), self.entry, published);
         Input::Encoded(Box::new((self.attempt, entry)))
     }
 }

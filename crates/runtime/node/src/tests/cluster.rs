@@ -84,6 +84,9 @@ impl Seen {
                 self.configs.remove(&*key.data_id);
             }
             ViewUpdate::Naming(naming::ViewUpdate::Service(view)) => {
+                let mut new = view.instances.iter().skip(self.hosts).filter(|it| !it.ephemeral);
+                let is_late = new.any(|instance| u64::from(instance.port) <= self.applied);
+                assert!(!(self.ready && is_late), "index before list");
                 (self.hosts, self.version) = (view.instances.len(), view.version);
             }
             ViewUpdate::ReadStatus(read_status) => {
@@ -201,7 +204,7 @@ impl Cluster {
             config: config::Settings::default(),
             access: access::Settings::default(),
             shards: shards::Settings::default(),
-            naming: naming::Settings::default(),
+            naming: naming::Settings { rows_switched_per_wake: 1, ..naming::Settings::default() },
         };
         let recovered = Recovered { log: disk.log.clone(), clock_high_water: self.high_water };
         let rng = Rng::from_seed([self.starts as u8; 32]);
@@ -323,7 +326,8 @@ impl Cluster {
                 self.step(id, Input::restore(rows));
                 self.step(id, Input::Restored);
             }
-            Output::Encode(write) => self.step(id, write.encode(&|_| None)),
+            Output::Encode(write) => self.step(id, write.encode(&|_, _| None)),
+            Output::Compute(it) => self.step(id, Input::Computed(it.into_value())),
             Output::NeedSecrets => {
                 let token_key = access::Secret::new(vec![7; 32]);
                 let initial = InitialSecrets { token_key, password_hash: None };

@@ -172,6 +172,7 @@ impl OneNode {
                 }
                 Output::Links(_) | Output::Left => None,
                 Output::Encode(_) => panic!("no step writes that much"),
+                Output::Compute(_) => panic!("no step compares nodes or starts a rollout"),
                 Output::NeedSecrets => Some("need secrets".to_owned()),
                 Output::Halt(halt) => Some(format!("halt: {}", halt.reason)),
             };

@@ -65,6 +65,20 @@ impl Subject for Cluster {
                 let request = naming::Request::Register { client, service, instance };
                 self.ask(id, Request::Naming(request));
             }
+            // Registers persistent instances. The port of each is the index of its log entry.
+            ["persist", name, count] => {
+                let id = self.named(name);
+                for _ in 0..count.parse().expect("a number") {
+                    let port = self.seen[&id].applied as u16 + 1;
+                    let instance = naming::Instance { ephemeral: false, ..instance(port) };
+                    let client = naming::ClientId::Address { ip: instance.ip.clone(), port };
+                    let request =
+                        naming::Request::Register { client, service: service(), instance };
+                    self.ask(id, Request::Naming(request));
+                    self.wait(Duration::from_millis(20));
+                }
+                self.transcript.clear();
+            }
             ["acquire", name, owner, ttl, wait] => {
                 let (id, owner) = (self.named(name), owner.into());
                 let (ttl, wait) = (duration(ttl), duration(wait));

@@ -1,0 +1,27 @@
+//! Work of the planes that reads a whole service or all listeners. A worker does it, on immutable values that a step has taken.
+//!
+//! The planes limit its amount: one computation for each rollout, and one for each reply to a running comparison of nodes.
+
+use crate::{Node, Output};
+use base::Deferred;
+
+/// Result of `Output::Compute`.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Computed {
+    Comparison(naming::Comparison),
+    Rollout(config::RolloutDecision),
+}
+
+impl Node {
+    pub(crate) fn compute(&mut self, computation: Deferred<Computed>) {
+        self.outputs.push_back(Output::Compute(computation.map(Box::new)));
+    }
+
+    pub(crate) fn computed(&mut self, result: Computed) {
+        let (now, planes) = (self.now, &mut self.planes);
+        match result {
+            Computed::Comparison(it) => planes.naming.step(now, naming::Input::Compared(it)),
+            Computed::Rollout(it) => planes.config.step(now, config::Input::Decided(it)),
+        }
+    }
+}

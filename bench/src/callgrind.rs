@@ -4,13 +4,15 @@ use crate::{
     problem::{Problem, WrongReply},
     server::{ServerSource, data_folder},
 };
-use std::{fs, io, os::unix::fs::PermissionsExt, process::Command};
+use std::{cell::RefCell, fs, io, os::unix::fs::PermissionsExt, path::PathBuf, process::Command};
 
 /// The function in which the host holds the lock of the node.
 const STEP: &str = "host::drive::<impl host::Host>::drive";
 
 pub(crate) struct Callgrind {
     folder: tempfile::TempDir,
+    /// Profile of the greatest count that the last `count` has returned.
+    longest: RefCell<String>,
     /// Starts servers that can be counted.
     pub(crate) source: ServerSource,
 }
@@ -36,7 +38,11 @@ impl Callgrind {
         let path = folder.path().join("server");
         fs::write(&path, script).map_err(failed)?;
         fs::set_permissions(&path, fs::Permissions::from_mode(0o700)).map_err(failed)?;
-        Ok(Self { folder, source: ServerSource::Binary { name, kind, path } })
+        Ok(Self {
+            folder,
+            longest: RefCell::default(),
+            source: ServerSource::Binary { name, kind, path },
+        })
     }
 
     /// Returns the instructions during `work`, for each step or for each thread.
@@ -61,13 +67,25 @@ impl Callgrind {
         self.take_counts().map_err(failed)
     }
 
+    /// Writes the profile of the longest step into a file that stays.
+    pub(crate) fn keep_longest(&self) -> Result<PathBuf, Problem> {
+        let path = data_folder()?.keep().join("callgrind.out");
+        fs::write(&path, &*self.longest.borrow()).map_err(failed)?;
+        Ok(path)
+    }
+
     fn take_counts(&self) -> io::Result<Vec<u64>> {
-        let mut counts = Vec::new();
+        let (mut counts, mut greatest) = (Vec::new(), 0);
         for file in fs::read_dir(self.folder.path())? {
             let path = file?.path();
             let text = fs::read_to_string(&path)?;
             if let Some(total) = text.lines().rev().find_map(|line| line.strip_prefix("totals: ")) {
-                counts.push(total.parse().map_err(io::Error::other)?);
+                let count = total.parse().map_err(io::Error::other)?;
+                counts.push(count);
+                if count > greatest {
+                    greatest = count;
+                    self.longest.replace(text);
+                }
                 fs::remove_file(path)?;
             }
         }

@@ -64,37 +64,47 @@ pub(crate) async fn of_operations(source: &ServerSource) -> Result<Vec<Row>, Pro
 pub(crate) async fn of_steps(source: &ServerSource) -> Result<Vec<Row>, Problem> {
     let counter = &Callgrind::new(source, true)?;
     let pairs = [
-        compare("instances", [10, 20_000], async |size| service(counter, size as u16, 0).await)
+        compare(counter, "instances", [10, 20_000], async |size| {
+            service(counter, size as u16, 0).await
+        })
+        .await?,
+        compare(counter, "subscribers", [10, 1_000], async |size| service(counter, 10, size).await)
             .await?,
-        compare("subscribers", [10, 1_000], async |size| service(counter, 10, size).await).await?,
-        compare("queried instances", [10, 20_000], async |size| {
+        compare(counter, "queried instances", [10, 20_000], async |size| {
             registry::queries(counter, size).await
         })
         .await?,
-        compare("checked instances", [10, 20_000], async |size| {
+        compare(counter, "checked instances", [10, 20_000], async |size| {
             registry::checker(counter, size).await
         })
         .await?,
-        compare("guarded instances", [10, 20_000], async |size| rollout(counter, size).await)
+        compare(counter, "guarded instances", [10, 20_000], async |size| {
+            rollout(counter, size).await
+        })
+        .await?,
+        compare(counter, "listeners", [10, 1_000], async |size| listeners(counter, size).await)
             .await?,
-        compare("listeners", [10, 1_000], async |size| listeners(counter, size).await).await?,
-        compare("bytes of a config", [1_000, config::LARGEST_BYTES], async |size| {
+        compare(counter, "bytes of a config", [1_000, config::LARGEST_BYTES], async |size| {
             content(counter, &[counter.source.server().await?], size).await
         })
         .await?,
-        compare("bytes of a gray version", [1_000, 1_000_000], async |size| {
+        compare(counter, "bytes of a gray version", [1_000, 1_000_000], async |size| {
             gray(counter, size).await
         })
         .await?,
-        compare("bytes of a config, three nodes", [1_000, REPLICATED_BYTES_MAX], async |size| {
-            content(counter, &counter.source.cluster().await?.nodes, size).await
-        })
+        compare(
+            counter,
+            "bytes of a config, three nodes",
+            [1_000, REPLICATED_BYTES_MAX],
+            async |size| content(counter, &counter.source.cluster().await?.nodes, size).await,
+        )
         .await?,
     ];
     Ok(pairs.concat())
 }
 
 async fn compare(
+    counter: &Callgrind,
     what: &str,
     [small, large]: [usize; 2],
     steps: impl AsyncFn(usize) -> Result<Vec<u64>, Problem>,
@@ -110,6 +120,12 @@ async fn compare(
     };
     let (small, mut large) = (longest(small).await?, longest(large).await?);
     large.check_ratio(&small, STEP_RATIO_MAX);
+    if large.wrong > 0 {
+        eprintln!(
+            "  too long; see callgrind_annotate --inclusive=yes {}",
+            counter.keep_longest()?.display()
+        );
+    }
     Ok([small, large])
 }
 

@@ -68,6 +68,8 @@ pub struct Config {
     pub(crate) fan_out: FanOut,
     /// Unfinished queries about listeners. They take turns.
     pub(crate) scans: VecDeque<Scan>,
+    /// Whether the last `Wake` has continued a scan.
+    has_scanned: bool,
     /// Time of the latest step.
     now: Instant,
     watchers: Watchers<Pattern>,
@@ -115,6 +117,7 @@ impl Config {
             listeners: Listeners::default(),
             fan_out: FanOut::default(),
             scans: VecDeque::new(),
+            has_scanned: false,
             now: Instant::START,
             watchers: Watchers::default(),
             loads: BTreeMap::new(),
@@ -150,13 +153,18 @@ impl Config {
             Input::Decided(decision) => self.rollout_decided(decision),
             Input::Buckets { from, id, key } => self.scan_buckets(from, id, key),
             Input::Wake => {
-                self.continue_fan_out();
+                self.visit_listeners();
                 let notices = self.watchers.continue_announcing();
                 self.notify_existence(notices);
-                self.continue_scan();
                 self.observe_rollouts(now);
             }
         }
+    }
+
+    /// Continues a scan or a fan-out. They take turns, so that their times do not add up in one step.
+    fn visit_listeners(&mut self) {
+        self.has_scanned = self.fan_out.is_idle() || !(self.scans.is_empty() || self.has_scanned);
+        if self.has_scanned { self.continue_scan() } else { self.continue_fan_out() }
     }
 
     /// Next output to carry out, if any.

@@ -9,7 +9,7 @@ use std::{
 };
 
 /// Maximum number of listeners that one step visits for a change or a query. `Input::Wake` continues.
-pub(crate) const LISTENERS_PER_STEP: usize = 16;
+pub(crate) const LISTENERS_PER_STEP: usize = 8;
 /// A round with this many states keeps no more, and notifies all listeners.
 const STATES_MAX: usize = 16;
 
@@ -86,11 +86,12 @@ impl Config {
         let next = self.listeners.after(key, round.after).take_while(is_due);
         let next: Vec<Listener> = next.take(LISTENERS_PER_STEP + 1).collect();
         let visible = self.visible_md5(key);
+        let (_current, earlier) = round.states.split_last().expect("a round begins with a state");
         for &(to, listener) in next.iter().take(LISTENERS_PER_STEP) {
             let (md5, is_new, audience) = self.listeners.update_md5((to, listener), key, &visible);
             if is_new
                 || round.states.len() == STATES_MAX
-                || round.states.iter().any(|state| *state.md5_for(audience) != md5)
+                || earlier.iter().any(|state| *state.md5_for(audience) != md5)
             {
                 let key = key.clone();
                 self.outputs.push_back(Output::Event(journal::Kind::Notified(to), subject(&key)));

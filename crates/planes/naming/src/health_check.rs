@@ -20,7 +20,6 @@ mod schedule;
 use crate::{
     Checker, ClusterSettings, Effect, Instance, InstanceAddress, ServiceKey,
     context::Context,
-    limits::CHECKS_PER_WAKE,
     peers::PeerBody,
     replicated::state::{ReplicatedService, ReplicatedState},
     service_ref::ServiceRef,
@@ -194,15 +193,13 @@ impl HealthChecks {
         }
     }
 
-    /// Starts the due checks, up to a fixed number, and reschedules lost ones.
+    /// Starts the next due check, and reschedules lost ones.
     pub(crate) fn start_due(&mut self, context: &mut Context, state: &ReplicatedState) {
         let now = context.time.instant();
         self.schedule.reschedule_lost(now, now.after(REVIEW_INTERVAL));
-        for _ in 0..CHECKS_PER_WAKE {
-            if self.schedule.running_count() >= context.settings.checks_at_once_max {
-                return;
-            }
-            let Some(key) = self.schedule.take_due(now) else { return };
+        if self.schedule.running_count() < context.settings.checks_at_once_max
+            && let Some(key) = self.schedule.take_due(now)
+        {
             self.start(context, state, key);
         }
     }

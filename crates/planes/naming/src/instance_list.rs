@@ -96,11 +96,14 @@ impl InstanceList {
             self.removed_bytes += (size_of::<Instance>() + texts.sum::<usize>()) as u64;
             self.persistent_len -= usize::from(!former.ephemeral);
             self.checksum = self.checksum.wrapping_sub(checksum(&former));
-            self.instances.remove_cow(&ByAddress(former));
+            if instance.is_none() {
+                self.instances.remove_cow(&ByAddress(former));
+            }
         }
         if let Some(instance) = instance {
             self.persistent_len += usize::from(!instance.ephemeral);
             self.checksum = self.checksum.wrapping_add(checksum(&instance));
+            // This replaces an instance with the same address.
             self.instances.insert_cow(ByAddress(instance));
         }
         true

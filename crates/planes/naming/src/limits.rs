@@ -79,8 +79,6 @@ pub const ADDRESSES_PER_DIFFERENCE_MAX: usize = 100;
 pub const CLOSED_PER_WAKE: usize = 1000;
 /// Maximum number of instances whose beats one `Wake` checks.
 pub const BEATS_CHECKED_PER_WAKE: usize = 1000;
-/// Maximum number of health checks that one `Wake` processes.
-pub const CHECKS_PER_WAKE: usize = 2;
 /// Maximum number of timed-out forwarded requests that one `Wake` executes.
 pub const FORWARDS_EXPIRED_PER_WAKE: usize = 1000;
 /// Maximum number of records that one step examines for the handoff.
@@ -90,7 +88,7 @@ pub const OVERRIDES_DELETED_PER_WAKE: usize = 1000;
 /// Maximum number of subscribers that one `Wake` processes.
 pub const PUSHES_PER_WAKE: usize = 8;
 /// Maximum number of addresses that one step builds anew in a list.
-pub const REBUILT_PER_WAKE: usize = 4;
+pub const REBUILT_PER_WAKE: usize = 2;
 /// Maximum number of idle services that one `Wake` removes from the lists.
 pub const RETIRED_PER_WAKE: usize = 1000;
 /// Maximum number of entries of a table that one step reads for a query.

@@ -41,8 +41,12 @@ impl Naming {
         (self.rebuild.is_repairing, self.rebuild.after) = (true, None);
     }
 
-    /// Marks one service, so that `publish_changed` builds the next piece of its list.
+    /// Marks one service, so that `publish_changed` builds the next piece of its list. A step that has other changes to
+    /// publish builds no piece, so that their times do not add up.
     pub(crate) fn continue_rebuild(&mut self) {
+        if self.context.next_changed().is_some() {
+            return;
+        }
         let Rebuild { unfinished, last, .. } = &self.rebuild;
         let later = unfinished
             .range::<ServiceRef, _>((last.as_ref().map_or(Unbounded, Excluded), Unbounded));

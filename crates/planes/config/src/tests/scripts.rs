@@ -374,6 +374,7 @@ impl Conversation {
             let listeners = needs_listeners.then(|| vec![buckets(&self.config, &rollout)]);
             let observed = Input::Observed { rollout, started, instances, listeners };
             self.config.step(self.now, observed);
+            self.drain();
         }
     }
 

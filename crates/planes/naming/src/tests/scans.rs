@@ -185,13 +185,13 @@ fn cluster_settings_with_equal_checks_need_no_rebuild() {
 #[test]
 fn changes_during_switch_are_shown_at_once_and_kept() {
     let mut net = large_service();
-    let instances = (LARGE + 2..3 * LARGE).map(|port| Instance { ephemeral: false, ..at(port) });
+    let instances = (LARGE + 1..=3 * LARGE).map(|port| Instance { ephemeral: false, ..at(port) });
     let rows = instances.map(|it| rows::row(&StateChange::PutInstance(service(), it.into())));
     for input in [Input::Reset, Input::Restore(rows.collect()), Input::Restored] {
         net.step(0, input);
     }
-    join(&mut net, LARGE + 1);
-    assert_eq!(listed(&net).len(), usize::from(LARGE + 1));
+    net.step(0, Input::Closed(connection(1)));
+    assert_eq!(listed(&net).len(), usize::from(LARGE - 1));
     net.wait(Duration::from_millis(1));
     assert_eq!(listed(&net).len(), usize::from(3 * LARGE - 1));
     assert_list_is_right(&net);

@@ -70,10 +70,8 @@ impl Subject for Cluster {
                 let id = self.named(name);
                 for _ in 0..count.parse().expect("a number") {
                     let port = self.seen[&id].applied as u16 + 1;
-                    let instance = naming::Instance { ephemeral: false, ..instance(port) };
-                    let client = naming::ClientId::Address { ip: instance.ip.clone(), port };
-                    let request =
-                        naming::Request::Register { client, service: service(), instance };
+                    let (service, instance) = (service(), instance(port));
+                    let request = naming::Request::RegisterPersistent { service, instance };
                     self.ask(id, Request::Naming(request));
                     self.wait(Duration::from_millis(20));
                 }

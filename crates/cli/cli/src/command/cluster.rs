@@ -10,7 +10,7 @@ use crate::{
 };
 use api_types::{
     Cluster, JoinToken, JoinTokenOptions, Leadership, Member, NewJoinToken, PlannedMove, Rebalance,
-    RebalanceResult, Repair, Verification, WriteResult,
+    RebalanceResult, Repair, ServiceDifference, Verification, WriteResult,
 };
 use clap::Subcommand;
 use http::Method;
@@ -215,10 +215,26 @@ async fn verify(client: &Client, format: Format, fix: bool) -> Result<(), Failur
             let _: Repair = client.call(call.json(&Repair { node: node.clone() })).await?;
         }
         tokio::time::sleep(SETTLE_TIME).await;
-        report = compare_all(client).await?;
+        let first = std::mem::replace(&mut report, compare_all(client).await?);
+        report.differences.retain(|difference| !was_equal(&first, difference));
     }
     output::write(format, &report, || difference_rows(&report));
     print_verification(&report)
+}
+
+/// Whether an earlier comparison proves that the nodes agreed on the instances of a difference. A service that changes all the
+/// time has other changes in transit at each comparison.
+fn was_equal(earlier: &Verification, now: &ServiceDifference) -> bool {
+    let names_all = |it: &ServiceDifference| it.places.len() == it.instances;
+    let mut of_service = earlier.differences.iter().filter(|it| {
+        [&it.node, &it.namespace, &it.group, &it.service]
+            == [&now.node, &now.namespace, &now.group, &now.service]
+    });
+    earlier.answered.contains(&now.node)
+        && !earlier.more_differences
+        && of_service.all(|it| {
+            names_all(it) && names_all(now) && !it.places.iter().any(|at| now.places.contains(at))
+        })
 }
 
 /// Requests all pages of the comparison and combines them.
@@ -489,7 +505,7 @@ mod tests {
             print_verification(&silent).map_err(|failure| failure.exit),
             Err(Exit::Unavailable)
         );
-        let one = api_types::ServiceDifference {
+        let one = ServiceDifference {
             node: "n2".to_owned(),
             namespace: "public".to_owned(),
             group: "g".to_owned(),
@@ -501,6 +517,35 @@ mod tests {
         assert_eq!(print_verification(&other).map_err(|failure| failure.exit), Err(Exit::Failed));
         let more = Verification { more_differences: true, ..same };
         assert_eq!(print_verification(&more).map_err(|failure| failure.exit), Err(Exit::Failed));
+    }
+
+    #[test]
+    fn verify_ignores_only_instances_that_were_seen_equal() {
+        let at = |place: &str, instances| ServiceDifference {
+            node: "n2".to_owned(),
+            namespace: "public".to_owned(),
+            group: "g".to_owned(),
+            service: "web".to_owned(),
+            instances,
+            places: vec![place.to_owned()],
+        };
+        let first = Verification {
+            services: 1,
+            differences: vec![at("a", 1)],
+            more_differences: false,
+            answered: vec!["n2".to_owned()],
+            silent: Vec::new(),
+            next: None,
+        };
+        let later = [at("b", 1), at("a", 1), at("b", 2)];
+        assert_eq!(later.map(|now| was_equal(&first, &now)), [true, false, false]);
+        for incomplete in [
+            Verification { answered: Vec::new(), ..first.clone() },
+            Verification { more_differences: true, ..first.clone() },
+            Verification { differences: vec![at("a", 2)], ..first },
+        ] {
+            assert!(!was_equal(&incomplete, &at("b", 1)));
+        }
     }
 
     #[test]

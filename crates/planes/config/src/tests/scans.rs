@@ -82,15 +82,15 @@ fn scan_of_key_finds_each_remaining_listener_once() {
     commit(config, 1, publish("0", "a", None));
     finish(config);
     assert_eq!(ask(config, OPERATOR, Request::Listeners { key: key("0") }), []);
-    // The cursor is at listener 16.
-    for closed in [16, 17, 1_000] {
+    let cursor = crate::fan_out::LISTENERS_PER_STEP as u64;
+    for closed in [cursor, cursor + 1, 1_000] {
         step(config, Input::Closed(connection(closed)));
     }
     listen(config, 500, "500", 0..1, "outdated");
     listen(config, 1_001, "1001", 0..1, "a");
     let Reply::Listeners(found) = reply_after(config, 60) else { panic!("another reply") };
     let found = found.iter().map(|it| (it.connection.counter, it.is_current));
-    assert!(found.eq((1..1_000).filter(|it| *it != 17).map(|it| (it, it != 500))));
+    assert!(found.eq((1..1_000).filter(|it| *it != cursor + 1).map(|it| (it, it != 500))));
 }
 
 #[test]

@@ -81,7 +81,7 @@ impl Cluster {
 #[derive(Clone, Copy)]
 pub(crate) struct Member {
     pub(crate) api: SocketAddr,
-    peer: SocketAddr,
+    pub(crate) peer: SocketAddr,
 }
 
 impl Member {

@@ -102,7 +102,11 @@ pub(crate) fn start(
     data: tempfile::TempDir,
 ) -> Result<Server, Problem> {
     let member = Member::on_free_ports()?;
-    let settings = if kind == ServerKind::Etcd { cluster::etcd(&[member], 0) } else { Vec::new() };
+    let settings = match kind {
+        ServerKind::Trine(_) => vec![("--listen-peer", member.peer.to_string())],
+        ServerKind::Etcd => cluster::etcd(&[member], 0),
+        ServerKind::RNacos => Vec::new(),
+    };
     launch(kind, path, data, member.api, &settings)
 }
 

@@ -47,6 +47,10 @@ use clap::Parser;
 use std::{net::SocketAddr, path::PathBuf, process::ExitCode, time::Duration};
 use tokio::task::LocalSet;
 
+/// The clients share the cores with the servers, so they should take as little as possible.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// Generate load on a server over loopback, verify every reply, and report server CPU per operation
 #[derive(Debug, Parser)]
 #[command(name = "bench")]

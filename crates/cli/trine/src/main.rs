@@ -9,6 +9,10 @@ use arguments::{Cli, Command};
 use clap::{CommandFactory, Parser};
 use std::process::ExitCode;
 
+/// The `malloc` of glibc sorts up to 10 000 freed blocks in one call. After a large list is freed, that would stall the node.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() -> ExitCode {
     let arguments = match Cli::try_parse() {
         Ok(arguments) => arguments,

@@ -177,6 +177,7 @@ impl Host {
             }
             let stepped = catch_unwind(AssertUnwindSafe(|| self.drive(now, &mut cell, &mut ready)));
             drop(cell);
+            self.views.trim_past_lists();
             has_driven = true;
             match stepped {
                 Ok(large_writes) => large_writes.into_iter().for_each(|write| {

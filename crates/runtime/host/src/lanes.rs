@@ -16,6 +16,9 @@ pub const PEERS_LEN_MAX: usize = 4_096;
 pub const PEERS_BYTES_MAX: usize = 64 << 20;
 /// Maximum number of inputs that are stepped before their outputs are processed.
 const BATCH_LEN: usize = 64;
+/// Maximum number of acknowledged pushes in a batch. All subscribers of a service answer at about the same time, and unlike
+/// writes, their answers gain nothing from sharing a batch.
+const BATCH_ACKNOWLEDGEMENTS_MAX: usize = 4;
 
 /// The lanes, most urgent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -115,10 +118,10 @@ impl Lanes {
     pub(crate) fn batch(&mut self) -> Vec<Input> {
         // Allocates the exact capacity, because most batches have one input. A growing `Vec` would start with room for
         // four inputs, and the allocator is slower for that size.
-        let queued: usize = self.queues.iter().map(VecDeque::len).sum();
-        let mut batch = Vec::with_capacity(queued.min(BATCH_LEN));
+        let len = self.batch_len();
+        let mut batch = Vec::with_capacity(len);
         for queue in &mut self.queues {
-            let room = BATCH_LEN - batch.len();
+            let room = len - batch.len();
             batch.extend(queue.drain(..queue.len().min(room)));
         }
         while self.peers.len() > self.queues[Lane::Peers as usize].len() {
@@ -126,6 +129,15 @@ impl Lanes {
         }
         self.published_bytes -= batch.iter().map(published_bytes).sum::<usize>();
         batch
+    }
+
+    fn batch_len(&self) -> usize {
+        let mut acknowledgements = 0;
+        let fits = |input: &&Input| {
+            acknowledgements += usize::from(matches!(input, Input::Acknowledged { .. }));
+            acknowledgements <= BATCH_ACKNOWLEDGEMENTS_MAX
+        };
+        self.queues.iter().flatten().take(BATCH_LEN).take_while(fits).count()
     }
 }
 
@@ -202,6 +214,26 @@ mod tests {
         lanes.push(Input::Wake).expect("no limit");
         assert_eq!(lanes.batch()[0], Input::Wake);
         assert!(!lanes.is_empty());
+    }
+
+    #[test]
+    fn acknowledgements_of_many_subscribers_take_several_batches() {
+        let connection = ConnectionId { node: NodeId(1), boot: HybridTime(1), counter: 1 };
+        let service =
+            naming::ServiceKey { namespace: "public".into(), group: "g".into(), name: "s".into() };
+        let mut lanes = Lanes::new(LANE_LEN_MAX);
+        for version in 0..=BATCH_ACKNOWLEDGEMENTS_MAX as u64 {
+            lanes
+                .push(Input::Acknowledged { connection, service: service.clone(), version })
+                .expect("no limit");
+        }
+        for _ in 0..BATCH_LEN {
+            lanes.push(Input::SlowClient(connection)).expect("no limit");
+        }
+        assert_eq!(
+            [(); 3].map(|()| lanes.batch().len()),
+            [BATCH_ACKNOWLEDGEMENTS_MAX, BATCH_LEN, 1]
+        );
     }
 
     #[test]

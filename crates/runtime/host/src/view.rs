@@ -228,6 +228,12 @@ impl ViewStore {
         }
     }
 
+    /// Drops the oldest past lists that exceed their limit. The caller must not hold the node's lock, because a list may be
+    /// the last owner of thousands of instances.
+    pub(crate) fn trim_past_lists(&self) {
+        std::iter::from_fn(|| lock(&self.planes.past_lists).pop_excess()).for_each(drop);
+    }
+
     /// Current view of the cluster; `None` before the node has published one.
     pub(crate) fn cluster(&self) -> Option<Arc<membership::View>> {
         read(&self.planes.cluster).clone()

@@ -129,7 +129,7 @@ fn memory(context: &Context<'_, '_>) -> Fields {
         ("mem_fragmentation_bytes", (resident as i64 - used as i64).to_string()),
         ("mem_replication_backlog", (backlog.end - backlog.start()).to_string()),
         ("mem_aof_buffer", context.state.persistence.status.pending_bytes.to_string()),
-        ("mem_allocator", "libc".to_owned()),
+        ("mem_allocator", "mimalloc".to_owned()),
         ("active_defrag_running", "0".to_owned()),
     ]
 }

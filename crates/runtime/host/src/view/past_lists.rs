@@ -26,7 +26,7 @@ pub(super) struct PastLists {
 
 /// Change of a service list.
 #[derive(Clone, Debug)]
-struct ListChange {
+pub(super) struct ListChange {
     at_ms: u64,
     /// `None` if the service was not listed. It shares its unchanged instances with the next view.
     former: Option<Arc<ServiceView>>,
@@ -59,12 +59,13 @@ impl PastLists {
         self.bytes += change.bytes;
         self.order.push_back(key.clone());
         self.by_service.entry(key.clone()).or_default().push_back(change);
-        while self.bytes > CHANGES_BYTES_MAX {
-            self.drop_oldest();
-        }
     }
 
-    fn drop_oldest(&mut self) {
+    /// Removes the oldest change, if the changes exceed their limit.
+    pub(super) fn pop_excess(&mut self) -> Option<ListChange> {
+        if self.bytes <= CHANGES_BYTES_MAX {
+            return None;
+        }
         let key = self.order.pop_front().expect("counted bytes belong to a change");
         let changes = self.by_service.get_mut(&key).expect("it has the change");
         let dropped = changes.pop_front().expect("one change for each entry in `order`");
@@ -73,6 +74,7 @@ impl PastLists {
         }
         self.bytes -= dropped.bytes;
         self.since_ms = Some(dropped.at_ms);
+        Some(dropped)
     }
 
     /// Returns the list at a past time. If the recorded changes do not reach back that far, the error contains the earliest
@@ -184,6 +186,7 @@ mod tests {
             let (former, newer) =
                 (view("other", at_ms - 1, &[]), view("other", at_ms, &[(1, 1.0)]));
             history.past.record(at_ms, &key("other"), Some(former), Some(&newer));
+            while history.past.pop_excess().is_some() {}
             if history.past.since_ms > Some(20) {
                 break;
             }

@@ -1,6 +1,7 @@
 //! The `trine` binary: the server, and its command line client.
 #![forbid(unsafe_code)]
 
+mod allocator;
 mod arguments;
 mod lab;
 mod serve;
@@ -8,10 +9,6 @@ mod serve;
 use arguments::{Cli, Command};
 use clap::{CommandFactory, Parser};
 use std::process::ExitCode;
-
-/// The `malloc` of glibc sorts up to 10 000 freed blocks in one call. After a large list is freed, that would stall the node.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     let arguments = match Cli::try_parse() {

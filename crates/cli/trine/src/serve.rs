@@ -149,7 +149,9 @@ fn without_login_token(mut flags: Flags) -> Flags {
 }
 
 fn run(server: impl Future<Output = ExitCode>) -> ExitCode {
-    let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
+    let runtime = crate::allocator::purge_in_background()
+        .and_then(|()| tokio::runtime::Builder::new_multi_thread().enable_all().build());
+    let runtime = match runtime {
         Ok(runtime) => runtime,
         Err(error) => {
             return fail(NOT_STARTED, "the server's threads cannot be started", &error.to_string());

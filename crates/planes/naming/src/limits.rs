@@ -86,7 +86,7 @@ pub const HANDOFF_RECORDS_PER_WAKE: usize = 1000;
 /// Maximum number of overrides that one `Wake` proposes to delete.
 pub const OVERRIDES_DELETED_PER_WAKE: usize = 1000;
 /// Maximum number of subscribers that one `Wake` processes.
-pub const PUSHES_PER_WAKE: usize = 8;
+pub const PUSHES_PER_WAKE: usize = 4;
 /// Maximum number of addresses that one step builds anew in a list.
 pub const REBUILT_PER_WAKE: usize = 2;
 /// Maximum number of idle services that one `Wake` removes from the lists.

@@ -24,3 +24,22 @@ pub(crate) trait Object: Clone {
     /// Frees the value at once, or passes it to `Trash`, which frees it step by step.
     fn discard(self, _trash: &mut Trash) {}
 }
+
+/// Bytes that an allocation of `len` bytes occupies. The allocator has four size classes for each power of two.
+pub(crate) fn block_size(len: usize) -> usize {
+    /// Larger blocks have pages of their own, and those that are never written take no memory.
+    const CLASS_MAX: usize = 512 * 1024;
+    if len > CLASS_MAX {
+        return len;
+    }
+    len.next_multiple_of((len.next_power_of_two() / 8).max(16))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn blocks_are_rounded_up_to_their_size_class() {
+        let sizes = [0, 17, 1024, 1030, 4100, 600_000].map(super::block_size);
+        assert_eq!(sizes, [0, 32, 1024, 1280, 5120, 600_000]);
+    }
+}

@@ -6,9 +6,6 @@ use crate::{object::Object, value::Value};
 const AT_ONCE_BYTES: usize = 64 * 1024;
 /// Size by which keys and trash together may exceed the memory limit.
 pub(crate) const OVERDRAFT_BYTES: usize = 64 << 20;
-/// Size of the dummy allocation in `Trash::free`. It is large enough to bypass glibc's caches of
-/// small blocks.
-const UNCACHED_BYTES: usize = 4096;
 
 /// A part of a removed value.
 pub(crate) trait Part: Send {
@@ -53,9 +50,6 @@ impl Trash {
             part.free(self);
         }
         self.bytes = if self.is_empty() { 0 } else { bytes };
-        // This dummy allocation makes glibc sort the blocks that were just freed. Otherwise, the freed blocks would pile up,
-        // and a later command would have to wait while glibc sorts all of them.
-        std::hint::black_box(Vec::<u8>::with_capacity(UNCACHED_BYTES));
     }
 }
 

@@ -1,5 +1,7 @@
 //! A part of a sequence, with a limited number of elements. One buffer holds the elements, followed by their offsets.
 
+use crate::object::block_size;
+
 pub(super) const ELEMENTS_MAX: usize = 128;
 const BYTES_MAX: usize = 4096;
 /// Maximum length of an element that is packed together with other elements. A longer element gets its own part, so that it is
@@ -30,7 +32,7 @@ impl Part {
 
     /// Memory in bytes, including the part itself.
     pub fn heap_size(&self) -> usize {
-        OVERHEAD + size_of::<Self>() + self.buffer.capacity()
+        OVERHEAD + size_of::<Self>() + block_size(self.buffer.capacity())
     }
 
     /// Total length of the elements in bytes.
@@ -82,8 +84,8 @@ impl Part {
         let (start, size, old) = (self.offset(number), element.len(), self.buffer.len());
         let new = old + size + OFFSET;
         if new > self.buffer.capacity() {
-            // Grows the buffer by only an eighth, because doubling it would waste much memory per element.
-            self.buffer.reserve_exact((size + OFFSET).max(old / 8));
+            // Grows the buffer by only one size class, because doubling it would waste much memory per element.
+            self.buffer.reserve_exact(block_size(new) - old);
         }
         self.buffer.resize(new, 0);
         self.buffer.copy_within(start..old, start + size);

@@ -16,8 +16,7 @@ const PART_BYTES: usize = 64 * 1024;
 /// Writes a snapshot of all keys while the store continues to run commands. If the store changes a segment, the writer keeps
 /// the old version until it has written that segment.
 ///
-/// The writer releases each segment right after writing it. If it freed all segments at once, the
-/// store's next allocation would stall while the allocator sorts all the freed blocks.
+/// The writer releases each segment right after writing it, so that old versions do not pile up.
 #[derive(Clone)]
 pub struct SnapshotWriter {
     /// Tables that remain to be written, in groups of neighbouring slots. The last group in the vector is written next.

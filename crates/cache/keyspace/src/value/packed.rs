@@ -5,7 +5,7 @@
 //! ```
 
 use super::dictionary::Element;
-use crate::segment::NEVER;
+use crate::{object::block_size, segment::NEVER};
 use std::ops::Range;
 use triomphe::ThinArc;
 
@@ -29,9 +29,9 @@ impl Packed {
     }
 
     pub fn heap_size(&self) -> usize {
-        /// Bytes that the `ThinArc` adds: 8 for its reference count, 8 for the length, and 8 of allocator overhead.
-        const SHARED: usize = 8 + 8 + 8;
-        self.0.as_ref().map_or(0, |bytes| SHARED + bytes.slice.len())
+        /// Bytes that the `ThinArc` adds: 8 for its reference count, and 8 for the length.
+        const SHARED: usize = 8 + 8;
+        self.0.as_ref().map_or(0, |bytes| block_size(SHARED + bytes.slice.len()))
     }
 
     /// Returns the entries, each with its byte range.

@@ -7,6 +7,7 @@
 //! ```
 
 use super::tree::TreeItem;
+use crate::object::block_size;
 use rdb::{EntryFields, StreamId};
 use std::ops::Range;
 use triomphe::Arc;
@@ -40,7 +41,7 @@ impl TreeItem for StreamNode {
     fn heap_size(&self) -> usize {
         /// The `Arc`, and the overhead of two allocations.
         const OVERHEAD: usize = 32 + 2 * 8;
-        OVERHEAD + self.buffer.capacity()
+        OVERHEAD + block_size(self.buffer.capacity())
     }
 }
 

@@ -149,7 +149,7 @@ fn without_login_token(mut flags: Flags) -> Flags {
 }
 
 fn run(server: impl Future<Output = ExitCode>) -> ExitCode {
-    let runtime = crate::allocator::purge_in_background()
+    let runtime = crate::allocator::set_up()
         .and_then(|()| tokio::runtime::Builder::new_multi_thread().enable_all().build());
     let runtime = match runtime {
         Ok(runtime) => runtime,

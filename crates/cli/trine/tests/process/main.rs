@@ -3,6 +3,7 @@
 //! With `CONSENSUS=paxos` or `CONSENSUS=zab` in the environment, the servers run that engine.
 #![allow(missing_docs, clippy::disallowed_methods)] // real processes need real time
 
+mod allocator;
 mod cluster;
 mod command_line;
 mod harness;

@@ -177,7 +177,6 @@ impl Host {
             }
             let stepped = catch_unwind(AssertUnwindSafe(|| self.drive(now, &mut cell, &mut ready)));
             drop(cell);
-            self.views.trim_past_lists();
             has_driven = true;
             match stepped {
                 Ok(large_writes) => large_writes.into_iter().for_each(|write| {
@@ -188,6 +187,7 @@ impl Host {
                         .halt(Halt { reason: panic_text(panic.as_ref()), restart_helps: true });
                 }
             }
+            self.views.trim_past_lists();
         }
     }
 

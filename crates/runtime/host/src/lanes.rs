@@ -116,8 +116,6 @@ impl Lanes {
 
     /// Takes the next batch, most urgent inputs first.
     pub(crate) fn batch(&mut self) -> Vec<Input> {
-        // Allocates the exact capacity, because most batches have one input. A growing `Vec` would start with room for
-        // four inputs, and the allocator is slower for that size.
         let len = self.batch_len();
         let mut batch = Vec::with_capacity(len);
         for queue in &mut self.queues {

@@ -115,7 +115,7 @@ use lanes::Lanes;
 use mutex::lock;
 use node::Node;
 use std::{
-    collections::{BTreeMap, BTreeSet, VecDeque},
+    collections::{BTreeMap, BTreeSet, LinkedList, VecDeque},
     sync::{
         Arc, Mutex,
         atomic::{AtomicBool, AtomicU64, AtomicUsize},
@@ -150,7 +150,8 @@ pub struct Host {
     /// Sessions that are notified about changes of the access tables.
     access_watchers: Mutex<BTreeSet<ConnectionId>>,
     timers: Mutex<Timers>,
-    disk_jobs: Mutex<VecDeque<QueuedJob>>,
+    /// A linked list, because a growing array would copy the backlog of a slow disk within a step.
+    disk_jobs: Mutex<LinkedList<QueuedJob>>,
     checks: Mutex<Vec<Check>>,
     work: Mutex<work::WorkQueue>,
     /// Random source for the salts of new passwords. It has its own lock, so that sessions need not wait for the node.
@@ -315,7 +316,8 @@ impl Host {
     /// Takes the queued disk jobs, in order, for `DiskWorker::run`.
     #[must_use]
     pub fn take_disk_jobs(&self) -> Vec<QueuedJob> {
-        lock(&self.disk_jobs).drain(..).collect()
+        let jobs = std::mem::take(&mut *lock(&self.disk_jobs));
+        jobs.into_iter().collect()
     }
 
     /// Takes the next job for a worker thread. Skips jobs of connections that are closed.

@@ -1,7 +1,7 @@
 //! Merges states from other nodes and from the warm-start snapshot.
 
 use crate::{Change, Distro, Entry, Key, Record, RecordState, Version};
-use base::{HybridTime, NodeId, Now};
+use base::{HybridTime, Instant, NodeId, Now};
 use core::cmp::Ordering;
 
 /// Highest hybrid time accepted in a record (about 2200 years after 1970). It leaves room to issue
@@ -53,11 +53,22 @@ impl<K: Key, V: Clone> Distro<K, V> {
         let Record { key, version, value } = record;
         let Some(value) = value else { return self.mark_deleted(now, key, version) };
         if let Some(last_seen) = self.orphaned_since(now.instant, incarnation) {
+            // After a partition, the states of an owner can arrive before the news that it is alive. They must not
+            // hide a record that this node had reason to list.
+            let known = self.last_sign_of_life(now.instant, &key);
+            let last_seen = known.map_or(last_seen, |known| known.max(last_seen));
             return self.put_orphan(now.instant, key, version, value, last_seen);
         }
         let state = RecordState::Living;
         self.put(key.clone(), Entry { version, value, last_seen: now.instant, state });
         self.notify(key, Change::Written);
+    }
+
+    /// Last sign of life of the stored record: `now` if its owner is alive.
+    fn last_sign_of_life(&self, now: Instant, key: &K) -> Option<Instant> {
+        let entry = self.entries.get(key)?;
+        let has_owner = self.orphaned_since(now, entry.version.incarnation).is_none();
+        Some(if has_owner { now } else { entry.last_seen })
     }
 
     /// Whether to reject a state although its version is newer.

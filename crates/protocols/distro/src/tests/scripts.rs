@@ -15,6 +15,7 @@ testkit::scripts! {
         own_records_from_earlier_generation_are_orphans
         orphan_is_hidden_after_15_s_and_dropped_after_10_min
         returning_owner_reclaims_its_orphans
+        state_from_seemingly_dead_owner_hides_no_listed_record
         deleted_orphan_rejects_states_of_former_owner
         hybrid_time_above_maximum_is_ignored
     }

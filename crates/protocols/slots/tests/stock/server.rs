@@ -1,7 +1,8 @@
 //! A real Redis server as a child process, and a minimal client for it.
 
+use socket2::{Domain, Socket, Type};
 use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpStream};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 use tempfile::TempDir;
@@ -12,6 +13,7 @@ pub struct Server {
     pub port: u16,
     pub bus_port: u16,
     folder: TempDir,
+    _reserved: [Socket; 2],
 }
 
 impl Server {
@@ -30,7 +32,7 @@ impl Server {
     /// Starts the program in `REDIS_SERVER`, or `redis-server`.
     fn start_in(folder: TempDir) -> Option<Self> {
         let program = std::env::var_os("REDIS_SERVER").unwrap_or_else(|| "redis-server".into());
-        let (port, bus_port) = (free_port(), free_port());
+        let ((port, first), (bus_port, second)) = (reserve_port(), reserve_port());
         let process = Command::new(program)
             .args(["--bind", "127.0.0.1", "--save", "", "--cluster-enabled", "yes"])
             .args(["--cluster-node-timeout", "2000"])
@@ -40,7 +42,9 @@ impl Server {
             .stdout(Stdio::null())
             .spawn();
         match process {
-            Ok(process) => Some(Self { process, port, bus_port, folder }),
+            Ok(process) => {
+                Some(Self { process, port, bus_port, folder, _reserved: [first, second] })
+            }
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             Err(error) => panic!("{error}"),
         }
@@ -88,6 +92,10 @@ impl Drop for Server {
     }
 }
 
-fn free_port() -> u16 {
-    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
+/// Keeps the system from giving the port to another test. The server can still bind it, because the socket does not listen.
+fn reserve_port() -> (u16, Socket) {
+    let socket = Socket::new(Domain::IPV4, Type::STREAM, None).unwrap();
+    socket.set_reuse_address(true).unwrap();
+    socket.bind(&SocketAddr::from(([0, 0, 0, 0], 0)).into()).unwrap();
+    (socket.local_addr().unwrap().as_socket().unwrap().port(), socket)
 }

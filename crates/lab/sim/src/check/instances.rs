@@ -284,9 +284,16 @@ impl InstanceHistory {
                 Change::Leaving | Change::Ended(_) => registered.clear(),
             }
         }
+        // An HTTP client can move to the other side of a partition. Its instance then expires on this side.
+        let has_moved_away = registered.last().is_some_and(|latest| {
+            let since = instant_before(observed.to, UNREACHABLE_OWNER_TIME_MIN);
+            self.faults.were_disconnected(observed.machine, latest.machine, since, observed.to)
+                && latest.machine != observed.machine
+        });
         registered.iter().any(|registration| {
             if registration.machine == observed.machine {
                 registration.confirmed <= observed.from
+                    && !has_moved_away
                     && !self.may_be_lost(registration, observed.to)
             } else {
                 self.is_surely_known(registration, observed)

@@ -69,6 +69,27 @@ mod tests {
     }
 
     #[test]
+    fn instance_may_expire_after_its_client_has_moved_behind_a_long_cut() {
+        let [from, to] = [0, 1].map(crate::world::Endpoint::Machine);
+        let cut = || {
+            vec![
+                (at(2), Event::Up { machine: 1 }),
+                (at(5), Event::LinkChanged { from, to, cut: true }),
+            ]
+        };
+        let moved = || {
+            [ClientEvent::RegisterSent(instance()), ClientEvent::Registered(instance())]
+                .map(|event| (at(10), Event::Client { client: 0, machine: 1, event }))
+                .to_vec()
+        };
+        let empty = |s| vec![listed(s, &[])];
+        assert_eq!(found(&[registered(1), cut(), moved(), empty(21)]), 0);
+        assert_eq!(found(&[registered(1), cut(), moved(), empty(12)]), 1);
+        assert_eq!(found(&[registered(1), cut(), empty(21)]), 1);
+        assert_eq!(found(&[registered(1), moved(), empty(21)]), 1);
+    }
+
+    #[test]
     fn leaving_instance_may_be_missing() {
         let leaving = vec![client_event(3, ClientEvent::Leaving(instance()))];
         assert_eq!(found(&[registered(1), leaving, vec![listed(4, &[])]]), 0);

@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn instance_may_expire_after_its_client_has_moved_behind_a_long_cut() {
+    fn instance_may_expire_if_client_moved_behind_a_cut() {
         let [from, to] = [0, 1].map(crate::world::Endpoint::Machine);
         let cut = || {
             vec![

@@ -19,10 +19,11 @@ import threading
 import time
 
 sys.path.append(str(pathlib.Path(__file__).parents[1] / "tests/conformance/cache"))
-from nodes import Node, free_port, tool, until
+from nodes import Node, tool, until
 from redis import Redis
 from redis.cluster import ClusterNode, RedisCluster
 from redis.crc import key_slot
+from ports import reserve_port
 
 TRINE = os.path.realpath(os.environ["TRINE_BIN"])
 VALUE = b"x" * 1000
@@ -108,8 +109,8 @@ class Trine:
     def __init__(self, stack, mode="auto"):
         scratch = stack.enter_context(tempfile.TemporaryDirectory())
         self.scratch, self.stack, self.mode, self.processes = scratch, stack, mode, {}
-        self.api, self.peer = free_port(), free_port()
-        self.store = free_port()
+        self.api, self.peer = reserve_port(), reserve_port()
+        self.store = reserve_port(2)
         pathlib.Path(scratch, "secret").touch(0o600)
         pathlib.Path(scratch, "secret").write_text(os.urandom(32).hex())
         for number in (1, 2, 3):

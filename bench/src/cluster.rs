@@ -45,7 +45,7 @@ impl Cluster {
     async fn start(kind: ServerKind, path: &Path) -> Result<Self, Problem> {
         let mut members = Vec::new();
         for _ in 0..NODES {
-            members.push(Member::on_free_ports()?);
+            members.push(Member::on_reserved_ports());
         }
         let mut nodes = Vec::new();
         for number in 0..NODES {
@@ -85,8 +85,8 @@ pub(crate) struct Member {
 }
 
 impl Member {
-    pub(crate) fn on_free_ports() -> Result<Self, Problem> {
-        Ok(Self { api: server::free_address_pair()?, peer: server::free_address_pair()? })
+    pub(crate) fn on_reserved_ports() -> Self {
+        Self { api: server::reserve_address(), peer: server::reserve_address() }
     }
 }
 

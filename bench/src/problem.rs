@@ -15,8 +15,6 @@ pub(crate) enum Problem {
     Ended(std::process::ExitStatus),
     #[error("process {pid} cannot be read: {source}; is it the running server?")]
     Process { pid: u32, source: io::Error },
-    #[error("no two free ports with a distance of 1000 after {0} attempts")]
-    NoPorts(u32),
     #[error("a running server is not a cluster: use --bin instead of --server")]
     NoCluster,
     #[error("no cluster with a leader after {0:?}: start the servers by hand to see their logs")]

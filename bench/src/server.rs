@@ -9,17 +9,15 @@ use crate::{
 use base::Engine;
 use std::{
     fs::File,
-    net::{Ipv4Addr, SocketAddr, TcpListener},
+    net::{Ipv4Addr, SocketAddr},
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
-    sync::atomic::{AtomicU16, Ordering::Relaxed},
     time::{Duration, Instant},
 };
 use tokio::net::TcpStream;
 
 /// Offset from the API port to the gRPC port. SDKs compute the gRPC port this way.
 pub(crate) const GRPC_PORT_OFFSET: u16 = 1000;
-const PORT_TRIES_MAX: u32 = 100;
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
 const READY_RETRY: Duration = Duration::from_millis(20);
 const OPEN_RETRY: Duration = Duration::from_micros(200);
@@ -101,7 +99,7 @@ pub(crate) fn start(
     path: &Path,
     data: tempfile::TempDir,
 ) -> Result<Server, Problem> {
-    let member = Member::on_free_ports()?;
+    let member = Member::on_reserved_ports();
     let settings = match kind {
         ServerKind::Trine(_) => vec![("--listen-peer", member.peer.to_string())],
         ServerKind::Etcd => cluster::etcd(&[member], 0),
@@ -223,22 +221,7 @@ impl Server {
     }
 }
 
-/// Finds a loopback address whose port is free, and whose gRPC port is free too. They are below the ports of outgoing
-/// connections, so they stay free during a restart.
-pub(crate) fn free_address_pair() -> Result<SocketAddr, Problem> {
-    static TAKEN: AtomicU16 = AtomicU16::new(0);
-    let first = 10_000 + (std::process::id() % 10) as u16 * 2 * GRPC_PORT_OFFSET;
-    let bind = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port));
-    for _ in 0..PORT_TRIES_MAX {
-        let pair = bind(first + TAKEN.fetch_add(1, Relaxed) % GRPC_PORT_OFFSET).and_then(|api| {
-            let address = api.local_addr()?;
-            let port = address.port().checked_add(GRPC_PORT_OFFSET);
-            bind(port.ok_or(std::io::ErrorKind::AddrNotAvailable)?)?;
-            Ok(address)
-        });
-        if let Ok(address) = pair {
-            return Ok(address);
-        }
-    }
-    Err(Problem::NoPorts(PORT_TRIES_MAX))
+/// Reserves a loopback address and its gRPC port.
+pub(crate) fn reserve_address() -> SocketAddr {
+    SocketAddr::from((Ipv4Addr::LOCALHOST, testkit::reserve_ports(&[0, GRPC_PORT_OFFSET])))
 }

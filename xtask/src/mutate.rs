@@ -37,7 +37,7 @@ pub struct Edit {
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Test {
-    /// A test of `sim`: its file in `tests/`, and its name.
+    /// A test of `sim`: its file in `tests/integration/`, and its name.
     Sim(&'static str, &'static str),
     /// An exhaustive search of `consensus`: its engine, and its name.
     Search(&'static str, &'static str),
@@ -49,7 +49,7 @@ impl Test {
     /// The file that defines the test, and the name of its function.
     pub fn source(self) -> (String, &'static str) {
         match self {
-            Self::Sim(file, name) => (format!("crates/lab/sim/tests/{file}.rs"), name),
+            Self::Sim(file, name) => (format!("crates/lab/sim/tests/integration/{file}.rs"), name),
             Self::Search(engine, name) => {
                 (format!("crates/protocols/consensus/src/tests/search/{engine}.rs"), name)
             }
@@ -60,7 +60,7 @@ impl Test {
     /// The name by which cargo knows the test.
     fn name(self) -> String {
         match self {
-            Self::Sim(_, name) => name.to_owned(),
+            Self::Sim(file, name) => format!("{file}::{name}"),
             Self::Search(engine, name) => format!("tests::search::{engine}::{name}"),
             Self::Shards(file, name) => format!("tests::{file}::{name}"),
         }
@@ -68,7 +68,7 @@ impl Test {
 
     fn cargo_target(self) -> Vec<&'static str> {
         match self {
-            Self::Sim(file, _) => vec!["-p", "sim", "--test", file],
+            Self::Sim(..) => vec!["-p", "sim", "--test", "integration"],
             Self::Search(..) => vec!["-p", "consensus", "--lib"],
             Self::Shards(..) => vec!["-p", "shards", "--lib"],
         }

@@ -21,8 +21,9 @@ from collections import Counter
 from dataclasses import dataclass
 from pathlib import Path
 
-from nodes import Node, expect, free_port, until
+from nodes import Node, expect, until
 from redis.cluster import RedisCluster
+from ports import reserve_port
 
 HERE = Path(__file__).resolve().parent
 SUITES = {"python": ["redis-py"], "node": ["ioredis", "node-redis"], "go": ["go-redis"], "java": ["jedis", "lettuce", "redisson"]}
@@ -52,7 +53,7 @@ class Cluster:
     def __init__(self, scratch):
         self.scratch, self.binary = scratch, os.path.realpath(os.environ["TRINE_BIN"])
         self.authority = f"{scratch}/tls.crt"
-        self.api, self.peer, self.port = free_port(), free_port(), free_port()
+        self.api, self.peer, self.port = reserve_port(), reserve_port(), reserve_port(3)
         network = f"127.{random.randrange(1, 255)}.{random.randrange(256)}"
         self.unused_hosts = [f"{network}.{number}" for number in range(1, 8)]
         self.nodes, self.removed = [], []

@@ -7,23 +7,17 @@ server (append-only directory, dump.rdb). TRINE_BIN is the server's binary. `pyt
 import os
 import random
 import re
-import socket
 import subprocess
 import sys
 import tempfile
 import time
 
 import redis
+from ports import reserve_port
 
 ELEMENTS = 5000
 FAR = 9_000_000_000_000
 TRINE = "server --auth off --listen-api 127.0.0.1:0 --listen-grpc= --listen-peer= --cache-cluster single"
-
-
-def free_port():
-    with socket.socket() as listener:
-        listener.bind(("127.0.0.1", 0))
-        return listener.getsockname()[1]
 
 
 def start(command, scratch):
@@ -145,11 +139,11 @@ def all_content(client):
 
 def start_ours(data, scratch, prefix=()):
     binary = os.path.realpath(os.environ["TRINE_BIN"])
-    return start([*prefix, binary, *TRINE.split(), "--data", data, "--listen-redis", f"127.0.0.1:{free_port()}"], scratch)
+    return start([*prefix, binary, *TRINE.split(), "--data", data, "--listen-redis", f"127.0.0.1:{reserve_port()}"], scratch)
 
 
 def start_theirs(binary, directory, scratch, *options, prefix=()):
-    return start([*prefix, binary, "--save", "", "--dir", directory, *options, "--port", str(free_port())], scratch)
+    return start([*prefix, binary, "--save", "", "--dir", directory, *options, "--port", str(reserve_port())], scratch)
 
 
 def exchange_files(binary, scratch):
@@ -202,7 +196,7 @@ def main():
     with tempfile.TemporaryDirectory() as scratch:
         trine, ours = start_ours(f"{scratch}/data", scratch)
         for binary in sys.argv[1:]:
-            other, theirs = start([binary, "--save", "", "--port", str(free_port())], scratch)
+            other, theirs = start([binary, "--save", "", "--port", str(reserve_port())], scratch)
             facts = theirs.info("server")
             name = f"{facts.get('server_name', 'redis')} {facts.get('valkey_version', facts['redis_version'])}"
             fill(theirs)

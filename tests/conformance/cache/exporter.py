@@ -11,7 +11,8 @@ import time
 import urllib.request
 
 import redis
-from exchange import free_port, start_ours, start_theirs, stop
+from exchange import start_ours, start_theirs, stop
+from ports import reserve_port
 
 # These metrics must have the same value for both servers.
 EQUAL = """
@@ -47,7 +48,7 @@ def work(client):
 
 
 def scrape(exporter, client):
-    address = f"127.0.0.1:{free_port()}"
+    address = f"127.0.0.1:{reserve_port()}"
     target = f"redis://127.0.0.1:{client.connection_pool.connection_kwargs['port']}"
     process = subprocess.Popen([exporter, "--redis.addr", target, "--web.listen-address", address], stderr=subprocess.DEVNULL)
     try:

@@ -3,7 +3,6 @@
 import contextlib
 import os
 import signal
-import socket
 import subprocess
 import tempfile
 import time
@@ -11,6 +10,7 @@ import time
 import exchange
 import redis
 from redis.cluster import ClusterNode, RedisCluster
+from ports import reserve_port
 
 NODE_TIMEOUT_MS = 2000
 STEP_SECONDS_MAX = 60
@@ -28,7 +28,8 @@ class Node:
     """
 
     def __init__(self, binary, scratch, host="127.0.0.1", prefix=(), options=()):
-        self.host, self.port = host, free_port()
+        # The second port is for nodes with two stores.
+        self.host, self.port = host, reserve_port(2)
         self.directory = tempfile.mkdtemp(dir=scratch)
         self.is_trine = binary is None
         if self.is_trine:
@@ -97,18 +98,6 @@ class Node:
         ranges = [range(first, last + 1) for first, last, owner, *_ in self.call("CLUSTER SLOTS") if owner[2].decode() == self.id()]
         keys = (f"{name}:{number}" for number in range(10_000))
         return next(key for key in keys if any(redis.crc.key_slot(key.encode()) in slots for slots in ranges))
-
-
-def free_port():
-    """A port whose bus port, 10000 above it, exists and is free, too."""
-    while True:
-        port = exchange.free_port()
-        if port > 55_000:
-            port -= 30_000
-        with contextlib.suppress(OSError), socket.socket() as client, socket.socket() as bus:
-            client.bind(("127.0.0.1", port))
-            bus.bind(("127.0.0.1", port + 10_000))
-            return port
 
 
 def until(condition, seconds=STEP_SECONDS_MAX, pause=0.05):

@@ -24,7 +24,6 @@ const TABLE: &[Row] = &[
     row("base", 0),
     row("archive", 0),
     row("files", 0),
-    row("lua-src", 0),
     row("protobuf-build", 0),
     owner("journal", 0, &["base"]),
     owner("plane", 0, &["base", "journal"]),
@@ -60,11 +59,11 @@ const TABLE: &[Row] = &[
     row("trine", 7),
     row("testkit", 7),
     row("xtask", 7),
-    row("bench", 7),
+    owner("bench", 7, &["testkit"]),
     row("fuzz", 8),
 ];
 
-/// Helper crate for tests. Any crate may use it, but only as a dev-dependency.
+/// Helper crate for tests. Any crate may use it as a dev-dependency.
 const TESTKIT: &str = "testkit";
 
 /// Crates whose tests may use every other crate, because they test the whole system.

@@ -9,13 +9,19 @@ use proc_macro2::{Delimiter, TokenTree};
 /// Files that may sleep, with the reason.
 const ALLOWED: &[(&str, &str)] = &[
     (
-        "crates/cache/store/tests/conversations/redis.rs",
+        "crates/cache/store/tests/integration/conversations/redis.rs",
         "records the replies of a real Redis, in real time",
     ),
-    ("crates/runtime/server/tests/attacks/bodies.rs", "a slow client waits between its packets"),
-    ("crates/runtime/server/tests/attacks/heads.rs", "a slow client waits between its packets"),
     (
-        "crates/runtime/server/tests/attacks/slow_readers.rs",
+        "crates/runtime/server/tests/integration/attacks/bodies.rs",
+        "a slow client waits between its packets",
+    ),
+    (
+        "crates/runtime/server/tests/integration/attacks/heads.rs",
+        "a slow client waits between its packets",
+    ),
+    (
+        "crates/runtime/server/tests/integration/attacks/slow_readers.rs",
         "a client that does not read sends its requests in steps",
     ),
 ];

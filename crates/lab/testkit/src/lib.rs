@@ -28,6 +28,8 @@
 //!
 //! A random test takes its seeds from [`seeds()`], which prints the command that replays a failed seed.
 //!
+//! A real server listens on port 0, or on a port from [`reserve_port`].
+//!
 //! [`Format`] checks encodings on disk and between nodes against recorded bytes in `tests/formats`.
 #![forbid(unsafe_code)]
 
@@ -36,6 +38,7 @@ mod events;
 mod format;
 mod golden;
 mod network;
+mod ports;
 mod samples;
 mod script;
 mod seeds;
@@ -47,6 +50,7 @@ pub use events::EventQueue;
 pub use format::{Format, decode_row, encode_row};
 pub use golden::golden;
 pub use network::{Faults, Network};
+pub use ports::{reserve_port, reserve_ports};
 pub use samples::samples;
 pub use script::{Subject, check, check_names, duration, run, transcript, unknown};
 pub use seeds::{seeds, seeds_are_overridden};

@@ -107,10 +107,9 @@ mod tests {
     fn source_file_selects_the_test_target() {
         assert_eq!(target(file!()), "-p testkit --lib");
         assert_eq!(target("crates/runtime/node/src/tests/cluster/locks.rs"), "-p node --lib");
-        assert_eq!(target("crates/lab/sim/tests/rollouts.rs"), "-p sim --test rollouts");
         assert_eq!(
-            target("crates/protocols/slots/tests/simulation/meet.rs"),
-            "-p slots --test simulation"
+            target("crates/protocols/slots/tests/integration/simulation/meet.rs"),
+            "-p slots --test integration"
         );
     }
 }

@@ -121,8 +121,8 @@ mod tests {
 
     #[tokio::test]
     async fn tcp_check_passes_while_port_is_open() {
-        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-        let port = listener.local_addr().expect("an address").port();
+        let port = testkit::reserve_port();
+        let listener = TcpListener::bind(("127.0.0.1", port)).await.expect("a port");
         assert!(is_healthy(&check(port, Checker::Tcp)).await);
         drop(listener);
         assert!(!is_healthy(&check(port, Checker::Tcp)).await);

@@ -8,7 +8,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from nodes import expect, until
-from servers import ADMIN, PASSWORD, USER, free_ports, primary_port
+from servers import ADMIN, PASSWORD, USER, primary_port
+from ports import reserve_port
 
 HERE = Path(__file__).resolve().parent
 PROGRAM_SECONDS_MAX = 240
@@ -35,7 +36,7 @@ class Program:
         """Returns the version that the program prints after its last check."""
         user, version = ADMIN if self.is_admin else USER, None
         environment |= {"REDIS_PORT": str(server.port), "REDIS_USER": user, "REDIS_PASSWORD": PASSWORD, "PYTHONPATH": ""}
-        environment |= {"REDIS_URL": f"redis://{user}:{PASSWORD}@{server.address}", "WEB_PORT": str(free_ports(1))}
+        environment |= {"REDIS_URL": f"redis://{user}:{PASSWORD}@{server.address}", "WEB_PORT": str(reserve_port())}
         command = ["timeout", "--signal=KILL", str(PROGRAM_SECONDS_MAX), HERE / self.language / "run", self.name]
         with Path(servers.scratch, "program.log").open("w", buffering=1) as log:
             pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": log, "text": True}

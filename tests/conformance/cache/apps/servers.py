@@ -1,20 +1,17 @@
 """The servers of one run of an application: Redis as the control, or Trine. All of them need a login."""
 
-import contextlib
 import os
-import random
-import socket
 import subprocess
 import urllib.request
 from pathlib import Path
 
 import redis
 from nodes import STEP_SECONDS_MAX, Node, until
+from ports import reserve_port
 
 ADMIN, USER, PASSWORD = "nacos", "app", "conformance-of-applications"
 MASTER_NAME = "default"
 SHARDS = 3
-BUS_PORT_OFFSET = 10_000
 # For each setting, the directive of Redis and the option of Trine.
 SETTINGS = {
     "events": ("notify-keyspace-events {}", "--cache-events={}"),
@@ -24,23 +21,12 @@ SETTINGS = {
 ACCOUNTS = ["user default off", *(f"user {name} on >{PASSWORD} ~* &* +@all" for name in (ADMIN, USER))]
 
 
-def free_ports(count):
-    """The first of several adjacent ports. They are below those of outgoing connections, so they stay free during a restart."""
-    while True:
-        first = random.randrange(10_000, 22_000)
-        with contextlib.suppress(OSError):
-            for port in range(first, first + count):
-                socket.create_server(("127.0.0.1", port)).close()
-                socket.create_server(("127.0.0.1", port + BUS_PORT_OFFSET)).close()
-            return first
-
-
 class Server(Node):
     """A process, with a client of the administrator."""
 
     def __init__(self, scratch):
         super().__init__(None, scratch)
-        self.port = free_ports(SHARDS)
+        self.port = reserve_port(SHARDS)
         self.client = self.connect(ADMIN)
 
     def connect(self, user=USER, **options):
@@ -137,7 +123,7 @@ class Trine(Servers):
 
     def spawn(self, options, **settings):
         server = self.add()
-        server.api = f"{server.host}:{free_ports(1)}"
+        server.api = f"{server.host}:{reserve_port()}"
         common = f"server --data . --admin-password-file ../password --listen-grpc= --listen-api {server.api} --listen-redis {server.address}"
         server.command = [self.binary, *f"{common} {options}".split(), *(SETTINGS[name][1].format(value) for name, value in settings.items())]
         server.spawn()
@@ -164,7 +150,7 @@ class Trine(Servers):
 
     def replicated(self):
         """Starts three nodes with one shard. Each node is a sentinel."""
-        peers = [f"127.0.0.1:{free_ports(1)}" for _ in range(3)]
+        peers = [f"127.0.0.1:{reserve_port()}" for _ in range(3)]
         cluster = f"--expect 3 --join {','.join(peers)} --cluster-secret-file ../secret --cache-cluster single --cache-replicas 1"
         nodes = [self.spawn(f"{cluster} --name n{number} --listen-peer {peer}") for number, peer in enumerate(peers)]
         self.grant(nodes[0])

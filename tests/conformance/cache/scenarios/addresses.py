@@ -6,7 +6,8 @@ import socket
 import subprocess
 import threading
 
-from nodes import Ledger, check, cluster_client, expect, free_port, refusal, replicate, tool, until
+from nodes import Ledger, check, cluster_client, expect, refusal, replicate, tool, until
+from ports import reserve_port
 
 NAMESPACE = f"cache{os.getpid()}"
 NETWORK = f"10.207.{os.getpid() % 256}"
@@ -72,7 +73,7 @@ def listed_address(observer, node):
 
 def addresses(binary, step, start):
     with namespace():
-        port, bus_port = free_port(), free_port()
+        port, bus_port = reserve_port(), reserve_port()
         announced = f'announce_ip = "{PROXY}"\nannounce_port = {port}\nannounce_bus_port = {bus_port}\nannounce_hostname = "proxy.test"\n'
         hidden = start_inside(start, announced)
         forward(port, hidden.port)

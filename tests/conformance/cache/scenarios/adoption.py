@@ -11,7 +11,8 @@ import threading
 import urllib.request
 
 import redis
-from nodes import NODE_TIMEOUT_MS, Ledger, check, cluster_client, create, expect, free_port, tool, until
+from nodes import NODE_TIMEOUT_MS, Ledger, check, cluster_client, create, expect, tool, until
+from ports import reserve_port
 
 HOSTS = ["127.0.0.11", "127.0.0.12", "127.0.0.13"]
 MANUAL = ["--cache-cluster", "manual", "--cache-node-timeout", f"{NODE_TIMEOUT_MS}ms"]
@@ -22,7 +23,7 @@ class Trine:
     """One cluster of three nodes, with two stores each."""
 
     def __init__(self, start):
-        self.binary, self.api, self.peer = os.path.realpath(os.environ["TRINE_BIN"]), free_port(), free_port()
+        self.binary, self.api, self.peer = os.path.realpath(os.environ["TRINE_BIN"]), reserve_port(), reserve_port()
         self.nodes = [start(None, host=host, prepare=lambda node: self.spawn(node, MANUAL))[0] for host in HOSTS]
         self.seconds = [copy.copy(node) for node in self.nodes]
         for store in self.seconds:

@@ -112,9 +112,7 @@ fn timeout_and_refused_connection_have_own_exit_codes() {
     let (_, result) = exchange("");
     assert_eq!(result.expect_err("too late").exit, Exit::TimedOut);
     let refused = block_on(async {
-        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-        let port = listener.local_addr().expect("bound").port();
-        drop(listener);
+        let port = testkit::reserve_port();
         client(port, None).call::<WriteResult>(Call::get(&["v1", "status"])).await
     });
     assert_eq!(refused.expect_err("nobody is there").exit, Exit::Unavailable);

@@ -52,6 +52,10 @@ impl Home {
             }
         }
         command.env("TRINE_CONSENSUS", engine().name());
+        if line.starts_with("server") && !line.contains("--listen-peer") {
+            // The default port, on all interfaces, would block the clusters of other tests.
+            command.env("TRINE_LISTEN_PEER", format!("127.0.0.1:{}", testkit::reserve_port()));
+        }
         command.env("XDG_CONFIG_HOME", self.path("config")).current_dir(self.0.path());
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         command

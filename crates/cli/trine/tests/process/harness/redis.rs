@@ -3,7 +3,7 @@
 use super::{Home, Process, wait_until};
 use std::{
     io::{BufRead, BufReader, Write},
-    net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream},
+    net::{Ipv4Addr, SocketAddr, TcpStream},
     process::{Command, Stdio},
 };
 
@@ -48,7 +48,7 @@ pub fn is_missing() -> bool {
 
 /// Starts a server of Redis on a free port, and waits until it answers.
 pub fn start(home: &Home, options: &str) -> (Process, SocketAddr) {
-    let address = SocketAddr::from((Ipv4Addr::LOCALHOST, free_ports(1)));
+    let address = SocketAddr::from((Ipv4Addr::LOCALHOST, reserve_ports(1)));
     let process = Process::spawn(
         server()
             .args(["--bind", "127.0.0.1", "--save", "", "--port", &address.port().to_string()])
@@ -61,13 +61,8 @@ pub fn start(home: &Home, options: &str) -> (Process, SocketAddr) {
     (process, address)
 }
 
-/// Finds the first of `count` successive free ports whose bus ports are free, too. All these ports are below the
-/// ephemeral range, so no outgoing connection takes them before the store starts.
-pub fn free_ports(count: u16) -> u16 {
-    let bind = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).ok()?.local_addr().ok();
-    let distances = (0..count).chain(10_000..10_000 + count);
-    let is_free =
-        |port: u16| distances.clone().all(|it| port.checked_add(it).and_then(bind).is_some());
-    let mut ports = std::iter::from_fn(|| bind(0)).map(|address| 10_000 + address.port() % 9_000);
-    ports.find(|port| is_free(*port)).expect("a free port")
+/// Reserves `count` successive ports and their bus ports, and returns the first.
+pub fn reserve_ports(count: u16) -> u16 {
+    let offsets: Vec<u16> = (0..count).chain(10_000..10_000 + count).collect();
+    testkit::reserve_ports(&offsets)
 }

@@ -12,7 +12,7 @@ const KILLS: u64 = 12;
 /// Starts a server with one store, and waits until the store has loaded its keys.
 pub fn start(home: &Home, persist: &str) -> (Server, Connection) {
     let line = format!(
-        "server --listen-api 127.0.0.1:0 --listen-peer 127.0.0.1:0 --auth off --data data \
+        "server --listen-api 127.0.0.1:0 --auth off --data data \
          --listen-redis 127.0.0.1:0 --cache-cluster single --cache-persist {persist}"
     );
     let server = Server::start(home, &line);

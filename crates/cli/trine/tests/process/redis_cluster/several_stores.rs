@@ -7,7 +7,7 @@ use super::{
 };
 use crate::harness::{
     Home, Server,
-    redis::{self, free_ports},
+    redis::{self, reserve_ports},
     wait_until,
 };
 use std::io::Write;
@@ -39,7 +39,7 @@ fn node_with_three_stores_serves_all_slots() {
     if redis::is_missing() {
         return;
     }
-    let (home, port) = (Home::new(), free_ports(3));
+    let (home, port) = (Home::new(), reserve_ports(3));
     let line = server_line(port, "--file trine.toml");
     let configure = |stores, memory| {
         let settings = format!("[cache]\nstores = {stores}\nmax_memory = \"{memory}MiB\"\n");
@@ -147,7 +147,7 @@ fn command_restarts_stuck_store() {
     if redis::is_missing() {
         return;
     }
-    let port = free_ports(1);
+    let port = reserve_ports(1);
     let node = Server::start(&Home::new(), &server_line(port, "--cache-script-time-limit 0"));
     let store = Store::at(port);
     assert_eq!(store.ask(&["cluster", "addslotsrange", "0", "16383"]), "OK");

@@ -16,7 +16,7 @@ pub struct Store {
 /// Arguments that start a node whose first store has this port.
 pub fn server_line(port: u16, options: &str) -> String {
     format!(
-        "server --auth off --data data --listen-api 127.0.0.1:0 --listen-peer 127.0.0.1:0 \
+        "server --auth off --data data --listen-api 127.0.0.1:0 \
          --listen-redis 127.0.0.1:{port} --cache-cluster manual --cache-node-timeout 2s \
          --cache-persist always {options}"
     )
@@ -32,7 +32,8 @@ pub fn run(arguments: &[&str]) -> (bool, String) {
 impl Store {
     /// Starts a store of Trine.
     pub fn trine() -> Self {
-        let mut store = Self { port: redis::free_ports(1), process: None, home: Some(Home::new()) };
+        let mut store =
+            Self { port: redis::reserve_ports(1), process: None, home: Some(Home::new()) };
         store.restart();
         store
     }

@@ -1,0 +1,9 @@
+//! Integration tests of `keyspace`. A filter selects a module: `cargo test -p keyspace effects::`.
+
+mod common;
+mod effects;
+mod laws;
+mod log;
+mod rights;
+mod snapshots;
+mod streams;

@@ -1,0 +1,42 @@
+//! Runs of clusters: faults, a calm phase, then everything must recover. A few seeds are fixed.
+//! `SEEDS=1000..1020 cargo test -p sim three_nodes` runs other seeds.
+
+use base::Engine;
+use sim::{Drill, RunSettings};
+
+fn pass(settings: RunSettings) {
+    let report = settings.run(false);
+    assert!(report.passed(), "{report}\n{}", report.timeline.join("\n"));
+}
+
+#[test]
+fn seeds_of_three_nodes_pass() {
+    for seed in testkit::seeds(1..=6) {
+        pass(RunSettings::new(seed, 3));
+    }
+}
+
+#[test]
+fn seed_of_five_nodes_passes() {
+    for seed in testkit::seeds([1]) {
+        pass(RunSettings::new(seed, 5));
+    }
+}
+
+fn pass_drills(engine: Engine) {
+    for seed in testkit::seeds([1]) {
+        for (nodes, drill) in [(3, Drill::CRASHES), (3, Drill::LOCKS), (5, Drill::PARTITIONS)] {
+            pass(RunSettings { engine, drill: Some(drill), ..RunSettings::new(seed, nodes) });
+        }
+    }
+}
+
+#[test]
+fn drills_with_paxos_pass() {
+    pass_drills(Engine::Paxos);
+}
+
+#[test]
+fn drills_with_zab_pass() {
+    pass_drills(Engine::Zab);
+}

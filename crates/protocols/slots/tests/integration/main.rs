@@ -1,0 +1,9 @@
+//! Integration tests of `slots`. A filter selects a module: `cargo test -p slots commands::`.
+
+mod commands;
+mod messages;
+mod nodes_file;
+mod route;
+mod simulation;
+mod stock;
+mod votes;

@@ -1,0 +1,48 @@
+//! Parser of the nodes file, with files that Redis and Valkey have written.
+
+use slots::{NodesFile, NodesFileProblem};
+
+const REDIS: &str = include_str!("../nodes_files/redis-7.0.15.conf");
+const VALKEY: &str = include_str!("../nodes_files/valkey-9.1.0.conf");
+
+#[test]
+fn file_of_redis_is_reproduced_exactly() {
+    assert_eq!(NodesFile::parse(REDIS.as_bytes()).unwrap().to_string(), REDIS);
+}
+
+#[test]
+fn file_of_valkey_is_read() {
+    let file = NodesFile::parse(VALKEY.as_bytes()).unwrap();
+    assert_eq!(file.nodes.len(), 6);
+    assert_eq!(file.myself().unwrap().hostname, "store2.example");
+    assert!(file.nodes.iter().all(|node| node.address.ip.is_some()));
+    let again = NodesFile::parse(file.to_string().as_bytes()).unwrap();
+    assert_eq!(again, file);
+}
+
+#[test]
+fn invalid_lines_are_refused_with_their_number() {
+    let id = "0123456789abcdef0123456789abcdef01234567";
+    let other = id.replace('0', "a");
+    let myself = format!("{id} 10.0.0.1:1@2 myself,master - 0 0 1 connected");
+    let line = |text: &str| format!("{other} 10.0.0.1:1@2 master - 0 0 1 connected {text}");
+    let cases = [
+        ("x".to_owned(), NodesFileProblem::Fields),
+        (line("").replace("a1", "A1"), NodesFileProblem::NodeId),
+        (line("").replace("10.0.0.1:", "10.0.0.300:"), NodesFileProblem::Address),
+        (line("").replace("@2", "@70000"), NodesFileProblem::Address),
+        (line("").replace("master", "mister"), NodesFileProblem::Flag),
+        (line("").replace(" 1 ", " -1 "), NodesFileProblem::Number),
+        (line("16384"), NodesFileProblem::Slot),
+        (line("[5->-x]"), NodesFileProblem::NodeId),
+        (line("[5"), NodesFileProblem::Slot),
+        (line("0-3"), NodesFileProblem::DuplicateSlot(3)),
+        (myself.clone(), NodesFileProblem::DuplicateNode(id.parse().unwrap())),
+        ("vars currentEpoch".to_owned(), NodesFileProblem::Variables),
+    ];
+    for (text, problem) in cases {
+        let error = NodesFile::parse(format!("{myself} 3\n{text}\n").as_bytes()).unwrap_err();
+        assert_eq!((error.line, error.problem), (2, problem), "{text}");
+    }
+    assert_eq!(NodesFile::parse(b"").unwrap_err().problem, NodesFileProblem::NoMyself);
+}

@@ -1,0 +1,21 @@
+//! Measures the bus traffic of an idle cluster. Run it with:
+//!
+//! ```sh
+//! cargo test --release -p slots bus_bytes -- --ignored --nocapture
+//! ```
+
+use super::{host::NODE_TIMEOUT, world::World};
+
+#[test]
+#[ignore = "a measurement of some minutes"]
+fn bus_bytes_by_cluster_size() {
+    let time = NODE_TIMEOUT * 3;
+    for stores in [6, 20, 50, 100] {
+        let mut world = World::new(1, stores);
+        world.form_cluster(stores / 2);
+        let before = world.bytes_sent;
+        world.pass(time);
+        let rate = (world.bytes_sent - before) as f64 / stores as f64 / time.as_secs_f64();
+        println!("{stores} stores: each sends {:.1} KB/s", rate / 1000.0);
+    }
+}

@@ -1,0 +1,403 @@
+//! A cluster in virtual time.
+
+use super::host::{Host, NODE_TIMEOUT};
+use super::laws::Laws;
+use super::network::{Connection, End};
+use base::{Duration, Instant, Now, Rng};
+use slots::{
+    Body, Bus, Command, CommandError, Keys, LinkId, Message, Output, Publication, ReplicaLogin,
+    SlotSet, StoreId,
+};
+use std::hash::{DefaultHasher, Hash};
+use std::net::SocketAddr;
+use testkit::{Cuts, EventQueue, RETRANSMISSION};
+
+#[derive(Clone, Copy, Debug)]
+enum Event {
+    Tick { host: usize, generation: u64 },
+    Connect { connection: usize, address: SocketAddr },
+    Deliver { connection: usize, end: usize },
+    Close { connection: usize, end: usize },
+}
+
+/// All hosts, the network and the virtual time.
+pub struct World {
+    pub now: Instant,
+    pub hosts: Vec<Host>,
+    pub cuts: Cuts,
+    pub laws: Laws,
+    pub rng: Rng,
+    connections: Vec<Connection>,
+    events: EventQueue<Event>,
+    pub trace: DefaultHasher,
+    /// Whether some messages are changed on their way.
+    pub forge: bool,
+    /// Size of all frames that the hosts have sent.
+    pub bytes_sent: usize,
+}
+
+impl World {
+    pub fn new(seed: u64, hosts: usize) -> Self {
+        let mut bytes = [0; 32];
+        bytes[..8].copy_from_slice(&seed.to_le_bytes());
+        let mut rng = Rng::from_seed(bytes);
+        let hosts = (0..hosts).map(|index| Host::new(index, rng.fork())).collect();
+        let mut world = Self {
+            now: Instant::from_nanos(1_000_000_000),
+            hosts,
+            cuts: Cuts::default(),
+            laws: Laws::default(),
+            rng,
+            connections: Vec::new(),
+            events: EventQueue::default(),
+            trace: DefaultHasher::new(),
+            forge: false,
+            bytes_sent: 0,
+        };
+        (0..world.hosts.len()).for_each(|host| world.start(host));
+        world
+    }
+
+    pub fn bus(&self, host: usize) -> &Bus {
+        self.hosts[host].bus.as_ref().expect("the process runs")
+    }
+
+    pub fn id(&self, host: usize) -> StoreId {
+        self.bus(host).id()
+    }
+
+    pub fn start(&mut self, host: usize) {
+        self.hosts[host].start(self.now);
+        let generation = self.hosts[host].generation;
+        self.schedule(Duration::ZERO, Event::Tick { host, generation });
+        self.carry_out(host);
+    }
+
+    /// Ends a process. The other ends of its connections notice it unless the machine lost power.
+    pub fn kill(&mut self, host: usize, power_failure: bool) {
+        self.hosts[host].kill(power_failure);
+        for connection in 0..self.connections.len() {
+            for end in 0..2 {
+                let ends = self.connections[connection].ends;
+                if !power_failure && ends[1 - end].host == host && ends[end].link.is_some() {
+                    self.schedule(Duration::from_millis(1), Event::Close { connection, end });
+                }
+            }
+        }
+    }
+
+    pub fn run(&mut self, host: usize, command: Command) -> Result<bool, CommandError> {
+        let result = self.step(host, |bus, now| bus.run(now, command, Keys::default()));
+        result.expect("the process runs")
+    }
+
+    /// Passes the addresses of all machines to a bus, as its node does.
+    pub fn search(&mut self, host: usize) {
+        let machines: Vec<_> = self.hosts.iter().map(|host| host.ip).collect();
+        self.step(host, |bus, now| bus.search(now, &machines));
+    }
+
+    pub fn publish(&mut self, host: usize, sharded: bool) {
+        let publication = Publication { channel: b"news".into(), message: b"hello".into() };
+        self.step(host, |bus, now| bus.publish(now, publication, sharded));
+    }
+
+    /// Lets time pass.
+    pub fn pass(&mut self, duration: Duration) {
+        let end = self.now.after(duration);
+        while let Some((time, event)) = self.events.pop_until(end) {
+            self.now = time;
+            self.handle(event);
+        }
+        self.now = end;
+    }
+
+    /// Handles events until `condition` holds. Returns how long that took.
+    pub fn pass_until(&mut self, limit: Duration, condition: impl Fn(&Self) -> bool) -> Duration {
+        let start = self.now;
+        while !condition(self) {
+            let waited = self.now.since(start);
+            assert!(waited < limit, "not within {limit:?}: {}", self.describe());
+            let (time, event) = self.events.pop().expect("ticks never end");
+            self.now = time;
+            self.handle(event);
+        }
+        self.now.since(start)
+    }
+
+    pub fn describe(&self) -> String {
+        let nodes = |host: &Host| {
+            let bus = host.bus.as_ref()?;
+            let lines = bus.nodes().iter().map(|node| format!("    {node}\n")).collect::<String>();
+            Some(format!("  {} {:?}\n{lines}", host.ip, bus.info()))
+        };
+        self.hosts.iter().filter_map(nodes).collect()
+    }
+
+    fn schedule(&mut self, delay: Duration, event: Event) {
+        self.events.schedule(self.now.after(delay), event);
+    }
+
+    fn latency(&mut self) -> Duration {
+        Duration::from_micros(100 + self.rng.below(2000))
+    }
+
+    fn handle(&mut self, event: Event) {
+        let host = match event {
+            Event::Tick { host, .. } => host,
+            Event::Connect { connection, .. } => self.connections[connection].ends[0].host,
+            Event::Deliver { connection, end } | Event::Close { connection, end } => {
+                self.connections[connection].ends[end].host
+            }
+        };
+        if let Some(until) = self.hosts[host].stopped_until {
+            if until > self.now {
+                return self.events.schedule(until, event);
+            }
+            self.hosts[host].stopped_until = None;
+        }
+        match event {
+            Event::Tick { host, generation } => self.tick(host, generation),
+            Event::Connect { connection, address } => self.connect(connection, address),
+            Event::Deliver { connection, end } => self.deliver(connection, end),
+            Event::Close { connection, end } => self.close(connection, end),
+        }
+    }
+
+    fn tick(&mut self, host: usize, generation: u64) {
+        if self.hosts[host].generation != generation || self.hosts[host].bus.is_none() {
+            return;
+        }
+        // The store continues to write while its report is in transit.
+        let report = self.hosts[host].report();
+        let works = !self.hosts[host].store_hangs;
+        if works {
+            self.replicate(host);
+        }
+        self.step(host, |bus, now| {
+            if works {
+                bus.report(now, report);
+            }
+            bus.tick(now);
+        });
+        self.hosts[host].check_slot_map();
+        let clock = self.hosts[host].clock(self.now).instant;
+        let delay = self.bus(host).deadline().since(clock);
+        self.schedule(delay, Event::Tick { host, generation });
+    }
+
+    /// Copies the offset of the primary, if the primary can be reached. On a primary, executes a write.
+    fn replicate(&mut self, index: usize) {
+        let host = &mut self.hosts[index];
+        let Some(primary) = host.following else {
+            return host.write();
+        };
+        let found = (0..self.hosts.len()).find(|other| {
+            let host = &self.hosts[*other];
+            host.bus.as_ref().is_some_and(|bus| bus.id() == primary) && host.stopped_until.is_none()
+        });
+        if let Some(other) = found.filter(|other| !self.cuts.between(index, *other)) {
+            let login = ReplicaLogin { id: Some(self.id(index)), ip: None, port: 0 };
+            if self.hosts[index].knows_password && self.hosts[index].logged_in != Some(primary) {
+                self.hosts[index].logged_in = Some(primary);
+                self.step(other, |bus, now| bus.replica_logged_in(now, login));
+            }
+            self.hosts[index].offset = self.hosts[other].offset;
+            self.hosts[index].primary_contact = Some(self.hosts[index].clock(self.now).instant);
+        }
+    }
+
+    /// Calls the bus of a host, and carries out its outputs.
+    fn step<T>(&mut self, host: usize, call: impl FnOnce(&mut Bus, Now) -> T) -> Option<T> {
+        let now = self.hosts[host].clock(self.now);
+        let result = call(self.hosts[host].bus.as_mut()?, now);
+        self.carry_out(host);
+        Some(result)
+    }
+
+    fn carry_out(&mut self, host: usize) {
+        while let Some(output) = self.hosts[host].bus.as_mut().and_then(Bus::poll) {
+            match output {
+                Output::Connect { link, address } => {
+                    let generation = self.hosts[host].generation;
+                    let end = End { host, generation, link: Some(link) };
+                    let other = End { host: usize::MAX, generation: 0, link: None };
+                    self.connections.push(Connection::new([end, other]));
+                    let delay = self.latency();
+                    let connection = self.connections.len() - 1;
+                    self.schedule(delay, Event::Connect { connection, address });
+                }
+                Output::Disconnect(link) => self.disconnect(host, link),
+                Output::Send { link, frame } => self.send(host, link, frame.to_vec()),
+                Output::Log(_, text) => self.log(format_args!("{host}: {text}")),
+                output => {
+                    if let (Output::Lead, Some(bus), false) =
+                        (&output, &self.hosts[host].bus, self.forge)
+                    {
+                        self.laws.check_winner(bus);
+                    }
+                    self.hosts[host].carry_out(output);
+                }
+            }
+        }
+        self.hosts[host].note_lease(self.now);
+        if !self.forge {
+            self.laws.check_leases(&self.hosts, host, self.now);
+        }
+    }
+
+    fn find(&self, host: usize, link: LinkId) -> Option<(usize, usize)> {
+        let generation = self.hosts[host].generation;
+        let wanted = End { host, generation, link: Some(link) };
+        let found = |(index, connection): (usize, &Connection)| {
+            let end = connection.ends.iter().position(|end| *end == wanted)?;
+            (!connection.closed).then_some((index, end))
+        };
+        self.connections.iter().enumerate().rev().find_map(found)
+    }
+
+    fn send(&mut self, host: usize, link: LinkId, frame: Vec<u8>) {
+        let Some((index, end)) = self.find(host, link) else { return };
+        if !self.forge {
+            self.laws.check_vote(&frame, self.connections[index].ends[1 - end].host);
+        }
+        self.bytes_sent += frame.len();
+        let earliest = self.now.after(self.latency());
+        let arrival = self.connections[index].frames[1 - end].send(earliest, frame);
+        self.events.schedule(arrival, Event::Deliver { connection: index, end: 1 - end });
+    }
+
+    fn disconnect(&mut self, host: usize, link: LinkId) {
+        let Some((connection, end)) = self.find(host, link) else { return };
+        if self.connections[connection].ends[1 - end].link.is_none() {
+            self.connections[connection].closed = true;
+        } else {
+            let delay = self.latency();
+            self.schedule(delay, Event::Close { connection, end: 1 - end });
+        }
+    }
+
+    fn connect(&mut self, connection: usize, address: SocketAddr) {
+        let end = self.connections[connection].ends[0];
+        let target = self.hosts.iter().position(|host| host.address() == address);
+        let gone =
+            self.hosts[end.host].generation != end.generation || self.hosts[end.host].bus.is_none();
+        if gone || self.connections[connection].closed {
+            return;
+        }
+        let is_silent = |target| {
+            self.cuts.between(end.host, target) || self.hosts[target].stopped_until.is_some()
+        };
+        if target.is_some_and(is_silent) {
+            return self.schedule(Duration::from_secs(1), Event::Connect { connection, address });
+        }
+        let link = end.link.expect("the opening end is known");
+        let Some(target) = target.filter(|target| self.hosts[*target].bus.is_some()) else {
+            self.step(end.host, |bus, now| bus.link_closed(now, link));
+            return;
+        };
+        let (peer, local) = (self.hosts[end.host].ip, self.hosts[target].ip);
+        let accepted = self.step(target, |bus, now| bus.link_accepted(now, peer, local));
+        let generation = self.hosts[target].generation;
+        self.connections[connection].ends[1] = End { host: target, generation, link: accepted };
+        self.step(end.host, |bus, now| bus.link_opened(now, link));
+    }
+
+    fn deliver(&mut self, index: usize, end: usize) {
+        let connection = &self.connections[index];
+        let (receiver, sender) = (connection.ends[end], connection.ends[1 - end]);
+        if connection.closed || self.hosts[receiver.host].generation != receiver.generation {
+            return;
+        }
+        if self.cuts.between(receiver.host, sender.host) {
+            return self.schedule(RETRANSMISSION, Event::Deliver { connection: index, end });
+        }
+        let Some(mut frame) = self.connections[index].frames[end].receive() else { return };
+        (self.now, &frame).hash(&mut self.trace);
+        if self.forge {
+            self.change(&mut frame);
+        }
+        let Ok(message) = Message::decode(&frame) else { return };
+        let link = receiver.link.expect("the connection is open");
+        self.step(receiver.host, |bus, now| bus.receive(now, link, message));
+    }
+
+    /// Changes the type, an epoch, an id, a slot or a flag in every fourth message.
+    fn change(&mut self, frame: &mut [u8]) {
+        if self.rng.below(4) > 0 {
+            return;
+        }
+        let ids: Vec<StoreId> = (0..self.hosts.len()).map(|host| self.id(host)).collect();
+        let id = ids[self.rng.below(ids.len() as u64) as usize].digits();
+        let value = self.rng.below(256) as u8;
+        match self.rng.below(7) {
+            0 => frame[13] = value % 12,
+            1 => frame[23] = value,
+            2 => frame[31] = value,
+            3 => frame[40..80].copy_from_slice(&id),
+            4 => frame[2128..2168].copy_from_slice(&id),
+            5 => frame[80 + self.rng.below(2048) as usize] = value,
+            _ => frame[2251] = value,
+        }
+    }
+
+    fn close(&mut self, index: usize, end: usize) {
+        let connection = &self.connections[index];
+        let (host, other) = (connection.ends[end], connection.ends[1 - end]);
+        if connection.closed {
+            return;
+        }
+        if self.cuts.between(host.host, other.host) {
+            return self.schedule(RETRANSMISSION, Event::Close { connection: index, end });
+        }
+        self.connections[index].closed = true;
+        if let Some(link) =
+            host.link.filter(|_| self.hosts[host.host].generation == host.generation)
+        {
+            self.step(host.host, |bus, now| bus.link_closed(now, link));
+        }
+    }
+
+    /// Forms a cluster of `primaries` primaries with equal shares of the slots. All remaining hosts
+    /// become replicas.
+    pub fn form_cluster(&mut self, primaries: usize) {
+        for host in 0..primaries {
+            let share = 16384 / primaries;
+            let end = if host + 1 == primaries { 16384 } else { (host + 1) * share };
+            let slots: SlotSet = (host * share..end).map(|slot| slot as u16).collect();
+            self.run(host, Command::AddSlots(slots)).unwrap();
+            self.run(host, Command::SetConfigEpoch(host as u64 + 1)).unwrap();
+        }
+        (1..self.hosts.len()).for_each(|host| self.meet(0, host));
+        let all = self.hosts.len();
+        self.pass_until(Duration::from_secs(20), |world| {
+            (0..all).all(|host| {
+                let nodes = world.bus(host).nodes();
+                nodes.len() == all && nodes.iter().all(|node| node.connected)
+            })
+        });
+        for host in primaries..all {
+            let primary = self.id((host - primaries) % primaries);
+            self.run(host, Command::Replicate(primary)).unwrap();
+        }
+        self.pass_until(Duration::from_secs(10), World::is_settled);
+        self.pass(NODE_TIMEOUT);
+    }
+
+    /// Whether all running stores agree on roles and slots, and serve clients.
+    pub fn is_settled(&self) -> bool {
+        let mut views = self.hosts.iter().filter_map(|host| host.bus.as_ref()).map(|bus| {
+            let nodes = bus.nodes().into_iter();
+            let facts = nodes.map(|node| (node.id, node.primary, node.slots, node.config_epoch));
+            (bus.info().cluster_ok, facts.collect::<Vec<_>>())
+        });
+        let first = views.next().expect("a process runs");
+        first.0 && views.all(|view| view == first)
+    }
+}
+
+/// Decodes a frame. Returns `None` if the message is not a vote.
+pub fn vote(frame: &[u8]) -> Option<Message> {
+    let message = Message::decode(frame).expect("own messages are valid");
+    matches!(message.body, Body::FailoverAuthAck).then_some(message)
+}

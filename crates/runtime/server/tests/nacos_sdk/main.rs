@@ -1,7 +1,0 @@
-//! Tests with the unmodified official Rust SDK and a server in this process.
-#![allow(missing_docs, clippy::disallowed_methods)]
-
-mod config;
-mod naming;
-mod outage;
-mod setup;

@@ -15,6 +15,7 @@ mod living;
 mod locks;
 mod minority;
 mod persistent;
+mod readiness;
 mod replicas;
 mod requests;
 mod stale;
@@ -24,6 +25,7 @@ mod versions;
 mod views;
 
 pub(crate) use instances::ORPHAN_TIME;
+pub(crate) use readiness::{NodeSample, ReadinessChecker};
 
 use crate::history::{ClientEvent, Event, History};
 use base::Instant;

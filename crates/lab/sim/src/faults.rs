@@ -61,6 +61,8 @@ pub enum Fault {
     FreeDisk,
     /// From now on, one batch of disk jobs takes this time. With `None`, the disk is as fast as the others.
     SlowDisk(Option<Duration>),
+    /// The node's disk completes no job for this time, and reports no error. The files of its stores are not affected.
+    HangDisk(Duration),
     /// The node prepares a clean stop: it hands over its leadership and its clients, see `host::Host::leave`.
     Leave,
     /// A client disappears permanently.
@@ -136,6 +138,10 @@ impl World {
                 self.record(Event::DiskFull { machine, full: false });
             }
             Fault::SlowDisk(time) => self.machines[machine].disk_time = time,
+            Fault::HangDisk(duration) => {
+                self.machines[machine].disk_hung_until = self.now.after(duration);
+                self.record(Event::DiskStalled { machine, duration });
+            }
             Fault::Leave => {
                 let state = &self.machines[machine];
                 state.host().into_iter().for_each(|host| host.leave(state.now(self.now)));

@@ -53,6 +53,16 @@ pub enum Event {
         machine: usize,
         full: bool,
     },
+    /// A hung or slow disk completes no job for this time.
+    DiskStalled {
+        machine: usize,
+        duration: Duration,
+    },
+    /// Other machines cannot connect to this one, for this time at most.
+    PeerPortBlocked {
+        machine: usize,
+        duration: Duration,
+    },
     /// A disk returned to an earlier state.
     DiskRestored {
         machine: usize,

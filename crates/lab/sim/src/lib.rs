@@ -20,7 +20,8 @@
 //!            UDP pushes and persistent instances; a lock client that writes with fencing tokens. After a lost
 //!            connection they register, subscribe and listen again, as SDKs do
 //! faults     kill, stop, power loss (also during a write), torn writes, fsyncs that fail or are lost, flipped bits,
-//!            a full disk, a changed wall clock, a pause, network cuts, clients that disappear
+//!            a full, slow or hung disk, a changed wall clock, a pause, network cuts, a slow link, a blocked peer
+//!            port, stale DNS, clients that disappear
 //!   backup      restores a copy of a disk that the host rejects as damaged; a cluster member gets an empty disk
 //!   profile     plan of a run, derived from its seed: clients, delays, and faults with their times
 //!   planted     bugs planted on purpose, to test the checkers
@@ -55,6 +56,7 @@
 //! empty-push  a push is empty only if no instance is registered
 //! locks       tokens only grow; a lock is not granted while its holder relies on it; the holder's writes are accepted
 //! persistent  a persistent instance is listed until it is deregistered, across all crashes
+//! readiness   a node that is stuck behind a serving peer becomes unready; some node with data is ready
 //! sound       no reply contradicts itself
 //! ```
 //!

@@ -64,6 +64,12 @@ impl Timeline {
                 let how = if *full { "is full" } else { "has free space" };
                 self.push(at, format_args!("m{machine}'s disk {how}"));
             }
+            Event::DiskStalled { machine, duration } => {
+                self.push(at, format_args!("m{machine}'s disk stalls for {duration:?}"));
+            }
+            Event::PeerPortBlocked { machine, duration } => {
+                self.push(at, format_args!("m{machine}'s peer port is blocked for {duration:?}"));
+            }
             Event::DiskRestored { machine, .. } => {
                 self.push(at, format_args!("m{machine}'s disk returns to an earlier state"));
             }

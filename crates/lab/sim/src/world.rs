@@ -9,6 +9,7 @@ mod network;
 mod peer_links;
 mod queue;
 mod readers;
+mod readiness;
 mod scan;
 mod scenario;
 mod settings;
@@ -27,9 +28,11 @@ pub use trace::Trace;
 
 pub(crate) use host_io::machine_address;
 pub(crate) use network::Channel;
+pub(crate) use peer_links::WINDOW_BYTES;
 
 use crate::{
     cache::{Cache, CacheEvent},
+    check::ReadinessChecker,
     clients::{Client, ClientInput},
     faults::{Fault, NetworkFault},
     history::Event,
@@ -137,6 +140,7 @@ pub struct World {
     /// Violations that the simulator noticed during the run, such as an unexpected halt. The checkers find further
     /// violations in the history.
     pub(crate) violations: Vec<String>,
+    readiness: ReadinessChecker,
     /// Keys and services that a scan reads.
     pub(crate) keys: BTreeSet<String>,
     pub(crate) services: BTreeSet<String>,
@@ -231,6 +235,7 @@ impl World {
             tap: tap::Tap::default(),
             history: Vec::new(),
             violations: Vec::new(),
+            readiness: ReadinessChecker::default(),
             keys: BTreeSet::new(),
             services: BTreeSet::new(),
         }
@@ -357,6 +362,7 @@ impl World {
         if let Some(event) = self.hold_back(event) {
             self.dispatch(event);
         }
+        self.check_readiness();
     }
 
     pub(crate) fn dispatch(&mut self, event: QueuedEvent) {

@@ -14,6 +14,7 @@ pub struct Probe {
     pub node: NodeId,
     /// Whether the node serves clients.
     pub ready: bool,
+    pub disk_full: bool,
     pub term: Term,
     /// Leader known to the node.
     pub leader: Option<NodeId>,
@@ -30,6 +31,9 @@ pub struct Probe {
 }
 
 impl Host {
+    pub fn reports_ready(&self) -> bool {
+        self.views.readiness().iter().all(|it| it.passed)
+    }
     /// Reads the state of the node. No other thread may step the node meanwhile.
     #[must_use]
     pub fn probe(&self) -> Probe {
@@ -38,6 +42,7 @@ impl Host {
         Probe {
             node: status.node,
             ready: self.is_ready(),
+            disk_full: status.disk_full,
             term: status.term,
             leader: status.leader,
             applied: status.applied,

@@ -44,7 +44,8 @@ pub(crate) struct FaultPeriods {
     resets: Vec<Span>,
     /// Times with a latency of `SLOW` or more.
     slow: BTreeMap<(usize, usize), Vec<Span>>,
-    full: BTreeMap<usize, Vec<Span>>,
+    /// Times in which a disk was full or stalled.
+    unwritable: BTreeMap<usize, Vec<Span>>,
     /// Times in which a machine knew no leader.
     leaderless: BTreeMap<usize, Vec<Span>>,
     /// Cuts between clients and machines.
@@ -83,13 +84,15 @@ impl FaultPeriods {
                     faults.pauses.entry(*machine).or_default().push(span);
                 }
                 Event::DiskFull { machine, full: true } => {
-                    let spans = faults.full.entry(*machine).or_default();
+                    let spans = faults.unwritable.entry(*machine).or_default();
                     if spans.last().is_none_or(|last| last.to.is_some()) {
                         spans.push(Span { from: *at, to: None });
                     }
                 }
                 Event::DiskFull { machine, full: false } => {
-                    if let Some(last) = faults.full.get_mut(machine).and_then(|s| s.last_mut()) {
+                    if let Some(last) =
+                        faults.unwritable.get_mut(machine).and_then(|s| s.last_mut())
+                    {
                         last.to = last.to.or(Some(*at));
                     }
                 }
@@ -115,11 +118,29 @@ impl FaultPeriods {
                 | Event::WarmStartDamaged { .. }
                 | Event::DiskReplaced { .. }
                 | Event::Audited { .. }
+                | Event::DiskStalled { .. }
+                | Event::PeerPortBlocked { .. }
                 | Event::Applied { .. }
                 | Event::Halted { .. } => {}
             }
         }
+        faults.add_gray_failures(history);
         faults
+    }
+
+    /// Adds the faults whose duration is known in advance. They come last, because `read` expects an open span at the
+    /// end of its list.
+    fn add_gray_failures(&mut self, history: &History) {
+        for (at, event) in history {
+            let span = |duration: &Duration| Span { from: *at, to: Some(at.after(*duration)) };
+            if let Event::DiskStalled { machine, duration } = event {
+                self.unwritable.entry(*machine).or_default().push(span(duration));
+            } else if let Event::PeerPortBlocked { machine, duration } = event {
+                for other in self.outages.keys().filter(|other| *other != machine) {
+                    self.cuts.entry((*other, *machine)).or_default().push(span(duration));
+                }
+            }
+        }
     }
 
     fn leader_known(&mut self, at: Instant, machine: usize, known: bool) {
@@ -191,7 +212,7 @@ impl FaultPeriods {
             return Vec::new();
         }
         let spans = self.outages.values().chain(self.pauses.values());
-        let spans = spans.chain(self.cuts.values()).chain(self.full.values());
+        let spans = spans.chain(self.cuts.values()).chain(self.unwritable.values());
         spans.flatten().copied().collect()
     }
 
@@ -202,12 +223,12 @@ impl FaultPeriods {
             return Vec::new();
         }
         let spans = self.outages.values().chain(self.pauses.values()).chain(self.cuts.values());
-        spans.flatten().chain(&self.resets).copied().chain(self.full_disk(machine)).collect()
+        spans.flatten().chain(&self.resets).copied().chain(self.unwritable_disk(machine)).collect()
     }
 
     /// Times in which this machine could not store entries, and so applied none.
-    pub(crate) fn full_disk(&self, machine: usize) -> impl Iterator<Item = Span> {
-        self.full.get(&machine).into_iter().flatten().copied()
+    pub(crate) fn unwritable_disk(&self, machine: usize) -> impl Iterator<Item = Span> {
+        self.unwritable.get(&machine).into_iter().flatten().copied()
     }
 
     /// Times in which this machine knew no leader, soon after a disk was full. A leader with a full disk transfers its
@@ -215,7 +236,7 @@ impl FaultPeriods {
     pub(crate) fn handovers(&self, machine: usize) -> Vec<Span> {
         let after_full_disk = |leaderless: &&Span| {
             let since = instant_before(leaderless.from, CONVERGE_TIME);
-            self.full.values().flatten().any(|full| full.overlaps(since, leaderless.from))
+            self.unwritable.values().flatten().any(|full| full.overlaps(since, leaderless.from))
         };
         self.leaderless
             .get(&machine)

@@ -72,8 +72,6 @@ pub(crate) struct InstanceHistory {
     pauses: BTreeMap<usize, Vec<(Instant, Duration)>>,
     /// Machines with a damaged warm-start snapshot. After a restart, the host writes a new snapshot.
     damaged_snapshots: BTreeSet<usize>,
-    /// Times at which the disk became full or free. A full disk cannot store a new warm-start snapshot.
-    full: BTreeMap<usize, Vec<(Instant, bool)>>,
     /// Services with persistent instances. Another checker covers them.
     persistent: BTreeSet<String>,
     pub(crate) lists: Vec<ObservedList>,
@@ -152,10 +150,10 @@ impl InstanceHistory {
                 Event::Paused { machine, duration } => {
                     instances.pauses.entry(*machine).or_default().push((*at, *duration));
                 }
-                Event::DiskFull { machine, full } => {
-                    instances.full.entry(*machine).or_default().push((*at, *full));
-                }
                 Event::Halted { .. }
+                | Event::DiskFull { .. }
+                | Event::DiskStalled { .. }
+                | Event::PeerPortBlocked { .. }
                 | Event::LinkChanged { .. }
                 | Event::LinkReset { .. }
                 | Event::LatencyChanged { .. }
@@ -311,7 +309,7 @@ impl InstanceHistory {
         self.outages.get(&machine).into_iter().flatten().filter(between).any(|outage| {
             let written =
                 confirmed.after(WARM_START_TIME + self.pause_time(machine, confirmed, outage.from));
-            let full = self.was_full(machine, confirmed, outage.from);
+            let was_unwritable = self.was_unwritable(machine, confirmed, outage.from);
             !alone || !outage.snapshot_kept || written > outage.from || full
         })
     }
@@ -415,7 +413,7 @@ impl InstanceHistory {
         for (machine, outage, ready) in outages.into_iter().filter(|(.., ready)| matters(*ready)) {
             let shown = until.after(WARM_START_TIME + self.pause_time(machine, ended, outage.from));
             let full = self.was_full(machine, ended, outage.from);
-            if !outage.snapshot_kept || shown > outage.from || full {
+            if !outage.snapshot_kept || shown > outage.from || was_unwritable {
                 let hidden =
                     ready.after(ORPHAN_TIME + self.pause_time(machine, ready, observed.from));
                 until = until.max(hidden);
@@ -489,20 +487,9 @@ impl InstanceHistory {
             .sum()
     }
 
-    fn was_full(&self, machine: usize, from: Instant, to: Instant) -> bool {
-        let mut full_since = None;
-        for (at, full) in self.full.get(&machine).into_iter().flatten() {
-            match (full, full_since) {
-                (true, None) => full_since = Some(*at),
-                (false, Some(since)) => {
-                    if since <= to && at.after(WARM_START_TIME) >= from {
-                        return true;
-                    }
-                    full_since = None;
-                }
-                (true, Some(_)) | (false, None) => {}
-            }
-        }
-        full_since.is_some_and(|since| since <= to)
+    /// Whether the disk could not store a new warm-start snapshot at some time between these moments.
+    fn was_unwritable(&self, machine: usize, from: Instant, to: Instant) -> bool {
+        let from = super::fault_periods::instant_before(from, WARM_START_TIME);
+        self.faults.unwritable_disk(machine).any(|span| span.overlaps(from, to))
     }
 }

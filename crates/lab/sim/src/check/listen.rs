@@ -107,6 +107,8 @@ impl Listeners {
                 | Event::Ready { .. }
                 | Event::ClockChanged { .. }
                 | Event::DiskFull { .. }
+                | Event::DiskStalled { .. }
+                | Event::PeerPortBlocked { .. }
                 | Event::Scanned { .. }
                 | Event::LinkChanged { .. }
                 | Event::LinkReset { .. }

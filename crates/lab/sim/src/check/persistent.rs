@@ -51,7 +51,7 @@ pub(crate) fn check(history: &History) -> Findings {
             }
             _ => continue,
         };
-        let around = [faults.around(machine), faults.full_disk(machine).collect()].concat();
+        let around = [faults.around(machine), faults.unwritable_disk(machine).collect()].concat();
         for (from, list) in lists {
             let from = if faults.is_cluster {
                 // A node that was healthy until now has applied everything that was committed

@@ -83,6 +83,9 @@ impl Drill {
     pub const READS: Self =
         Self { readers: 8, ..Self::of("reads", &["slow", "stall", "partition", "one-way-cut"], 8) };
 
+    /// Disks and links keep working badly, or only in part.
+    pub const GRAY: Self = Self { phase_secs: 45, ..Self::of("gray", &GRAY_KINDS, 4) };
+
     const fn of(name: &'static str, kinds: &'static [&'static str], faults: u64) -> Self {
         Self {
             name,
@@ -106,6 +109,7 @@ impl Drill {
             Self::NO_FAULTS,
             Self::LOCKS,
             Self::READS,
+            Self::GRAY,
             Self::BOOTSTRAP,
         ];
         all.into_iter().find(|drill| drill.name == name)
@@ -140,6 +144,10 @@ const KINDS: [&str; 15] = [
     "reset",
 ];
 
+/// Gray failures: the process runs, and no operation returns an error.
+const GRAY_KINDS: [&str; 5] =
+    ["hung-disk", "slow-disk", "narrow-link", "blocked-port", "stale-dns"];
+
 /// Faults that may be combined with lost fsyncs, because none of them stops another node.
 const KINDS_BESIDE_LOST_FSYNC: [&str; 4] = ["clock-jump", "client-ends", "slow", "reset"];
 
@@ -153,7 +161,8 @@ impl ClusterProfile {
                 _ => Instant::START,
             })
             .collect();
-        let kinds: Vec<&'static str> = KINDS.into_iter().filter(|_| rng.below(3) == 0).collect();
+        let kinds = KINDS.into_iter().chain(GRAY_KINDS);
+        let kinds: Vec<&'static str> = kinds.filter(|_| rng.below(3) == 0).collect();
         let bad_disk = rng.below(machines as u64) as usize;
         let (faults, readers) = (Vec::new(), READERS);
         let mut profile = Self { machines, base, starts, faults, kinds, bad_disk, readers };
@@ -197,7 +206,13 @@ impl ClusterProfile {
         for _ in 0..count {
             let at = from + Duration::from_millis(rng.below(range));
             let kind = self.kinds[rng.below(self.kinds.len() as u64) as usize];
-            self.add(Instant::START.after(at), kind, rng);
+            if GRAY_KINDS.contains(&kind) {
+                // Long enough for a node to notice, but over before the calm phase.
+                let duration = Duration::from_millis(500 + rng.below(30_000)).min(to - at);
+                self.add_gray(Instant::START.after(at), kind, duration, rng);
+            } else {
+                self.add(Instant::START.after(at), kind, rng);
+            }
         }
         self.faults.sort_by_key(|(at, _)| *at);
     }
@@ -283,6 +298,28 @@ impl ClusterProfile {
             }
             "reset" => network(NetworkFault::Reset(machine, other)),
             _ => unreachable!("not in `KINDS`"),
+        };
+        self.faults.push((at, planned));
+    }
+
+    fn add_gray(&mut self, at: Instant, kind: &str, duration: Duration, rng: &mut Rng) {
+        let machine = rng.below(self.machines as u64) as usize;
+        let on = |fault| PlannedFault::Machine(machine, fault);
+        let planned = match kind {
+            "hung-disk" => on(Fault::HangDisk(duration)),
+            "slow-disk" => {
+                self.faults.push((at.after(duration), on(Fault::SlowDisk(None))));
+                on(Fault::SlowDisk(Some(Duration::from_millis(200 + rng.below(1_300)))))
+            }
+            "narrow-link" => {
+                let other = (machine + 1) % self.machines;
+                let bytes_per_s = 500_000 + rng.below(1_000_000);
+                PlannedFault::Network(NetworkFault::Bandwidth(machine, other, bytes_per_s))
+            }
+            "blocked-port" => PlannedFault::Network(NetworkFault::BlockPeerPort(machine, duration)),
+            // Always the same machine, so that the checkers need no excuse: two with stale names cannot find each other.
+            "stale-dns" => PlannedFault::Network(NetworkFault::StaleDns(0, duration)),
+            _ => unreachable!("not in `GRAY_KINDS`"),
         };
         self.faults.push((at, planned));
     }

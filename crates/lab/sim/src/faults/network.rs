@@ -2,7 +2,7 @@
 
 use crate::{
     history::Event,
-    world::{Channel, Endpoint, QueuedEvent, World},
+    world::{Channel, Endpoint, QueuedEvent, WINDOW_BYTES, World},
 };
 use base::Duration;
 
@@ -24,6 +24,12 @@ pub enum NetworkFault {
     BlockLong(Endpoint, Endpoint, usize),
     /// Resets all connections that the first machine opened to the second.
     Reset(usize, usize),
+    /// Limits the bytes per second on each lane from the first node to the second.
+    Bandwidth(usize, usize, u64),
+    /// For this time, the node can dial but cannot be dialed. The links that others have dialed to it break.
+    BlockPeerPort(usize, Duration),
+    /// The machine gets a new IP address, like a restarted pod. For this time, its name still resolves to the old one.
+    StaleDns(usize, Duration),
     /// Ends all network faults and restores the initial latency.
     Heal,
 }
@@ -58,15 +64,42 @@ impl World {
                 self.network.length_limits.insert((from, to), len_max);
                 self.record(Event::LinkChanged { from, to, cut: true });
             }
-            NetworkFault::Reset(from, to) => {
-                self.record(Event::LinkReset { from, to });
-                self.reset_links(from, to);
+            NetworkFault::Reset(from, to) => self.inject_reset(from, to),
+            NetworkFault::Bandwidth(from, to, bytes_per_s) => {
+                self.network.bandwidths.insert((from, to), bytes_per_s);
+                let max = self.network.transfer_time(from, to, WINDOW_BYTES);
+                self.record(Event::LatencyChanged { from, to, max });
+            }
+            NetworkFault::BlockPeerPort(machine, duration) => {
+                self.network.blocked_ports.insert(machine, self.now.after(duration));
+                self.record(Event::PeerPortBlocked { machine, duration });
+                for other in 0..self.machines.len() {
+                    self.reset_links(other, machine);
+                }
+            }
+            NetworkFault::StaleDns(machine, duration) => {
+                self.network.stale_names.insert(machine, self.now.after(duration));
+                *self.network.ip_changes.entry(machine).or_default() += 1;
+                for other in (0..self.machines.len()).filter(|other| *other != machine) {
+                    self.inject_reset(other, machine);
+                    self.inject_reset(machine, other);
+                }
             }
             NetworkFault::Heal => self.reset_network(),
         }
     }
 
+    fn inject_reset(&mut self, from: usize, to: usize) {
+        self.record(Event::LinkReset { from, to });
+        self.reset_links(from, to);
+    }
+
     pub(crate) fn reset_network(&mut self) {
+        self.network.blocked_ports.clear();
+        self.network.stale_names.clear();
+        for (from, to) in std::mem::take(&mut self.network.bandwidths).into_keys() {
+            self.record(Event::LatencyChanged { from, to, max: self.settings.latency.1 });
+        }
         for (from, to) in std::mem::take(&mut self.network.latencies).into_keys() {
             self.record_latency(from, to, self.settings.latency.1);
         }

@@ -105,6 +105,11 @@ impl World {
         if self.running_host(machine, generation).is_none() {
             return;
         }
+        let hung_until = self.machines[machine].disk_hung_until;
+        if hung_until > self.now {
+            let run = MachineEvent::DiskRun { generation, jobs, took };
+            return self.queue.push(hung_until, QueuedEvent::Machine(machine, run));
+        }
         let before = self.machines[machine].disk.operations();
         let run = self.machines[machine].run_disk(jobs);
         let operations = self.machines[machine].disk.operations() - before;
@@ -348,6 +353,9 @@ impl World {
         // delivery of their results.
         let wait = self.disk_time(machine) / 2;
         let took = self.disk_time(machine) / 2;
+        if let Some(duration) = self.machines[machine].disk_time {
+            self.record(Event::DiskStalled { machine, duration });
+        }
         let run = MachineEvent::DiskRun { generation, jobs, took };
         self.queue.push(self.now.after(wait), QueuedEvent::Machine(machine, run));
     }

@@ -31,6 +31,7 @@ pub(crate) struct Machine {
     pub(crate) disk: SimDisk,
     /// Time for one batch of disk jobs, if it differs from that of the other machines.
     pub(crate) disk_time: Option<Duration>,
+    pub(crate) disk_hung_until: Instant,
     pub(super) calls: Vec<PendingCall>,
     settings: Settings,
     rng: Rng,
@@ -80,6 +81,7 @@ impl Machine {
             last_status: LastStatus::default(),
             disk,
             disk_time: None,
+            disk_hung_until: Instant::START,
             calls: Vec::new(),
             settings,
             rng,

@@ -8,7 +8,7 @@ use crate::{
     cache::CacheEvent,
     world::{LinkId, MachineEvent, QueuedEvent, Tapped, World, peer_links::PeerLinkEvent},
 };
-use base::Duration;
+use base::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,6 +35,14 @@ pub(crate) struct Network {
     pub(crate) cut: BTreeSet<(Endpoint, Endpoint)>,
     pub(crate) length_limits: BTreeMap<(Endpoint, Endpoint), usize>,
     pub(crate) latencies: BTreeMap<(Endpoint, Endpoint), (Duration, Duration)>,
+    /// Bytes per second from one node to another, where they are limited.
+    pub(crate) bandwidths: BTreeMap<(usize, usize), u64>,
+    /// Times until which the peer ports of machines drop new connections.
+    pub(crate) blocked_ports: BTreeMap<usize, Instant>,
+    /// Times until which the names of machines resolve to unused IP addresses.
+    pub(crate) stale_names: BTreeMap<usize, Instant>,
+    /// How often each machine has got a new IP address.
+    pub(crate) ip_changes: BTreeMap<usize, u8>,
     /// Messages that wait for a cut to be mended, by direction.
     pub(crate) blocked: BTreeMap<Channel, BlockedChannel>,
 }
@@ -48,6 +56,19 @@ pub(crate) struct BlockedChannel {
 impl Network {
     pub(crate) fn passes(&self, from: Endpoint, to: Endpoint) -> bool {
         !self.cut.contains(&(from, to))
+    }
+
+    /// Time for which these bytes occupy a lane between two nodes.
+    pub(crate) fn transfer_time(&self, from: usize, to: usize, bytes: usize) -> Duration {
+        let Some(bytes_per_s) = self.bandwidths.get(&(from, to)) else { return Duration::ZERO };
+        Duration::from_micros(bytes as u64 * 1_000_000 / bytes_per_s)
+    }
+
+    /// Whether a new connection finds the peer port of a machine.
+    pub(crate) fn finds_peer_port(&self, now: Instant, machine: usize) -> bool {
+        let is_over = |until: &Instant| *until <= now;
+        let is_right = self.stale_names.get(&machine).is_none_or(is_over);
+        is_right && self.blocked_ports.get(&machine).is_none_or(is_over)
     }
 
     fn passes_event(&self, from: Endpoint, to: Endpoint, event: &QueuedEvent) -> bool {

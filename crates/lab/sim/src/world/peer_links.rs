@@ -6,17 +6,16 @@
 
 use crate::world::{
     MachineEvent, QueuedEvent, TappedMessage, World,
-    host_io::machine_address,
     network::{Channel, Endpoint},
 };
 use base::{Duration, Instant, Lane};
 use bytes::Bytes;
 use host::{AcceptError, BadFrame, Dial, Flow, Host, InboundId, LinkId, Reading};
-use membership::{Introduction, LinkRefusal, Secret};
+use membership::{Address, Introduction, LinkRefusal, Secret};
 use std::{collections::VecDeque, sync::Arc};
 
 /// Port on which machines accept connections from peers.
-pub(crate) const PEER_PORT: u16 = 7848;
+const PEER_PORT: u16 = 7848;
 /// Maximum time until a new link is up.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum time from sending a frame until the receiver reads it. After that, the link is closed.
@@ -24,7 +23,7 @@ const FRAME_TIMEOUT: Duration = Duration::from_secs(10);
 /// Number of one-way messages for connection, TLS and authentication.
 const HANDSHAKE_MESSAGES: u32 = 5;
 /// Maximum number of bytes in flight on a lane.
-const WINDOW_BYTES: usize = 256 * 1024;
+pub(crate) const WINDOW_BYTES: usize = 256 * 1024;
 /// Interval of retransmissions to a machine that is off.
 const RETRANSMIT_INTERVAL: Duration = Duration::from_secs(1);
 const LANES: [Lane; 2] = [Lane::Urgent, Lane::Bulk];
@@ -75,6 +74,11 @@ pub(crate) enum PeerLinkEvent {
     HandshakeTimeout { link: u64 },
     /// At the dialer: timeout of a frame that was sent at this time.
     FrameTimeout { link: u64, lane: Lane, sent: Instant },
+}
+
+/// Name and port at which other nodes dial a machine.
+pub(crate) fn peer_address(machine: usize) -> Address {
+    Address::new(&format!("m{machine}:{PEER_PORT}")).expect("an address is plain text")
 }
 
 fn lane_index(lane: Lane) -> usize {
@@ -143,7 +147,7 @@ impl World {
     fn dial(&mut self, machine: usize, host: &Arc<Host>, dial: Dial) {
         let Dial { link, address: wanted, key } = dial;
         let to = (0..self.machines.len())
-            .find(|machine| wanted.as_str() == machine_address(*machine, PEER_PORT).to_string())
+            .find(|machine| wanted == peer_address(*machine))
             .map(|named| self.misdirected.get(&named).copied().unwrap_or(named));
         let now = self.machines[machine].now(self.now);
         let (Some(to), Some(introduction)) = (to, host.introduction()) else {
@@ -169,7 +173,9 @@ impl World {
         let (here, there) = (Endpoint::Machine(machine), Endpoint::Machine(to));
         let took = (0..HANDSHAKE_MESSAGES).map(|_| self.latency(here, there)).sum();
         let connect = PeerLinkEvent::Connect { link: id, key, secret, introduction };
-        self.send_peer(self.now.after(took), to, connect);
+        if self.network.finds_peer_port(self.now, to) {
+            self.send_peer(self.now.after(took), to, connect);
+        }
         self.send_peer(
             self.now.after(HANDSHAKE_TIMEOUT),
             machine,
@@ -194,7 +200,8 @@ impl World {
                 let latency = self.latency(Endpoint::Machine(from), Endpoint::Machine(to));
                 let lane_state = &mut self.peer_links.get_mut(&id).expect("just there").lanes;
                 let last = &mut lane_state[lane_index(lane)].last_arrival;
-                let at = self.now.after(latency).max(*last);
+                let transfer_time = self.network.transfer_time(from, to, bytes.len());
+                let at = self.now.after(latency).max(*last).after(transfer_time);
                 *last = at;
                 let message = || Some(TappedMessage::Frame { from, to, bytes: bytes.clone() });
                 let tapped = self.tap.report_sent(at, message);

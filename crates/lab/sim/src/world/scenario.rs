@@ -4,7 +4,7 @@ use crate::{
     clients::{
         Client, ConfigClient, ConfigWorkload, NamingClient, NamingWorkload, Servers, parse_list,
     },
-    faults::NetworkFault,
+    faults::{Fault, NetworkFault},
     history::Event,
     world::{World, network::Endpoint},
 };
@@ -148,6 +148,17 @@ impl World {
     pub fn block_long_messages(&mut self, from: usize, to: usize, len_max: usize) {
         let (from, to) = (Endpoint::Machine(from), Endpoint::Machine(to));
         self.inject_network(NetworkFault::BlockLong(from, to, len_max));
+    }
+
+    /// Lets the disk of a node hang, see [`Fault::HangDisk`].
+    pub fn hang_disk(&mut self, machine: usize, duration: Duration) {
+        self.inject(machine, Fault::HangDisk(duration));
+    }
+
+    /// Machine of a client's current or last connection.
+    #[must_use]
+    pub fn machine_of_client(&self, client: usize) -> usize {
+        self.clients[client].machine
     }
 
     pub fn heal_network(&mut self) {

@@ -2,7 +2,7 @@
 
 use crate::{
     faults::PlantedBug,
-    world::{host_io::machine_address, peer_links::PEER_PORT},
+    world::{host_io::machine_address, peer_links::peer_address},
 };
 use base::{Duration, Engine, Rng};
 use host::Settings;
@@ -72,15 +72,12 @@ pub fn host_settings() -> Settings {
 
 /// Cluster settings of one of `machines` machines. Its `seeds` are the addresses of all of them.
 pub(super) fn cluster_settings(machine: usize, machines: usize) -> host::ClusterSettings {
-    let name = |machine, port| {
-        let text = machine_address(machine, port).to_string();
-        membership::Address::new(&text).expect("an address is plain text")
-    };
+    let api = machine_address(machine, 8848).to_string();
     host::ClusterSettings {
         name: None,
-        advertise: name(machine, PEER_PORT),
-        api: Some(name(machine, 8848)),
-        seeds: (0..machines).map(|machine| name(machine, PEER_PORT)).collect(),
+        advertise: peer_address(machine),
+        api: Some(membership::Address::new(&api).expect("an address is plain text")),
+        seeds: (0..machines).map(peer_address).collect(),
         expect: Some(machines as u32),
         secret: Some(membership::Secret::new(&[7; 32]).expect("32 bytes are enough")),
         token: None,

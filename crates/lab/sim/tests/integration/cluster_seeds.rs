@@ -23,6 +23,13 @@ fn seed_of_five_nodes_passes() {
     }
 }
 
+#[test]
+fn drill_with_gray_failures_passes() {
+    for seed in testkit::seeds([1]) {
+        pass(RunSettings { drill: Some(Drill::GRAY), ..RunSettings::new(seed, 3) });
+    }
+}
+
 fn pass_drills(engine: Engine) {
     for seed in testkit::seeds([1]) {
         for (nodes, drill) in [(3, Drill::CRASHES), (3, Drill::LOCKS), (5, Drill::PARTITIONS)] {

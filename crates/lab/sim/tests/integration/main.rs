@@ -15,6 +15,7 @@ mod cluster_seeds;
 mod common;
 mod crash_sweep;
 mod explain;
+mod gray_failures;
 mod planted_bugs;
 mod planted_peers;
 mod regressions;

@@ -217,6 +217,7 @@ fn settings() -> Settings {
         listen: Vec::new(),
         disk_kept: true,
         counted_limits: &[],
+        election_timeout: host::ELECTION_TIMEOUT,
         version: "fuzz",
         engine: None,
         limits: host::Limits::default(),

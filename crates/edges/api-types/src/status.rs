@@ -16,6 +16,11 @@ pub struct Status {
     /// Node state: `starting`, `ready` or `draining`.
     #[cfg_attr(feature = "schema", schemars(extend("enum" = ["starting", "ready", "draining"])))]
     pub state: String,
+    /// Health of the node, as in `/readyz`: `starting`, `serving`, `lagging`, `no-quorum` or `stopping`.
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["starting", "serving", "lagging", "no-quorum", "stopping"])))]
+    pub health: String,
+    /// Voters from which the node has not heard for some seconds.
+    pub unreachable: Vec<String>,
     /// Version of the program.
     pub version: String,
     /// Time since the start, in seconds.
@@ -97,6 +102,8 @@ impl Status {
         Self {
             node: names.of(status.node),
             state: state_name(views.state()).to_owned(),
+            health: views.health().state.name().to_owned(),
+            unreachable: names.of_all(&status.unreachable),
             version: server.version.to_owned(),
             uptime_s: status.uptime.as_secs(),
             raft: Raft {

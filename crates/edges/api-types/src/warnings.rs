@@ -1,5 +1,6 @@
 //! Conditions that need the attention of an operator.
 
+use edge::HealthState;
 use membership::{Address, Role, State, Stranger};
 use naming::ServiceView;
 #[cfg(feature = "schema")]
@@ -30,7 +31,8 @@ pub struct Warnings {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(JsonSchema))]
 pub struct Warning {
-    /// Kind of the warning: `no-leader`, `node-down`, `link-down`, `other-cluster`, `key-refused`,
+    /// Kind of the warning: `no-leader`, `node-isolated`, `node-starting`, `node-lagging`, `node-down`,
+    /// `link-down`, `other-cluster`, `key-refused`,
     /// `member-expected`, `other-engine`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `two-voters`,
     /// `service-unhealthy` or `service-disabled`. Without the parameter `node` also `no-answer`, and for the cache
     /// `cache-silent`, `cache-down`, `cache-loading`, `cache-memory-low`, `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
@@ -50,7 +52,7 @@ pub struct Warning {
     /// Command that shows details, or that repairs the layout of the cluster.
     pub command: String,
     /// Further values of the text, for clients that render it in another language: `stores`, `addresses`, `slots`,
-    /// `primaries`, `of`, `shard`, `replicas`, `cache`, `zone`, `slot`, `key`.
+    /// `primaries`, `of`, `shard`, `replicas`, `cache`, `zone`, `slot`, `key`, `peers`, `reason`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub values: BTreeMap<String, String>,
 }
@@ -116,8 +118,7 @@ impl Warning {
         let names = &status.cluster.names;
         let this = names.of(status.node);
         if status.leader.is_none() {
-            let text = format!("{this} knows no leader: writes of configs and locks wait");
-            found.push(Self::new("no-leader", vec![this.clone()], text, MEMBERS));
+            found.push(Self::without_leader(status));
         }
         if status.disk_full {
             let text = format!("the disk of {this} is nearly full: it accepts no writes");
@@ -147,6 +148,34 @@ impl Warning {
             found.push(Self::new("two-voters", voters, text.into(), "trine cluster join-token"));
         }
         found
+    }
+
+    /// Warning about a node that starts or lags. `of_status` covers the lack of a leader.
+    pub fn of_health(node: String, health: &edge::Health) -> Option<Self> {
+        let kind = match health.state {
+            HealthState::Starting => "node-starting",
+            HealthState::Lagging => "node-lagging",
+            HealthState::Serving | HealthState::NoQuorum | HealthState::Stopping => return None,
+        };
+        let reason = health.reason()?;
+        let text = format!("{node} is {}: {reason}", health.state.name());
+        Some(Self::new(kind, vec![node], text, "trine health").with("reason", reason))
+    }
+
+    /// A node that reaches no majority cannot tell whether the others have a leader, so it reports only what it sees.
+    fn without_leader(status: &edge::Status) -> Self {
+        let names = &status.cluster.names;
+        let this = names.of(status.node);
+        if status.unreachable.is_empty() || 2 * status.unreachable.len() < status.voters.len() {
+            let text = format!("{this} knows no leader: writes of configs and locks wait");
+            return Self::new("no-leader", vec![this], text, MEMBERS);
+        }
+        let mut peers = names.of_all(&status.unreachable);
+        peers.sort_unstable();
+        let peers = peers.join(", ");
+        let text =
+            format!("{this} cannot reach {peers}: it accepts no writes of configs and locks");
+        Self::new("node-isolated", vec![this], text, MEMBERS).with("peers", peers)
     }
 
     /// Warns if the node seems to have formed a separate cluster by mistake, or would form one

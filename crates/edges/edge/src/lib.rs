@@ -38,6 +38,7 @@ mod content_diff;
 mod disagreement;
 mod form;
 mod freshness;
+mod health;
 mod json;
 pub mod limits;
 mod load;
@@ -76,6 +77,7 @@ pub use freshness::{
     CONSISTENCY_HEADER, FRESHNESS_HEADERS, INDEX_HEADER, REASON_HEADER, add_freshness,
     add_log_index,
 };
+pub use health::{Health, HealthCheck, HealthState};
 pub use json::{JsonExcess, check_json};
 pub use load::{Load, LoadMinute};
 pub use names::{NameRule, is_invisible, shorten_error};
@@ -93,4 +95,4 @@ pub use reply::{HostReply, Reloaded, Reply, Unavailable};
 pub use request::{HostRequest, Request, RequestKind};
 pub use session::{Notification, Session, SessionEvent};
 pub use status::{Counters, ListenAddress, ListenerKind, ServerInfo, Status};
-pub use views::{Format, NodePhase, Page, ReadinessCheck, Views};
+pub use views::{Format, NodePhase, Page, Views};

@@ -17,7 +17,7 @@ pub struct Status {
     pub term: Term,
     /// The leader, if known.
     pub leader: Option<NodeId>,
-    /// Last log index that is known to be committed.
+    /// Last log index that is known to be committed, here or on a reachable peer.
     pub commit: LogIndex,
     /// Last log index that was applied.
     pub applied: LogIndex,
@@ -29,6 +29,8 @@ pub struct Status {
     pub uptime: Duration,
     /// Nodes to which there is a link.
     pub peers: Vec<NodeId>,
+    /// Voters from which this node has not heard for some seconds.
+    pub unreachable: Vec<NodeId>,
     /// For each other node, the time since its registry was last equal to the local one.
     pub lags: Vec<(NodeId, Duration)>,
     /// Round-trip time of messages to each other node, if it is known.

@@ -1,6 +1,6 @@
 //! Read access without a request.
 
-use crate::{OutputBudget, ServerInfo};
+use crate::{Health, OutputBudget, ServerInfo};
 use access::PasswordDigest;
 use base::{Consistency, Freshness, LogIndex, Now};
 use bytes::Bytes;
@@ -11,7 +11,7 @@ use std::{
     sync::Arc,
 };
 
-/// Readiness of a node.
+/// Whether a node answers the clients that reach it. [`Health`] says whether they should be sent there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NodePhase {
     /// The node does not serve clients yet. Sessions answer "not ready", never "not found".
@@ -20,17 +20,6 @@ pub enum NodePhase {
     Ready,
     /// The node is about to stop.
     Draining,
-}
-
-/// One condition of readiness. Once a node meets all conditions, another node may be restarted.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ReadinessCheck {
-    /// Short name, for example `cluster` or `state`.
-    pub name: &'static str,
-    /// Whether the condition is met.
-    pub passed: bool,
-    /// Explanation. It must not contain secrets, because probes need no login.
-    pub detail: String,
 }
 
 /// Encoding of a service list.
@@ -65,9 +54,8 @@ pub trait Views {
     /// Whether the replicated state has been up to date at least once since the start. Until then, a config that is
     /// missing here may exist on other nodes, so a session must not answer "not found".
     fn is_caught_up(&self) -> bool;
-    /// The conditions of readiness, for probes. They include more than [`Self::state`]. Does not take the node's lock,
-    /// because probes matter most when a node is in trouble.
-    fn readiness(&self) -> Vec<ReadinessCheck>;
+    /// Health of the node. Does not take the node's lock, because probes matter most when a node is in trouble.
+    fn health(&self) -> Arc<Health>;
     /// Facts about the server.
     fn server(&self) -> ServerInfo;
     /// The budget against which sessions count their output.

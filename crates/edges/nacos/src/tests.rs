@@ -58,8 +58,8 @@ use base::{Consistency, Duration, Freshness, HybridTime, LogIndex, NodeId, Now, 
 use bytes::Bytes;
 use config::{ConfigKey, Entry};
 use edge::{
-    CallId, ConnectedClient, Format, HostPort, Login, NodePhase, Notification, Page,
-    ReadinessCheck, ServerInfo, Session as _, SessionEvent, Unavailable, Views,
+    CallId, ConnectedClient, Format, Health, HealthCheck, HealthState, HostPort, Login, NodePhase,
+    Notification, Page, ServerInfo, Session as _, SessionEvent, Unavailable, Views,
 };
 use harness::*;
 use std::{cell::RefCell, collections::BTreeMap, fmt::Write, sync::Arc};

@@ -182,6 +182,7 @@ impl Cluster {
             Input::Request { from, id, request } => self.request(from, id, request),
             Input::Restore(rows) => self.restore(&rows),
             Input::Reset => self.replicated = ReplicatedState::default(),
+            Input::ServingPeers(peers) => self.membership.serving = peers,
             Input::DiskDegraded(why) => self.hand_over(why),
             Input::Announce(bytes) => self.announce(bytes),
             Input::Leave => self.leave(),

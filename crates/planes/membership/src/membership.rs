@@ -34,6 +34,8 @@ pub(crate) struct Membership {
     /// `None` while this node is not the leader.
     pub(crate) leads_since: Option<Instant>,
     pub(crate) applied: LogIndex,
+    /// Peers that report good health.
+    pub(crate) serving: BTreeSet<NodeId>,
     /// Pending join requests: time of arrival and applied index.
     joins: BTreeMap<NodeId, (Instant, LogIndex)>,
     /// Deadline of the membership change in progress.
@@ -203,7 +205,7 @@ impl Cluster {
         }
     }
 
-    /// Best successor of this leader: a live voter with the fewest broken links.
+    /// Best successor of this leader: a live voter, serving if possible, with the fewest broken links.
     pub(crate) fn successor(&self) -> Option<NodeId> {
         let voters = self.membership.voters.iter().copied();
         let others = voters.filter(|node| *node != self.me.node);
@@ -213,13 +215,14 @@ impl Cluster {
                 && !self.unreachable.contains(node)
                 && !self.replicated.removed.contains(node)
         };
-        others.filter(fit).min_by_key(|node| (self.broken_links(*node), *node))
+        let is_unwell = |node: &NodeId| !self.membership.serving.contains(node);
+        others.filter(fit).min_by_key(|node| (is_unwell(node), self.broken_links(*node), *node))
     }
 
     /// Transfers the leadership because of a degraded disk. Transfers are rate-limited, because the successor's disk
     /// may be no better.
     pub(crate) fn hand_over(&mut self, why: &str) {
-        if let Some(next) = self.successor() {
+        if let Some(next) = self.successor().filter(|next| self.membership.serving.contains(next)) {
             self.hand_over_to(next, why, HAND_OVER_INTERVAL);
         }
     }

@@ -7,7 +7,7 @@ use crate::{
 use base::{
     ConnectionId, HybridTime, Instant, Lane, LogIndex, MemberChange, NodeId, RequestId, Row,
 };
-use std::{net::IpAddr, sync::Arc};
+use std::{collections::BTreeSet, net::IpAddr, sync::Arc};
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Input {
@@ -61,7 +61,9 @@ pub enum Input {
     Restore(Vec<Row>),
     /// Clear the replicated state. The rows of a snapshot follow as `Restore`.
     Reset,
-    /// The disk is full or slow, so another node should lead. The text is the reason, for operators.
+    /// The peers that report good health have changed. They are preferred as leaders.
+    ServingPeers(BTreeSet<NodeId>),
+    /// The disk is full or slow, so a serving peer should lead. The text is the reason, for operators.
     DiskDegraded(&'static str),
     /// Put these bytes of another plane into the gossip record of this node: at most [`crate::ANNOUNCEMENT_BYTES_MAX`].
     Announce(Vec<u8>),

@@ -150,6 +150,7 @@ impl Naming {
     }
 
     pub(crate) fn receive(&mut self, from: NodeId, PeerMessage(body): PeerMessage) {
+        self.note_exchange(from);
         match body {
             PeerBody::Registrations(mut message) => {
                 if let distro::Message::DeltaAck { .. } = message {

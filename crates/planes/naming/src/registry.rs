@@ -83,6 +83,7 @@ impl Naming {
             Input::Reset => self.replicated.begin_restore(),
             Input::Restored => self.end_restore(),
             Input::PeerUp(peer) => self.peer_up(peer),
+            Input::PeerServes(peer) => self.peer_serves(peer),
             Input::PeerDown(peer) => self.peer_down(peer),
             Input::Peer { from, message } => self.receive(from, message),
             Input::NodeAlive { node, generation } => self.node_alive(node, generation),

@@ -55,6 +55,8 @@ pub enum Input {
     PeerUp(NodeId),
     /// The link to a peer is broken.
     PeerDown(NodeId),
+    /// A peer has reported that it serves the registry. A starting node keeps waiting for the records of such a peer.
+    PeerServes(NodeId),
     /// A message arrived on the link to a peer.
     Peer {
         /// The sending peer.

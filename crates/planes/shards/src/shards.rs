@@ -414,7 +414,9 @@ impl Shards {
         self.settings.stores.as_ref().is_some_and(|stores| self.map.is_manual(stores))
     }
 
-    fn is_starting(&self) -> bool {
+    /// See [`View::is_starting`].
+    #[must_use]
+    pub fn is_starting(&self) -> bool {
         self.phase == Phase::Starting && !self.is_manual()
     }
 

@@ -135,7 +135,9 @@ pub use message::{MESSAGE_BYTES_MAX, Message};
 pub use offline::{LogSummary, log_summary, make_sole_voter, start_after};
 pub use proposals::PROPOSALS_MAX;
 pub use reads::READS_WAITING_MAX;
-pub use settings::{APPEND_BYTES_MAX, APPENDS_IN_FLIGHT_MAX, APPLY_BYTES_MAX, Settings};
+pub use settings::{
+    APPEND_BYTES_MAX, APPENDS_IN_FLIGHT_MAX, APPLY_BYTES_MAX, ELECTION_TIMEOUT, Settings,
+};
 pub use surface::{Input, Output, Refusal, WriteId};
 
 #[cfg(test)]

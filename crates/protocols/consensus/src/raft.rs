@@ -53,6 +53,7 @@ use crate::{
     message::{Body, OTHER_ENGINE},
     protocol::Protocol,
     replica::{Leadership, Replica, mix},
+    settings::{DOUBLINGS_MAX, backed_off},
     writes::CompletedWrite,
 };
 use base::{Instant, LogIndex, NodeId, Now, RecoveredLog};
@@ -69,6 +70,8 @@ pub(crate) struct Raft {
     /// Time of the last change of term or role, with the new term and role. Seeds the randomized
     /// election timeout, see `pin_election_timeout`.
     timeout_drawn: (Instant, u64, StateRole),
+    /// Number of terms that this node has entered since it last knew a leader.
+    leaderless_terms: u64,
 }
 
 impl Protocol for Raft {
@@ -127,6 +130,10 @@ impl Protocol for Raft {
     }
 
     fn tick(&mut self) {
+        // The election has not begun while the candidate's requests wait for its own disk.
+        if self.raw.raft.state == StateRole::Candidate && !self.replica.writes.is_durable() {
+            return;
+        }
         // A node with unpersisted entries must not campaign, because it could lose these entries after winning.
         if self.is_leader() || !self.replica.writes.has_unpersisted_log() {
             self.raw.tick();
@@ -210,6 +217,7 @@ impl Raft {
             raw,
             snapshots: Snapshots::default(),
             timeout_drawn: (now.instant, hard_state.term, StateRole::Follower),
+            leaderless_terms: 0,
         };
         if is_first {
             let writes = &mut node.replica.writes;
@@ -345,7 +353,12 @@ impl Raft {
         if (raft.term, raft.state) != (term, role) {
             self.timeout_drawn = (self.replica.now.instant, raft.term, raft.state);
         }
-        let least = self.replica.settings.election_ticks();
+        if raft.leader_id != 0 {
+            self.leaderless_terms = 0;
+        } else if raft.term != term {
+            self.leaderless_terms += 1;
+        }
+        let least = backed_off(self.replica.settings.election_ticks(), self.leaderless_terms);
         let at = mix(self.timeout_drawn.0.as_nanos(), self.timeout_drawn.1);
         let draw = mix(mix(self.replica.settings.seed, self.replica.settings.id.0), at);
         raft.set_randomized_election_timeout(least + (draw % least as u64) as usize);
@@ -356,6 +369,7 @@ fn config(settings: &Settings, applied: u64) -> Config {
     Config {
         id: settings.id.0,
         election_tick: settings.election_ticks(),
+        max_election_tick: (2 * settings.election_ticks()) << DOUBLINGS_MAX,
         heartbeat_tick: crate::settings::TICKS_PER_HEARTBEAT,
         applied,
         max_size_per_msg: APPEND_BYTES_MAX,

@@ -10,6 +10,19 @@ pub const APPEND_BYTES_MAX: u64 = 1 << 20;
 /// Maximum size of the committed entries applied in one batch, in bytes.
 pub const APPLY_BYTES_MAX: u64 = 4 << 20;
 
+/// Default of [`Settings::election_timeout`].
+pub const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
+/// Number of failed elections that get the normal timeout. A split vote needs no longer one.
+const FAILURES_BEFORE_DOUBLING: u64 = 2;
+/// An election timeout doubles at most this often.
+pub(crate) const DOUBLINGS_MAX: u64 = 5;
+
+/// A timeout after this many elections in a row without a leader. It doubles, because votes wait for disks: if these are
+/// slower than the timeout, no election would ever end.
+pub(crate) fn backed_off(ticks: usize, failures: u64) -> usize {
+    ticks << failures.saturating_sub(FAILURES_BEFORE_DOUBLING).min(DOUBLINGS_MAX)
+}
+
 /// Ticks per heartbeat. With two, a late wake-up delays a heartbeat by half an interval instead of a whole one.
 pub(crate) const TICKS_PER_HEARTBEAT: usize = 2;
 
@@ -26,7 +39,7 @@ pub struct Settings {
     /// A different number at each start. Seeds the election timeouts and the ids of linearizable reads.
     pub seed: u64,
     /// Minimum election timeout. A follower campaigns after a silence of one to two times this duration; in ZAB, which
-    /// needs no random timeouts, after exactly this duration.
+    /// needs no random timeouts, after exactly this duration. While elections fail, they get more and more time.
     pub election_timeout: Duration,
     /// Interval between heartbeats of the leader.
     pub heartbeat_interval: Duration,
@@ -47,7 +60,7 @@ impl Settings {
             id,
             voters,
             seed,
-            election_timeout: Duration::from_millis(1000),
+            election_timeout: ELECTION_TIMEOUT,
             heartbeat_interval: Duration::from_millis(100),
             read_timeout: Duration::from_millis(500),
             entry_bytes_max: 16 << 20,

@@ -76,6 +76,8 @@ pub(crate) struct Zab {
     round: u64,
     /// Id of the newest session that this node has opened.
     last_session: u64,
+    /// Number of discoveries that this node has given up since it last knew a leader.
+    failed_discoveries: u64,
     state: State,
 }
 
@@ -174,6 +176,7 @@ impl Zab {
             current_epoch: state.current_epoch,
             round: 1,
             last_session: replica.generation,
+            failed_discoveries: 0,
             state: State::Looking(Election::default()),
             replica,
             log,

@@ -27,7 +27,7 @@ impl Host {
     /// Processes all due timers.
     pub fn wake(&self, now: Now) {
         let mut due = Vec::new();
-        let (links, moves, slow_clients);
+        let (links, moves, shedding, slow_clients);
         {
             let mut timers = lock(&self.timers);
             while let Some(&(at, session)) = timers.sessions.first()
@@ -45,6 +45,7 @@ impl Host {
             }
             links = timers.links.is_some_and(|at| at <= now.instant);
             moves = timers.moves.is_some_and(|at| at <= now.instant);
+            shedding = timers.shedding.take_if(|at| *at <= now.instant).is_some();
             slow_clients = timers.slow_clients.take_if(|at| *at <= now.instant).is_some();
             if timers.probe.is_some_and(|at| at <= now.instant) {
                 timers.probe = Some(now.instant.after(PROBE_INTERVAL));
@@ -53,6 +54,9 @@ impl Host {
         }
         if links {
             self.wake_links(now);
+        }
+        if shedding {
+            self.shed_clients(now);
         }
         if slow_clients {
             self.close_slow_clients(now);
@@ -68,6 +72,7 @@ impl Host {
 
     /// Processes completions of disk jobs.
     pub fn disk_done(&self, now: Now, done: Vec<DiskDone>) {
+        lock(&self.disk_jobs).complete();
         for done in done {
             match done {
                 DiskDone::IdentityKept => self.push_input(Input::IdentityKept),
@@ -201,6 +206,7 @@ impl Host {
             let mut lanes = lock(&self.lanes);
             (lanes.advance(now), lanes.batch())
         };
+        self.watch_disk(now, cell);
         for input in batch {
             cell.offered |= crate::links::offers_snapshot(&input);
             cell.interceptor.step(&mut cell.node, now, input);
@@ -221,12 +227,22 @@ impl Host {
             self.snapshot_decided();
         }
         self.raise_ceiling(now, cell);
+        self.watch_disk(now, cell);
         self.set_deadline(|timers| &mut timers.node, cell.node.deadline());
         self.resume_inbounds();
         if let Some(halt) = halted {
             self.halt(halt);
         }
         large_writes
+    }
+
+    /// Tells the node how long its disk has been busy. The node itself does not know all jobs.
+    fn watch_disk(&self, now: Now, cell: &mut NodeCell) {
+        let since = lock(&self.disk_jobs).watch(now.instant);
+        if since != cell.disk_pending_since {
+            cell.disk_pending_since = since;
+            cell.node.step(now, Input::DiskPending(since));
+        }
     }
 
     /// The content with this md5 among the formal and gray versions of a config.
@@ -269,6 +285,7 @@ impl Host {
                 self.state_signal.raise();
             }
             Output::Peer { to, message } => self.send_to_peer(now, to, message),
+            Output::ReportHealth(report) => self.report_health(now, &report),
             Output::SendSnapshot { to, through, message } => {
                 self.send_snapshot(to, through, message);
             }
@@ -335,7 +352,11 @@ impl Host {
             cache_moved = self.views.cluster().is_none_or(|before| before.cache != view.cache);
             renamed = self.names() != view.names;
         }
+        let sheds_load = matches!(&update, ViewUpdate::Health(health) if health.sheds_load());
         self.views.update(now, update);
+        if sheds_load {
+            self.set_deadline(|timers| &mut timers.shedding, Some(now.instant));
+        }
         if of_access {
             self.notify_access_watchers(ready);
         }
@@ -413,7 +434,7 @@ impl Host {
     }
 
     pub(crate) fn push_disk_job(&self, job: QueuedJob) {
-        lock(&self.disk_jobs).push_back(job);
+        lock(&self.disk_jobs).push(job);
         self.disk_signal.raise();
     }
 

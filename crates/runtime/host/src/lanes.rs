@@ -160,6 +160,8 @@ fn lane(input: &Input) -> Lane {
         | Input::Computed(_)
         | Input::Secrets(_)
         | Input::DiskFull(_)
+        | Input::DiskPending(_)
+        | Input::Stopping
         | Input::IdentityKept
         | Input::StoreReport(..)
         | Input::StoreLoad(..)
@@ -168,6 +170,8 @@ fn lane(input: &Input) -> Lane {
         Input::PeerUp { .. }
         | Input::PeerDown(_)
         | Input::Peer { .. }
+        | Input::PeerHealth { .. }
+        | Input::PeerActivity { .. }
         | Input::PeerRefused { .. }
         | Input::MemberExpected { .. }
         | Input::Welcome(_)

@@ -25,6 +25,7 @@
 //! ```text
 //! node                ─► links, lanes, views, inboxes, job queues
 //! links               ─► lanes, views, job queues
+//! shedding            ─► views, connections
 //! connections         ─► slots
 //! state of a session  ─► lanes, slots, its inbox and outbox, streams, inbox of the UDP session
 //! UDP session         ─► lanes, its inbox and outbox
@@ -56,6 +57,7 @@ mod checks;
 mod counters;
 mod denials;
 mod disk;
+mod disk_queue;
 mod drive;
 mod interceptor;
 mod lanes;
@@ -96,7 +98,7 @@ pub use links::{
     URGENT_BYTES_MAX, message_in_frame,
 };
 pub use naming::{Check, Checker};
-pub use node::{Halt, MemberNotice, Notice};
+pub use node::{Halt, MemberNotice, Notice, consensus::ELECTION_TIMEOUT};
 pub use password_reset::PasswordReset;
 pub use probe::Probe;
 pub use reload::ReloadRequests;
@@ -115,7 +117,7 @@ use lanes::Lanes;
 use mutex::lock;
 use node::Node;
 use std::{
-    collections::{BTreeMap, BTreeSet, LinkedList, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     sync::{
         Arc, Mutex,
         atomic::{AtomicBool, AtomicU64, AtomicUsize},
@@ -146,12 +148,12 @@ pub struct Host {
     /// Sessions that ended in a panic. Each one is a bug.
     sessions_broken: AtomicU64,
     clients: session::Clients,
+    shedding: Mutex<session::Shedding>,
     load: Mutex<load::LoadHistory>,
     /// Sessions that are notified about changes of the access tables.
     access_watchers: Mutex<BTreeSet<ConnectionId>>,
     timers: Mutex<Timers>,
-    /// A linked list, because a growing array would copy the backlog of a slow disk within a step.
-    disk_jobs: Mutex<LinkedList<QueuedJob>>,
+    disk_jobs: Mutex<disk_queue::DiskQueue>,
     checks: Mutex<Vec<Check>>,
     work: Mutex<work::WorkQueue>,
     /// Random source for the salts of new passwords. It has its own lock, so that sessions need not wait for the node.
@@ -213,6 +215,8 @@ struct NodeCell {
     interceptor: Box<dyn Interceptor>,
     /// Whether the Raft engine has been offered a snapshot from a peer, and has not yet installed or rejected it.
     offered: bool,
+    /// The last `Input::DiskPending`.
+    disk_pending_since: Option<Instant>,
 }
 
 /// Due times of the node, the sessions and the periodic tasks.
@@ -226,6 +230,8 @@ struct Timers {
     links: Option<Instant>,
     /// Time at which the next batch of clients is moved to other nodes.
     moves: Option<Instant>,
+    /// Time at which a lagging node asks the next clients to move.
+    shedding: Option<Instant>,
     /// Next search for clients that read too slowly.
     slow_clients: Option<Instant>,
     /// The last result of `Host::alarm`.
@@ -235,10 +241,8 @@ struct Timers {
 impl Timers {
     fn first(&self) -> Option<Instant> {
         let session = self.sessions.first().map(|(at, _)| *at);
-        [self.node, session, self.probe, self.udp, self.links, self.moves, self.slow_clients]
-            .into_iter()
-            .flatten()
-            .min()
+        let of_clients = [session, self.moves, self.shedding, self.slow_clients];
+        [self.node, self.probe, self.udp, self.links].into_iter().chain(of_clients).flatten().min()
     }
 }
 
@@ -274,10 +278,22 @@ impl Host {
         timers.alarm
     }
 
-    /// Whether the node serves clients.
+    /// Whether the node answers the clients that reach it.
     #[must_use]
     pub fn is_ready(&self) -> bool {
         self.views.read_status().ready && self.halted().is_none()
+    }
+
+    /// Health of the node, as `/readyz` reports it.
+    #[must_use]
+    pub fn health(&self) -> Arc<edge::Health> {
+        edge::Views::health(&self.views)
+    }
+
+    /// Makes the node unready, so that load balancers send no new clients. It serves as before.
+    pub fn announce_stop(&self, now: Now) {
+        self.push_input(node::Input::Stopping);
+        self.run(now, &[]);
     }
 
     /// Reason why the node halted, or `None` while it runs.
@@ -313,10 +329,10 @@ impl Host {
         (hash.as_ref() == Some(&administrator.password_hash)).then_some(text)
     }
 
-    /// Takes the queued disk jobs, in order, for `DiskWorker::run`.
+    /// Takes the queued disk jobs, in order, for `DiskWorker::run`. Unless there are none, `disk_done` must follow.
     #[must_use]
     pub fn take_disk_jobs(&self) -> Vec<QueuedJob> {
-        let jobs = std::mem::take(&mut *lock(&self.disk_jobs));
+        let jobs = lock(&self.disk_jobs).take();
         jobs.into_iter().collect()
     }
 

@@ -3,6 +3,7 @@
 //! The cluster plane lists the addresses that this node needs links to, and the node *dials* (connects to) each of them. A
 //! node sends its messages on the links that it dialed, and receives the messages of a peer on the link that the peer
 //! dialed. So two nodes never have to agree on a common link, and a failure in one direction needs no special handling.
+//! Only the status of a node also travels in the other direction.
 //!
 //! ```text
 //!  take_dials ─► connect, prove, introduce ─► link_opened ─► take_frame … ─► link_closed      (dialed by this node)
@@ -24,6 +25,7 @@
 //! * Pass every frame of an accepted connection to [`Host::peer_frame`], in order. After `Flow::Pause`, stop reading until
 //!   [`Host::reading`] returns `Reading::Go`. `listen_inbound` registers a waker that is called when reading may continue,
 //!   or when the connection must be closed.
+//! * Write the frames of [`Host::take_status`] back on accepted connections, and pass them to [`Host::link_status`] at the dialer.
 
 mod counters;
 mod dialer;
@@ -32,6 +34,7 @@ mod inbound;
 mod incoming_snapshot;
 mod outbox;
 mod outgoing_snapshots;
+mod status;
 mod transport;
 
 pub use counters::{LinkCounters, LinkCounts};
@@ -53,11 +56,12 @@ use frame::Frame;
 use inbound::Inbounds;
 use incoming_snapshot::IncomingSnapshot;
 use membership::{Address, Introduction, Secret, TokenId};
-use node::{Input, PeerMessage, PeerPayload};
+use node::{Input, Notice, PeerMessage, PeerPayload};
 use outbox::{Outbox, Overflow, QueuedFrame};
 use outgoing_snapshots::OutgoingSnapshots;
 use std::{
     collections::{BTreeMap, VecDeque},
+    net::IpAddr,
     sync::{Arc, atomic::Ordering},
 };
 
@@ -80,6 +84,8 @@ pub struct Dial {
     /// Id for `link_opened`, `link_refused` or `link_closed`.
     pub link: LinkId,
     pub address: Address,
+    /// If set, connect to this IP address instead of resolving the host name.
+    pub ip: Option<IpAddr>,
     /// Key by which this node authenticates.
     pub key: KeyName,
 }
@@ -95,6 +101,7 @@ enum Effect {
         bytes: usize,
     },
     Disk(QueuedJob),
+    Notice(Notice),
 }
 
 /// All links of a node, in both directions.
@@ -172,8 +179,8 @@ impl Links {
         self.dialer.step(now, input);
         while let Some(output) = self.dialer.poll() {
             match output {
-                dialer::Output::Dial { link, address } => match self.key {
-                    Some(key) => self.dials.push(Dial { link, address, key }),
+                dialer::Output::Dial { link, address, ip } => match self.key {
+                    Some(key) => self.dials.push(Dial { link, address, ip, key }),
                     None => {
                         let why = "there is neither a secret nor a token to prove".to_owned();
                         self.dialer.step(now, dialer::Input::Closed { link, why });
@@ -284,6 +291,14 @@ impl Links {
         }
     }
 
+    /// Tells the node that data arrives on a connection. It would otherwise take a busy lane for a broken one.
+    fn note_activity(&mut self, inbound: InboundId) {
+        if let Some(inbound) = self.inbounds.get(inbound) {
+            let input = Input::PeerActivity { from: inbound.peer.node, lane: inbound.lane };
+            self.effects.push_back(Effect::Input(input));
+        }
+    }
+
     /// Node at the other end of an accepted connection.
     fn sender(&self, inbound: InboundId) -> Result<NodeId, BadFrame> {
         Ok(self.inbounds.get(inbound).ok_or(BadFrame::Closed)?.peer.node)
@@ -379,8 +394,13 @@ impl Host {
                 lock(&self.lanes).push_peer(Input::Peer { from, message }, bytes);
                 Ok(())
             }
+            Frame::Status(status) => self.with_links(|links| {
+                links.receive_status(links.sender(inbound)?, &status);
+                Ok(())
+            }),
             Frame::Piece { through, number, piece } => self.with_links(|links| {
                 let from = links.sender(inbound)?;
+                links.note_activity(inbound);
                 links.receive_piece(now, (inbound, from), (through, number), piece)
             }),
             Frame::End { through, pieces, message } => self.with_links(|links| {
@@ -409,6 +429,7 @@ impl Host {
                 Effect::PeerMessage { from, message, bytes } => {
                     lock(&self.lanes).push_peer(Input::Peer { from, message }, bytes);
                 }
+                Effect::Notice(notice) => self.notice(notice),
                 Effect::Disk(job) => self.push_disk_job(job),
             }
         }

@@ -31,9 +31,6 @@ pub struct Probe {
 }
 
 impl Host {
-    pub fn reports_ready(&self) -> bool {
-        self.views.readiness().iter().all(|it| it.passed)
-    }
     /// Reads the state of the node. No other thread may step the node meanwhile.
     #[must_use]
     pub fn probe(&self) -> Probe {

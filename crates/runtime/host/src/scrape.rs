@@ -9,8 +9,9 @@ use std::{collections::BTreeMap, sync::Arc};
 /// Values of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gauges {
-    /// Whether the node serves clients.
-    pub ready: bool,
+    pub health: Arc<edge::Health>,
+    /// Time for which the disk has had jobs without completing any.
+    pub disk_pending: Duration,
     /// Whether the node is the Raft leader.
     pub leads: bool,
     pub term: Term,
@@ -127,8 +128,10 @@ impl Host {
         // Processes the queued inputs. Another thread may have queued one while this thread held the node's lock, and
         // relies on the lock holder to process it.
         self.run(now, &[]);
+        let disk_pending_since = lock(&self.disk_jobs).watch(now.instant);
         Gauges {
-            ready: self.is_ready(),
+            health: self.health(),
+            disk_pending: now.instant.since(disk_pending_since.unwrap_or(now.instant)),
             leads: status.leader == Some(status.node),
             term: status.term,
             commit: status.commit,

@@ -30,6 +30,8 @@ pub struct Settings {
     pub version: &'static str,
     /// Consensus engine that the operator has chosen. With `None`, a member of a cluster uses the one on its disk.
     pub engine: Option<Engine>,
+    /// Silence of the leader after which an election begins.
+    pub election_timeout: Duration,
     /// Settings for the connection to other nodes.
     pub cluster: ClusterSettings,
     pub naming: naming::Settings,
@@ -120,6 +122,7 @@ impl NodeCell {
             ceiling_raised: now.instant,
             interceptor: Box::new(PassThrough),
             offered: false,
+            disk_pending_since: None,
         }
     }
 }
@@ -148,6 +151,7 @@ impl Host {
         let connections_open: Arc<AtomicUsize> = Arc::default();
         let server = ServerFacts::new(&settings, Arc::clone(&connections_open), clock_high_water);
         let views = make_views(&settings, &mut rng, id, boot, server);
+        views.update(now, node::ViewUpdate::Health(Arc::clone(node.health())));
         let (salts, counters) = (rng.fork().into(), HostCounters::new(settings.counted_limits));
         let links = Links::new(rng.fork(), &settings.limits, counters.links.clone(), secret);
         let host = Arc::new(Self {
@@ -168,6 +172,7 @@ impl Host {
             last_client: 0.into(),
             sessions_broken: 0.into(),
             clients: crate::session::Clients::default(),
+            shedding: Mutex::default(),
             load: Mutex::default(),
             access_watchers: Mutex::default(),
             timers: Mutex::new(Timers::default()),
@@ -253,6 +258,7 @@ fn make_node(
     cluster.check()?;
     let settings = node::Settings {
         cluster,
+        election_timeout: settings.election_timeout,
         journal_bytes_max: settings.limits.journal_bytes_max,
         log_bytes_max: settings.limits.log_bytes_max,
         proposals_max: settings.limits.proposals_max,

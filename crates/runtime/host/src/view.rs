@@ -15,8 +15,7 @@ use access::{PasswordDigest, View as AccessView};
 use base::{Consistency, Duration, Freshness, HybridTime, LogIndex, NodeId, Now};
 use bytes::Bytes;
 use config::{ConfigKey, Entry, Grays};
-use edge::{Format, NodePhase, OutputBudget, Page, ReadinessCheck, ServerInfo, Views};
-use membership::{Formation, Role, Stranger};
+use edge::{Format, Health, NodePhase, OutputBudget, Page, ServerInfo, Views};
 use naming::{ClusterNames, ServiceKey, ServiceView, Switches};
 use node::{ReadStatus, ViewUpdate};
 use past_lists::PastLists;
@@ -40,6 +39,7 @@ pub(crate) struct ViewStore {
     node: NodeId,
     planes: PlaneViews,
     read_status: RwLock<ReadStatus>,
+    health: RwLock<Arc<Health>>,
     draining: AtomicBool,
     last_version: AtomicU64,
     rendered: RenderedBytes,
@@ -120,6 +120,7 @@ impl ViewStore {
             node,
             planes: PlaneViews::default(),
             read_status: RwLock::new(read_status),
+            health: RwLock::default(),
             draining: AtomicBool::new(false),
             // Starts at the boot time, which exceeds all list versions of earlier runs. This is necessary because an SDK
             // ignores a service list whose version is older than that of its current list.
@@ -154,6 +155,7 @@ impl ViewStore {
             ViewUpdate::Lock(lock::ViewUpdate::Free(key)) => {
                 write(&self.planes.locks).remove(&key);
             }
+            ViewUpdate::Health(health) => *write(&self.health) = health,
             ViewUpdate::ReadStatus(read_status) => {
                 *write(&self.read_status) = read_status;
                 if read_status.ready {
@@ -298,37 +300,6 @@ impl ViewStore {
     }
 }
 
-/// Whether another node has refused the secret or join token of this node.
-fn is_key_refused(view: &membership::View) -> bool {
-    view.strangers.values().any(|stranger| *stranger == Stranger::RefusesKey)
-}
-
-/// Whether this node has met a node with another consensus engine.
-fn is_engine_refused(view: &membership::View) -> bool {
-    view.strangers.values().any(|stranger| matches!(stranger, Stranger::OtherEngine { .. }))
-}
-
-/// Whether this node is a voter, or the cluster already has the maximum number of voters.
-fn has_vote(view: &membership::View) -> bool {
-    let voters = || view.members.iter().filter(|member| member.role == Role::Voter);
-    voters().any(|member| member.is_self) || voters().count() >= membership::VOTERS_MAX
-}
-
-/// The condition of a node with stores in the mode `auto`. If no leader can be elected, waiting would not help.
-fn shards_check(
-    shards: &shards::View,
-    cluster: Option<&membership::View>,
-) -> Option<ReadinessCheck> {
-    cluster.filter(|view| shards.is_starting || shards.nodes.contains_key(&view.me.node))?;
-    let passed = !shards.is_starting || shards.lacks_leader;
-    let detail = if passed {
-        "its stores have caught up, or there is no leader"
-    } else {
-        "waits for its stores to catch up: until then, a restart of another node could stop a shard"
-    };
-    Some(ReadinessCheck { name: "cache", passed, detail: detail.to_owned() })
-}
-
 impl Views for ViewStore {
     fn state(&self) -> NodePhase {
         if self.draining.load(Ordering::Relaxed) {
@@ -344,56 +315,8 @@ impl Views for ViewStore {
         self.read_status().caught_up
     }
 
-    fn readiness(&self) -> Vec<ReadinessCheck> {
-        let read_status = self.read_status();
-        let check = |name, passed, good: &str, bad: &str| ReadinessCheck {
-            name,
-            passed,
-            detail: if passed { good } else { bad }.to_owned(),
-        };
-        let draining = self.draining.load(Ordering::Relaxed);
-        let cluster = Self::cluster(self);
-        let waits = match cluster.as_ref().map(|view| &view.formation) {
-            None => Some("its disk is not read yet"),
-            Some(Formation::Fresh) if cluster.as_deref().is_some_and(is_key_refused) => Some(
-                "another node does not know the secret or join token of this one: compare the secrets, or create a new \
-                 token with `trine cluster join-token`",
-            ),
-            Some(Formation::Fresh) if cluster.as_deref().is_some_and(is_engine_refused) => {
-                Some("another node runs another consensus engine: compare --consensus")
-            }
-            Some(Formation::Fresh) => Some("waits for other nodes to form a cluster with"),
-            Some(Formation::Adopted { .. }) => Some("waits until all founders agree"),
-            Some(Formation::Joining { .. }) if !read_status.ready => {
-                Some("waits to be taken into the cluster, and for its state")
-            }
-            Some(Formation::Joining { .. } | Formation::Formed { .. }) => None,
-        };
-        let mut checks = vec![
-            check("cluster", waits.is_none(), "belongs to one", waits.unwrap_or_default()),
-            check(
-                "state",
-                read_status.ready,
-                "read and current",
-                "still being read from disk, or brought up to date by the leader",
-            ),
-            check(
-                "log",
-                read_status.caught_up
-                    || cluster.as_ref().is_none_or(|view| view.leader().is_none()),
-                "complete, or there is no leader",
-                "still lacks writes that the leader has",
-            ),
-            check(
-                "vote",
-                cluster.as_deref().is_some_and(has_vote),
-                "the node votes, or the cluster has enough voters",
-                "waits for its vote: until then, a restart of another node could end all writes",
-            ),
-            check("draining", !draining, "no", "the node is about to stop"),
-        ];
-        checks.extend(shards_check(&self.shards(), cluster.as_deref()));
-        checks
+    fn health(&self) -> Arc<Health> {
+        read(&self.health).clone()
     }
 
     fn lock(&self, key: &str) -> Option<Arc<lock::View>> {

@@ -119,6 +119,7 @@ impl Node {
         }
         self.leader = leader;
         self.term = term;
+        self.health.report_now();
         if is_self {
             self.file(Kind::BecameLeader { term: term.0 }, Subject::Node);
         }
@@ -241,7 +242,6 @@ impl Node {
             }
             Initialization::Done => {
                 self.phase = Phase::Ready;
-                self.notice(Notice::Ready);
                 self.file(Kind::Ready, Subject::Node);
                 self.step_reads(reads::Input::CaughtUp);
                 self.step_shards(shards::Input::CaughtUp);

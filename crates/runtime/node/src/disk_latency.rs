@@ -66,12 +66,14 @@ impl DiskLatency {
 }
 
 impl Node {
-    /// Asks the cluster plane to move the leadership if the disk is full or slow.
+    /// Asks the cluster plane to move the leadership if the disk is full or slow, or the node lags.
     pub(crate) fn report_disk_health(&mut self) {
         let why = if self.disk_full {
             "its disk is full"
         } else if self.disk_latency.is_degraded(self.now.instant) {
             "its disk is slow"
+        } else if self.health().sheds_load() {
+            "it is lagging"
         } else {
             return;
         };

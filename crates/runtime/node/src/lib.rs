@@ -48,6 +48,8 @@
 //! 3. `Joining`: consensus runs. The node requests a read index and waits until it has applied the log up to there.
 //! 4. `Ready`: has caught up.
 //!
+//! These phases decide which requests the node answers. `health.rs` decides whether clients should be sent here at all.
+//!
 //! A node that halts reports the reason once, and then produces no more output.
 //!
 //! The registry does not wait for Raft, so it also works without a quorum. A restarted node serves
@@ -75,6 +77,7 @@ mod computation;
 mod disk_job;
 mod disk_latency;
 mod explain;
+mod health;
 mod inspect;
 mod large_entries;
 mod notice;
@@ -94,6 +97,7 @@ pub use command::removals;
 pub use computation::Computed;
 pub use consensus;
 pub use disk_job::DiskJob;
+pub use health::HealthReport;
 pub use inspect::{Inspection, published_changes};
 pub use large_entries::{LargeEntry, PublishedContent};
 pub use notice::{MemberNotice, Notice};
@@ -150,6 +154,7 @@ pub struct Node {
     /// Whether the registry is served. Once true, it stays true.
     serves: bool,
     disk_latency: disk_latency::DiskLatency,
+    health: health::Monitor,
     now: Now,
     cause: Cause,
     planes: Planes,
@@ -232,6 +237,10 @@ impl Node {
             Input::PeerUp { address, peer } => self.peer_up(address, peer),
             Input::PeerDown(peer) => self.peer_down(peer),
             Input::Peer { from, message } => self.peer_message(from, message),
+            Input::PeerHealth { from, report } => self.peer_health(from, report),
+            Input::PeerActivity { from: node, lane } => {
+                self.step_membership(membership::Input::Activity { node, lane });
+            }
             Input::PeerRefused { address, why } => {
                 self.step_membership(membership::Input::PeerRefused { address, why });
             }
@@ -245,6 +254,7 @@ impl Node {
                 self.step_membership(membership::Input::TokenUsed { token, node });
             }
             Input::IdentityKept => self.step_membership(membership::Input::IdentityKept),
+            Input::Stopping => self.health.set_stopping(),
             Input::Leave => self.leave(),
             Input::SnapshotOpened { to, through } => self.snapshot_opened(to, through),
             Input::SnapshotSent { to, ok } => {
@@ -273,6 +283,7 @@ impl Node {
             Input::StoreSuccession(at, it) => self.step_shards(shards::Input::Succession(at, it)),
             Input::Published(store, it) => self.step_shards(shards::Input::Publish(store, it)),
             Input::DiskFull(full) => self.set_disk_full(full),
+            Input::DiskPending(since) => self.health.set_disk_pending(since),
             Input::Wake => self.wake(),
         }
     }
@@ -296,6 +307,7 @@ impl Node {
             self.proposals.deadline(),
             self.queries.deadline(),
             self.reads.deadline(),
+            self.health_deadline(),
         ];
         let mut first = own.into_iter().flatten().min();
         each_plane!(P => first = first.into_iter().chain(P::of(self).deadline()).min());
@@ -317,11 +329,13 @@ impl Node {
 
     fn set_disk_full(&mut self, full: bool) {
         self.disk_full = full;
+        self.health.report_now();
         self.report_disk_health();
         self.initialize();
     }
 
     fn leave(&mut self) {
+        self.health.set_stopping();
         self.planes.naming.step(self.now, naming::Input::Leave);
         self.step_shards(shards::Input::Leave);
     }
@@ -435,9 +449,14 @@ impl Node {
 
     /// Carries out the outputs of the planes and of consensus until there are none left.
     fn pump(&mut self) {
-        while self.pump_planes() || self.pump_engine() {}
-        self.flush_tables();
-        self.publish_read_status();
+        loop {
+            while self.pump_planes() || self.pump_engine() {}
+            self.flush_tables();
+            self.publish_read_status();
+            if !self.review_health() {
+                break;
+            }
+        }
     }
 
     fn reply(&mut self, to: ConnectionId, id: RequestId, reply: Reply) {

@@ -6,8 +6,12 @@ use std::sync::Arc;
 /// Event for the operators' log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Notice {
-    /// The node has caught up and is ready.
-    Ready,
+    /// The node has become ready or unready, or has begun or ceased to lag.
+    Health(Arc<edge::Health>),
+    /// A snapshot is arriving, and this many bytes are there.
+    ReceivingSnapshot { from: NodeId, bytes: u64 },
+    /// A snapshot of this size has arrived completely.
+    SnapshotReceived { from: NodeId, bytes: u64 },
     /// A new leader is known, or the old one in a new term.
     LeaderChanged {
         term: Term,

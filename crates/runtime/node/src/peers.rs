@@ -158,6 +158,7 @@ impl Node {
     pub(crate) fn peer_up(&mut self, address: Address, peer: Introduction) {
         let node = peer.node;
         self.peers.insert(node);
+        self.health.report_now();
         self.step_membership(membership::Input::PeerUp { address, peer });
         self.planes.naming.step(self.now, naming::Input::PeerUp(node));
         self.step_proposals(proposals::Input::PeerUp(node));

@@ -95,17 +95,13 @@ impl Node {
             cluster: self.planes.membership.view().clone(),
             term: self.term,
             leader: self.leader,
-            // At least `applied`, because applied entries are committed even if the hard state on
-            // disk does not say so yet.
-            commit: self
-                .consensus
-                .as_ref()
-                .map_or(self.applied, |engine| engine.durable_commit().max(self.applied)),
+            commit: self.own_commit().max(self.health.reported_commit()),
             applied: self.applied,
             uptime: self.now.instant.since(self.started),
             voters: self.consensus.as_ref().map_or_else(Vec::new, |e| e.members().voters.to_vec()),
             disk_full: self.disk_full,
             peers: self.peers.iter().copied().collect(),
+            unreachable: self.unreachable_voters(),
             lags: self
                 .peers
                 .iter()

@@ -4,12 +4,14 @@
 use crate::{
     Halt, InitialSecrets, Node, Output, Phase, ReadStatus, RestoredPiece,
     disk_latency::DiskLatency,
+    health::Monitor,
     planes::{Command, NodeEvent, PlaneStart, Planes},
     proposals::Proposals,
     reads::Reads,
 };
 use base::{
-    ConnectionId, HybridClock, HybridTime, NodeId, Now, RecoveredLog, RequestId, Rng, Term,
+    ConnectionId, Duration, HybridClock, HybridTime, NodeId, Now, RecoveredLog, RequestId, Rng,
+    Term,
 };
 use edge::Counters;
 use journal::{Cause, Journal, Kind, Subject};
@@ -32,6 +34,8 @@ const GENERATIONS_PER_MS: u64 = 1 << 15;
 pub struct Settings {
     /// Identity of the node with its consensus engine, and addresses of other nodes.
     pub cluster: membership::Settings,
+    /// See [`consensus::Settings::election_timeout`].
+    pub election_timeout: Duration,
     /// Approximate maximum size of the journal, in bytes.
     pub journal_bytes_max: usize,
     /// Maximum size of the Raft log between two checkpoints, in bytes. An entry may take a quarter of it.
@@ -94,6 +98,7 @@ impl Node {
         let applied = recovered.log.applied;
         let consensus = consensus::Settings {
             engine: settings.cluster.identity.engine,
+            election_timeout: settings.election_timeout,
             log_bytes_max: settings.log_bytes_max,
             entry_bytes_max: (settings.log_bytes_max / 4).min(ENTRY_BYTES_MAX),
             ..consensus::Settings::new(id, Vec::new(), rng.next_u64())
@@ -106,6 +111,7 @@ impl Node {
             phase: Phase::Restoring,
             serves: false,
             disk_latency: DiskLatency::default(),
+            health: Monitor::new(id, generation, now.instant),
             now,
             cause: Cause::Start,
             planes: Planes::new(&start),

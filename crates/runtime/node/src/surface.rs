@@ -1,9 +1,10 @@
 //! Inputs, outputs and views of a whole node.
 
 use crate::{
-    ClientsQuery, DiskJob, Notice, PeerMessage, QueryId, QueryReply, RestoredPiece, ViewUpdate,
+    ClientsQuery, DiskJob, HealthReport, Notice, PeerMessage, QueryId, QueryReply, RestoredPiece,
+    ViewUpdate,
 };
-use base::{ConnectionId, Instant, LogIndex, NodeId, RequestId, Row};
+use base::{ConnectionId, Instant, Lane, LogIndex, NodeId, RequestId, Row};
 use edge::{NodeRead, Notification, Reply, Request};
 use membership::{Address, Introduction};
 use naming::ServiceKey;
@@ -95,6 +96,10 @@ pub enum Input {
         from: NodeId,
         message: PeerMessage,
     },
+    /// The `Output::ReportHealth` of a peer.
+    PeerHealth { from: NodeId, report: HealthReport },
+    /// Part of a snapshot or of a long message has arrived. So the lane works, although it delivers no message.
+    PeerActivity { from: NodeId, lane: Lane },
     /// Reply to `DiskJob::OpenSnapshot`.
     SnapshotOpened {
         /// The peer that needs the snapshot.
@@ -151,6 +156,10 @@ pub enum Input {
     StoreSuccession(u8, shards::Succession),
     /// Whether the disk is too full for writes.
     DiskFull(bool),
+    /// Time since which the disk has had jobs without completing any; `None` if it is idle.
+    DiskPending(Option<Instant>),
+    /// The shutdown has begun. The node reports this, but works as before until `Leave`.
+    Stopping,
     /// Prepare to stop: hand over the shards of the cache, transfer leadership, hand over the registrations of HTTP clients, and notify the other members.
     /// `Output::Left` follows.
     Leave,
@@ -204,6 +213,8 @@ pub enum Output {
         to: NodeId,
         message: PeerMessage,
     },
+    /// Send this report to all connected nodes, no matter which side has dialed.
+    ReportHealth(HealthReport),
     /// Count or move the clients of this node. `Input::ClientsReply` follows.
     QueryClients {
         from: NodeId,

@@ -50,7 +50,7 @@ fn published(update: &ViewUpdate) -> Option<String> {
             Some(format!("{} grays of {}", grays.versions.len(), grays.key.data_id))
         }
         ViewUpdate::Access(view) => Some(format!("view of {} users", view.users.len())),
-        ViewUpdate::Cluster(_) | ViewUpdate::Shards(_) => None,
+        ViewUpdate::Cluster(_) | ViewUpdate::Shards(_) | ViewUpdate::Health(_) => None,
         ViewUpdate::Lock(lock::ViewUpdate::Held(view)) => {
             Some(format!("lock {} by {}", view.key, view.lease.owner))
         }

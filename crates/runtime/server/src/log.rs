@@ -5,6 +5,7 @@
 use crate::{phase::Phase, waker};
 use access::Denial;
 use base::NodeId;
+use edge::{Health, HealthState};
 use host::{Denials, Host, MemberNotice, Notice, Signal};
 use membership::Names;
 use shards::Cause;
@@ -193,7 +194,13 @@ fn log_shards(notice: shards::Notice, names: &Names) {
 
 fn log_notice(notice: Notice, names: &Names) {
     match notice {
-        Notice::Ready => tracing::info!("node ready"),
+        Notice::Health(health) => log_health(&health),
+        Notice::ReceivingSnapshot { from: member, bytes } => {
+            tracing::info!(%member, member_name = names.get(member), bytes, "receiving a snapshot");
+        }
+        Notice::SnapshotReceived { from: member, bytes } => {
+            tracing::info!(%member, member_name = names.get(member), bytes, "snapshot received");
+        }
         Notice::LeaderChanged { term, leader, previous } => {
             let previous = previous.map(tracing::field::display);
             tracing::info!(term = term.0, %leader, leader_name = names.get(leader), previous, "leader changed");
@@ -209,6 +216,17 @@ fn log_notice(notice: Notice, names: &Names) {
         }
         Notice::Shards(notice) => log_shards(notice, names),
         Notice::Warning(reason) => tracing::warn!(%reason, "cluster warning"),
+    }
+}
+
+fn log_health(health: &Health) {
+    let reason = health.reason();
+    if health.sheds_load() {
+        tracing::warn!(reason, "node lagging: not ready, clients are moved to other nodes");
+    } else if health.state == HealthState::Lagging {
+        tracing::warn!(reason, "node lagging: still ready, because no other node is serving");
+    } else {
+        tracing::info!(state = health.state.name(), reason, "node ready");
     }
 }
 

@@ -114,7 +114,16 @@ fn write_node(page: &mut Page, gauges: &Gauges) {
     let node = [("node", node.as_str()), ("roles", "registry,config")];
     page.gauge("trine_node_info", "Name of the node").add(&node, true);
     page.gauge("trine_up", "1 while the process responds").set(true);
-    page.gauge("trine_ready", "1 if the node serves clients").set(gauges.ready);
+    page.gauge("trine_ready", "1 if /readyz returns 200").set(gauges.health.is_ready);
+    let states = page.gauge("trine_health_state", "1 for the present health state of the node");
+    for state in edge::HealthState::ALL {
+        states.add(&[("state", &state.name().replace('-', "_"))], state == gauges.health.state);
+    }
+    page.gauge(
+        "trine_disk_pending_seconds",
+        "Time for which the disk has completed no pending job",
+    )
+    .set(gauges.disk_pending.as_secs_f64());
     page.gauge("trine_uptime_seconds", "Time since the start of the node")
         .set(gauges.uptime.as_secs_f64());
     page.gauge("trine_disk_full", "1 if writes are refused because the disk is full")
@@ -240,7 +249,11 @@ fn write_raft(page: &mut Page, gauges: &Gauges, host: &Host) {
     page.gauge("trine_raft_commit_index", "Index of the last committed entry").set(gauges.commit.0);
     page.gauge("trine_raft_applied_index", "Index of the last applied entry").set(gauges.applied.0);
     let lag = gauges.commit.0.saturating_sub(gauges.applied.0);
-    page.gauge("trine_raft_apply_lag_entries", "Entries committed but not applied").set(lag);
+    page.gauge(
+        "trine_raft_apply_lag_entries",
+        "Entries that the leader has committed, and this node has not applied",
+    )
+    .set(lag);
     page.gauge("trine_raft_proposals_pending", "Proposals without an outcome")
         .set(gauges.proposals_pending);
     page.counter("trine_raft_leader_changes", "How often this node became the leader")

@@ -15,7 +15,8 @@
 //!    ◄────────────────────────────── proof ──
 //!    ── introduction ───────────────────────►
 //!    ◄── reply: accepted or refused, cluster secret after a join token, introduction
-//!    ══ frames, from the dialer only ═══════►
+//!    ══ frames ═════════════════════════════►
+//!    ◄─ status frames, on the urgent lane ───
 //! ```
 //!
 //! A *proof* is an HMAC-SHA256 with the named key. It covers the role of the sender, both hellos, and keying material

@@ -105,6 +105,7 @@ pub struct RunningServer {
     /// State of new client connections. `None` only during the start.
     shared: Option<watch::Receiver<SharedState>>,
     phase: watch::Sender<Phase>,
+    shutdown_delay: Duration,
     stop_timeout: Duration,
     rng: Rng,
     listeners: Vec<JoinHandle<()>>,
@@ -171,6 +172,7 @@ impl BoundServer {
             stores: Vec::new(),
             shared: None,
             phase: phase_sender,
+            shutdown_delay: settings.shutdown_delay,
             stop_timeout: settings.stop_timeout,
             rng: shutdown_rng,
             listeners: Vec::new(),
@@ -227,6 +229,7 @@ fn host_settings(
         disk_kept: settings.data.is_some(),
         version: env!("CARGO_PKG_VERSION"),
         engine: settings.cluster.engine,
+        election_timeout: settings.election_timeout,
         cluster,
         naming: settings.limits.for_naming(),
         limits: settings.limits.for_host(),

@@ -159,7 +159,11 @@ pub struct Settings {
     pub proxies: Proxies,
     /// Limits on the resources that clients can use.
     pub limits: Limits,
-    /// Maximum time from the stop signal to the end of the process.
+    /// Silence of the leader after which an election begins.
+    pub election_timeout: Duration,
+    /// Time after the stop signal in which the node is unready, but serves as before.
+    pub shutdown_delay: Duration,
+    /// Maximum time from the end of `shutdown_delay` to the end of the process.
     pub stop_timeout: Duration,
     /// Format of log lines.
     pub log_format: LogFormat,
@@ -245,6 +249,8 @@ impl Settings {
             metrics_token: flags.metrics_token_file.as_deref().map(read_token).transpose()?,
             proxies,
             limits: Limits { password_chars_min, ..limit_table::resolve(&flags.limits)? },
+            election_timeout: election_timeout(&flags.election_timeout())?,
+            shutdown_delay: time("shutdown-delay", &flags.shutdown_delay())?,
             stop_timeout: time("stop-timeout", &flags.stop_timeout())?,
             log_format: flags.log_format(),
             log_level: flags.log_level,
@@ -296,6 +302,8 @@ impl Settings {
             metrics_token: None,
             proxies: Proxies::default(),
             limits,
+            election_timeout: host::ELECTION_TIMEOUT,
+            shutdown_delay: Duration::ZERO,
             stop_timeout: time("stop-timeout", &Flags::default().stop_timeout()).expect("valid"),
             log_format: LogFormat::default(),
             log_level: None,
@@ -340,6 +348,20 @@ fn parse_all<T: FromStr<Err = String>>(
 
 fn time(name: &'static str, text: &str) -> Result<Duration, SettingsError> {
     limit_table::parse_time(text).map_err(|problem| SettingsError::Value { name, problem })
+}
+
+/// The shortest timeout spans five heartbeats. With the longest, an election still begins before a starting node concludes
+/// that quorum is lost.
+fn election_timeout(text: &str) -> Result<Duration, SettingsError> {
+    let name = "election-timeout";
+    let timeout = time(name, text)?;
+    if (Duration::from_millis(500)..=Duration::from_secs(5)).contains(&timeout) {
+        return Ok(timeout);
+    }
+    Err(SettingsError::Value {
+        name,
+        problem: format!("{text} is out of range: choose 500ms to 5s"),
+    })
 }
 
 fn check_password_chars(chars: usize) -> Result<usize, SettingsError> {

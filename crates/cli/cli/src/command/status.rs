@@ -51,10 +51,12 @@ async fn describe_cache(client: &Client, status: &Status) -> String {
 fn rows(status: &Status, fields: &[(&str, String)]) -> Rows {
     let mut rows = Rows::new(&["FIELD", "VALUE"]);
     let mut row = |field: &str, value: String| rows.push([field.to_owned(), value]);
-    let Status { node, state, version, uptime_s, raft, cluster, counts, listen, disk, auth } =
-        status;
+    let Status {
+        node, state, version, uptime_s, raft, cluster, counts, listen, disk, auth, ..
+    } = status;
     row("node", node.clone());
     row("state", state.clone());
+    row("health", status.health.clone());
     row("version", version.clone());
     row("uptime", output::duration(*uptime_s));
     row("consensus", cluster.consensus.clone().unwrap_or_else(|| "unknown".to_owned()));

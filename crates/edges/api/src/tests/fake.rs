@@ -8,7 +8,8 @@ use base::{
 use bytes::Bytes;
 use config::{ConfigKey, Details, Entry, HistoryRow, Operation};
 use edge::{
-    Format, ListenAddress, ListenerKind, NodePhase, Page, ReadinessCheck, ServerInfo, Views,
+    Format, Health, HealthCheck, HealthState, ListenAddress, ListenerKind, NodePhase, Page,
+    ServerInfo, Views,
 };
 use journal::{Cause, Event, EventId, Kind, Subject};
 use naming::{ClusterNames, Instance, ServiceKey, ServiceView};
@@ -345,13 +346,15 @@ impl Views for Fake {
         self.caught_up
     }
 
-    fn readiness(&self) -> Vec<ReadinessCheck> {
-        let read = self.state != NodePhase::Starting;
-        let detail = if read { "read" } else { "still being read" };
-        vec![
-            ReadinessCheck { name: "disk", passed: true, detail: "has room".to_owned() },
-            ReadinessCheck { name: "state", passed: read, detail: detail.to_owned() },
-        ]
+    fn health(&self) -> Arc<Health> {
+        let (state, detail) = match self.state {
+            NodePhase::Starting => (HealthState::Starting, "the node is starting"),
+            NodePhase::Ready => (HealthState::Serving, "ready"),
+            NodePhase::Draining => (HealthState::Stopping, "the node is stopping"),
+        };
+        let is_ready = state == HealthState::Serving;
+        let checks = vec![HealthCheck { name: "state", passed: is_ready, detail }];
+        Arc::new(Health { state, is_ready, checks, ..Health::default() })
     }
 
     fn server(&self) -> ServerInfo {

@@ -574,6 +574,7 @@ fn status() -> edge::Status {
         applied: LogIndex(9),
         voters: vec![NodeId(1)],
         disk_full: false,
+        unreachable: Vec::new(),
         uptime: Duration::from_secs(61),
         peers: Vec::new(),
         lags: vec![(NodeId(2), Duration::from_millis(1_250))],

@@ -59,6 +59,7 @@ fn status(views: &dyn Views) -> &'static str {
     }
     match views.state() {
         NodePhase::Starting => "STARTING",
+        NodePhase::Ready if views.health().sheds_load() => "DOWN",
         NodePhase::Ready => "UP",
         NodePhase::Draining => "DOWN",
     }

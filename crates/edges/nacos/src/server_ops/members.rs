@@ -119,13 +119,15 @@ fn state(state: State) -> &'static str {
 }
 
 /// Returns the address of another alive member, to which a client can be redirected. Successive values of `turn` select the
-/// members in rotation.
+/// members in rotation. Members that start, lag or stop are chosen only if none is serving.
 pub(crate) fn next_alive_member(views: &impl Views, turn: u64) -> Option<HostPort> {
     let view = views.cluster()?;
+    let serving = &views.health().serving_peers;
     let alive: Vec<HostPort> = view
         .members
         .iter()
         .filter(|member| !member.is_self && member.state == State::Alive)
+        .filter(|member| serving.is_empty() || serving.contains(&member.node))
         .filter_map(|member| HostPort::parse(member.api.as_ref()?.as_str()))
         .collect();
     let at = turn.checked_rem(alive.len() as u64)?;

@@ -36,17 +36,14 @@ impl Probe {
     }
 
     fn run(&self, context: &Context<'_>) -> Next {
-        let mut checks = context.views.readiness().into_iter();
-        let unmet = checks.find(|check| !check.passed);
+        let health = context.views.health();
+        let unmet = (!health.is_ready).then(|| health.reason().unwrap_or(health.state.name()));
         let ok_text = if context.transport.has_envelope() { "ok" } else { "OK" };
         let status = if unmet.is_none() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-        // `unmet.detail` is sent without a login, so it must contain nothing confidential.
-        let response = match (self, &unmet) {
+        let response = match (self, unmet) {
             (Self::Liveness, _) => response::http(StatusCode::OK, Some(response::TEXT), ok_text),
             (Self::Readiness, None) => response::http(status, Some(response::TEXT), ok_text),
-            (Self::Readiness, Some(unmet)) => {
-                response::http(status, Some(response::TEXT), unmet.detail.clone())
-            }
+            (Self::Readiness, Some(unmet)) => response::http(status, Some(response::TEXT), unmet),
             (Self::Actuator, None) => {
                 response::http(status, Some(response::JSON), r#"{"status":"UP"}"#)
             }

@@ -9,7 +9,10 @@ use crate::{
     world::{LinkId, MachineEvent, QueuedEvent, Tapped, World, peer_links::PeerLinkEvent},
 };
 use base::{Duration, Instant};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    net::IpAddr,
+};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Endpoint {
@@ -64,10 +67,19 @@ impl Network {
         Duration::from_micros(bytes as u64 * 1_000_000 / bytes_per_s)
     }
 
-    /// Whether a new connection finds the peer port of a machine.
-    pub(crate) fn finds_peer_port(&self, now: Instant, machine: usize) -> bool {
+    /// IP address from which a machine dials other nodes, and at which it accepts them.
+    pub(crate) fn peer_ip(&self, machine: usize) -> IpAddr {
+        let changes = self.ip_changes.get(&machine).copied().unwrap_or_default();
+        IpAddr::from([10, 1, changes, machine as u8 + 1])
+    }
+
+    /// Whether a new connection to `ip`, or else to the name of a machine, finds the peer port of that machine.
+    pub(crate) fn finds_peer_port(&self, now: Instant, machine: usize, ip: Option<IpAddr>) -> bool {
         let is_over = |until: &Instant| *until <= now;
-        let is_right = self.stale_names.get(&machine).is_none_or(is_over);
+        let is_right = match ip {
+            Some(ip) => ip == self.peer_ip(machine),
+            None => self.stale_names.get(&machine).is_none_or(is_over),
+        };
         is_right && self.blocked_ports.get(&machine).is_none_or(is_over)
     }
 

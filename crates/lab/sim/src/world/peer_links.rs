@@ -62,6 +62,8 @@ pub(crate) enum PeerLinkEvent {
     Refused { link: u64, why: LinkRefusal },
     /// At the dialer: the connection is closed.
     Closed { link: u64, why: &'static str },
+    /// At the dialer: the status of the receiver.
+    Status { link: u64, bytes: Bytes },
     /// At the receiver: a frame on a lane.
     Frame { link: u64, lane: Lane, bytes: Bytes, tapped: Option<u64> },
     /// At the receiver: the dialer has closed a lane, and all its frames have arrived.
@@ -101,6 +103,7 @@ impl World {
                 (link, lane_index(*lane) as u8)
             }
             PeerLinkEvent::Accepted { link, .. }
+            | PeerLinkEvent::Status { link, .. }
             | PeerLinkEvent::Refused { link, .. }
             | PeerLinkEvent::Closed { link, .. } => (link, 3),
             // These events are local, or their order does not matter.
@@ -134,6 +137,7 @@ impl World {
         }
         for id in self.links_where(|peer| peer.to == machine) {
             self.resume_reading(id, host);
+            self.send_status(id, host);
         }
         for id in self.links_where(|peer| peer.from == machine && peer.up) {
             self.send_frames(id, host);
@@ -145,10 +149,10 @@ impl World {
     }
 
     fn dial(&mut self, machine: usize, host: &Arc<Host>, dial: Dial) {
-        let Dial { link, address: wanted, key } = dial;
+        let Dial { link, address: wanted, ip, key } = dial;
         let to = (0..self.machines.len())
             .find(|machine| wanted == peer_address(*machine))
-            .map(|named| self.misdirected.get(&named).copied().unwrap_or(named));
+            .map(|named| *self.misdirected.get(&named).filter(|_| ip.is_none()).unwrap_or(&named));
         let now = self.machines[machine].now(self.now);
         let (Some(to), Some(introduction)) = (to, host.introduction()) else {
             return host.link_closed(now, link, "no such host".to_owned());
@@ -173,7 +177,7 @@ impl World {
         let (here, there) = (Endpoint::Machine(machine), Endpoint::Machine(to));
         let took = (0..HANDSHAKE_MESSAGES).map(|_| self.latency(here, there)).sum();
         let connect = PeerLinkEvent::Connect { link: id, key, secret, introduction };
-        if self.network.finds_peer_port(self.now, to) {
+        if self.network.finds_peer_port(self.now, to, ip) {
             self.send_peer(self.now.after(took), to, connect);
         }
         self.send_peer(
@@ -246,6 +250,7 @@ impl World {
                     inbounds.into_iter().for_each(|inbound| host.inbound_closed(now, inbound));
                 }
             }
+            PeerLinkEvent::Status { link, bytes } => self.receive_status(machine, link, &bytes),
             PeerLinkEvent::FrameTaken => {}
             PeerLinkEvent::HandshakeTimeout { link } => {
                 if self.peer_links.get(&link).is_some_and(|peer| !peer.up && !peer.closing) {
@@ -280,6 +285,22 @@ impl World {
         let (from, to) = (peer.from, peer.to);
         let at = self.now.after(self.latency(Endpoint::Machine(to), Endpoint::Machine(from)));
         self.send_peer(at, from, event);
+    }
+
+    fn send_status(&mut self, link: u64, host: &Host) {
+        let Some(peer) = self.peer_links.get(&link) else { return };
+        let is_current = peer.up && peer.to_generation == self.machines[peer.to].generation;
+        let inbound = peer.lanes[lane_index(Lane::Urgent)].inbound.filter(|_| is_current);
+        if let Some(bytes) = inbound.and_then(|inbound| host.take_status(inbound)) {
+            self.reply_to_dialer(link, PeerLinkEvent::Status { link, bytes });
+        }
+    }
+
+    fn receive_status(&mut self, machine: usize, link: u64, bytes: &[u8]) {
+        let Some((host, dial)) = self.dialer_of(link) else { return };
+        if let Err(bad) = host.link_status(self.machines[machine].now(self.now), dial, bytes) {
+            self.violations.push(format!("m{machine} rejected a status: {bad}"));
+        }
     }
 
     /// Notifies the dialer that its connection is closed.
@@ -331,6 +352,7 @@ impl World {
                 }
             }
         }
+        host.peer_seen_at(now, introduction, self.network.peer_ip(self.peer_links[&link].from));
         let secret_for_dialer = match key {
             host::KeyName::Cluster => None,
             host::KeyName::Token(_) => host.peer_key(now, host::KeyName::Cluster),

@@ -4,13 +4,14 @@ use crate::{
     check::NodeSample,
     world::{Endpoint, World},
 };
+use edge::HealthState;
 
 impl World {
     /// Whether `/readyz` of this machine returns 200.
     #[must_use]
     pub fn reports_ready(&self, machine: usize) -> bool {
         let state = &self.machines[machine];
-        state.paused_until <= self.now && state.host().is_some_and(|host| host.reports_ready())
+        state.paused_until <= self.now && state.host().is_some_and(|host| host.health().is_ready)
     }
 
     pub(super) fn check_readiness(&mut self) {
@@ -24,6 +25,9 @@ impl World {
     fn sample(&self, machine: usize) -> Option<NodeSample> {
         let state = &self.machines[machine];
         let host = state.host().filter(|_| state.paused_until <= self.now)?;
+        if host.health().state == HealthState::Stopping {
+            return None;
+        }
         let probe = host.probe();
         let is_reachable = |other: &usize| {
             let (here, there) = (Endpoint::Machine(machine), Endpoint::Machine(*other));

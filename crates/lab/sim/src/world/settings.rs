@@ -53,6 +53,7 @@ pub fn host_settings() -> Settings {
         bcrypt_cost: 4,
         disk_kept: true,
         counted_limits: &[],
+        election_timeout: host::ELECTION_TIMEOUT,
         auth: false,
         admin_password: Some("simulated".to_owned()),
         listen: Vec::new(),

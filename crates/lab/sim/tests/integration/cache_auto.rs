@@ -233,7 +233,7 @@ fn short_lack_of_a_leader_makes_no_node_ready() {
     world.stop_machine(0, Fault::Kill);
     world.split_cache(|it| it == Endpoint::Machine(0));
     world.power_on(0);
-    for (time, expected) in [(9, 503), (3, 200)] {
+    for (time, expected) in [(58, 503), (4, 200)] {
         world.run(seconds(time));
         let reply = world.request(0, http::Method::GET, "/readyz", seconds(1));
         assert_eq!(reply.expect("a reply").status, expected);

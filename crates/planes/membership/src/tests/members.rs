@@ -61,6 +61,7 @@ pub(super) fn command(world: &mut World, words: &[&str]) {
                 world.step(&name, Input::Applied(index));
             }
         }
+        ["serving", name, peer] => world.step(name, Input::ServingPeers([world.node(peer)].into())),
         ["degrade-disk", name] => world.step(name, Input::DiskDegraded("its disk is full")),
         ["refused", name] => {
             let address = super::world::address("x");

@@ -5,11 +5,15 @@
 //! from it. A node is ready when the digests of all reachable peers have matched its own once, or after
 //! `CATCH_UP_TIMEOUT` without progress, which is reported. A node without peers is ready at once if it knows no other members, otherwise
 //! after this timeout. A node that is ready stays ready.
+//!
+//! The timeout does not run while peers are known to serve the registry, but messages flow both ways with none of them, for
+//! example because they cannot dial this node. Its lists would lack instances that other nodes show.
 
 use super::PeerBody;
 use crate::{Naming, Refusal, Reply};
 use base::{Duration, Instant, NodeId};
 use distro::Input;
+use std::collections::BTreeSet;
 
 /// Time without progress after which a node serves even if it has not caught up.
 pub const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -52,11 +56,22 @@ pub(crate) struct CatchUpProgress {
     state: CatchUp,
     /// Whether the node no longer waits for its peers, so `state` never changes again.
     is_final: bool,
+    /// Peers with which messages have flowed both ways during the wait.
+    exchanged_with: BTreeSet<NodeId>,
+    /// Whether one of these peers serves the registry.
+    has_source: bool,
 }
 
 impl CatchUpProgress {
     pub(super) fn new(started_at: Instant) -> Self {
-        Self { started_at, progress_at: started_at, state: CatchUp::NoPeers, is_final: false }
+        Self {
+            started_at,
+            progress_at: started_at,
+            state: CatchUp::NoPeers,
+            is_final: false,
+            exchanged_with: BTreeSet::new(),
+            has_source: false,
+        }
     }
 
     /// Time at which this node stops waiting for its peers.
@@ -113,6 +128,21 @@ impl Naming {
                 unsent: registrations.unsent_count(peer) + statuses.unsent_count(peer),
             })
             .collect()
+    }
+
+    pub(super) fn note_exchange(&mut self, peer: NodeId) {
+        if !self.peers.catch_up.is_final && self.context.nodes.linked.contains(&peer) {
+            self.peers.catch_up.exchanged_with.insert(peer);
+        }
+    }
+
+    pub(crate) fn peer_serves(&mut self, peer: NodeId) {
+        let progress = &mut self.peers.catch_up;
+        progress.has_source |= progress.exchanged_with.contains(&peer);
+        if !progress.has_source && !progress.is_final {
+            progress.started_at = self.context.time.instant();
+            progress.progress_at = progress.started_at;
+        }
     }
 
     /// Updates the progress since the start.

@@ -6,13 +6,10 @@ use crate::{
     HaltReason,
     protocol::Protocol,
     replica::{Replica, mix},
+    settings::backed_off,
 };
 use base::{LogIndex, NodeId};
 use std::collections::BTreeSet;
-
-/// Number of ballots without a leader that get the normal timeout. A split vote needs no longer one.
-const BALLOTS_BEFORE_DOUBLING: u64 = 2;
-const DOUBLINGS_MAX: u64 = 5;
 
 #[derive(Clone, Debug)]
 pub(super) struct Election {
@@ -59,8 +56,7 @@ impl Paxos {
     /// Ticks until the election timeout. It doubles while ballots fail, because a slow disk or a long promise can take
     /// longer than the timeout, and then no phase 1 would ever end.
     pub(super) fn ticks_left(&self) -> usize {
-        let doublings = (self.promised - self.served).saturating_sub(BALLOTS_BEFORE_DOUBLING);
-        let timeout = self.election.timeout << doublings.min(DOUBLINGS_MAX);
+        let timeout = backed_off(self.election.timeout, self.promised - self.served);
         timeout.saturating_sub(self.election.elapsed)
     }
 

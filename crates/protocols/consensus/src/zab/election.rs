@@ -10,7 +10,7 @@ use super::{
     message::{Notification, Packet, Vote},
     session::Session,
 };
-use crate::heartbeats::Heartbeats;
+use crate::{heartbeats::Heartbeats, protocol::Protocol};
 use base::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,6 +46,9 @@ impl Election {
 impl Zab {
     /// Ends all sessions, and begins the next election.
     pub(super) fn look(&mut self) {
+        if self.leadership().leader.is_some() {
+            self.failed_discoveries = 0;
+        }
         self.round += 1;
         match std::mem::replace(&mut self.state, State::Looking(Election::default())) {
             State::Looking(_) => {}

@@ -4,7 +4,10 @@ use super::{
     FollowerPhase, LeaderPhase, Message, PeerPhase, State, Zab,
     message::{Heartbeat, Packet},
 };
-use crate::{protocol::Protocol, settings::TICKS_PER_HEARTBEAT};
+use crate::{
+    protocol::Protocol,
+    settings::{TICKS_PER_HEARTBEAT, backed_off},
+};
 use base::NodeId;
 
 /// A leader gives up if its discovery takes this many election timeouts; ZooKeeper's `initLimit`.
@@ -60,8 +63,10 @@ impl Zab {
         let settings = &self.replica.settings;
         let is_heartbeat_due = leader.heartbeats.tick();
         let ticks = leader.heartbeats.ticks();
+        let limit = DISCOVERY_TIMEOUTS_MAX * settings.election_ticks();
         let is_stuck = leader.phase < LeaderPhase::Synchronization
-            && ticks >= DISCOVERY_TIMEOUTS_MAX * settings.election_ticks();
+            && ticks >= backed_off(limit, self.failed_discoveries);
+        self.failed_discoveries += u64::from(is_stuck);
         if is_stuck || leader.heartbeats.has_lost_quorum(settings, &electorate) {
             return self.look();
         }

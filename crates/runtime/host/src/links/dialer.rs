@@ -9,6 +9,10 @@
 //! dialed again only when the first link is lost. A link to a restarted node replaces the link to its earlier
 //! generation.
 //!
+//! DNS caches are often 30 s behind, so the name of a restarted node may lead nowhere. While dials fail, every second one goes to
+//! the IP address from which that node has last authenticated. Behind NAT or a proxy this address belongs to somebody else, so
+//! such a dial counts only if the expected node answers.
+//!
 //! Invariants
 //!
 //! * For each node, `Output::Up` and `Output::Down` alternate, starting with `Output::Up`.
@@ -17,7 +21,10 @@
 use crate::links::LinkId;
 use base::{Duration, Instant, NodeId, Now, Rng};
 use membership::{Address, Introduction, LinkRefusal};
-use std::collections::{BTreeMap, VecDeque};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    net::{IpAddr, SocketAddr},
+};
 
 /// Delay before the next dial after the first failure. The delay doubles with each further failure.
 pub(crate) const BACKOFF_MIN: Duration = Duration::from_millis(50);
@@ -27,6 +34,9 @@ pub(crate) const BACKOFF_MAX: Duration = Duration::from_secs(5);
 const STAYED_UP: Duration = Duration::from_secs(5);
 /// Delay before an address is dialed again after either node has refused the link.
 pub(crate) const REFUSED_WAIT: Duration = Duration::from_secs(30);
+
+/// Maximum number of names whose IP address is remembered. A further one takes the place of another.
+const SEEN_MAX: usize = membership::LINKS_MAX;
 
 /// An event for the dialer.
 #[derive(Debug)]
@@ -43,6 +53,8 @@ pub(crate) enum Input {
     Closed { link: LinkId, why: String },
     /// Close the link from this side.
     HangUp { link: LinkId, why: &'static str },
+    /// The node that advertises this address has authenticated from this IP address.
+    SeenAt { address: Address, ip: IpAddr },
     /// The deadline was reached.
     Wake,
 }
@@ -53,6 +65,7 @@ pub(crate) enum Output {
     Dial {
         link: LinkId,
         address: Address,
+        ip: Option<IpAddr>,
     },
     /// Close the connection, if there is one. The dialer has already forgotten the link.
     HangUp(LinkId),
@@ -75,6 +88,8 @@ pub(crate) enum Output {
 #[derive(Debug)]
 struct Target {
     state: State,
+    /// IP address of the last dial, if that did not use the name.
+    ip: Option<IpAddr>,
     /// Number of failures since a link to this address last stayed up for `STAYED_UP`.
     failures: u32,
     /// Reason for the last failure.
@@ -122,6 +137,8 @@ pub(crate) struct Dialer {
     /// Address of every link that is dialing or up.
     links: BTreeMap<LinkId, Address>,
     peers: BTreeMap<NodeId, LinkId>,
+    /// The last `Input::SeenAt` of each name.
+    seen: BTreeMap<Address, IpAddr>,
     outputs: VecDeque<Output>,
 }
 
@@ -133,6 +150,7 @@ impl Dialer {
             targets: BTreeMap::new(),
             links: BTreeMap::new(),
             peers: BTreeMap::new(),
+            seen: BTreeMap::new(),
             outputs: VecDeque::new(),
         }
     }
@@ -141,6 +159,15 @@ impl Dialer {
         let now = now.instant;
         match input {
             Input::Want(addresses) => self.want(now, addresses),
+            Input::SeenAt { address, ip } => self.seen_at(now, address, ip),
+            Input::Opened { link, peer }
+                if self.ip_of(link).is_some() && self.address_of(link) != Some(&peer.address) =>
+            {
+                self.hang_up(now, link, "its last IP address leads to another node");
+            }
+            Input::Refused { link, .. } if self.ip_of(link).is_some() => {
+                self.hang_up(now, link, "refused at its last IP address");
+            }
             Input::Opened { link, peer } => self.opened(now, link, peer),
             Input::Refused { link, why } => {
                 self.outputs.push_back(Output::HangUp(link));
@@ -162,10 +189,7 @@ impl Dialer {
                 self.gone(now, link, String::new(), Retry::AtOnce);
             }
             Input::Closed { link, why } => self.gone(now, link, why, Retry::AfterBackoff),
-            Input::HangUp { link, why } => {
-                self.outputs.push_back(Output::HangUp(link));
-                self.gone(now, link, why.to_owned(), Retry::AfterBackoff);
-            }
+            Input::HangUp { link, why } => self.hang_up(now, link, why),
             Input::Wake => {}
         }
         self.dial_due(now);
@@ -212,6 +236,16 @@ impl Dialer {
         self.peers.get(&node).copied()
     }
 
+    /// The node to which a link is up.
+    pub(crate) fn node_of(&self, link: LinkId) -> Option<NodeId> {
+        self.ups().find(|up| up.link == link).map(|up| up.peer.node)
+    }
+
+    /// The IP address at which a link was dialed, if it did not use the name.
+    pub(crate) fn ip_of(&self, link: LinkId) -> Option<IpAddr> {
+        self.targets.get(self.address_of(link)?)?.ip
+    }
+
     /// States of all wanted addresses.
     pub(crate) fn states(&self) -> Vec<LinkState> {
         let states = self.targets.iter().map(|(address, target)| {
@@ -227,6 +261,31 @@ impl Dialer {
         states.collect()
     }
 
+    fn seen_at(&mut self, now: Instant, address: Address, ip: IpAddr) {
+        let is_name = address.as_str().parse::<SocketAddr>().is_err();
+        if !is_name || self.seen.get(&address) == Some(&ip) {
+            return;
+        }
+        if self.seen.len() >= SEEN_MAX {
+            self.seen.pop_first();
+        }
+        self.seen.insert(address.clone(), ip);
+        let Some(target) = self.targets.get_mut(&address).filter(|it| it.why.is_some()) else {
+            return;
+        };
+        // The new IP address is next. A dial to the old one would only run into its timeout.
+        target.ip = None;
+        target.failures = 0;
+        if let State::Dialing(link) = target.state {
+            self.hang_up(now, link, "it has a new IP address");
+        }
+    }
+
+    fn hang_up(&mut self, now: Instant, link: LinkId, why: &str) {
+        self.outputs.push_back(Output::HangUp(link));
+        self.gone(now, link, why.to_owned(), Retry::AfterBackoff);
+    }
+
     fn want(&mut self, now: Instant, addresses: Vec<Address>) {
         let unwanted: Vec<Address> =
             self.targets.keys().filter(|address| !addresses.contains(address)).cloned().collect();
@@ -234,6 +293,7 @@ impl Dialer {
             let serving = self.ups().find(|up| up.peer.address == address).map(|up| up.peer.node);
             self.targets.entry(address).or_insert_with(|| Target {
                 state: serving.map_or(State::Waiting { until: now }, State::Covered),
+                ip: None,
                 failures: 0,
                 why: None,
             });
@@ -246,14 +306,14 @@ impl Dialer {
                     self.links.remove(&link);
                     self.outputs.push_back(Output::HangUp(link));
                 }
-                State::Up(up) => self.move_link(now, up),
+                State::Up(up) => self.move_link(now, up, target.ip),
             }
         }
     }
 
     /// Handles a link whose address is no longer wanted. If another wanted address leads to the same node, that address
     /// takes over the link; otherwise the link is closed.
-    fn move_link(&mut self, now: Instant, up: OpenLink) {
+    fn move_link(&mut self, now: Instant, up: OpenLink, ip: Option<IpAddr>) {
         let node = up.peer.node;
         let heir = self
             .targets
@@ -262,6 +322,8 @@ impl Dialer {
         if let Some((address, target)) = heir {
             self.links.insert(up.link, address.clone());
             target.state = State::Up(up);
+            target.ip = ip;
+            target.why = None;
         } else {
             self.links.remove(&up.link);
             self.outputs.push_back(Output::HangUp(up.link));
@@ -346,7 +408,13 @@ impl Dialer {
                 let link = LinkId(self.last);
                 target.state = State::Dialing(link);
                 self.links.insert(link, address.clone());
-                self.outputs.push_back(Output::Dial { link, address: address.clone() });
+                let has_name_failed = target.why.is_some() && target.ip.is_none();
+                target.ip = self.seen.get(address).copied().filter(|_| has_name_failed);
+                self.outputs.push_back(Output::Dial {
+                    link,
+                    address: address.clone(),
+                    ip: target.ip,
+                });
             }
         }
     }

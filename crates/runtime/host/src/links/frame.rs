@@ -5,6 +5,7 @@
 //!  compressed   2 │ length of the message, 4 bytes │ the message, deflated
 //!  piece        3 │ last log index of the snapshot, 8 bytes │ number, 8 bytes │ a piece of the state tables
 //!  end          4 │ last log index of the snapshot, 8 bytes │ number of pieces, 8 bytes │ the snapshot's message
+//!  status       5 │ 1 while the sender receives or installs a snapshot, else 0 │ its health report
 //! ```
 //!
 //! Numbers are big-endian. A piece has a checksum of its own.
@@ -12,7 +13,7 @@
 use base::LogIndex;
 use bytes::Bytes;
 use flate2::{Compress, Compression, Decompress, FlushCompress, FlushDecompress, Status};
-use node::{PeerMessage, PeerPayload};
+use node::{HealthReport, PeerMessage, PeerPayload};
 
 /// Maximum length of a frame, in bytes. The longest log entry fits, and so does a piece with the longest row.
 pub const FRAME_BYTES_MAX: usize = 17 << 20;
@@ -25,10 +26,19 @@ const MESSAGE: u8 = 1;
 const COMPRESSED: u8 = 2;
 const PIECE: u8 = 3;
 const END: u8 = 4;
+const STATUS: u8 = 5;
+
+/// The only content that travels in both directions of a connection.
+#[derive(Debug, PartialEq)]
+pub(crate) struct PeerStatus {
+    pub(crate) report: HealthReport,
+    pub(crate) is_receiving_snapshot: bool,
+}
 
 #[derive(Debug, PartialEq)]
 pub(crate) enum Frame {
     Message(PeerMessage),
+    Status(PeerStatus),
     /// A piece of a snapshot.
     Piece {
         through: LogIndex,
@@ -100,6 +110,10 @@ pub(crate) fn is_compressible(message: &PeerMessage) -> bool {
     }
 }
 
+pub(crate) fn of_status(status: &PeerStatus) -> Bytes {
+    status.report.encode_onto(vec![STATUS, u8::from(status.is_receiving_snapshot)]).into()
+}
+
 pub(crate) fn of_piece(through: LogIndex, number: u64, piece: &[u8]) -> Bytes {
     [&[PIECE][..], &through.0.to_be_bytes(), &number.to_be_bytes(), piece].concat().into()
 }
@@ -150,16 +164,30 @@ pub(crate) fn decode(frame: &Bytes) -> Result<Frame, BadFrame> {
             let end = Frame::End { through, pieces, message };
             if of_snapshot { Ok(end) } else { Err(BadFrame::Snapshot) }
         }
+        Some((&STATUS, _)) => decode_status(frame).map(Frame::Status),
         Some((&kind, _)) => Err(BadFrame::Kind(kind)),
     }
 }
 
-/// The message in a frame. `None` for a piece of a snapshot, and for an invalid frame.
+/// Decodes a frame that must be a status.
+pub(crate) fn decode_status(frame: &[u8]) -> Result<PeerStatus, BadFrame> {
+    match frame {
+        [] => Err(BadFrame::Empty),
+        [STATUS] => Err(BadFrame::Head),
+        [STATUS, is_receiving, report @ ..] => Ok(PeerStatus {
+            report: HealthReport::decode(report).map_err(BadFrame::Message)?,
+            is_receiving_snapshot: *is_receiving != 0,
+        }),
+        [kind, ..] => Err(BadFrame::Kind(*kind)),
+    }
+}
+
+/// The message in a frame. `None` for a status, a piece of a snapshot, and for an invalid frame.
 #[must_use]
 pub fn message_in_frame(frame: &Bytes) -> Option<PeerMessage> {
     match decode(frame).ok()? {
         Frame::Message(message) | Frame::End { message, .. } => Some(message),
-        Frame::Piece { .. } => None,
+        Frame::Piece { .. } | Frame::Status(_) => None,
     }
 }
 

@@ -2,6 +2,7 @@
 
 use crate::Signal;
 use base::Lane;
+use bytes::Bytes;
 use membership::{Introduction, LinkRefusal};
 use std::{collections::BTreeMap, sync::Arc, task::Waker};
 
@@ -55,11 +56,14 @@ pub enum AcceptError {
 #[derive(Debug)]
 pub(crate) struct Inbound {
     pub(crate) peer: Introduction,
-    lane: Lane,
+    pub(crate) lane: Lane,
     /// Whether snapshot pieces on this connection are ignored. Set if another incoming snapshot is being stored instead,
     /// because the node receives only one snapshot at a time.
     ignores_pieces: bool,
     pub(crate) signal: Arc<Signal>,
+    /// Status of this node that waits to be sent back.
+    status: Option<Bytes>,
+    pub(crate) status_signal: Signal,
 }
 
 /// Open connections that other nodes dialed.
@@ -91,8 +95,15 @@ impl Inbounds {
         }
         self.last += 1;
         let id = InboundId(self.last);
-        let (peer, signal) = (peer.clone(), Arc::default());
-        self.open.insert(id, Inbound { peer, lane, ignores_pieces: false, signal });
+        let inbound = Inbound {
+            peer: peer.clone(),
+            lane,
+            ignores_pieces: false,
+            signal: Arc::default(),
+            status: None,
+            status_signal: Signal::default(),
+        };
+        self.open.insert(id, inbound);
         Ok((id, replaced))
     }
 
@@ -128,6 +139,18 @@ impl Inbounds {
         if let Some(inbound) = self.open.get_mut(&id) {
             inbound.ignores_pieces = ignores_pieces;
         }
+    }
+
+    /// Queues a status on all urgent connections, in place of an unsent one.
+    pub(crate) fn set_status(&mut self, frame: &Bytes) {
+        for inbound in self.open.values_mut().filter(|inbound| inbound.lane == Lane::Urgent) {
+            inbound.status = Some(frame.clone());
+            inbound.status_signal.raise();
+        }
+    }
+
+    pub(crate) fn take_status(&mut self, id: InboundId) -> Option<Bytes> {
+        self.open.get_mut(&id)?.status.take()
     }
 
     pub(crate) fn wake(&self, id: InboundId) {

@@ -6,12 +6,14 @@ use super::{BadFrame, Effect, InboundId, Links};
 use crate::disk::{IncomingSnapshotId, QueuedJob, SnapshotJob};
 use base::{Duration, Instant, LogIndex, NodeId, Now};
 use bytes::Bytes;
-use node::PeerMessage;
+use node::{Notice, PeerMessage};
 
 /// Maximum number of pieces that wait for the disk. At this limit, reading from the connection pauses.
 const WAITING_MAX: usize = 4;
 /// If no piece of the current snapshot arrives for this long, a snapshot from another connection may replace it.
 const SILENCE: Duration = Duration::from_secs(10);
+/// Interval of the log lines about the progress.
+const NOTICE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The snapshot that is being staged.
 #[derive(Debug)]
@@ -22,6 +24,9 @@ pub(super) struct IncomingSnapshot {
     through: LogIndex,
     /// Number of received pieces.
     received: u64,
+    /// Their total size.
+    bytes: u64,
+    next_notice: Instant,
     /// Number of pieces that the disk has not written yet.
     waiting: usize,
     /// Whether the last piece is durable.
@@ -77,6 +82,12 @@ impl Links {
         snapshot.received += 1;
         snapshot.waiting += 1;
         snapshot.last_piece = now.instant;
+        snapshot.bytes += piece.len() as u64;
+        if snapshot.next_notice <= now.instant {
+            snapshot.next_notice = now.instant.after(NOTICE_INTERVAL);
+            let notice = Notice::ReceivingSnapshot { from, bytes: snapshot.bytes };
+            self.effects.push_back(Effect::Notice(notice));
+        }
         self.effects.push_back(job(SnapshotJob::Put(snapshot.id, piece)));
         Ok(())
     }
@@ -110,6 +121,8 @@ impl Links {
             from,
             through,
             received: 0,
+            bytes: 0,
+            next_notice: now.instant,
             waiting: 0,
             is_whole: false,
             last_piece: now.instant,
@@ -136,6 +149,8 @@ impl Links {
             return Err(BadFrame::Snapshot);
         }
         snapshot.progress = Progress::Ended(Box::new(message), bytes);
+        let notice = Notice::SnapshotReceived { from: snapshot.from, bytes: snapshot.bytes };
+        self.effects.push_back(Effect::Notice(notice));
         self.offer_incoming();
         Ok(())
     }

@@ -1,6 +1,9 @@
 //! Sends snapshots to peers. The rows come from a read view of the state tables. The disk reads the next piece only when
 //! the link has sent most of the previous pieces. So a slow link keeps the read view open for longer, but uses little
 //! memory.
+//!
+//! A transfer ends when its receiver is done with it, not when the last piece is queued. Buffers hold many seconds of a slow
+//! link, and consensus would take the snapshot for lost, and send another one.
 
 use super::{Effect, FRAME_BYTES_MAX, LinkId, Links, frame, outbox::QueuedFrame};
 use crate::disk::{OutgoingSnapshotId, QueuedJob, SnapshotJob};
@@ -16,6 +19,9 @@ const ROOM_BYTES: usize = 1 << 20;
 /// A read view is closed if the Raft engine has not used it for this long.
 const UNUSED_VIEW_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// Longest wait for the receiver after the last piece was queued.
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(300);
+
 /// Snapshots that are being sent.
 #[derive(Debug, Default)]
 pub(super) struct OutgoingSnapshots {
@@ -28,6 +34,8 @@ struct OutgoingSnapshot {
     to: NodeId,
     link: LinkId,
     state: State,
+    /// Whether the last status of the receiver says that it is busy with a snapshot.
+    is_being_received: bool,
 }
 
 #[derive(Debug)]
@@ -38,12 +46,14 @@ enum State {
     Open { until: Instant },
     /// The pieces are being sent.
     Sending { through: LogIndex, message: Box<PeerMessage>, sent: u64, is_reading: bool },
+    /// Everything is queued, but the receiver has not installed or dropped it yet.
+    Delivering { until: Instant },
 }
 
 impl OutgoingSnapshots {
     pub(super) fn deadline(&self) -> Option<Instant> {
         let open = self.in_progress.values().filter_map(|transfer| match transfer.state {
-            State::Open { until } => Some(until),
+            State::Open { until } | State::Delivering { until } => Some(until),
             State::Opening | State::Sending { .. } => None,
         });
         open.min()
@@ -70,9 +80,10 @@ impl Links {
             Some(link) => {
                 self.outgoing.last += 1;
                 let id = OutgoingSnapshotId(self.outgoing.last);
-                self.outgoing
-                    .in_progress
-                    .insert(id, OutgoingSnapshot { to, link, state: State::Opening });
+                self.outgoing.in_progress.insert(
+                    id,
+                    OutgoingSnapshot { to, link, state: State::Opening, is_being_received: false },
+                );
                 self.effects.push_back(Effect::Disk(QueuedJob::Snapshot(SnapshotJob::Open(id))));
             }
             None => {
@@ -141,7 +152,10 @@ impl Links {
         };
         *sent += 1;
         *is_reading = false;
-        let (to, link) = (transfer.to, transfer.link);
+        let OutgoingSnapshot { to, link, is_being_received, .. } = *transfer;
+        if piece.is_none() {
+            transfer.state = State::Delivering { until: now.instant.after(DELIVERY_TIMEOUT) };
+        }
         if frame.len() > FRAME_BYTES_MAX {
             return self.outgoing_failed(id);
         }
@@ -149,12 +163,20 @@ impl Links {
         if self.post(now, link, Lane::Bulk, QueuedFrame::from(frame)).is_err() {
             return;
         }
-        if piece.is_none() {
+        self.note_receiver(to, is_being_received);
+        self.read_pieces();
+    }
+
+    /// Notes whether a node is busy with a snapshot. If it is not, and everything is queued, its transfer ends.
+    pub(super) fn note_receiver(&mut self, to: NodeId, is_receiving: bool) {
+        let mut transfers = self.outgoing.in_progress.iter_mut();
+        let Some((&id, transfer)) = transfers.find(|(_, it)| it.to == to) else { return };
+        transfer.is_being_received = is_receiving;
+        if !is_receiving && matches!(transfer.state, State::Delivering { .. }) {
             self.outgoing.in_progress.remove(&id);
             self.counters.snapshot_sent();
             self.effects.push_back(Effect::Input(Input::SnapshotSent { to, ok: true }));
         }
-        self.read_pieces();
     }
 
     pub(super) fn outgoing_failed(&mut self, id: OutgoingSnapshotId) {
@@ -164,7 +186,9 @@ impl Links {
         self.effects.push_back(drop_view(id));
         self.effects.push_back(Effect::Input(match transfer.state {
             State::Opening => Input::SnapshotOpened { to, through: None },
-            State::Open { .. } | State::Sending { .. } => Input::SnapshotSent { to, ok: false },
+            State::Open { .. } | State::Sending { .. } | State::Delivering { .. } => {
+                Input::SnapshotSent { to, ok: false }
+            }
         }));
     }
 
@@ -181,7 +205,7 @@ impl Links {
     }
 
     pub(super) fn expire_views(&mut self, now: Now) {
-        let due = |state: &State| matches!(state, State::Open { until } if *until <= now.instant);
+        let due = |state: &State| matches!(state, State::Open { until } | State::Delivering { until } if *until <= now.instant);
         let unused = self.outgoing.in_progress.iter().filter(|(_, transfer)| due(&transfer.state));
         let unused: Vec<OutgoingSnapshotId> = unused.map(|(id, _)| *id).collect();
         unused.into_iter().for_each(|id| self.outgoing_failed(id));

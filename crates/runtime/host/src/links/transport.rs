@@ -164,6 +164,25 @@ impl Host {
         accepted
     }
 
+    /// Reports the IP address from which an accepted peer has connected. It is dialed if the peer's name leads nowhere.
+    pub fn peer_seen_at(&self, now: Now, peer: &Introduction, ip: IpAddr) {
+        let input = dialer::Input::SeenAt { address: peer.address.clone(), ip: ip.to_canonical() };
+        self.with_links(|links| links.dial(now, input));
+    }
+
+    /// The [`Dial::ip`] of the link to a node. Further connections to that node should use it, too.
+    #[must_use]
+    pub fn link_ip(&self, node: NodeId) -> Option<IpAddr> {
+        let dialer = &lock(&self.links).dialer;
+        dialer.ip_of(dialer.link_to(node)?)
+    }
+
+    /// Reports that more bytes of an incomplete frame have arrived. Call this about twice a second during a long frame.
+    pub fn peer_progress(&self, now: Now, inbound: InboundId) {
+        self.with_links(|links| links.note_activity(inbound));
+        self.run(now, &[]);
+    }
+
     /// Reports that a node at the address `by` has dialed this node and treats it as a member of its cluster. This node
     /// has no cluster secret, so it could not authenticate the dialing node.
     pub fn member_expected(&self, now: Now, by: IpAddr) {

@@ -189,7 +189,7 @@ impl Host {
             streams: count(clients.len()),
             http_clients: count(self.http_clients_count()),
             subscriptions: 0, // the node sets it
-            serves: self.views.state() == NodePhase::Ready,
+            serves: self.views.state() == NodePhase::Ready && self.health().is_ready,
             busy: *lock(&self.clients.machine_load),
         }
     }

@@ -52,6 +52,7 @@ macro_rules! planes {
         pub enum ViewUpdate {
             $($Type($View),)*
             ReadStatus(ReadStatus),
+            Health(Arc<edge::Health>),
         }
 
         /// Command for a replicated plane.

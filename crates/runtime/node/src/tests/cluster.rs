@@ -72,7 +72,7 @@ struct Seen {
 impl Seen {
     fn update(&mut self, update: ViewUpdate) {
         match update {
-            ViewUpdate::Shards(_) => {}
+            ViewUpdate::Shards(_) | ViewUpdate::Health(_) => {}
             ViewUpdate::Config(config::ViewUpdate::Entry(entry)) => {
                 let before =
                     self.configs.insert(entry.key.data_id.to_string(), entry.content.to_string());
@@ -197,6 +197,7 @@ impl Cluster {
                 cache: disk.cache,
                 ..membership::Settings::alone(identity, address(id.0))
             },
+            election_timeout: consensus::ELECTION_TIMEOUT,
             journal_bytes_max: 1 << 20,
             // Small, so that a node soon needs a snapshot to catch up.
             log_bytes_max: 4 << 20,
@@ -369,6 +370,7 @@ impl Cluster {
             }
             Output::Read { .. }
             | Output::Links(_)
+            | Output::ReportHealth(_)
             | Output::Notify { .. }
             | Output::Check(_)
             | Output::Disk(DiskJob::Load { .. } | DiskJob::WarmStart(_)) => {}

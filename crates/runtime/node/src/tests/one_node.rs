@@ -42,6 +42,7 @@ fn node(now: Now, durable: &Durable) -> Node {
     };
     let settings = Settings {
         cluster: membership::Settings::alone(identity, address(1)),
+        election_timeout: consensus::ELECTION_TIMEOUT,
         journal_bytes_max: 1 << 20,
         log_bytes_max: 64 << 20,
         proposals_max: crate::PROPOSALS_MAX,
@@ -144,7 +145,7 @@ impl OneNode {
                 }
                 Output::Disk(DiskJob::Load { table, .. }) => Some(format!("load table {table}")),
                 Output::Notice(Notice::Warning(why)) => Some(format!("notice: {why}")),
-                Output::Notice(_) => None,
+                Output::Notice(_) | Output::ReportHealth(_) => None,
                 Output::Order(..) | Output::Published { .. } => unreachable!("it has no stores"),
                 Output::Disk(DiskJob::WarmStart(piece)) => {
                     if piece.begins {

@@ -3,7 +3,10 @@
 use super::{PeerError, Step};
 use bytes::{Buf, Bytes, BytesMut};
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::{
+    io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
+    sync::Notify,
+};
 
 /// Maximum buffer space that is reserved ahead of the received data. So a large length prefix alone cannot cause a
 /// large allocation.
@@ -32,6 +35,14 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
     /// Reads the next frame; `None` if the other side closed the connection between two frames. The future can be
     /// dropped without loss of data.
     pub(crate) async fn next(&mut self) -> Result<Option<Bytes>, PeerError> {
+        self.next_with_progress(|| {}).await
+    }
+
+    /// Like `next`, and calls `progress` whenever bytes have continued an incomplete frame.
+    pub(crate) async fn next_with_progress(
+        &mut self,
+        mut progress: impl FnMut(),
+    ) -> Result<Option<Bytes>, PeerError> {
         loop {
             let wanted = match self.frame_len()? {
                 Some(len) if self.buffer.len() >= LEN_BYTES + len => {
@@ -46,6 +57,7 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
             match read.map_err(PeerError::at(Step::Frames))? {
                 0 if self.buffer.is_empty() => return Ok(None),
                 0 => return Err(PeerError::ClosedByPeer),
+                len if len < self.buffer.len() => progress(),
                 _ => {}
             }
         }
@@ -73,6 +85,20 @@ pub(crate) struct FrameWriter<W> {
 impl<W: AsyncWrite + Unpin> FrameWriter<W> {
     pub(crate) fn new(sink: W, stall_timeout: Duration) -> Self {
         Self { sink, batch: Vec::new(), stall_timeout }
+    }
+
+    /// Writes the available frames now and after each notification, until the connection fails.
+    pub(crate) async fn run(
+        mut self,
+        frames_ready: &Notify,
+        mut next: impl FnMut() -> Option<Bytes>,
+    ) -> PeerError {
+        loop {
+            if let Err(error) = self.write(&mut next).await {
+                return error;
+            }
+            frames_ready.notified().await;
+        }
     }
 
     /// Writes all frames that are available now.

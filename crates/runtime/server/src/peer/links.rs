@@ -3,19 +3,21 @@
 
 use super::{
     PeerContext, PeerError, Step,
-    frames::FrameWriter,
+    frames::{FrameReader, FrameWriter},
     hello::Purpose,
     introduction::{self, Refusal, Reply},
     proof, socket,
 };
 use crate::{phase::Phase, spawn::spawn_in, waker};
 use base::Lane;
-use bytes::Bytes;
 use host::{Dial, KeyName, LinkId};
 use membership::{Address, Introduction, LinkRefusal, Secret};
-use std::collections::BTreeMap;
+use std::{
+    collections::BTreeMap,
+    net::{IpAddr, SocketAddr},
+};
 use tokio::{
-    io::{AsyncReadExt, ReadHalf, split},
+    io::{ReadHalf, split},
     net::{TcpStream, lookup_host},
     sync::{oneshot, watch},
     task::JoinSet,
@@ -25,6 +27,9 @@ use tokio_rustls::TlsStream;
 use tracing::Instrument;
 
 type Stream = TlsStream<TcpStream>;
+
+/// Maximum size of a frame from the accepting side, which only sends its status.
+const STATUS_BYTES_MAX: usize = 1024;
 
 /// Opens and closes links at the request of `Host`, until the server has stopped. Signals `secret_known` once this node
 /// knows the cluster secret and can therefore authenticate other nodes.
@@ -177,7 +182,8 @@ async fn connect(
 ) -> Result<PeerConnection, PeerError> {
     let mut step = Step::Connect;
     let handshake = async {
-        let mut stream = authenticate(peers, (&dial.address, dial.key), purpose, &mut step).await?;
+        let mut stream =
+            authenticate(peers, (&dial.address, dial.ip), dial.key, purpose, &mut step).await?;
         step = Step::Introduction;
         let own = peers.host.introduction().ok_or(PeerError::ClosedHere)?;
         introduction::send(&mut stream, &own.encode()).await?;
@@ -200,11 +206,12 @@ async fn connect(
 /// Connects, and exchanges the proofs of a key. `step` shows the progress, for a caller that gives up.
 pub(super) async fn authenticate(
     peers: &PeerContext,
-    (address, key_name): (&Address, KeyName),
+    (address, ip): (&Address, Option<IpAddr>),
+    key_name: KeyName,
     purpose: Purpose,
     step: &mut Step,
 ) -> Result<Stream, PeerError> {
-    let addresses = lookup_host(address.as_str()).await.map_err(PeerError::Unresolved)?;
+    let addresses = resolve(address, ip).await?.into_iter();
     let socket =
         socket::connect(&*peers.dialer, addresses).await.map_err(PeerError::at(Step::Connect))?;
     socket::configure(&socket, peers.stall_timeout);
@@ -216,6 +223,15 @@ pub(super) async fn authenticate(
     let nonce = peers.nonce()?;
     proof::dial(&mut stream, binding, purpose, key_name, key.expose(), nonce).await?;
     Ok(stream)
+}
+
+/// The socket addresses to try: `ip` with the port of `address`, or else those of its host.
+async fn resolve(address: &Address, ip: Option<IpAddr>) -> Result<Vec<SocketAddr>, PeerError> {
+    let port = address.as_str().rsplit_once(':').and_then(|(_, port)| port.parse().ok());
+    if let Some((ip, port)) = ip.zip(port) {
+        return Ok(vec![SocketAddr::new(ip, port)]);
+    }
+    Ok(lookup_host(address.as_str()).await.map_err(PeerError::Unresolved)?.collect())
 }
 
 /// Host part of an address, without port and brackets.
@@ -230,28 +246,29 @@ async fn send_frames(peers: PeerContext, link: LinkId, lane: Lane, stream: Strea
     let (source, sink) = split(stream);
     let (frames_ready, waker) = waker::notify_one();
     peers.host.listen_link(link, lane, waker);
-    let mut writer = FrameWriter::new(sink, peers.stall_timeout);
-    let next = || -> Option<Bytes> { peers.host.take_frame(link, lane) };
-    let sending = async {
-        loop {
-            if let Err(error) = writer.write(next).await {
-                return error;
-            }
-            frames_ready.notified().await;
-        }
-    };
+    let writer = FrameWriter::new(sink, peers.stall_timeout);
     tokio::select! {
         biased;
-        error = until_closed(source) => error,
-        error = sending => error,
+        error = receive_statuses(&peers, link, source) => error,
+        error = writer.run(&frames_ready, || peers.host.take_frame(link, lane)) => error,
     }
 }
 
-/// Waits for the end of a dialed connection. The acceptor never sends anything on it.
-async fn until_closed(mut source: ReadHalf<Stream>) -> PeerError {
-    match source.read(&mut [0]).await {
-        Ok(0) => PeerError::ClosedByPeer,
-        Ok(_) => PeerError::InvalidFrame("the accepting side sent data".to_owned()),
-        Err(source) => PeerError::Io { step: Step::Frames, source },
+/// Passes the frames of the accepting side to `Host` until the connection ends.
+async fn receive_statuses(
+    peers: &PeerContext,
+    link: LinkId,
+    source: ReadHalf<Stream>,
+) -> PeerError {
+    let mut reader = FrameReader::new(source, STATUS_BYTES_MAX);
+    loop {
+        let frame = match reader.next().await {
+            Ok(Some(frame)) => frame,
+            Ok(None) => return PeerError::ClosedByPeer,
+            Err(error) => return error,
+        };
+        if let Err(error) = peers.host.link_status(peers.clock.now(), link, &frame) {
+            return PeerError::InvalidFrame(error.to_string());
+        }
     }
 }

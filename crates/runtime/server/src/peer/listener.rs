@@ -2,7 +2,7 @@
 
 use super::{
     PeerContext, PeerError, Step,
-    frames::FrameReader,
+    frames::{FrameReader, FrameWriter},
     hello::Purpose,
     introduction::{self, Refusal, Reply},
     proof, socket, stores,
@@ -18,11 +18,13 @@ use host::{AcceptError, FRAME_BYTES_MAX, Flow, InboundId, KeyName, Reading};
 use membership::{Introduction, LinkRefusal};
 use std::{
     collections::BTreeMap,
+    convert::Infallible,
     net::SocketAddr,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 use tokio::{
+    io::{ReadHalf, WriteHalf, split},
     net::{TcpListener, TcpStream},
     sync::{oneshot, watch},
     task::JoinSet,
@@ -36,6 +38,8 @@ type Stream = TlsStream<TcpStream>;
 /// While the cluster verifies a single-use join token, the connection asks `Host` for the decision
 /// at this interval.
 const UNDECIDED_INTERVAL: Duration = Duration::from_millis(50);
+/// Interval at which `Host` learns that a long frame is still arriving.
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The listener for other nodes.
 pub(crate) enum PeerListener {
@@ -182,7 +186,7 @@ async fn serve(peers: PeerContext, socket: TcpStream, from: SocketAddr, mut hand
     let authenticated = tokio::select! {
         biased;
         _ = &mut handshake.displaced => Err(PeerError::Displaced),
-        authenticated = Box::pin(authenticate(&peers, socket)) => authenticated,
+        authenticated = Box::pin(authenticate(&peers, socket, from)) => authenticated,
     };
     drop(handshake);
     let (stream, inbound) = match authenticated {
@@ -196,7 +200,12 @@ async fn serve(peers: PeerContext, socket: TcpStream, from: SocketAddr, mut hand
             return peers.peer_log.record_rejection(from, &error);
         }
     };
-    let error = receive_frames(&peers, inbound.id, stream).await;
+    let (source, sink) = split(stream);
+    let error = tokio::select! {
+        biased;
+        never = send_statuses(&peers, inbound.id, sink) => match never {},
+        error = receive_frames(&peers, inbound.id, source) => error,
+    };
     drop(inbound);
     peers.count_rejection(&error);
     peers.peer_log.record_inbound_end(from, &error);
@@ -219,6 +228,7 @@ impl Drop for InboundGuard {
 async fn authenticate(
     peers: &PeerContext,
     socket: TcpStream,
+    from: SocketAddr,
 ) -> Result<(Stream, Option<InboundGuard>), PeerError> {
     let deadline = Instant::now() + peers.handshake_timeout;
     let mut step = Step::Tls;
@@ -255,6 +265,7 @@ async fn authenticate(
                 return Err(PeerError::Refused(refusal));
             }
         };
+        peers.host.peer_seen_at(peers.clock.now(), &peer, from.ip());
         let secret = match key {
             KeyName::Cluster => Vec::new(),
             // A node with a valid join token receives the cluster secret.
@@ -281,11 +292,29 @@ fn refusal(not_accepted: &AcceptError) -> Refusal {
     Refusal { kind, reason: not_accepted.to_string() }
 }
 
+/// Writes the status of this node back to the dialer. A failure does not end the connection, because frames that have
+/// arrived must still be read.
+async fn send_statuses(peers: &PeerContext, id: InboundId, sink: WriteHalf<Stream>) -> Infallible {
+    let (status_ready, waker) = waker::notify_one();
+    peers.host.listen_status(id, waker);
+    let writer = FrameWriter::new(sink, peers.stall_timeout);
+    let error = writer.run(&status_ready, || peers.host.take_status(id)).await;
+    tracing::debug!(%error, "status could not be sent to a node");
+    std::future::pending().await
+}
+
 /// Passes the frames of a connection to `Host` until the connection ends.
-async fn receive_frames(peers: &PeerContext, id: InboundId, stream: Stream) -> PeerError {
+async fn receive_frames(peers: &PeerContext, id: InboundId, source: ReadHalf<Stream>) -> PeerError {
     let (flow_changed, waker) = waker::notify_one();
     peers.host.listen_inbound(id, waker);
-    let mut reader = FrameReader::new(stream, FRAME_BYTES_MAX);
+    let mut reader = FrameReader::new(source, FRAME_BYTES_MAX);
+    let mut last_progress = Instant::now();
+    let mut progress = || {
+        if last_progress.elapsed() >= PROGRESS_INTERVAL {
+            last_progress = Instant::now();
+            peers.host.peer_progress(peers.clock.now(), id);
+        }
+    };
     // Whether to check with `Host` before reading the next frame. Starts as true, because `Host`
     // may have paused or closed the connection before the waker was registered.
     let mut must_check = true;
@@ -306,7 +335,7 @@ async fn receive_frames(peers: &PeerContext, id: InboundId, stream: Stream) -> P
                 must_check = true;
                 continue;
             }
-            frame = reader.next() => frame,
+            frame = reader.next_with_progress(&mut progress) => frame,
         };
         match frame {
             Ok(None) => return PeerError::ClosedByPeer,

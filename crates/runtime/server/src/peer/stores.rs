@@ -100,8 +100,9 @@ async fn introduce(
     let address = view.members.iter().find(|it| it.node == to.node).and_then(|it| it.peer.as_ref());
     let address =
         address.ok_or_else(|| PeerError::Unresolved(io::Error::other("the node is away")))?;
+    let target = (address, peers.host.link_ip(to.node));
     let mut stream =
-        links::authenticate(peers, (address, KeyName::Cluster), Purpose::Stores, step).await?;
+        links::authenticate(peers, target, KeyName::Cluster, Purpose::Stores, step).await?;
     *step = Step::Introduction;
     let names = [&[from, to.number][..], &to.node.0.to_be_bytes(), &view.me.encode()].concat();
     introduction::send(&mut stream, &names).await?;

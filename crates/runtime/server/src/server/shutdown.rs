@@ -16,11 +16,22 @@ const DRAIN_BATCHES: u32 = 20;
 const DRAIN_INTERVAL: Duration = Duration::from_millis(1);
 
 impl RunningServer {
-    /// Stops the server within the configured timeout. It closes the listeners, asks clients to use other nodes,
+    /// Stops the server within the shutdown delay plus the stop timeout. It closes the listeners, asks clients to use other nodes,
     /// finishes requests in progress, writes queued data to disk, and ends all threads.
     pub async fn stop(self) {
         let span = self.span.clone();
+        self.announce_stop().instrument(span.clone()).await;
         self.shut_down().instrument(span).await;
+    }
+
+    /// Fails the readiness probe, and gives load balancers time to notice before the listeners close.
+    async fn announce_stop(&self) {
+        self.host.announce_stop(self.clock.now());
+        if !self.shutdown_delay.is_zero() {
+            let delay_s = self.shutdown_delay.as_secs_f64();
+            tracing::info!(delay_s, "not ready any more: serving until the shutdown delay ends");
+            tokio::time::sleep(self.shutdown_delay).await;
+        }
     }
 
     /// Ends the server as `SIGKILL` ends a process: connections close, and neither clients nor nodes are notified. Writes that

@@ -64,6 +64,8 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "peer_tls_cert, peer_tls_key, peer_tls_ca" cluster.certificates: Restart;
     "admin_password_file" admin_password: FirstStart;
     "limits, min_password_length" limits: Restart;
+    "election_timeout" election_timeout: Restart;
+    "shutdown_delay" shutdown_delay: Restart;
     "stop_timeout" stop_timeout: Restart;
     "log.format" log_format: Restart;
 };
@@ -142,6 +144,8 @@ mod tests {
         other.metrics_token = Some("token".to_owned());
         other.proxies.reject_forwarded = true;
         other.limits.calls_max += 1;
+        other.election_timeout += Duration::from_secs(1);
+        other.shutdown_delay += Duration::from_secs(1);
         other.stop_timeout += Duration::from_secs(1);
         other.cluster.name = Some("other".into());
         other.log_format = LogFormat::Json;

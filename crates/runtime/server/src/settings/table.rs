@@ -142,6 +142,8 @@ settings! {
     /// Replicate the log with this protocol; it is fixed when the cluster forms
     #[arg(value_parser = PossibleValuesParser::new(Engine::ALL.map(Engine::name)).try_map(|name| name.parse::<Engine>()))]
     consensus: Engine, flag "ENGINE", shown "that of the data directory, or raft";
+    /// Elect a new leader after the leader has been silent for this time; use the same value on all nodes
+    election_timeout: String = "1s", flag "TIME";
     /// Read the shared cluster secret from this file; it must have at least 32 bytes
     cluster_secret_file: PathBuf, flag "FILE";
     /// Authenticate to other nodes with this certificate, in PEM
@@ -180,6 +182,8 @@ settings! {
     /// Require at least this many characters in new passwords
     min_password_length: usize = 8, flag "N";
 
+    /// After a stop signal, fail /readyz but keep serving for this time; the stop timeout begins afterwards
+    shutdown_delay: String = "0s", flag "TIME";
     // Container platforms kill a process after 30 s.
     /// Stop within this time, even if clients are still connected
     stop_timeout: String = "20s", flag "DURATION";

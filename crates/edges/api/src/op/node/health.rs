@@ -4,8 +4,7 @@ use crate::{
     operation::{Context, HttpRequest, HttpResponse, Next, Plan, json, respond},
     problem::Problem,
 };
-use api_types::state_name;
-use edge::{NodePhase, ReadinessCheck, Right};
+use edge::{HealthCheck, Right};
 #[cfg(test)]
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -33,11 +32,11 @@ pub(crate) fn ready(request: &mut HttpRequest) -> Result<Plan, Problem> {
 #[derive(Serialize)]
 #[cfg_attr(test, derive(JsonSchema))]
 pub(crate) struct Health {
-    /// `alive` for `/livez`. For `/readyz`: `starting`, `ready` or `draining`.
+    /// `alive` for `/livez`. For `/readyz`: `starting`, `serving`, `lagging`, `no-quorum` or `stopping`.
     state: &'static str,
-    /// Reason why the node is not ready.
+    /// Explanation of the first failed check.
     #[serde(skip_serializing_if = "Option::is_none")]
-    reason: Option<String>,
+    reason: Option<&'static str>,
     /// Checks of the node. Only with `verbose=true`.
     #[serde(skip_serializing_if = "Option::is_none")]
     checks: Option<Vec<CheckLine>>,
@@ -52,25 +51,14 @@ struct CheckLine {
     /// Whether the part is ready.
     passed: bool,
     /// Result of the check, for people.
-    detail: String,
+    detail: &'static str,
 }
 
 fn readiness(cx: &Context<'_>, verbose: bool) -> Next {
-    let checks: Vec<CheckLine> = cx
-        .views
-        .readiness()
-        .into_iter()
-        .map(|ReadinessCheck { name, passed, detail }| CheckLine { name, passed, detail })
-        .collect();
-    let failed = checks.iter().find(|check| !check.passed);
-    let reason = failed.map(|check| check.detail.clone());
-    let (status, state) = match (cx.views.state(), &reason) {
-        (NodePhase::Ready, None) => (200, NodePhase::Ready),
-        (NodePhase::Draining, _) => (503, NodePhase::Draining),
-        // The node may already serve clients while some checks still fail. Then it is not reported as ready.
-        (NodePhase::Ready | NodePhase::Starting, _) => (503, NodePhase::Starting),
-    };
-    let checks = verbose.then_some(checks);
-    let health = Health { state: state_name(state), reason, checks };
-    respond(HttpResponse::of(status, "application/json", &health))
+    let health = cx.views.health();
+    let line = |&HealthCheck { name, passed, detail }| CheckLine { name, passed, detail };
+    let checks = verbose.then(|| health.checks.iter().map(line).collect());
+    let body = Health { state: health.state.name(), reason: health.reason(), checks };
+    let status = if health.is_ready { 200 } else { 503 };
+    respond(HttpResponse::of(status, "application/json", &body))
 }

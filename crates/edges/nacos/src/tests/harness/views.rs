@@ -73,14 +73,15 @@ impl Views for TestViews {
     fn is_caught_up(&self) -> bool {
         self.caught_up
     }
-    fn readiness(&self) -> Vec<ReadinessCheck> {
-        let detail = match self.state {
-            NodePhase::Starting => "the node is starting",
-            NodePhase::Ready => "ready",
-            NodePhase::Draining => "the node is stopping",
+    fn health(&self) -> Arc<Health> {
+        let (state, detail) = match self.state {
+            NodePhase::Starting => (HealthState::Starting, "the node is starting"),
+            NodePhase::Ready => (HealthState::Serving, "ready"),
+            NodePhase::Draining => (HealthState::Stopping, "the node is stopping"),
         };
-        let passed = self.state == NodePhase::Ready;
-        vec![ReadinessCheck { name: "state", passed, detail: detail.to_owned() }]
+        let is_ready = state == HealthState::Serving;
+        let checks = vec![HealthCheck { name: "state", passed: is_ready, detail }];
+        Arc::new(Health { state, is_ready, checks, ..Health::default() })
     }
     fn server(&self) -> ServerInfo {
         unreachable!("this edge shows nothing of it")

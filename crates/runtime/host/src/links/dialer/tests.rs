@@ -28,7 +28,8 @@ fn peer(node: &str, generation: &str, at: &str) -> Introduction {
 
 fn shown(output: Output) -> String {
     match output {
-        Output::Dial { link, address } => format!("dial {address} as {}", link.0),
+        Output::Dial { link, address, ip: None } => format!("dial {address} as {}", link.0),
+        Output::Dial { link, ip: Some(ip), .. } => format!("dial {ip} as {}", link.0),
         Output::HangUp(link) => format!("hang up {}", link.0),
         Output::Up { link, address, peer } => {
             format!("{} is up at {address} by {}", peer.node, link.0)
@@ -61,6 +62,9 @@ impl Talk {
                 Input::Opened { link: link(), peer: peer(node, generation, at) }
             }
             ["refuse", _] => Input::Refused { link: link(), why: LinkRefusal::OtherCluster },
+            ["seen", at, ip] => {
+                Input::SeenAt { address: address(at), ip: ip.parse().expect("an IP") }
+            }
             ["redial", _] => Input::Redial { link: link() },
             ["close", _] => Input::Closed { link: link(), why: "closed".to_owned() },
             ["hangup", _] => Input::HangUp { link: link(), why: "full" },
@@ -243,4 +247,25 @@ mod laws {
             }
         }
     }
+}
+
+#[test]
+fn failing_name_alternates_with_the_last_seen_ip() {
+    let transcript = run("want b:1
+        close 1
+        seen b:1 10.0.0.2
+        at 10
+        refuse 2
+        at 20
+        close 3
+        at 30
+        open 4 3 1 c:1
+        at 40
+        seen b:1 10.0.0.9
+        at 50
+        open 6 2 1 b:1");
+    for line in ["10.0.0.2 as 2", "b:1 as 3", "hang up 4", "hang up 5", "10.0.0.9 as 6", "by 6"] {
+        assert!(transcript.contains(line), "{line}: {transcript}");
+    }
+    assert!(!transcript.contains("is refused"), "a stranger's refusal means nothing: {transcript}");
 }

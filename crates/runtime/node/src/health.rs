@@ -1,0 +1,124 @@
+//! The health of the node: whether load balancers should send clients here, and whether the next node may be restarted.
+//!
+//! ```text
+//!  state of the node ─► Observation ─┐
+//!                                    ├─► Monitor ─► Evidence ─► assess ─► edge::Health ─► probes, warnings, metrics
+//!  reports of peers ─────────────────┘   (how long?)            (pure)                 └► report to the peers
+//! ```
+//!
+//! # Invariants
+//!
+//! 1. **Positive evidence.** A silent peer counts neither as healthy nor as a witness that there is no leader.
+//! 2. **Fail open.** Between its start and its shutdown, a node is unready only while a peer reports that it is serving.
+//!    The registry needs neither disk nor quorum, so load balancers must never lose their last backend.
+//! 3. A node never returns to `Starting`.
+
+mod assess;
+mod monitor;
+mod startup;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use monitor::Monitor;
+
+use crate::{Node, Notice, Output, Phase, ViewUpdate};
+use base::{HybridTime, Instant, LogIndex, NodeId};
+use edge::{Health, HealthState};
+use monitor::Observation;
+use serde::{Deserialize, Serialize};
+use startup::Startup;
+use std::sync::Arc;
+
+/// Status that a node sends to its peers every second, and after each change of its state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HealthReport {
+    /// Generation of the sender, and number of the report in it. Reports take two routes, so they can arrive out of order.
+    pub(crate) sequence: (HybridTime, u64),
+    pub(crate) state: HealthState,
+    /// Whether the sender answers requests for service lists.
+    pub(crate) serves_registry: bool,
+    /// The leader, if the sender hears it.
+    pub(crate) leader: Option<NodeId>,
+    pub(crate) commit: LogIndex,
+}
+
+impl HealthReport {
+    /// Appends the encoded report to `bytes`.
+    #[must_use]
+    pub fn encode_onto(&self, bytes: Vec<u8>) -> Vec<u8> {
+        postcard::to_extend(self, bytes).expect("a report is plain data")
+    }
+
+    /// Decodes a report. Ignores bytes behind it, so that later releases can add fields.
+    ///
+    /// # Errors
+    /// If the bytes are malformed.
+    pub fn decode(bytes: &[u8]) -> Result<Self, String> {
+        postcard::from_bytes(bytes).map_err(|error| format!("a health report: {error}"))
+    }
+}
+
+impl Node {
+    /// The health that the node has last published.
+    #[must_use]
+    pub fn health(&self) -> &Arc<Health> {
+        self.health.current()
+    }
+
+    pub(crate) fn peer_health(&mut self, from: NodeId, report: HealthReport) {
+        if report.serves_registry && !self.serves {
+            self.planes.naming.step(self.now, naming::Input::PeerServes(from));
+        }
+        self.health.receive(self.now.instant, from, report);
+    }
+
+    /// Last index that this node itself knows to be committed. Applied entries are committed, even if the hard state on disk
+    /// does not say so yet.
+    pub(crate) fn own_commit(&self) -> LogIndex {
+        let durable = self.consensus.as_ref().map(consensus::Consensus::durable_commit);
+        durable.unwrap_or_default().max(self.applied)
+    }
+
+    pub(crate) fn unreachable_voters(&self) -> Vec<NodeId> {
+        let voters = self.consensus.iter().flat_map(|engine| &engine.members().voters).copied();
+        voters.filter(|voter| !self.health.hears(*voter)).collect()
+    }
+
+    pub(crate) fn health_deadline(&self) -> Option<Instant> {
+        let is_alone = self.planes.membership.view().members.len() <= 1 && self.peers.is_empty();
+        self.health.deadline(is_alone)
+    }
+
+    /// Assesses the health if that is due, and acts on the result. Returns whether the planes may have new outputs.
+    pub(crate) fn review_health(&mut self) -> bool {
+        if self.phase == Phase::Halted || !self.health.is_due(self.now.instant) {
+            return false;
+        }
+        let before = Arc::clone(self.health());
+        let observation = Observation {
+            startup: Startup::of(self),
+            is_disk_full: self.disk_full,
+            leader: self.leader,
+            commit: self.own_commit(),
+            applied: self.published_index(),
+        };
+        let report = self.health.review(self.now.instant, &observation);
+        self.outputs.extend(report.map(Output::ReportHealth));
+        let health = Arc::clone(self.health());
+        if health == before {
+            return false;
+        }
+        if is_noteworthy(&before, &health) {
+            self.notice(Notice::Health(Arc::clone(&health)));
+        }
+        self.step_membership(membership::Input::ServingPeers(health.serving_peers.clone()));
+        self.outputs.push_back(Output::Publish(ViewUpdate::Health(health)));
+        true
+    }
+}
+
+/// Whether a change deserves a log line. Elections and the shutdown have lines of their own.
+fn is_noteworthy(before: &Health, after: &Health) -> bool {
+    let summary = |health: &Health| (health.is_ready, health.state == HealthState::Lagging);
+    summary(before) != summary(after) && after.state != HealthState::Stopping
+}

@@ -1,0 +1,123 @@
+//! The rules of health, as a pure function.
+
+use super::startup::Startup;
+use base::{Duration, NodeId};
+use edge::{Health, HealthCheck, HealthState};
+use std::collections::BTreeSet;
+
+/// A starting node takes a shorter time without a leader for an election, and keeps waiting.
+const ELECTION_TIME_MAX: Duration = Duration::from_secs(10);
+/// Wait of a starting node that cannot tell a dead cluster from its own isolation.
+const ISOLATION_TIME: Duration = Duration::from_secs(60);
+
+/// Reason why a node does not keep up with the log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Lag {
+    DiskFull,
+    DiskStalled,
+    LeaderUnheard,
+    Behind,
+}
+
+impl Lag {
+    fn describe(self) -> &'static str {
+        match self {
+            Self::DiskFull => "its disk is full",
+            Self::DiskStalled => "its disk does not complete writes",
+            Self::LeaderUnheard => {
+                "other nodes have a leader that this node cannot hear: check that they can reach its peer port"
+            }
+            Self::Behind => "it is behind the leader's log",
+        }
+    }
+}
+
+/// Everything that the health depends on.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Evidence {
+    pub(super) is_stopping: bool,
+    /// `None` once the node has left the state `Starting`.
+    pub(super) startup: Option<Startup>,
+    /// A lag that has lasted, and from which the node has not recovered yet.
+    pub(super) lag: Option<Lag>,
+    /// Time for which neither this node nor a reachable peer has known a leader; `None` while one does.
+    pub(super) without_leader: Option<Duration>,
+    /// Time for which no peer has been serving.
+    pub(super) without_serving_peer: Duration,
+    pub(super) serving_peers: BTreeSet<NodeId>,
+    /// Whether any peer has reported recently.
+    pub(super) reaches_peer: bool,
+}
+
+/// Computes the health of a node.
+pub(super) fn assess(evidence: Evidence) -> Health {
+    let (state, checks) = if evidence.is_stopping {
+        (HealthState::Stopping, vec![check("running", "yes", Some("the node is shutting down"))])
+    } else if let Some(checks) = open_startup_checks(&evidence) {
+        (HealthState::Starting, checks)
+    } else if evidence.lag.is_some() {
+        (HealthState::Lagging, running_checks(&evidence))
+    } else if evidence.without_leader.is_some() {
+        (HealthState::NoQuorum, running_checks(&evidence))
+    } else {
+        (HealthState::Serving, running_checks(&evidence))
+    };
+    let is_ready = match state {
+        HealthState::Starting | HealthState::Stopping => false,
+        HealthState::Serving | HealthState::NoQuorum => true,
+        HealthState::Lagging => evidence.serving_peers.is_empty(),
+    };
+    Health { state, is_ready, checks, serving_peers: evidence.serving_peers }
+}
+
+/// The checks of a node that must go on waiting; `None` if its start is over.
+fn open_startup_checks(evidence: &Evidence) -> Option<Vec<HealthCheck>> {
+    let startup = evidence.startup.as_ref()?;
+    let mut checks = startup.checks();
+    let is_complete = checks.iter().all(|check| check.passed) && evidence.without_leader.is_none();
+    if is_complete || startup.serves_registry && is_wait_futile(evidence, startup) {
+        return None;
+    }
+    // A bad disk or a blocked port is the cause of the open checks, so it comes first.
+    if startup.is_member && evidence.lag.is_some_and(|lag| lag != Lag::Behind) {
+        checks.insert(0, progress_check(evidence));
+    }
+    checks.push(leader_check(evidence));
+    Some(checks)
+}
+
+/// Whether the cluster cannot help a starting node to complete its checks.
+fn is_wait_futile(evidence: &Evidence, startup: &Startup) -> bool {
+    match evidence.without_leader {
+        Some(time) if evidence.reaches_peer && time >= ELECTION_TIME_MAX => true,
+        Some(time) if time >= ISOLATION_TIME => true,
+        // Leaders exist, but they commit nothing, for example because the disks are full.
+        Some(_) | None => !startup.has_log && evidence.without_serving_peer >= ISOLATION_TIME,
+    }
+}
+
+fn running_checks(evidence: &Evidence) -> Vec<HealthCheck> {
+    vec![progress_check(evidence), leader_check(evidence)]
+}
+
+fn progress_check(evidence: &Evidence) -> HealthCheck {
+    check("progress", "disk and log keep up", evidence.lag.map(Lag::describe))
+}
+
+fn leader_check(evidence: &Evidence) -> HealthCheck {
+    let problem = match evidence.without_leader {
+        None => None,
+        Some(_) if evidence.reaches_peer => Some("no reachable node knows a leader"),
+        Some(_) => Some("it knows no leader, and reaches no other node"),
+    };
+    check("leader", "the cluster has one", problem)
+}
+
+/// A check that passes with the text `good`, unless there is a problem.
+pub(super) fn check(
+    name: &'static str,
+    good: &'static str,
+    problem: Option<&'static str>,
+) -> HealthCheck {
+    HealthCheck { name, passed: problem.is_none(), detail: problem.unwrap_or(good) }
+}

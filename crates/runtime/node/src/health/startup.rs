@@ -1,0 +1,78 @@
+//! The startup checks. A rolling restart stops the next node as soon as this one is ready, so the first "ready" must mean that
+//! redundancy is restored.
+
+use super::assess::check;
+use crate::{Node, Phase};
+use base::Duration;
+use edge::HealthCheck;
+use membership::{Formation, Role, Stranger, VOTERS_MAX, View};
+
+/// Longest wait for links to live members. It outlasts DNS caches; a link that stays broken must not keep the node unready.
+const LINKS_WAIT_MAX: Duration = Duration::from_secs(60);
+
+/// Progress of a starting node.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Startup {
+    pub(super) is_member: bool,
+    /// Reason why the node belongs to no cluster, once it has read its disk.
+    pub(super) obstacle: Option<&'static str>,
+    /// Whether it has the replicated state of some moment, and has synchronized the registry with the peers that it reaches.
+    pub(super) serves_registry: bool,
+    /// Whether it has applied everything that was committed before its start.
+    pub(super) has_log: bool,
+    /// Whether it votes, or no seat is free.
+    pub(super) has_vote: bool,
+    pub(super) has_links: bool,
+    /// Whether its cache stores, if any, are in sync.
+    pub(super) has_stores: bool,
+}
+
+impl Startup {
+    pub(super) fn of(node: &Node) -> Self {
+        let view = node.planes.membership.view();
+        let voters = || view.members.iter().filter(|member| member.role == Role::Voter);
+        let is_linked = voters().all(|voter| voter.is_linked || !voter.state.is_present());
+        Self {
+            is_member: node.consensus.is_some(),
+            obstacle: (node.phase == Phase::Forming).then(|| obstacle(view)),
+            serves_registry: node.serves,
+            has_log: node.phase == Phase::Ready,
+            has_vote: voters().any(|voter| voter.is_self) || voters().count() >= VOTERS_MAX,
+            has_links: is_linked || node.now.instant.since(node.started) >= LINKS_WAIT_MAX,
+            has_stores: !node.planes.shards.is_starting(),
+        }
+    }
+
+    pub(super) fn checks(&self) -> Vec<HealthCheck> {
+        let unless = |passed: bool, problem| (!passed).then_some(problem);
+        let cluster = self.obstacle.unwrap_or("its disk is not read yet");
+        let log = "waits for a leader, and for the writes that it has missed";
+        let registry = "waits for the instances of the other nodes";
+        let vote = "waits for its vote: until then, a restart of another node could end all writes";
+        let links = "cannot connect to a running voter: until then, a restart of another node could end all writes";
+        let cache = "waits for its stores to catch up: until then, a restart of another node could stop a shard";
+        vec![
+            check("cluster", "belongs to one", unless(self.is_member, cluster)),
+            check("log", "applied", unless(self.has_log, log)),
+            check("registry", "synchronized", unless(self.serves_registry, registry)),
+            check("vote", "votes, or the cluster has enough voters", unless(self.has_vote, vote)),
+            check("links", "waits for none", unless(self.has_links, links)),
+            check("cache", "waits for no store", unless(self.has_stores, cache)),
+        ]
+    }
+}
+
+/// Reason why a node has not formed or joined a cluster.
+fn obstacle(view: &View) -> &'static str {
+    let strangers = || view.strangers.values();
+    if view.formation != Formation::Fresh {
+        "waits until all founders agree"
+    } else if strangers().any(|stranger| *stranger == Stranger::RefusesKey) {
+        "another node does not know the secret or join token of this one: compare the secrets, or create a new \
+         token with `trine cluster join-token`"
+    } else if strangers().any(|stranger| matches!(stranger, Stranger::OtherEngine { .. })) {
+        "another node runs another consensus engine: compare --consensus"
+    } else {
+        "waits for other nodes to form a cluster with"
+    }
+}

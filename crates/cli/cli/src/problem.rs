@@ -116,6 +116,12 @@ impl Failure {
         self
     }
 
+    /// Appends a detail to the reason.
+    pub(crate) fn with_detail(mut self, detail: &str) -> Self {
+        self.problem.why = format!("{}; {detail}", self.problem.why);
+        self
+    }
+
     /// Replaces the advice.
     pub(crate) fn with_next(mut self, next: &str) -> Self {
         next.clone_into(&mut self.problem.next);

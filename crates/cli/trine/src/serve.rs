@@ -150,6 +150,7 @@ fn without_login_token(mut flags: Flags) -> Flags {
 
 fn run(server: impl Future<Output = ExitCode>) -> ExitCode {
     let runtime = crate::allocator::set_up()
+        .and_then(|()| logs::start_writer())
         .and_then(|()| tokio::runtime::Builder::new_multi_thread().enable_all().build());
     let runtime = match runtime {
         Ok(runtime) => runtime,
@@ -160,6 +161,7 @@ fn run(server: impl Future<Output = ExitCode>) -> ExitCode {
     let result = runtime.block_on(server);
     // Dropping the runtime would wait for threads that have missed `stop_timeout`.
     runtime.shutdown_background();
+    logs::flush();
     result
 }
 
@@ -208,6 +210,7 @@ async fn serve(settings: Settings, source: SettingsSource) -> ExitCode {
 /// Exits immediately. Acknowledged writes are durable; everything else is as after a power loss.
 fn exit_at_once() -> ! {
     tracing::warn!("second stop signal received, exiting without waiting for clients");
+    logs::flush();
     std::process::exit(INTERRUPTED)
 }
 
@@ -265,6 +268,10 @@ fn fail_halted(halt: &host::Halt) -> ExitCode {
 }
 
 fn fail(code: u8, what: &str, why: &str) -> ExitCode {
+    // The message would block, too, and keep a supervisor from restarting the process.
+    if !logs::flush() {
+        return ExitCode::from(code);
+    }
     if IS_JSON.load(Ordering::Relaxed) {
         let (why, next) = why.split_once("\n  next      ").unwrap_or((why, ""));
         let code = if code == INVALID_SETTINGS { "usage" } else { "server" };

@@ -26,6 +26,7 @@ mod lab;
 pub mod limits;
 mod load_report;
 mod log;
+mod log_queue;
 mod machine_load;
 mod metrics;
 mod nacos_console;
@@ -54,6 +55,7 @@ pub use self::tls::{
 pub use bind::{BoundServer, bind, bind_cluster};
 pub use edge::ListenerKind;
 pub use lab::{LabError, LabFuture, LabListener, LabNode, LabRequest, LabRoutes};
+pub use log_queue::LogQueue;
 pub use nacos_console::NacosConsoleError;
 pub use peer::{DialFuture, Dialer, PeerCertificates};
 pub use server::{RunningServer, SettingsSource, StartError, new_password, start};

@@ -128,6 +128,8 @@ fn write_node(page: &mut Page, gauges: &Gauges) {
         .set(gauges.uptime.as_secs_f64());
     page.gauge("trine_disk_full", "1 if writes are refused because the disk is full")
         .set(gauges.disk_full);
+    page.counter("trine_log_lines_dropped", "Log lines that standard error did not accept in time")
+        .set(crate::log_queue::dropped_lines());
 }
 
 fn write_requests(page: &mut Page, counters: &RequestCounters) {

@@ -255,6 +255,7 @@ fn shared_state(
         nacos_console: None,
         lab: None,
         is_console_port: false,
+        exceeded_limit: None,
         peer_log,
         stores: Arc::default(),
         tls: None,

@@ -119,6 +119,30 @@ fn timeout_and_refused_connection_have_own_exit_codes() {
 }
 
 #[test]
+fn answer_of_a_node_outweighs_unreachable_ones() {
+    let reply = "HTTP/1.1 503 Unavailable\r\nconnection: close\r\n\r\n{\"type\":\"u\",\"title\":\"t\",\
+                 \"status\":503,\"code\":\"no-leader\",\"what\":\"w\",\"where\":\"p\",\"why\":\"y\",\"next\":\"n\"}";
+    for position in 0..3 {
+        block_on(async {
+            let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+            let mut servers = [(); 3].map(|()| format!("127.0.0.1:{}", testkit::reserve_port()));
+            servers[position] = listener.local_addr().expect("bound").to_string();
+            tokio::spawn(async move {
+                let (mut stream, _) = listener.accept().await.expect("the client comes");
+                let _ = stream.read(&mut [0; 4096]).await.expect("a request");
+                stream.write_all(reply.as_bytes()).await.expect("it listens");
+            });
+            let options = Options::parse_from(["trine", "--server", &servers.join(",")]);
+            let client = Client::anonymous(&options.global).expect("no files to read");
+            let call = Call::new(http::Method::PUT, &["v1", "services", "a"]);
+            let failure = client.call::<WriteResult>(call).await.expect_err("no leader");
+            assert_eq!(failure.code(), "no-leader");
+            assert_eq!(failure.why().matches("(unreachable)").count(), 2, "{failure}");
+        });
+    }
+}
+
+#[test]
 fn event_stream_returns_events_until_its_end() {
     let names = block_on(async {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");

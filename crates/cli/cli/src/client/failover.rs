@@ -29,24 +29,25 @@ struct Attempt {
 }
 
 impl Client {
-    /// Returns the head of the first response. If all servers fail, returns the failure of the last.
+    /// Returns the head of the first response. If all servers fail, returns the most informative failure.
     pub(super) async fn send_to_any(
         &self,
         call: &Call,
         accept: Accept,
     ) -> Result<Response<Incoming>, Failure> {
         let (first, count) = (self.current.load(Ordering::Relaxed), self.servers.len());
-        let mut tried = 0;
-        loop {
+        let mut failures = Vec::new();
+        for tried in 0..count {
             let position = (first + tried) % count;
             self.current.store(position, Ordering::Relaxed);
-            tried += 1;
-            match self.attempt(&self.servers[position], call, accept, tried < count).await {
+            let server = &self.servers[position];
+            match self.attempt(server, call, accept, tried + 1 < count).await {
                 Ok(response) => return Ok(response),
-                Err(Attempt { can_repeat: true, .. }) if tried < count => {}
-                Err(Attempt { failure, .. }) => return Err(failure),
+                Err(Attempt { failure, can_repeat: true }) => failures.push((server, failure)),
+                Err(Attempt { failure, can_repeat: false }) => return Err(failure),
             }
         }
+        Err(most_informative(failures))
     }
 
     async fn attempt(
@@ -78,4 +79,26 @@ impl Client {
             Attempt { failure, can_repeat }
         })
     }
+}
+
+/// Chooses among the failures of all servers, and adds those of the others to its reason.
+fn most_informative(mut failures: Vec<(&Server, Failure)>) -> Failure {
+    // A running node knows about its cluster, a starting one only about itself, and a dead one tells nothing.
+    failures.sort_by_key(|(_, failure)| match failure.code() {
+        "unreachable" => 3,
+        _ if failure.exit == Exit::TimedOut => 2,
+        "starting" | "stopping" => 1,
+        _ => 0,
+    });
+    let (_, best) = failures.remove(0);
+    if failures.is_empty() {
+        return best;
+    }
+    let others: Vec<String> =
+        failures.iter().map(|(server, failure)| format!("{server} ({})", failure.code())).collect();
+    let best = best.with_detail(&format!("also tried {}", others.join(", ")));
+    if best.code() == "unreachable" {
+        return best.with_next("check that the nodes run, and that this machine can reach them");
+    }
+    best
 }

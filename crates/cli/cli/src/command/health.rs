@@ -6,6 +6,7 @@ use crate::{
     output,
     problem::{Exit, Failure},
 };
+use std::fmt;
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
@@ -30,30 +31,57 @@ pub(crate) async fn run(global: &GlobalOptions, args: Args) -> Result<(), Failur
         servers = vec![args.listen_api.or(port).unwrap_or_default()];
     }
     // Each server must be healthy: another one cannot answer in its place.
+    let mut notes = Vec::new();
     for server in servers {
         global.server = vec![server];
-        check(&global, args.live).await.map_err(|mut failure| {
+        let health = check(&global, args.live).await.map_err(|mut failure| {
             failure.exit = Exit::Failed;
             failure
         })?;
+        if health.reason.is_some() {
+            notes.push(format!("{} reports {health}", global.server[0]));
+        }
     }
     let state = if args.live { "alive" } else { "ready" };
-    output::result(&serde_json::json!({ "state": state }), state);
+    if notes.is_empty() {
+        output::result(&serde_json::json!({ "state": state }), state);
+    } else {
+        let text = format!("{state}, but {}", notes.join("; "));
+        output::result(&serde_json::json!({ "state": state, "warnings": notes }), &text);
+    }
     Ok(())
 }
 
-async fn check(global: &GlobalOptions, live: bool) -> Result<(), Failure> {
+/// Response of a probe. A node in trouble is still ready if no better one exists.
+#[derive(serde::Deserialize)]
+struct Health {
+    state: String,
+    reason: Option<String>,
+}
+
+impl fmt::Display for Health {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.reason {
+            Some(reason) => write!(f, "{}: {reason}", self.state),
+            None => f.write_str(&self.state),
+        }
+    }
+}
+
+async fn check(global: &GlobalOptions, live: bool) -> Result<Health, Failure> {
     let client = Client::anonymous(global)?;
     let (probe, good) = if live { ("livez", "alive") } else { ("readyz", "ready") };
     let (status, body) = client.probe(Call::get(&[probe])).await?;
-    if status == 200 {
-        return Ok(());
-    }
+    let text = match serde_json::from_slice::<Health>(&body) {
+        Ok(health) if status == 200 => return Ok(health),
+        Ok(health) => health.to_string(),
+        Err(_) => String::from_utf8_lossy(&body).into_owned(),
+    };
     Err(Failure::new(
         Exit::Failed,
         "not-ready",
         format!("the node is not {good}"),
-        format!("/{probe} returns {status}: {}", String::from_utf8_lossy(&body)),
+        format!("/{probe} returns {status}: {text}"),
         "wait, or see /readyz?verbose for details",
     )
     .at(global.server[0].to_string()))

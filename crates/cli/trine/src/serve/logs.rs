@@ -2,10 +2,12 @@
 //! characters are escaped, because logged names and ids can come from clients.
 
 use serde_json::{Map, Value};
-use server::{LogFormat, LogLevel};
+use server::{LogFormat, LogLevel, LogQueue};
 use std::{
     fmt::{self, Debug, Write},
     io::IsTerminal,
+    sync::{Arc, LazyLock},
+    time::Duration,
 };
 use tracing::{
     Event, Level, Subscriber,
@@ -31,6 +33,21 @@ use tracing_subscriber::{
 /// lower levels may contain data of clients.
 const OURS: [&str; 3] = ["trine", "server", "host"];
 
+/// Longest wait for standard error at the end of the process.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
+
+static QUEUE: LazyLock<Arc<LogQueue>> = LazyLock::new(Arc::default);
+
+/// Starts the thread that writes the lines. Until then, they wait.
+pub(super) fn start_writer() -> std::io::Result<()> {
+    QUEUE.start(std::io::stderr())
+}
+
+/// Waits for the lines that are not written yet. Returns false if standard error is blocked.
+pub(super) fn flush() -> bool {
+    QUEUE.drain(FLUSH_TIMEOUT)
+}
+
 /// Starts to log. Returns a function that changes the level.
 pub(super) fn start(format: LogFormat, level: LogLevel) -> impl Fn(LogLevel) + Send + Sync {
     let json = match format {
@@ -43,7 +60,7 @@ pub(super) fn start(format: LogFormat, level: LogLevel) -> impl Fn(LogLevel) + S
     };
     let (levels, handle) = reload::Layer::new(levels(level));
     let lines = tracing_subscriber::fmt::layer()
-        .with_writer(std::io::stderr)
+        .with_writer(Arc::clone(&QUEUE))
         .fmt_fields(SpanFields)
         .event_format(LineFormat { json });
     tracing_subscriber::registry().with(lines).with(levels).init();
@@ -214,7 +231,7 @@ impl Visit for Fields {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::sync::{Arc, Mutex};
+    use std::sync::Mutex;
 
     #[derive(Clone, Default)]
     struct SharedBuffer(Arc<Mutex<Vec<u8>>>);

@@ -86,6 +86,35 @@ fn stop_signal_answers_polls_and_keeps_acknowledged_writes() {
 }
 
 #[test]
+fn shutdown_delay_fails_readiness_but_serves() {
+    let server = start(&Home::new(), "--auth off --memory --shutdown-delay 10m");
+    server.process.signal("TERM");
+    wait_until("it is unready", || server.request("GET", "/readyz", "").status == 503);
+    assert_eq!(server.metric(r#"trine_health_state{state="stopping"}"#), [1.0]);
+    let published = server.request("POST", "/nacos/v1/cs/configs", "dataId=k&group=g&content=v");
+    assert_eq!(published.status, 200);
+}
+
+#[test]
+fn blocked_standard_error_does_not_freeze_the_server() {
+    let (mut log, _unread) = std::os::unix::net::UnixStream::pair().expect("sockets");
+    log.set_nonblocking(true).expect("a socket");
+    while std::io::Write::write(&mut log, b"\n").is_ok() {}
+    log.set_nonblocking(false).expect("a socket");
+    let api = std::net::SocketAddr::from(([127, 0, 0, 1], testkit::reserve_port()));
+    let home = Home::new();
+    let line = format!("server --memory --listen-api {api} --listen-grpc= --listen-peer=");
+    let mut command = home.command(&line);
+    let process = crate::harness::Process::spawn(command.stderr(std::os::fd::OwnedFd::from(log)));
+    for path in ["/livez", "/readyz", "/metrics"] {
+        let answer = || crate::harness::http::exchange(api, "GET", path, "");
+        wait_until(path, || answer().is_some_and(|it| it.status == 200));
+    }
+    process.signal("TERM");
+    assert_eq!(process.finish().0, 0);
+}
+
+#[test]
 fn hangup_and_user_signals_do_not_end_the_server() {
     let home = Home::new();
     let server = start(&home, "--auth off --memory");

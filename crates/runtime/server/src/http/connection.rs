@@ -23,7 +23,7 @@ use crate::{
         reload::Reload,
     },
 };
-use base::Budget;
+use base::{Budget, Limit};
 use edge::{CallId, Login};
 use host::{Arrival, Host, Sending, TransportId};
 use http::{HeaderMap, Request, Response};
@@ -62,6 +62,8 @@ pub(crate) struct SharedState {
     pub(crate) lab: Option<Arc<dyn LabRoutes>>,
     /// Whether the listener serves only the console of Nacos, without a context path.
     pub(crate) is_console_port: bool,
+    /// The limit that this connection exceeds, if any. It then serves only probes and metrics.
+    pub(crate) exceeded_limit: Option<Limit>,
     pub(crate) peer_log: Arc<PeerLog>,
     /// Metrics of each store that this node can run.
     pub(crate) stores: Arc<[Arc<CacheMetrics>]>,
@@ -225,7 +227,16 @@ impl Drop for CallGuard<'_> {
 }
 
 /// Serves a connection until it ends.
-pub(crate) async fn serve(shared: SharedState, socket: TcpStream) {
+pub(crate) fn serve(shared: SharedState, socket: TcpStream) -> impl Future<Output = ()> {
+    serve_until(shared, socket, std::future::pending())
+}
+
+/// Serves a connection until it ends, and closes it at once when `end` completes.
+pub(super) async fn serve_until(
+    shared: SharedState,
+    socket: TcpStream,
+    end: impl Future<Output = ()>,
+) {
     let (Ok(remote), Ok(local)) = (socket.peer_addr(), socket.local_addr()) else { return };
     // Small responses must be sent immediately.
     let _ = socket.set_nodelay(true);
@@ -254,13 +265,15 @@ pub(crate) async fn serve(shared: SharedState, socket: TcpStream) {
             Ok(()) => "closed by the client",
             Err(ConnectionError) => "connection lost",
         }),
+        () = end => Err("too many connections"),
         () = connection.close.notified() => Ok("closed by this node"),
         reason = connection.activity.until_limit(&limits) => Ok(reason),
     };
     if let Some(limit) = connection.activity.reached_limit(&limits) {
         host.counters.reject(limit);
     }
-    if reason.is_ok() && !connection.is_aborted.load(Ordering::Relaxed) {
+    let may_linger = reason.is_ok() && connection.shared.exceeded_limit.is_none();
+    if may_linger && !connection.is_aborted.load(Ordering::Relaxed) {
         driver.shut_down();
         let rest = poll_fn(|task| driver.poll(task));
         let _ = tokio::time::timeout(limits.close_timeout, rest).await;
@@ -280,10 +293,11 @@ pub(crate) fn handle(
     connection: Arc<HttpConnection>,
     mut request: Request<Incoming>,
 ) -> ResponseFuture {
-    let SharedState { is_console_port, metrics_access, .. } = &connection.shared;
+    let SharedState { is_console_port, metrics_access, exceeded_limit, .. } = &connection.shared;
     if *is_console_port {
         nacos_console::add_context_path(&mut request);
-    } else if grpc::is_grpc(&request) && !metrics_access.is_exclusive() {
+    } else if grpc::is_grpc(&request) && !metrics_access.is_exclusive() && exceeded_limit.is_none()
+    {
         let call = GrpcCall::new(&connection, request);
         return Box::pin(async move {
             let guard = RequestGuard::new(&connection);

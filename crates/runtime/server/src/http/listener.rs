@@ -1,6 +1,9 @@
 //! Listeners for HTTP clients.
 
-use super::connection::{self, SharedState};
+use super::{
+    connection::{self, SharedState},
+    reserve::Reserve,
+};
 use crate::{
     accept::{ACCEPT_BACKOFF, ConnectionPermits, FailureLog},
     limits,
@@ -8,21 +11,12 @@ use crate::{
     spawn::spawn_in,
 };
 use std::{net::SocketAddr, sync::Arc, time::Duration};
-use tokio::{
-    net::{TcpListener, TcpStream},
-    sync::watch,
-    task::JoinSet,
-};
+use tokio::{net::TcpListener, sync::watch, task::JoinSet};
 
 /// After a client was rejected at the total connection limit, the listener stops accepting for this
 /// long, or until one of its connections closes. Meanwhile, new clients wait in the backlog of the
 /// socket.
 const REJECTION_BACKOFF: Duration = Duration::from_millis(10);
-/// Response to a rejected client.
-const REJECTION: &[u8] =
-    b"HTTP/1.1 503 Service Unavailable\r\nconnection: close\r\nretry-after: 1\r\n\
-    content-type: text/plain\r\ncontent-length: 60\r\n\r\n\
-    too many connections: retry in a moment, or use another node";
 
 /// An open listener.
 pub(crate) struct HttpListener {
@@ -80,6 +74,7 @@ impl HttpListener {
     ) {
         let mut connections = JoinSet::new();
         let mut errors = FailureLog::default();
+        let mut reserve = Reserve::default();
         loop {
             let pause = tokio::select! {
                 biased;
@@ -96,8 +91,8 @@ impl HttpListener {
                             None
                         }
                         Err(limit) => {
-                            shared.borrow().host.counters.reject(limit);
-                            reject(&socket);
+                            let shared = self.shared_state(&shared);
+                            spawn_in(&mut connections, reserve.admit(shared, socket, from.ip(), limit));
                             // Pauses only for the total limit. A client that reaches the limit per address must not delay other
                             // clients.
                             (limit == limits::CONNECTIONS).then_some(REJECTION_BACKOFF)
@@ -127,9 +122,4 @@ impl HttpListener {
             () = Phase::Stopped.reached(&mut phase) => connections.shutdown().await,
         }
     }
-}
-
-/// Sends a rejection. Data that does not fit into the socket's buffer is dropped.
-fn reject(socket: &TcpStream) {
-    let _ = socket.try_write(REJECTION);
 }

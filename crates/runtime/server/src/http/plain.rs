@@ -7,6 +7,7 @@ use super::{
     proxies,
     rejection::Rejection,
     request_body::{BodyError, BodyUsage, RequestBody},
+    reserve,
     response_body::{Parts, ResponseBody, StreamBody},
 };
 use crate::{lab, metrics, nacos_console, settings::limits::Limits, web_console};
@@ -24,7 +25,7 @@ const CONFIG_MARGIN_BYTES: usize = 1 << 20;
 const FIELDS_MAX: usize = 100;
 
 /// Paths that never require TLS, because Kubernetes has no certificate for its probes.
-const PROBES: [&str; 2] = ["/livez", "/readyz"];
+pub(super) const PROBES: [&str; 2] = ["/livez", "/readyz"];
 
 /// Processes a request. Every response gets the freshness headers.
 pub(crate) async fn serve(
@@ -63,6 +64,12 @@ fn check_head(connection: &HttpConnection, request: &Request<Incoming>) -> Resul
     if header_bytes(request) > head_bytes_max || request.headers().len() > FIELDS_MAX {
         connection.shared.host.counters.reject(crate::limits::HEADER_SIZE);
         return Err(Rejection::of_head(head_bytes_max, FIELDS_MAX));
+    }
+    if let Some(limit) = connection.shared.exceeded_limit
+        && !reserve::serves(request.uri().path())
+    {
+        connection.shared.host.counters.reject(limit);
+        return Err(Rejection::too_many_connections());
     }
     if connection.needs_tls() && !PROBES.contains(&request.uri().path()) {
         return Err(Rejection::without_tls());

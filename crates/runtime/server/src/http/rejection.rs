@@ -75,6 +75,16 @@ impl Rejection {
         Self { status, code, why: why.to_owned(), next }
     }
 
+    /// The connection exceeds a limit, and was accepted only for probes and metrics.
+    pub(crate) fn too_many_connections() -> Self {
+        Self {
+            status: StatusCode::SERVICE_UNAVAILABLE,
+            code: "overloaded",
+            why: "too many connections".to_owned(),
+            next: "retry in a moment, or use another node",
+        }
+    }
+
     /// The node is stopping.
     pub(crate) fn stopping() -> Self {
         Self {

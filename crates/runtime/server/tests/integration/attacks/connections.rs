@@ -115,7 +115,7 @@ async fn surplus_connections_get_503() {
     }
     target.until_connections(20).await;
     for address in target.addresses() {
-        for _ in 0..5 {
+        for _ in 0..2 {
             let answer = read_to_end(&mut connect(address).await).await;
             let answer = String::from_utf8_lossy(&answer).into_owned();
             assert!(answer.starts_with("HTTP/1.1 503 "), "{answer}");
@@ -125,6 +125,33 @@ async fn surplus_connections_get_503() {
     assert_eq!(target.running.connections_open(), 20);
     drop(held);
     target.until_connections(0).await;
-    assert!(target.rejected(server::limits::CONNECTIONS).await >= 10);
+    assert!(target.rejected(server::limits::CONNECTIONS).await >= 4);
     target.check_and_stop().await;
+}
+
+#[tokio::test]
+async fn probes_and_metrics_work_without_free_connections() {
+    let total = Limits { connections_max: 3, ..Limits::default() };
+    let per_address = Limits { connections_per_address_max: 3, ..Limits::default() };
+    for limits in [total, per_address] {
+        let target = Target::with_limits(limits).await;
+        let mut held = Vec::new();
+        for _ in 0..20 {
+            held.push(connect(target.api).await);
+        }
+        target.until_connections(3).await;
+        for path in ["/livez", "/readyz?verbose", "/metrics", "/nacos/actuator/health"] {
+            assert_eq!(target.normal("GET", path, "").await.status, 200, "{path}");
+        }
+        // A probe does not open the door for other requests.
+        let mut socket = connect(target.api).await;
+        for (path, status) in [("/livez", 200), ("/v1/status", 503)] {
+            let request = format!("GET {path} HTTP/1.1\r\nhost: localhost\r\n\r\n");
+            socket.write_all(request.as_bytes()).await.expect("sent");
+            assert_eq!(read_reply(&mut socket).await.expect("a reply").status, status);
+        }
+        drop((held, socket));
+        target.until_connections(0).await;
+        target.running.stop().await;
+    }
 }

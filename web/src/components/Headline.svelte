@@ -32,8 +32,13 @@
     <h1>{t('headline.lost')}</h1>
     <p class="because">{t('headline.lost_why', { time: time(live.lostAt, clock.now) })}</p>
   {:else if !cluster.leader}
-    <h1>{t('headline.no_leader')}</h1>
-    <p class="because">{t('headline.no_leader_why')}</p>
+    {#if cluster.isolatedFrom.length > 0}
+      <h1><Say text="headline.isolated" values={{ nodes: { nodes: cluster.isolatedFrom } }} /></h1>
+      <p class="because">{t('headline.isolated_why')}</p>
+    {:else}
+      <h1>{t('headline.no_leader')}</h1>
+      <p class="because">{t('headline.no_leader_why')}</p>
+    {/if}
     {#if outage}<p class="because"><WarningText warning={outage} /></p>{/if}
   {:else if outage}
     <h1>{t('headline.cache_down')}</h1>

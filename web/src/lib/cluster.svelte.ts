@@ -2,6 +2,7 @@
 
 import { live } from '../api/live.svelte'
 import type { Member } from '../api/types'
+import { isolatedFrom } from './isolation'
 
 const COLOURS = 5
 
@@ -18,6 +19,7 @@ class ClusterState {
   /** Nodes that the answering node cannot reach. */
   apart = $derived(this.members.filter(isApart).map((member) => member.node))
   leader = $derived(this.status?.raft.leader ?? undefined)
+  isolatedFrom = $derived(this.status ? isolatedFrom(this.status) : [])
   /** The members, as each node sees them. */
   perspectives = $derived(live.perspectives?.nodes ?? [])
 

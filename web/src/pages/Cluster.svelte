@@ -63,7 +63,8 @@
 <Page title={t('nav.cluster')}>
   <div class="tools">
     <p class="lead">
-      {#if cluster.apart.length > 0}<Say text="headline.cut" values={{ nodes: { nodes: cluster.apart } }} />
+      {#if cluster.isolatedFrom.length > 0}<Say text="headline.isolated" values={{ nodes: { nodes: cluster.isolatedFrom } }} />
+      {:else if cluster.apart.length > 0}<Say text="headline.cut" values={{ nodes: { nodes: cluster.apart } }} />
       {:else if !cluster.leader}{t('headline.no_leader')}
       {:else if cluster.stopped.length > 0}<Say text="headline.stopped" values={{ nodes: { nodes: cluster.stopped } }} />
       {:else if pairs(cluster.nodes).some(([a, b]) => !cluster.isLinked(a, b))}{t('cluster.link_missing')}

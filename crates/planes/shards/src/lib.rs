@@ -39,6 +39,7 @@
 mod announcement;
 mod command;
 mod election;
+mod evacuation;
 mod in_sync;
 mod leader;
 mod lease;

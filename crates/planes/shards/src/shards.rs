@@ -5,6 +5,7 @@ use crate::{
     ShardId, View,
     announcement::{Announcement, Failures},
     election::Election,
+    evacuation::Evacuation,
     leader::Leader,
     message::Body,
     statistics::Statistics,
@@ -23,8 +24,6 @@ use std::{
 pub(crate) const TICK: Duration = Duration::from_millis(500);
 /// A tick that is this late means that the process was paused.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
-/// After this time without a leader, a starting node no longer expects its stores to catch up.
-const ELECTION_TIME_MAX: Duration = Duration::from_secs(10);
 /// Longest time for which the handovers delay a stop.
 const LEAVE_TIME_MAX: Duration = Duration::from_secs(2);
 
@@ -93,7 +92,7 @@ pub struct Shards {
     pub(crate) elections: BTreeMap<ShardId, Election>,
     pub(crate) statistics: Statistics,
     pub(crate) leader: Option<NodeId>,
-    leader_changed: Instant,
+    pub(crate) evacuation: Evacuation,
     /// `None` unless this node is the consensus leader.
     pub(crate) leading: Option<Leader>,
     /// `None` unless this node is the leader, and a switch is open.
@@ -137,7 +136,7 @@ impl Shards {
             elections: BTreeMap::new(),
             statistics: Statistics::default(),
             leader: None,
-            leader_changed: now.instant,
+            evacuation: Evacuation::default(),
             leading: None,
             poll: None,
             next_tick: None,
@@ -161,11 +160,10 @@ impl Shards {
                 self.is_caught_up = true;
             }
             Input::Leader(leader) => {
-                if mem::replace(&mut self.leader, leader) != leader {
-                    self.leader_changed = now.instant;
-                }
+                self.leader = leader;
                 self.leading = (leader == Some(self.me)).then(Leader::default);
             }
+            Input::Evacuate(targets) => self.evacuation.targets = targets,
             Input::Members(members) => self.set_members(members),
             Input::Peer(from, message) => self.receive(from, message),
             Input::PeerUp(node) => return self.forget_publications(node),
@@ -233,7 +231,6 @@ impl Shards {
         view.hot_slots =
             reported.filter_map(|(id, it)| Some((*id, it.hot_slot.clone()?))).collect();
         view.is_starting = self.is_starting();
-        view.lacks_leader = self.lacks_leader();
         view
     }
 
@@ -309,7 +306,10 @@ impl Shards {
             let announcement = Announcement::decode(&member.announcement);
             let peer = match before.remove(node) {
                 Some(peer) if (peer.generation, peer.is_up) == (generation, is_up) => {
-                    Peer { announcement, ..peer }
+                    // The planner takes a leaving node for absent, and `replace_after` counts from then.
+                    let is_same = announcement.is_leaving == peer.announcement.is_leaving;
+                    let since = if is_same { peer.since } else { self.now.instant };
+                    Peer { announcement, since, ..peer }
                 }
                 Some(_) | None => {
                     let (version, published_bytes, next_notice) = Default::default();
@@ -370,6 +370,7 @@ impl Shards {
         self.stores.values_mut().for_each(LocalStore::probe);
         self.renew_leases();
         self.spread_version();
+        self.evacuate();
     }
 
     /// Brings the failure reports of this node up to date, and announces them.
@@ -381,7 +382,8 @@ impl Shards {
         }
         let failures = Failures::new(self.map.version, &self.voter.failed(self.now.instant));
         let stores = self.announced_stores();
-        let is_leaving = stores.is_some() && matches!(self.phase, Phase::Leaving(_) | Phase::Left);
+        let is_stopping = matches!(self.phase, Phase::Leaving(_) | Phase::Left);
+        let is_leaving = stores.is_some() && (is_stopping || !self.evacuation.targets.is_empty());
         let announcement = Announcement { stores, is_leaving, failures };
         if announcement != self.announced {
             self.effect(Effect::Announce(announcement.encode()));
@@ -402,12 +404,6 @@ impl Shards {
         };
         self.phase = next;
         self.view_is_old |= self.view.is_starting != self.is_starting();
-        self.view_is_old |= self.view.lacks_leader != self.lacks_leader();
-    }
-
-    fn lacks_leader(&self) -> bool {
-        let has_waited = self.settled.since(self.leader_changed) > ELECTION_TIME_MAX;
-        self.is_starting() && self.leader.is_none() && has_waited
     }
 
     fn is_manual(&self) -> bool {

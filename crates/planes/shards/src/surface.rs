@@ -48,6 +48,8 @@ pub enum Input {
         /// Its rights are already checked.
         request: Request,
     },
+    /// The node lags, so its primaries should move to these serving nodes. An empty set ends this.
+    Evacuate(BTreeSet<NodeId>),
     /// The node stops. [`Effect::Left`] follows.
     Leave,
     /// The deadline has passed.

@@ -23,8 +23,6 @@ pub struct View {
     /// True from the start of a node with stores until it can vote and its replicas are in sync. Stopping another node
     /// meanwhile can interrupt the cache.
     pub is_starting: bool,
-    /// Whether the node is starting, and has known no leader for much longer than an election takes.
-    pub lacks_leader: bool,
 }
 
 /// A node with stores.
@@ -34,7 +32,7 @@ pub struct NodeView {
     pub stores: NodeStores,
     /// Whether gossip considers it alive.
     pub is_up: bool,
-    /// Whether it is stopping.
+    /// Whether it gives up its primaries, because it stops or lags.
     pub is_leaving: bool,
 }
 

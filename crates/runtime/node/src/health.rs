@@ -27,7 +27,7 @@ use edge::{Health, HealthState};
 use monitor::Observation;
 use serde::{Deserialize, Serialize};
 use startup::Startup;
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 /// Status that a node sends to its peers every second, and after each change of its state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -112,6 +112,11 @@ impl Node {
             self.notice(Notice::Health(Arc::clone(&health)));
         }
         self.step_membership(membership::Input::ServingPeers(health.serving_peers.clone()));
+        if health.sheds_load() {
+            self.step_shards(shards::Input::Evacuate(health.serving_peers.clone()));
+        } else if before.sheds_load() {
+            self.step_shards(shards::Input::Evacuate(BTreeSet::new()));
+        }
         self.outputs.push_back(Output::Publish(ViewUpdate::Health(health)));
         true
     }

@@ -77,7 +77,9 @@ impl Node {
     /// because the append would wait until there is space. It is also refused if an older member cannot read it,
     /// because that member would halt.
     pub(crate) fn propose(&mut self, to: ConnectionId, id: RequestId, command: Command) {
-        if self.disk_full {
+        // The shards learn results from other nodes, too. So a follower can hand over its primaries without its own disk.
+        let needs_disk = self.leader == Some(self.id) || !matches!(command, Command::Shards(_));
+        if self.disk_full && needs_disk {
             return self.reply(to, id, Reply::Unavailable(Unavailable::DiskFull));
         }
         if let Some(why) = self.refusal_of(&command) {

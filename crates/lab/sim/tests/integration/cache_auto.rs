@@ -241,6 +241,21 @@ fn short_lack_of_a_leader_makes_no_node_ready() {
     assert_eq!(finish(world).lost, 0);
 }
 
+#[test]
+fn lagging_node_hands_over_its_primaries() {
+    for fault in [Fault::HangDisk(seconds(30)), Fault::FillDisk { reserve: true }] {
+        let mut world = start(17, layout(Acks::Replica));
+        let (primary, replica) = pair(&world);
+        world.plan_on(primary % 3, world.now(), fault);
+        world.publish(replica % 3, "key", &"x".repeat(30_000), seconds(1));
+        world.run(seconds(20));
+        assert!(await_write(&mut world, replica) < seconds(1), "{fault:?}");
+        assert!(causes(&world).contains(&Cause::Handover));
+        world.plan_on(primary % 3, world.now(), Fault::FreeDisk);
+        assert_eq!(finish(world).lost, 0);
+    }
+}
+
 /// The stores have no files, so only the consensus log waits for the disks.
 #[test]
 fn stalled_consensus_disks_cause_no_error() {

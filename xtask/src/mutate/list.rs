@@ -64,7 +64,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "promotion-lost",
         edits: &[Edit {
             file: "crates/cache/store/src/cluster/orders.rs",
-            text: "Order::Lead => self.take_role(None),",
+            text: "Order::Lead => self.state.assign_role(Role::Primary),",
             replacement: "Order::Lead => {}",
         }],
         test: FAILOVER,
@@ -74,8 +74,8 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "demotion-lost",
         edits: &[Edit {
             file: "crates/cache/store/src/cluster/orders.rs",
-            text: "self.take_role(address);",
-            replacement: "if self.state.keyspace.len() == 0 { self.take_role(address); }",
+            text: "self.state.assign_role(Role::replica_of(address));",
+            replacement: "if self.state.keyspace.len() == 0 { self.state.assign_role(Role::replica_of(address)); }",
         }],
         test: FAILOVER,
         finding: "not within",

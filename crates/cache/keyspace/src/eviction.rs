@@ -215,6 +215,9 @@ impl Keyspace {
     /// Evicts a batch of keys in each turn until the store is within a lowered memory limit. Write
     /// commands then have fewer keys to evict themselves.
     pub(crate) fn shrink(&mut self) {
+        if self.is_paused {
+            return;
+        }
         for _ in 0..VICTIMS_PER_TURN {
             self.is_shrinking = self.is_shrinking
                 && !self.is_replica

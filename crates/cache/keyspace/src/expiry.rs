@@ -44,23 +44,28 @@ impl Sweep {
 }
 
 impl Keyspace {
-    /// Removes a key that has expired, except on a replica.
+    /// Whether expired keys stay stored: until the primary sends their removal, or until a pause ends.
+    pub(crate) fn keeps_expired(&self) -> bool {
+        self.is_replica || self.is_paused && !self.is_writing
+    }
+
+    /// Removes a key that has expired, unless the store keeps such keys.
     pub(crate) fn expire(&mut self, at: KeyLocation, key: &[u8]) {
-        if !self.is_replica && self.remove_unasked(at, key, Class::Expired, "expired") {
+        if !self.keeps_expired() && self.remove_unasked(at, key, Class::Expired, "expired") {
             self.expired_keys += 1;
         }
     }
 
-    /// Whether this store is a replica and the key has expired. The key stays stored until the primary sends its removal.
+    /// Whether the key has expired, but stays stored.
     pub(crate) fn is_hidden(&self, at: KeyLocation, key: &[u8]) -> bool {
         let expires_at = self.keys.find(at, key).map(|found| found.entry().expires_at);
-        self.is_replica && expires_at.is_some_and(|time| time <= self.now.unix_ms)
+        self.keeps_expired() && expires_at.is_some_and(|time| time <= self.now.unix_ms)
     }
 
     /// Removes the key if it has expired. Otherwise removes a limited number of its expired hash fields.
-    /// Returns the number of removals. Does nothing on a replica.
+    /// Returns the number of removals. Does nothing while the store keeps expired keys.
     pub(crate) fn expire_part(&mut self, at: KeyLocation, key: &[u8]) -> usize {
-        if self.is_replica {
+        if self.keeps_expired() {
             return 0;
         }
         let Some(found) = self.keys.find(at, key) else { return 0 };
@@ -108,7 +113,7 @@ impl Keyspace {
 
     /// Time at which the store must wake up to remove expired keys, even if no client sends a command.
     pub(crate) fn expiry_deadline(&self) -> Option<Instant> {
-        if self.is_replica {
+        if self.keeps_expired() {
             return None;
         }
         let others =
@@ -121,7 +126,7 @@ impl Keyspace {
     pub(crate) fn sweep(&mut self) {
         let mut steps = STEPS_MIN + 2 * (self.changes - self.sweep.changes);
         self.sweep.changes = self.changes;
-        if self.is_replica {
+        if self.keeps_expired() {
             return;
         }
         if self.keys.next_expiry() > self.now.unix_ms || self.now.instant < self.sweep.rest_until {

@@ -50,6 +50,11 @@ pub struct Keyspace {
     /// Whether the store is a replica. A replica does not remove expired keys itself, but waits for the primary to send
     /// the removal. In the meantime, commands treat the key as missing.
     pub is_replica: bool,
+    /// Whether writes are paused. Reads then treat expired keys as missing without removing them, and background expiry and
+    /// eviction wait. A write that still runs, such as the rest of a transaction, removes keys as usual.
+    pub is_paused: bool,
+    /// Whether a write command is running.
+    pub(crate) is_writing: bool,
     /// Whether the store has only the keys of some slots. `SORT` then refuses patterns, because they can name keys of any slot.
     pub is_in_cluster: bool,
     /// Unix time of the current turn in milliseconds. Relative expiry times count from this time.
@@ -91,6 +96,8 @@ impl Keyspace {
             effects: Effects::default(),
             is_loading: false,
             is_replica: false,
+            is_paused: false,
+            is_writing: false,
             is_in_cluster: false,
             clock_ms: now.unix_ms,
             sweep: Sweep::default(),
@@ -132,7 +139,8 @@ impl Keyspace {
     /// Time at which the next turn must begin, even if no client sends a command.
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
-        let has_work = !self.trash.is_empty() || self.is_shrinking && !self.is_loading;
+        let has_work =
+            !self.trash.is_empty() || self.is_shrinking && !self.is_loading && !self.is_paused;
         let work = has_work.then_some(self.now.instant);
         [self.waiting.deadline(), self.expiry_deadline(), work].into_iter().flatten().min()
     }
@@ -216,6 +224,7 @@ impl Keyspace {
         if !self.is_loading {
             self.usage.record(command, args, &self.keys.foreign, &mut self.rng);
         }
+        self.is_writing = command.is_write;
         self.access.is_kept = caller.keeps_access;
         if self.access.counts {
             self.access.chance = self.rng.next_u64() as u32;
@@ -230,6 +239,7 @@ impl Keyspace {
             call.reply.error(&error);
         }
         let wait = call.wait.take();
+        self.is_writing = false;
         self.limit_trash();
         if command.is_write {
             self.usage.lookups = lookups;

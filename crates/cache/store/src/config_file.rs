@@ -8,6 +8,7 @@ use crate::{
     cluster::ClusterRow,
     commands::{self, Context},
     inline,
+    role::Role,
     session::Waits,
     state::StoreState,
 };
@@ -117,7 +118,7 @@ impl StoreState {
             ["replicaof", host, port] => {
                 let port = ([host, port] != ["no", "one"]).then(|| port.parse()).transpose();
                 let port = port.map_err(|_| "the port is no number up to 65535")?;
-                self.follow(port.map(|port| (host.to_owned(), port)));
+                self.assign_role(Role::replica_of(port.map(|port| (host.to_owned(), port))));
                 self.config.has_role = true;
             }
             [name, _] if self.bus().is_none() && ClusterRow::find(name).is_some() => {}
@@ -135,15 +136,13 @@ impl StoreState {
         for (name, value) in &self.config.values {
             let _ = writeln!(text, "{name} \"{}\"", value.as_bytes().escape_ascii());
         }
-        let _ = match &self.replication.link {
+        let _ = match self.role.assigned() {
             _ if !self.config.has_role => Ok(()),
-            Some(link) => writeln!(
-                text,
-                "replicaof \"{}\" {}",
-                link.host.as_bytes().escape_ascii(),
-                link.port
-            ),
-            None => writeln!(text, "replicaof no one"),
+            Role::Replica { host, port, .. } => {
+                writeln!(text, "replicaof \"{}\" {port}", host.as_bytes().escape_ascii())
+            }
+            Role::Primary => writeln!(text, "replicaof no one"),
+            Role::Leading(_) | Role::Waiting => Ok(()),
         };
         text
     }

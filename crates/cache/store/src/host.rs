@@ -89,11 +89,11 @@ impl StoreHost {
     /// the [`DiskWorker`].
     pub fn restart(&mut self, now: Now, mut rng: Rng) {
         let store = self.store.successor(now, rng.fork(), facts(&self.setup, &mut rng));
-        let role = store.state.replication.link.as_ref().map(|link| (link.host.clone(), link.port));
+        let role = store.state.role.assigned().clone();
         *self = Self::around(store, rng, self.setup.clone());
         // The present role is newer than that of the settings.
         if self.setup.cluster.is_none() {
-            self.store.follow(role);
+            self.store.state.assign_role(role);
         }
     }
 

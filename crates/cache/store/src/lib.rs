@@ -26,6 +26,7 @@ mod pause;
 mod persistence;
 mod pushes;
 mod replication;
+mod role;
 mod scripts;
 mod session;
 mod state;

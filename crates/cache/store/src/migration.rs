@@ -215,7 +215,7 @@ impl Store {
         let Migration { client, source, keys, keeps_keys, setup_len } = migration;
         let (setup, confirmed) = result.replies.split_at(setup_len.min(result.replies.len()));
         // This store may have become a replica since the request. Only a primary deletes keys.
-        let is_replica = self.state.replication.link.is_some();
+        let is_replica = self.state.role.is_replica();
         if !keeps_keys && !is_replica && setup.iter().all(Result::is_ok) {
             for (key, _) in keys.iter().zip(confirmed).filter(|(_, reply)| reply.is_ok()) {
                 self.state.run_internally(source, &[b"unlink", key]);

@@ -1,4 +1,6 @@
 //! A pause delays either all commands of clients or only their writes. `CLIENT PAUSE`, `MIGRATE` and failovers start pauses.
+//!
+//! As in Redis, no key expires or is evicted during a pause, so that replicas can reach the offset of their primary.
 
 use crate::{
     commands,
@@ -65,6 +67,7 @@ impl StoreState {
     fn combine_pauses(&mut self) {
         let combined = self.pauses.values().copied().reduce(Pause::merge);
         let before = std::mem::replace(&mut self.pause, combined);
+        self.keyspace.is_paused = combined.is_some();
         // Any change of the pause wakes the waiting clients. If the new pause still applies to a client, that client waits again.
         self.has_pause_ended |= before.is_some() && before != combined;
     }

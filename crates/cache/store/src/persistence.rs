@@ -171,7 +171,8 @@ impl crate::Store {
         keyspace.reset_statistics();
         keyspace.record_log(true);
         self.state.adopt_slots();
-        self.take_next_role();
+        self.state.advance_role();
+        self.deliver();
     }
 
     /// Number of changes that commands have made to keys since the start.

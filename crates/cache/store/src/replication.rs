@@ -135,9 +135,6 @@ pub(crate) struct Replication {
     needs_select: bool,
     pub guards: Guards,
     pub handover: Option<Handover>,
-    /// Role change that a `REPLICAOF` in the running transaction has requested. It takes effect when the transaction ends. The
-    /// inner value is the new primary, or `None` for `REPLICAOF NO ONE`.
-    pub role_after_exec: Option<Option<(String, u16)>>,
     /// Whether the replicas must be asked for their offsets, because a client is blocked in `WAIT`.
     wants_offsets: bool,
     /// While every change must be confirmed at once: the offset after the last request.
@@ -179,7 +176,6 @@ impl Replication {
             needs_select: false,
             guards: Guards::default(),
             handover: None,
-            role_after_exec: None,
             wants_offsets: false,
             asked_offset: None,
             waits: Vec::new(),
@@ -277,7 +273,8 @@ impl Replication {
         self.replicas.values().any(|replica| replica.store.is_none())
     }
 
-    /// Whether the keys are exactly those of the stream at its present offset.
+    /// Whether the keys are exactly those of the stream at its present offset, as a partial synchronisation requires.
+    /// False before the first synchronisation, after an incomplete RDB file, and after damaged or unsupported data.
     pub fn fits_stream(&self, is_loading: bool) -> bool {
         !(self.replaces_files && is_loading) && self.link.as_ref().is_none_or(|it| it.can_continue)
     }
@@ -337,51 +334,36 @@ impl StoreState {
         }
     }
 
-    /// Changes the role of the store, see [`Store::follow`].
-    pub(crate) fn follow(&mut self, primary: Option<(String, u16)>) {
-        let link = self.replication.link.as_ref();
-        let present = link.map(|link| (&link.host, link.port));
-        let has_stopped = link.is_some_and(Link::has_stopped);
-        if present == primary.as_ref().map(|(host, port)| (host, *port)) && !has_stopped {
-            return;
-        }
-        self.change_role(primary.map(|(host, port)| (host, port, Upstream::Address)));
-    }
-
-    /// Leaves the present primary or replicas. Then follows `primary`, or becomes one.
-    pub(crate) fn change_role(&mut self, primary: Option<(String, u16, Upstream)>) {
-        self.flush_log();
+    /// Leaves the present primary. Also disconnects the replicas, so that they reconnect and learn the new id of the stream.
+    pub(crate) fn close_replication_links(&mut self) {
         self.replication.link_requests.push_back(LinkRequest::Close);
-        // Disconnects this store's replicas, so that they reconnect and learn the new id of the stream.
         self.killed.extend(self.replication.replicas.keys());
         self.replication.replicas.retain(|_, replica| replica.store.is_none());
-        let now = self.now.instant;
-        let has_partial_keys = self.replication.replaces_files && self.keyspace.is_loading;
-        // Whether the store's keys match a known offset of the stream, as a partial synchronisation
-        // requires. False before the first synchronisation, after an incomplete RDB file, and after
-        // damaged or unsupported data.
+    }
+
+    /// Stops writing the stream, and begins to receive it from a primary.
+    pub(crate) fn follow_stream(&mut self, host: String, port: u16, upstream: Upstream) {
+        let replication = &mut self.replication;
+        let can_continue =
+            replication.backlog.is_active && replication.fits_stream(self.keyspace.is_loading);
+        replication.link = Some(Link::new((host, port, upstream), self.now.instant, can_continue));
+        self.end_blocking();
+        self.update_recording();
+    }
+
+    /// Begins to write the stream, under a new id. Discards the keys of an incomplete full synchronisation.
+    pub(crate) fn take_over_stream(&mut self) {
         let fits_stream = self.replication.fits_stream(self.keyspace.is_loading);
-        match primary {
-            Some((host, port, upstream)) => {
-                let can_continue = self.replication.backlog.is_active && fits_stream;
-                self.replication.link = Some(Link::new((host, port, upstream), now, can_continue));
-                self.keyspace.is_replica = true;
-                self.end_blocking();
-            }
-            None => {
-                self.replication.link = None;
-                self.replication.change_id();
-                self.keyspace.reselect_in_log();
-                self.keyspace.is_replica = false;
-                if !fits_stream {
-                    self.replication.former = None;
-                }
-                if has_partial_keys {
-                    self.keyspace.clear();
-                    self.keyspace.is_loading = false;
-                    self.persistence.loading = None;
-                }
-            }
+        self.replication.link = None;
+        self.replication.change_id();
+        self.keyspace.reselect_in_log();
+        if !fits_stream {
+            self.replication.former = None;
+        }
+        if self.replication.replaces_files && self.keyspace.is_loading {
+            self.keyspace.clear();
+            self.keyspace.is_loading = false;
+            self.persistence.loading = None;
         }
         self.update_recording();
     }
@@ -402,21 +384,18 @@ impl StoreState {
 
 impl Store {
     /// Makes the store a replica of the server at this host and port. If `primary` is `None`, makes the store a primary.
+    #[cfg(test)]
     pub fn follow(&mut self, primary: Option<(String, u16)>) {
-        self.state.follow(primary);
+        self.state.assign_role(crate::role::Role::replica_of(primary));
         self.deliver();
     }
 
     /// Copies the replication role and the login from `former`. Used when this store replaces `former` after a panic.
     pub(crate) fn continue_replication(&mut self, former: &Self) {
-        let StoreState { replication, cluster, .. } = &former.state;
-        self.state.replication.login = replication.login.clone();
-        if former.state.shard().is_some() {
-            return;
+        self.state.replication.login = former.state.replication.login.clone();
+        if former.state.shard().is_none() {
+            self.state.assign_role(former.state.role.assigned().clone());
         }
-        let present = replication.link.as_ref().map(|link| (link.host.clone(), link.port));
-        let next = cluster.as_ref().and_then(|member| member.next_role.clone());
-        self.state.follow(next.unwrap_or(present));
     }
 
     /// Sets the user and password with which the store logs in to its primary.
@@ -431,7 +410,7 @@ impl Store {
         let link = replication.link.as_ref();
         ReplicationStatus {
             offset: replication.backlog.end,
-            is_replica: link.is_some(),
+            is_replica: self.state.role.is_replica(),
             primary_contact: link.and_then(|link| link.contact),
             has_synced: link.is_none_or(|link| link.has_synced),
         }
@@ -461,7 +440,7 @@ impl Store {
     /// Does the periodic work of the replication. Called at the beginning of each turn.
     pub(crate) fn begin_replication_turn(&mut self, now: Instant) {
         self.state.check_handover();
-        if self.state.replication.link.is_some() {
+        if self.state.role.is_replica() {
             self.check_link(now);
         }
         if !self.state.replication.replicas.is_empty() {

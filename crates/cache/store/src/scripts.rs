@@ -253,6 +253,11 @@ impl Scripts {
         });
     }
 
+    /// Whether a script or transaction has begun and not ended.
+    pub fn is_in_atomic_run(&self) -> bool {
+        self.running.is_some() || self.transaction_start.is_some()
+    }
+
     /// The client whose script runs.
     pub fn client(&self) -> Option<ClientId> {
         self.running.as_ref().map(|running| running.client)

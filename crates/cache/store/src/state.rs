@@ -11,6 +11,7 @@ use crate::{
     pause::{Pause, PauseSource},
     persistence::Persistence,
     replication::Replication,
+    role::RoleState,
     scripts::Scripts,
     session::Session,
     timing::Timing,
@@ -119,6 +120,7 @@ pub(crate) struct StoreState {
     pub monitors: Monitors,
     pub trends: Trends,
     pub persistence: Persistence,
+    pub role: RoleState,
     pub replication: Replication,
     pub scripts: Scripts,
     /// Start of the current turn. Timeouts use this time, because it advances even while a script
@@ -173,6 +175,7 @@ impl StoreState {
             monitors: Monitors::default(),
             trends: Trends::default(),
             persistence: Persistence::default(),
+            role: RoleState::default(),
             replication: Replication::new(seed),
             scripts: Scripts::new(seed),
             now,
@@ -201,7 +204,7 @@ impl StoreState {
     /// every command; only if it returns true does the full check in `check_state` follow.
     pub fn refuses_commands(&self) -> bool {
         self.persistence.refuses_commands()
-            || self.replication.link.is_some()
+            || self.role.is_replica()
             || self.replication.guards.replicas_min > 0
     }
 
@@ -209,7 +212,7 @@ impl StoreState {
     /// An example is an `EXEC` whose transaction contains a write.
     pub fn check_state(&self, command: &Command, writes: bool) -> Result<(), CommandError> {
         let changes_role = ["replicaof", "slaveof"].contains(&command.name);
-        if self.replication.link.is_some() {
+        if self.role.is_replica() {
             if changes_role {
                 return Ok(());
             }
@@ -225,7 +228,7 @@ impl StoreState {
 
     /// Checks whether the state of the replication allows a write.
     pub fn check_write(&self) -> Result<(), CommandError> {
-        if self.replication.link.is_some() {
+        if self.role.is_replica() {
             return Err(READ_ONLY.into());
         }
         self.replication.check_replicas_min(self.now.instant)

@@ -259,7 +259,7 @@ impl Store {
             self.state.is_busy = false;
             (self.state.scripts.gives_way, self.state.scripts.last_slow_client) = (true, client);
             self.state.keyspace.serve_waiting();
-            self.take_next_role();
+            self.state.advance_role();
             // Advances the store's clock before `end_migration`, because that call runs the
             // commands that the migration has paused.
             self.begin_store_turn(now);

@@ -11,4 +11,19 @@ mod rights;
 mod script_limits;
 mod web_pages;
 
-const NAME: shards::StoreName = shards::StoreName { node: base::NodeId(1), number: 1 };
+pub(crate) const NAME: shards::StoreName = shards::StoreName { node: base::NodeId(1), number: 1 };
+
+/// The terms of a new shard's first primary, whose lease begins with the test.
+pub(crate) fn terms() -> shards::Leading {
+    shards::Leading {
+        lineage: 1,
+        epoch: base::LogIndex(2),
+        start: None,
+        lease_end: base::Instant::START.after(shards::LEASE),
+        acks: shards::Acks::Primary,
+        awaited: Default::default(),
+        has_replica: true,
+        holds_writes: false,
+        has_leader: true,
+    }
+}

@@ -83,9 +83,6 @@ pub(crate) struct Member {
     pub commands_done: u64,
     /// Clients that have run a `CLUSTER` command on the bus in this turn.
     commanders: Vec<ClientId>,
-    /// A role change that must wait until the store has loaded its files or has finished a script. The inner value is the
-    /// address of the new primary, or `None` if this store becomes a primary.
-    pub next_role: Option<Option<(String, u16)>>,
     /// Id of the primary that this store must replicate, as last reported by the cluster bus.
     pub primary: Option<slots::StoreId>,
     /// Slots that this store has lost. Their keys must be deleted.
@@ -304,7 +301,6 @@ impl Store {
             last_command: 0,
             commands_done: 0,
             commanders: Vec::new(),
-            next_role: None,
             primary: None,
             lost_slots: SlotSet::default(),
             paused: None,

@@ -4,6 +4,7 @@ use super::{ClusterView, Redirect};
 use crate::{
     Store,
     pause::{Pause, PauseSource},
+    role::Role,
     state::StoreState,
 };
 use base::Instant;
@@ -63,9 +64,9 @@ impl Store {
                 if let Some(member) = &mut self.state.cluster {
                     member.primary = Some(primary);
                 }
-                self.take_role(address);
+                self.state.assign_role(Role::replica_of(address));
             }
-            Order::Lead => self.take_role(None),
+            Order::Lead => self.state.assign_role(Role::Primary),
             Order::DeleteKeys(slots) => {
                 if let Some(member) = &mut self.state.cluster {
                     member.lose_slots(&slots);
@@ -101,30 +102,6 @@ impl Store {
         self.deliver();
     }
 
-    /// Makes this store a replica of `primary`, or a primary if `primary` is `None`.
-    ///
-    /// The role change is deferred while the store loads its files or runs a script. A change in
-    /// the middle of a script could leave the replicas with only a part of the writes of that
-    /// script or its transaction.
-    fn take_role(&mut self, primary: Option<(String, u16)>) {
-        let reads_files =
-            self.state.persistence.loading.is_some() && self.state.replication.link.is_none();
-        let must_wait = reads_files || self.is_running_script();
-        match &mut self.state.cluster {
-            Some(member) if must_wait => member.next_role = Some(primary),
-            _ => self.follow(primary),
-        }
-    }
-
-    /// Applies the role change that [`Self::take_role`] has deferred, if there is one.
-    pub(crate) fn take_next_role(&mut self) {
-        let member = self.state.cluster.as_mut();
-        if let Some(primary) = member.and_then(|member| member.next_role.take()) {
-            self.follow(primary);
-        }
-        self.do_duty();
-    }
-
     /// Reports the replication offset and the pause state to the cluster bus. The report also shows that the store is
     /// not hung.
     fn report_to_cluster(&mut self) {
@@ -136,9 +113,6 @@ impl Store {
         // While a script or `MIGRATE` is running, the offset is not final, because both can still add changes to the stream.
         let is_final = !self.is_running_script() && self.state.migration.is_none();
         let pause = pause.filter(|pause| pause.until > now && is_final);
-        // During a manual failover, the store behaves like a replica and does not delete expired
-        // keys. Such deletions would raise the replication offset, which must stay fixed.
-        self.state.keyspace.is_replica = status.is_replica || pause.is_some();
         let Some(bus) = self.state.bus() else { return };
         bus.report(StoreReport {
             offset: status.offset,

@@ -106,7 +106,7 @@ impl Session {
     pub fn check_rest(&self, state: &mut StoreState) -> Result<(), CommandError> {
         let mut request = Request::default();
         self.queued().for_each(|(command, args)| request.add(command, args.borrow()));
-        if request.access.writes && state.replication.link.is_some() {
+        if request.access.writes && state.role.is_replica() {
             return Err(READ_ONLY.into());
         }
         self.check_request(request, state)?;

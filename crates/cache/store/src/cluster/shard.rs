@@ -17,6 +17,7 @@ use crate::{
     Store, ToNode,
     pause::{Pause, PauseSource},
     replication::{ReplicaState, Replication, Upstream},
+    role::Role,
     state::StoreState,
 };
 use base::{Duration, Instant, LogIndex};
@@ -35,9 +36,6 @@ const BACKLOG_SHARE: usize = 16;
 const BACKLOG_BYTES: (usize, usize) = (1 << 20, 64 << 20);
 /// End of the id of every stream, which tells it from a random one.
 const ID_SUFFIX: &str = "00000000";
-
-/// The role of a store that waits for its orders.
-pub(super) const NO_PRIMARY: (String, u16, Upstream) = (String::new(), 0, Upstream::None);
 
 /// The first 64 bits of a random id in hexadecimal digits.
 fn number_in(id: &str) -> Option<u64> {
@@ -86,12 +84,10 @@ impl fmt::Display for Mark {
 pub(crate) struct ShardMember {
     pub run: Run,
     pub topology: Topology,
-    /// Number and duty of the last order.
-    order: (u64, Duty),
-    /// The terms on which the store leads.
+    /// Number of the last order.
+    order: u64,
+    /// The terms of its role that are in effect. Only `StoreState::set_terms` changes them.
     leading: Option<Leading>,
-    /// The last epoch that it has refused to lead.
-    refused: Option<Epoch>,
     is_loaded: bool,
     /// Whether it has written a stream in this run, or has caught up with one.
     has_run: bool,
@@ -121,9 +117,8 @@ impl ShardMember {
         Self {
             run: run_of(run_id),
             topology: Topology { me, view: Arc::default() },
-            order: Default::default(),
+            order: 0,
             leading: None,
-            refused: None,
             is_loaded: false,
             has_run: false,
             has_keys: false,
@@ -153,6 +148,23 @@ impl ShardMember {
 
     pub(super) fn leading(&self) -> Option<&Leading> {
         self.leading.as_ref()
+    }
+
+    /// Whether the store has read its files.
+    pub fn is_loaded(&self) -> bool {
+        self.is_loaded
+    }
+
+    fn role_for(&self, duty: Duty) -> Role {
+        match duty {
+            Duty::Wait => Role::Waiting,
+            Duty::Lead(terms) => Role::Leading(terms),
+            Duty::Follow(store, epoch) => {
+                let node = self.topology.node(store);
+                let upstream = Upstream::Store(store, epoch);
+                Role::Replica { host: super::ip(&node), port: node.address.port, upstream }
+            }
+        }
     }
 
     pub fn map_version(&self) -> LogIndex {
@@ -227,7 +239,7 @@ impl StoreState {
         self.cluster.as_mut()?.shard_mut()
     }
 
-    pub(super) fn position(&self) -> Option<Position> {
+    pub fn position(&self) -> Option<Position> {
         let replication = &self.replication;
         let (lineage, epoch) = parse_stream_id(&replication.id)?;
         let fits = replication.fits_stream(self.keyspace.is_loading);
@@ -267,7 +279,8 @@ impl StoreState {
     /// Begins to wait for orders, with the keys of this position.
     pub fn begin_at(&mut self, position: Option<Position>) {
         let Some(shard) = self.shard_mut() else { return };
-        (shard.is_loaded, shard.wants_report) = (true, true);
+        shard.is_loaded = true;
+        shard.wants_report = true;
         if let Some(position) = position {
             self.replication.id = stream_id(position);
             self.replication.backlog.restart(position.offset);
@@ -276,7 +289,7 @@ impl StoreState {
         if !self.config.has_backlog_size {
             self.replication.backlog.bytes_max = share.clamp(BACKLOG_BYTES.0, BACKLOG_BYTES.1);
         }
-        self.change_role(Some(NO_PRIMARY));
+        self.reset_role();
     }
 
     /// Begins to wait for orders, with the stream that the store had on the bus as epoch 0. A primary and its replicas
@@ -285,12 +298,14 @@ impl StoreState {
         self.flush_log();
         let Replication { id, former, backlog, .. } = &mut self.replication;
         if let Some(lineage) = number_in(id) {
-            (*id, *former) = (stream_id(Position { lineage, epoch: LogIndex(0), offset: 0 }), None);
+            *id = stream_id(Position { lineage, epoch: LogIndex(0), offset: 0 });
+            *former = None;
             backlog.is_active = true;
         }
         self.begin_at(None);
         if let Some(shard) = self.shard_mut() {
-            (shard.has_run, shard.awaits_successor) = (true, true);
+            shard.has_run = true;
+            shard.awaits_successor = true;
         }
         self.set_terms(None);
         self.follow_lease();
@@ -331,14 +346,10 @@ impl StoreState {
         Ok(())
     }
 
-    /// Becomes the primary of a new epoch. Returns false if keys are missing that the store had when it was chosen.
-    fn begin_epoch(&mut self, &Leading { lineage, epoch, start, .. }: &Leading) -> bool {
-        self.flush_log();
+    /// Begins to write the stream of a new epoch.
+    pub fn begin_epoch(&mut self, &Leading { lineage, epoch, .. }: &Leading) {
         let position = self.position().filter(|position| position.lineage == lineage);
-        if start.is_some_and(|start| !position.is_some_and(|position| position.reaches(start))) {
-            return false;
-        }
-        self.change_role(None);
+        self.take_over_stream();
         self.replication.id = stream_id(Position { lineage, epoch, offset: 0 });
         if let Some((Position { offset, .. }, shard)) = position.zip(self.shard_mut()) {
             shard.successions.push_back(Succession::Continued { epoch, offset });
@@ -351,14 +362,22 @@ impl StoreState {
                 self.run_internally(Database::FIRST, &[b"flushall", b"async"]);
             }
         }
-        true
+    }
+
+    /// Brings lease, pauses and slot moves in line with the role. Does nothing unless the store obeys its node.
+    pub fn follow_terms(&mut self) {
+        self.set_terms(self.role.terms().cloned());
+        self.follow_lease();
+        self.follow_moves();
+        let now = self.now.instant;
+        if let Some(shard) = self.shard_mut() {
+            shard.continue_move_request(now);
+        }
     }
 
     /// Follows the terms of a primary, or ends those of a former one.
     fn set_terms(&mut self, leading: Option<Leading>) {
-        let (is_idle, Some(member)) = (self.scripts.running.is_none(), &mut self.cluster) else {
-            return;
-        };
+        let Some(member) = &mut self.cluster else { return };
         let Authority::Node(shard) = &mut member.authority else { return };
         let holds = |terms: &Option<Leading>| terms.as_ref().is_some_and(|it| it.holds_writes);
         let (held, holds) = (holds(&shard.leading), holds(&leading));
@@ -369,10 +388,6 @@ impl StoreState {
         // A new hold asks the replicas even if nothing has changed, so that only a live one becomes the successor.
         let asked = self.replication.asked_offset.filter(|_| held || !holds).unwrap_or(u64::MAX);
         self.replication.asked_offset = (holds || shard.awaits_replicas()).then_some(asked);
-        if is_idle {
-            // Expiry and eviction would move the position.
-            self.keyspace.is_replica = holds || self.replication.link.is_some();
-        }
         let pause = Pause { until: Instant::from_nanos(u64::MAX), only_writes: true };
         self.set_pause(PauseSource::Failover, holds.then_some(pause));
     }
@@ -390,13 +405,14 @@ impl Store {
         let (position, primary) = (self.state.position(), self.state.single_primary());
         let Some(member) = &mut self.state.cluster else { return };
         let Authority::Node(shard) = &mut member.authority else { return };
-        (shard.order.0, shard.wants_report) = (number, true);
+        shard.order = number;
+        shard.wants_report = true;
         if !applies {
             return self.deliver();
         }
-        shard.order.1 = duty;
         let is_new =
             !Arc::ptr_eq(&mem::replace(&mut shard.topology.view, view), &shard.topology.view);
+        let role = shard.role_for(duty);
         let own = shard.shard().map(|(_, shard)| shard.clone());
         // Below the floor, it may lack slots that have moved to its shard.
         let floor = own.as_ref().and_then(|shard| shard.floor);
@@ -409,41 +425,8 @@ impl Store {
             self.state.follow_single(primary);
             self.follow_slot_map(view);
         }
-        self.do_duty();
+        self.state.assign_role(role);
         self.deliver();
-    }
-
-    /// Takes the role of the last order. While the files load or a script runs, only the lease can change.
-    pub(crate) fn do_duty(&mut self) {
-        let Some(shard) = self.state.shard() else { return };
-        let may_change = shard.is_loaded && !self.is_running_script();
-        let (led, refused) = (shard.lease().map(|(epoch, _)| epoch), shard.refused);
-        let (mut terms, mut upstream) = (None, NO_PRIMARY);
-        match shard.order.1.clone() {
-            Duty::Wait => {}
-            Duty::Follow(store, epoch) => {
-                let node = shard.topology.node(store);
-                upstream = (super::ip(&node), node.address.port, Upstream::Store(store, epoch));
-            }
-            Duty::Lead(leading) if led == Some(leading.epoch) => terms = Some(leading),
-            Duty::Lead(leading) if !may_change || refused == Some(leading.epoch) => {}
-            Duty::Lead(leading) if self.state.begin_epoch(&leading) => terms = Some(leading),
-            Duty::Lead(Leading { epoch, .. }) => {
-                self.state.shard_mut().into_iter().for_each(|shard| shard.refused = Some(epoch));
-            }
-        }
-        match &mut self.state.replication.link {
-            Some(link) if link.upstream == upstream.2 => (link.host, link.port, _) = upstream,
-            Some(_) | None if terms.is_none() && may_change => {
-                self.state.change_role(Some(upstream))
-            }
-            Some(_) | None => {}
-        }
-        self.state.set_terms(terms);
-        self.state.follow_lease();
-        self.state.follow_moves();
-        let now = self.state.now.instant;
-        self.state.shard_mut().into_iter().for_each(|shard| shard.continue_move_request(now));
     }
 
     /// Sends the messages of other stores to the subscribers.
@@ -490,10 +473,10 @@ impl Store {
         let is_online = replication.link.as_ref().is_some_and(|link| link.is_online());
         Some(Report {
             run: shard.run,
-            order: shard.order.0,
+            order: shard.order,
             key_state,
             is_on_duty: shard.leading.is_some() || is_online,
-            has_refused: matches!(&shard.order.1, Duty::Lead(it) if Some(it.epoch) == shard.refused),
+            has_refused: self.state.role.has_refused(),
             is_final,
             has_databases: self.state.other_database().is_some(),
             replicas: online(replication).collect(),

@@ -16,6 +16,7 @@ use super::{
 use crate::{
     Store,
     pause::{Pause, PauseSource},
+    role::Role,
     state::StoreState,
 };
 use base::{Instant, LogIndex};
@@ -164,7 +165,9 @@ impl StoreState {
         member.authority =
             Authority::Node(Box::new(ShardMember::new(switcher.name, &self.facts.run_id)));
         member.view = ClusterView::of_map(member.view.map.clone(), member.view.number);
-        (member.primary, member.next_role, member.lost_slots) = Default::default();
+        member.primary = None;
+        member.lost_slots = SlotSet::default();
+        self.role.cancel_pending();
         Some(())
     }
 
@@ -286,7 +289,8 @@ impl Store {
         self.state.set_pause(PauseSource::Lease, None);
         let pause = Pause { until: self.state.now.instant.after(LEASE_WAIT), only_writes: true };
         self.state.set_pause(PauseSource::Failover, view.map.has_slots().then_some(pause));
-        self.state.change_role(view.map.primary.map(|_| super::shard::NO_PRIMARY));
+        let role = if view.map.primary.is_some() { Role::Waiting } else { Role::Primary };
+        self.state.assign_role(role);
         if !is_released && self.state.switcher()?.is_unused() {
             self.state.adopt_slots();
         }

@@ -1,7 +1,10 @@
 //! `FAILOVER`, and the option of `PSYNC` with which it promotes a replica.
 
 use super::{Context, Handler, replication::check_role_change};
-use crate::replication::{Handover, ReplicaState};
+use crate::{
+    replication::{Handover, ReplicaState},
+    role::Role,
+};
 use base::Duration;
 use keyspace::CommandError;
 
@@ -50,7 +53,7 @@ fn check(context: &Context<'_, '_>, handover: &Handover) -> Result<(), &'static 
     if replication.handover.is_some() {
         return Err("ERR FAILOVER already in progress.");
     }
-    if replication.link.is_some() || replication.role_after_exec.is_some() {
+    if context.state.role.is_replica() || context.state.role.is_pending() {
         return Err("ERR FAILOVER is not valid when server is a replica.");
     }
     if replication.replicas.values().all(|it| it.state == ReplicaState::Greeting) {
@@ -78,7 +81,7 @@ pub(super) fn promote(context: &mut Context<'_, '_>) -> Result<(), CommandError>
         return Err("NOPERM only a user with the role ROLE_ADMIN may run 'failover'".into());
     }
     let (state, client) = (&mut *context.state, context.session.caller.client);
-    if state.replication.link.is_none() || state.replication.handover.is_some() {
+    if !state.role.is_replica() || state.replication.handover.is_some() {
         return Err("ERR PSYNC FAILOVER can't be sent to a master.".into());
     }
     if context.args[1] != *state.replication.id.as_bytes() {
@@ -87,7 +90,7 @@ pub(super) fn promote(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     // A change of role disconnects all listed replicas.
     let sender = state.replication.replicas.remove_entry(&client);
     state.config.has_role = true;
-    state.follow(None);
+    state.assign_role(Role::Primary);
     state.replication.replicas.extend(sender);
     Ok(())
 }

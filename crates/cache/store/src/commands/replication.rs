@@ -4,6 +4,7 @@
 use super::{Context, Handler};
 use crate::{
     replication::{LogStage, Replica, ReplicaState, ReplicaWait},
+    role::Role,
     session::Waits,
 };
 use base::{Duration, LogIndex};
@@ -229,11 +230,7 @@ fn follow(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         Some((context.text(1), port.ok_or(CommandError::from("ERR Invalid master port"))?))
     };
     context.state.config.has_role = true;
-    if context.session.caller.may_wait {
-        context.state.follow(primary);
-    } else {
-        context.state.replication.role_after_exec = Some(primary);
-    }
+    context.state.assign_role(Role::replica_of(primary));
     context.reply.ok();
     Ok(())
 }
@@ -299,7 +296,7 @@ fn begin_wait(
     let replicas = usize::try_from(context.integer(last - 1)?).unwrap_or(0);
     let timeout = u64::try_from(context.integer(last)?)
         .map_err(|_| CommandError::from("ERR timeout is negative"))?;
-    if context.state.replication.link.is_some() {
+    if context.state.role.is_replica() {
         let name = context.text(0).to_uppercase();
         let text = format!(
             "ERR {name} cannot be used with replica instances. Please also note that writes to replicas are just local and are not propagated."

@@ -101,13 +101,11 @@ fn continue_exec(session: &mut Session, state: &mut StoreState, output: &mut Vec
     if state.scripts.running.is_none() {
         state.scripts.transaction_start = None;
     }
-    if !session.is_waiting()
-        && let Some(primary) = state.replication.role_after_exec.take()
-    {
-        // `serve_waiting` also ends the transaction in the replication stream. It must run before
-        // `follow`, because a store that has become a replica no longer sends its own changes.
+    if !session.is_waiting() && state.role.is_pending() {
+        // `serve_waiting` also ends the transaction in the replication stream. It must run first,
+        // because a store that has become a replica no longer sends its own changes.
         state.keyspace.serve_waiting();
-        state.follow(primary);
+        state.advance_role();
     }
 }
 

@@ -102,7 +102,7 @@ impl Files {
         store.end_loading();
         store.state.begin_at(mark.and_then(|mark| mark.0));
         store.state.replication.database = mark.map(|mark| mark.1).unwrap_or_default();
-        store.do_duty();
+        store.state.advance_role();
         let keys = store.state.keyspace.len() as u64;
         outputs.push_back(Output::Notice(Notice::Loaded { keys, read_bytes, cut_bytes }));
         let is_always = setup.persist == Persist::Always;

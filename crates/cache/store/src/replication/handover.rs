@@ -8,6 +8,7 @@
 use super::ReplicaState;
 use crate::{
     pause::{Pause, PauseSource},
+    role::Role,
     state::StoreState,
 };
 use base::Instant;
@@ -41,7 +42,7 @@ impl StoreState {
 
     /// Ends the handover as primary.
     pub(crate) fn abort_handover(&mut self) {
-        self.follow(None);
+        self.assign_role(Role::Primary);
         self.end_handover();
     }
 
@@ -62,7 +63,7 @@ impl StoreState {
         let is_late = handover.until.is_some_and(|until| until <= self.now.instant);
         match complete.or_else(|| handover.target.clone().filter(|_| is_late && handover.is_forced))
         {
-            Some(target) => self.follow(Some(target)),
+            Some(target) => self.assign_role(Role::replica_of(Some(target))),
             None if is_late => self.end_handover(),
             None => {}
         }
@@ -88,7 +89,7 @@ impl StoreState {
     fn waiting_handover(&self) -> Option<&Handover> {
         let handover = self.replication.handover.as_ref()?;
         let is_quiet = self.scripts.running.is_none() && self.migration.is_none();
-        (is_quiet && self.replication.link.is_none()).then_some(handover)
+        (is_quiet && !self.role.is_replica()).then_some(handover)
     }
 
     /// The field `master_failover_state` of `INFO`.

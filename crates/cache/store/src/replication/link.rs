@@ -67,7 +67,7 @@ enum State {
     /// Connects again at this time.
     Waiting(Instant),
     /// The store has refused a command from the primary, and stays disconnected until
-    /// [`Store::follow`] is called. Reconnecting would start a full synchronisation, which
+    /// its role is assigned again. Reconnecting would start a full synchronisation, which
     /// deletes the store's keys and would probably fail, too.
     Stopped,
     Connecting,

@@ -178,9 +178,10 @@ impl Store {
         log.append(&mut state.replication.taken);
         let start = log.len();
         state.keyspace.take_log(log);
-        // Sends no `REPLCONF GETACK` during a manual failover. The command is part of the stream,
+        // Sends no `REPLCONF GETACK` during a manual failover or `CLIENT PAUSE`. The command is part of the stream,
         // so it would raise the offset while the replica is catching up to that offset.
-        let may_ask = !state.pauses.contains_key(&PauseSource::Failover);
+        let may_ask = !state.pauses.contains_key(&PauseSource::Failover)
+            && !state.pauses.contains_key(&PauseSource::Client);
         let replication = &mut state.replication;
         if replication.writes_stream() {
             replication.feed_log(&log[start..]);

@@ -131,7 +131,7 @@ fn admit(
     }
     commands::check_built(command)?;
     check_slot(session, state, command, args)?;
-    if command.is_write && state.replication.link.is_some() {
+    if command.is_write && state.role.is_replica() {
         return Err(READ_ONLY.into());
     }
     if !command.has(Flag::Stale) && state.replication.check_freshness().is_err() {

@@ -48,7 +48,8 @@ pub fn randomkey(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     while let Some((_, segment)) = keyspace.keys.random_segment(&mut keyspace.rng) {
         let entry = segment.entry(keyspace.rng.below(segment.len() as u64) as usize);
         tries += 1;
-        if entry.expires_at > keyspace.now.unix_ms || keyspace.is_replica && tries == TRIES_MAX {
+        if entry.expires_at > keyspace.now.unix_ms || keyspace.keeps_expired() && tries == TRIES_MAX
+        {
             call.reply.bulk(entry.key);
             return Ok(());
         }

@@ -105,7 +105,7 @@ impl StoreState {
 
     /// Connects when that is due, and applies the input that has waited for a script.
     pub(super) fn continue_import(&mut self) {
-        let (now, is_leading) = (self.now.instant, self.replication.link.is_none());
+        let (now, is_leading) = (self.now.instant, !self.role.is_replica());
         let Some(import) = self.import() else { return };
         match import.phase {
             Phase::Waiting(until) if now < until => {}

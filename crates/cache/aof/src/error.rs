@@ -29,6 +29,12 @@ pub enum Error {
         /// Path in the directory of the store.
         file: String,
     },
+    /// The manifest is truncated or was changed, so it may not list all files.
+    #[error(
+        "{} is damaged: {0}. No file was changed. Restore the manifest, or write it again: see \"Repair damaged files\" in the manual",
+        crate::MANIFEST
+    )]
+    DamagedManifest(String),
     /// The caller needs a mark, but the keys have none.
     #[error(
         "its files have keys of another mode, which a cache with replicas or shards would delete: start that mode, and \

@@ -1,15 +1,21 @@
 //! The manifest: the list of the current base file and logs.
+//!
+//! Files that it does not list are deleted, so it must be complete. Trine therefore begins it with a checksum, in a line that
+//! Redis skips as a comment. A manifest without this line, from Redis or from an operator, is compared with the directory.
 
 use crate::{Directory, Error, MANIFEST, listed};
 use std::{
-    fmt::{self, Write as _},
+    fmt,
     io::{self, Read},
 };
 
 /// File name suffixes of base files and logs.
-pub(crate) const SUFFIXES: [&str; 3] = [".base.rdb", ".base.aof", ".incr.aof"];
+const SUFFIXES: [&str; 3] = [".base.rdb", ".base.aof", LOG_SUFFIX];
+const LOG_SUFFIX: &str = ".incr.aof";
 /// Maximum size of a manifest. Redis limits a line to 1024 bytes, and there are few lines.
 const BYTES_MAX: u64 = 1 << 20;
+/// Start of the first line. The CRC-32 of all other lines follows.
+const CHECKSUM_LINE: &str = "# crc32 ";
 
 /// Files with the keys of a store, in the order in which they must be read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -61,9 +67,42 @@ impl Manifest {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             file => file.map_err(failed())?.0,
         };
-        let mut text = String::new();
-        file.take(BYTES_MAX).read_to_string(&mut text).map_err(failed())?;
-        Self::parse(&text).map(Some)
+        let mut bytes = Vec::new();
+        file.take(BYTES_MAX).read_to_end(&mut bytes).map_err(failed())?;
+        let text = String::from_utf8_lossy(&bytes);
+        let damaged = |reason: &str| Err(Error::DamagedManifest(reason.to_owned()));
+        let Some((first, rest)) = text.split_once('\n').filter(|_| text.ends_with('\n')) else {
+            return damaged("it is empty, or ends within a line");
+        };
+        let has_checksum = first.starts_with(CHECKSUM_LINE);
+        if has_checksum && first != checksum_line(rest) {
+            return damaged("it does not match the checksum in its first line");
+        }
+        let manifest = Self::parse(&text)?;
+        if manifest == Self::default() {
+            return damaged("it lists no file");
+        }
+        if !has_checksum && let Some(name) = manifest.find_omitted(directory)? {
+            return damaged(&format!("it does not list {name}, which may have keys"));
+        }
+        Ok(Some(manifest))
+    }
+
+    /// Finds a file with content that is neither listed nor replaced by the listed base.
+    fn find_omitted(&self, directory: &dyn Directory) -> Result<Option<String>, Error> {
+        let is_replaced = |name: &str| match parse_name(name) {
+            None => true,
+            Some(_) if self.base.is_none() => false,
+            Some((number, LOG_SUFFIX)) => self.logs.first().is_some_and(|log| number < log.number),
+            // A newer base belongs to an unfinished rewrite. The listed files have all its keys.
+            Some(_) => true,
+        };
+        let mut names = files_with_content(directory)?.into_iter();
+        Ok(names.find(|name| !self.lists(name) && !is_replaced(name)))
+    }
+
+    fn lists(&self, name: &str) -> bool {
+        self.base.iter().chain(&self.logs).any(|entry| entry.name == name)
     }
 
     pub fn parse(text: &str) -> Result<Self, Error> {
@@ -104,8 +143,7 @@ impl Manifest {
     /// Replaces the manifest of a directory atomically.
     pub fn store(&self, directory: &dyn Directory) -> Result<(), Error> {
         let new = format!("{MANIFEST}.new");
-        let mut text = String::new();
-        let _ = write!(text, "{self}");
+        let text = format!("{}\n{self}", checksum_line(&self.to_string()));
         let written = directory.create(&new).and_then(|mut file| {
             file.append(text.as_bytes())?;
             file.sync()
@@ -116,8 +154,8 @@ impl Manifest {
     /// Removes the files that the manifest does not list: those that were replaced, and bases that were not completed.
     pub fn remove_others(&self, directory: &dyn Directory) -> Result<(), Error> {
         let names = directory.names("appendonlydir").map_err(Error::io("appendonlydir"))?;
-        for name in names.iter().filter(|name| is_file_of_store(name)) {
-            if self.base.iter().chain(&self.logs).all(|entry| entry.name != *name) {
+        for name in names.iter().filter(|name| parse_name(name).is_some()) {
+            if !self.lists(name) {
                 directory.remove(&listed(name)).map_err(Error::io(name))?;
             }
         }
@@ -135,11 +173,32 @@ impl Manifest {
     }
 }
 
-/// Whether a file has a name like `appendonly.aof.3.incr.aof`.
-fn is_file_of_store(name: &str) -> bool {
-    let Some(rest) = name.strip_prefix("appendonly.aof.") else { return false };
-    let suffix = rest.trim_start_matches(|letter: char| letter.is_ascii_digit());
-    suffix.len() < rest.len() && SUFFIXES.contains(&suffix)
+fn checksum_line(lines: &str) -> String {
+    format!("{CHECKSUM_LINE}{:08x}", crc32fast::hash(lines.as_bytes()))
+}
+
+/// Number and suffix of a name like `appendonly.aof.3.incr.aof`.
+fn parse_name(name: &str) -> Option<(u64, &str)> {
+    let rest = name.strip_prefix("appendonly.aof.")?;
+    let (number, suffix) = rest.split_at(rest.find(|letter: char| !letter.is_ascii_digit())?);
+    SUFFIXES.contains(&suffix).then_some((number.parse().ok()?, suffix))
+}
+
+/// Names of the base files and logs that can hold keys.
+pub(crate) fn files_with_content(directory: &dyn Directory) -> Result<Vec<String>, Error> {
+    // An interrupted start can leave a log with only its header line. So short a file holds no keys: even a Redis log, which
+    // has no header line, is longer once it contains one.
+    let empty_bytes = crate::block::header(0).len() as u64;
+    let mut found = Vec::new();
+    for name in directory.names("appendonlydir").map_err(Error::io("appendonlydir"))? {
+        let path = listed(&name);
+        if SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
+            && directory.open(&path).map_err(Error::io(&path))?.1 > empty_bytes
+        {
+            found.push(name);
+        }
+    }
+    Ok(found)
 }
 
 #[cfg(test)]

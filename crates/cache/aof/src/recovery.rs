@@ -3,7 +3,7 @@
 use crate::{
     DUMP, Directory, Error, LogWriter, OLD_LOG, listed,
     log_file::{FileReader, Step},
-    manifest::{Entry, Manifest, SUFFIXES},
+    manifest::{Entry, Manifest, files_with_content},
 };
 use keyspace::Keyspace;
 use std::{
@@ -47,7 +47,7 @@ impl Recovery {
     /// else `dump.rdb`.
     ///
     /// # Errors
-    /// If the directory cannot be read, or its manifest is malformed.
+    /// If the directory cannot be read, or its manifest is damaged.
     pub fn begin(directory: Arc<dyn Directory>) -> Result<Self, Error> {
         let manifest = Manifest::load(&*directory)?;
         let exists = |path: &&str| match directory.open(path) {
@@ -71,7 +71,16 @@ impl Recovery {
         let paths: VecDeque<String> = listed.chain(imported.map(str::to_owned)).collect();
         let mut total = 0;
         for path in &paths {
-            total += directory.open(path).map_err(Error::io(path))?.1;
+            let (_, length) = directory.open(path).map_err(Error::io(path))?;
+            // It would pass for an empty log, but even a snapshot without keys has a header.
+            if length == 0 && path.ends_with(".rdb") {
+                return Err(Error::Damaged {
+                    file: path.clone(),
+                    offset: 0,
+                    reason: "the snapshot is empty",
+                });
+            }
+            total += length;
         }
         Ok(Self {
             directory,
@@ -169,7 +178,9 @@ impl Recovery {
         if let Some((path, length)) = &self.last_log {
             self.directory.truncate(path, *length).map_err(Error::io(path))?;
         }
-        if let Some(path) = self.imported {
+        if let Some(path) = self.imported
+            && self.base_length > 0
+        {
             let base = Entry::base(1);
             copy(&*self.directory, path, &base.path(), self.base_length)?;
             self.manifest.base = Some(base);
@@ -183,21 +194,11 @@ impl Recovery {
 /// is accepted: the copy of `appendonly.aof` or `dump.rdb` that an interrupted [`Recovery::finish`]
 /// has left behind.
 fn check_unlisted(directory: &dyn Directory, has_import: bool) -> Result<(), Error> {
-    // Accept files up to the length of a log's header line, because an interrupted first start can
-    // leave a log with only that line. So short a file holds no keys: even a Redis log, which has
-    // no header line, is longer once it contains one.
-    let empty_bytes = crate::block::header(0).len() as u64;
-    for name in directory.names("appendonlydir").map_err(Error::io("appendonlydir"))? {
-        let is_copy = has_import && name == Entry::base(1).name;
-        if is_copy || !SUFFIXES.iter().any(|suffix| name.ends_with(suffix)) {
-            continue;
-        }
-        let path = listed(&name);
-        if directory.open(&path).map_err(Error::io(&path))?.1 > empty_bytes {
-            return Err(Error::Unlisted { file: path });
-        }
+    let is_copy = |name: &String| has_import && *name == Entry::base(1).name;
+    match files_with_content(directory)?.iter().find(|name| !is_copy(name)) {
+        Some(name) => Err(Error::Unlisted { file: listed(name) }),
+        None => Ok(()),
     }
-    Ok(())
 }
 
 /// Copies the first `length` bytes of a file. The original stays, because another server may still need it.

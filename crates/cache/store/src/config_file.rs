@@ -67,11 +67,16 @@ pub(crate) fn rewrite(context: &mut Context<'_, '_>) -> Result<(), CommandError>
 }
 
 fn read(directory: &dyn Directory) -> io::Result<String> {
-    match directory.open(CONFIG_FILE) {
-        Ok((file, _)) => io::read_to_string(file.take(FILE_BYTES_MAX)),
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(String::new()),
-        Err(error) => Err(error),
+    let text = match directory.open(CONFIG_FILE) {
+        Ok((file, _)) => io::read_to_string(file.take(FILE_BYTES_MAX))?,
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(String::new()),
+        Err(error) => return Err(error),
+    };
+    if !text.ends_with('\n') {
+        let problem = "it is empty or ends within a line: complete it, or delete it to use only Trine's settings";
+        return Err(io::Error::other(problem));
     }
+    Ok(text)
 }
 
 fn write(directory: &dyn Directory, text: &str) -> io::Result<()> {

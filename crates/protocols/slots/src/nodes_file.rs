@@ -65,6 +65,22 @@ impl NodesFile {
         Ok(file)
     }
 
+    /// Parses a file that a server has saved. Every server ends it with the line `vars`.
+    ///
+    /// # Errors
+    /// Also if the file is truncated. The rest may be valid, but would lack slots, votes or the seal.
+    pub fn parse_saved(text: &[u8]) -> Result<Self, NodesFileError> {
+        let lines = || text.trim_ascii_end().split(|byte| *byte == b'\n');
+        let has_variables = lines().next_back().is_some_and(|line| line.starts_with(b"vars "));
+        if !has_variables || !text.ends_with(b"\n") {
+            return Err(NodesFileError {
+                line: lines().count(),
+                problem: NodesFileProblem::Truncated,
+            });
+        }
+        Self::parse(text)
+    }
+
     /// The store that wrote the file.
     #[must_use]
     pub fn myself(&self) -> Option<&NodeDescription> {

@@ -16,6 +16,7 @@ use store::{
 
 const KEYS: usize = 12;
 const LOG: &str = "appendonlydir/appendonly.aof.1.incr.aof";
+const MANIFEST: &str = "appendonlydir/appendonly.aof.manifest";
 const COMMANDS: [&str; 10] = [
     "set K V",
     "incr K",
@@ -282,13 +283,86 @@ fn log_that_redis_has_continued_is_not_cut() {
 #[test]
 fn files_without_manifest_are_refused() {
     let mut machine = machine_with_log();
-    let manifest = "appendonlydir/appendonly.aof.manifest";
-    aof::Directory::remove(&machine.directory, manifest).expect("it exists");
+    aof::Directory::remove(&machine.directory, MANIFEST).expect("it exists");
     let error = machine.restart().expect_err("the manifest is missing").to_string();
     assert!(error.contains(LOG) && error.contains("manifest"), "{error}");
     let one_key = b"*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n*2\r\n$4\r\nINCR\r\n$1\r\na\r\n";
     machine.directory.write(LOG, one_key);
     machine.restart().expect_err("the log has a key");
+}
+
+/// A base and two logs, each with a key of its own.
+fn machine_with_three_files() -> Machine {
+    let mut machine = Machine::new(1);
+    machine.run("set key1 1\r\nbgrewriteaof");
+    machine.run_disk();
+    let mut save = machine.saves.pop_front().expect("a rewrite");
+    while save.write_part() {}
+    machine.jobs.push(save.finish());
+    machine.run_disk();
+    machine.run("set key2 2");
+    machine.run_disk();
+    machine.restart().expect("intact files");
+    machine.run("set key3 3");
+    machine.run_disk();
+    machine
+}
+
+/// Path and content of each file.
+fn files(machine: &Machine) -> Vec<(String, Vec<u8>)> {
+    let names = aof::Directory::names(&machine.directory, "appendonlydir").expect("a directory");
+    let paths = names.iter().map(|name| format!("appendonlydir/{name}"));
+    paths.map(|path| (path.clone(), machine.directory.read(&path))).collect()
+}
+
+#[track_caller]
+fn assert_refused(machine: &mut Machine, path: &str, content: &[u8]) {
+    machine.directory.write(path, content);
+    let before = files(machine);
+    let error = machine.restart().expect_err(&content.escape_ascii().to_string()).to_string();
+    assert!(error.contains(path), "{error}");
+    assert_eq!(files(machine), before);
+}
+
+/// Redis writes no checksum, and neither does an operator who repairs the manifest.
+#[test]
+fn incomplete_manifest_is_refused_and_deletes_nothing() {
+    for keeps_checksum in [true, false] {
+        let mut machine = machine_with_three_files();
+        let text = String::from_utf8(machine.directory.read(MANIFEST)).expect("text");
+        let lines = text.split_inclusive('\n');
+        let intact: String = lines.filter(|it| keeps_checksum || !it.starts_with('#')).collect();
+        for length in 0..intact.len() {
+            assert_refused(&mut machine, MANIFEST, &intact.as_bytes()[..length]);
+        }
+        assert_refused(&mut machine, MANIFEST, &vec![0; intact.len()]);
+        assert_refused(&mut machine, MANIFEST, intact.replacen("file", "#ile", 1).as_bytes());
+        machine.directory.write(MANIFEST, intact.as_bytes());
+        machine.restart().expect("it is repaired");
+    }
+}
+
+/// A single bit turns the type `i` into `h`, which marks a file for deletion.
+#[test]
+fn changed_manifest_line_is_refused() {
+    let mut machine = machine_with_three_files();
+    let intact = machine.directory.read(MANIFEST);
+    let first = intact.windows(5).position(|word| word == b"file ").expect("a line");
+    for position in first..intact.len() {
+        let mut damaged = intact.clone();
+        damaged[position] ^= 1;
+        assert_refused(&mut machine, MANIFEST, &damaged);
+    }
+}
+
+#[test]
+fn base_truncated_at_any_byte_is_refused() {
+    const BASE: &str = "appendonlydir/appendonly.aof.1.base.rdb";
+    let mut machine = machine_with_three_files();
+    let intact = machine.directory.read(BASE);
+    for length in 0..intact.len() {
+        assert_refused(&mut machine, BASE, &intact[..length]);
+    }
 }
 
 /// An RDB dump from another server becomes the base of the log. The dump file itself is kept.

@@ -53,4 +53,7 @@ pub enum NodesFileProblem {
     /// No line has the flag `myself`.
     #[error("no line has the flag `myself`")]
     NoMyself,
+    /// The file does not end with a complete line `vars`.
+    #[error("the file is truncated: it does not end with a complete line `vars`")]
+    Truncated,
 }

@@ -46,3 +46,14 @@ fn invalid_lines_are_refused_with_their_number() {
     }
     assert_eq!(NodesFile::parse(b"").unwrap_err().problem, NodesFileProblem::NoMyself);
 }
+
+#[test]
+fn saved_file_truncated_at_any_byte_is_refused() {
+    for text in [REDIS, VALKEY].map(str::as_bytes) {
+        assert!(NodesFile::parse_saved(text).is_ok());
+        for length in 0..text.len() {
+            let error = NodesFile::parse_saved(&text[..length]).unwrap_err();
+            assert_eq!(error.problem, NodesFileProblem::Truncated, "{length}");
+        }
+    }
+}

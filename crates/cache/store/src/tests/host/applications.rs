@@ -49,11 +49,17 @@ fn failed_rewrite_is_never_answered_with_ok() {
 
 #[test]
 fn damaged_config_file_stops_the_store() {
-    let directory = TempDir::new().expect("a directory");
-    fs::write(directory.path().join(CONFIG_FILE), "# a\nmaxmemory much\n").expect("written");
-    let mut host = StoreHost::new(Now::START, Rng::from_seed([1; 32]), setup(&directory, &[]));
-    let Some(Output::Failed(error)) = host.poll(Now::START.instant) else { panic!("it runs") };
-    assert!(error.to_string().starts_with("rewritten.conf, line 2:"), "{error}");
+    for (text, start) in [
+        ("# a\nmaxmemory much\n", "rewritten.conf, line 2:"),
+        ("replicaof 10.0.0.2 63", "rewritten.conf: it is empty or ends"),
+        ("", "rewritten.conf: it is empty or ends"),
+    ] {
+        let directory = TempDir::new().expect("a directory");
+        fs::write(directory.path().join(CONFIG_FILE), text).expect("written");
+        let mut host = StoreHost::new(Now::START, Rng::from_seed([1; 32]), setup(&directory, &[]));
+        let Some(Output::Failed(error)) = host.poll(Now::START.instant) else { panic!("it runs") };
+        assert!(error.to_string().starts_with(start), "{error}");
+    }
 }
 
 #[test]

@@ -17,7 +17,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 pub(in crate::resp) enum NodesFileError {
     #[error("{}: {source}", path.display())]
     Read { path: PathBuf, source: io::Error },
-    #[error("{}: {source}", path.display())]
+    #[error("{}: {source}. Restore the file, or move the store's directory away and add the store again", path.display())]
     Content { path: PathBuf, source: ContentError },
 }
 
@@ -32,7 +32,7 @@ impl NodesFileOnDisk {
         let path = directory.join(NODES_FILE);
         let content = match files::read_unlinked(&path) {
             Ok(text) => Some(
-                NodesFile::parse(&text)
+                NodesFile::parse_saved(&text)
                     .map_err(|source| NodesFileError::Content { path: path.clone(), source })?,
             ),
             Err(source) if source.kind() == ErrorKind::NotFound => None,

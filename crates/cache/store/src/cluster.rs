@@ -9,6 +9,7 @@
 
 mod bus;
 mod bus_host;
+mod lease;
 mod load;
 mod member;
 mod move_request;

@@ -93,12 +93,25 @@ impl Session {
         })
     }
 
+    /// Replication goes on during a pause, or healthy replicas would seem to lag. Only the handshake with a new primary waits
+    /// for its lease, which saves the replica another attempt.
+    fn is_replication(&self, command: &Command, state: &StoreState) -> bool {
+        self.is_replica && command.name == "replconf"
+            || self.store.is_some() && !state.pauses.contains_key(&PauseSource::Lease)
+    }
+
     fn is_paused(&self, args: Arguments<'_>, pause: Pause, state: &StoreState) -> bool {
         let Ok(command) = commands::resolve(args) else { return false };
+        if self.is_replication(command, state) {
+            return false;
+        }
+        // The successor would miss a change of the key events.
+        let hands_over = state.role.terms().is_some_and(|terms| terms.holds_writes);
         let writes = |command: &Command, args: Arguments<'_>| {
             let is_script = command.name.starts_with("eval") && !command.name.ends_with("_ro");
             command.is_write
                 || REPLICATED.contains(&command.name)
+                || hands_over && command.name == "config|set"
                 || is_script && !state.scripts.only_reads(args)
         };
         !pause.only_writes

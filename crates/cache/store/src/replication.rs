@@ -17,12 +17,14 @@ mod backlog;
 mod durable;
 mod guards;
 mod handover;
+mod key_events;
 mod link;
 mod replicas;
 mod transfer;
 
 pub(crate) use durable::{LogProgress, LogStage};
 pub(crate) use handover::Handover;
+pub(crate) use key_events::KEY_EVENTS;
 pub use link::LinkRequest;
 pub(crate) use link::Upstream;
 pub(crate) use replicas::{FullSync, Replica, ReplicaState, ReplicaWait};
@@ -214,6 +216,13 @@ impl Replication {
         self.dropped.push(client);
     }
 
+    /// Ends every `WAIT` as if its timeout had expired.
+    pub fn expire_waits(&mut self) {
+        for wait in &mut self.waits {
+            wait.until = Some(Instant::START);
+        }
+    }
+
     /// Asks the replicas for their offsets at the end of this turn.
     pub fn ask_for_offsets(&mut self) {
         self.wants_offsets = true;
@@ -378,7 +387,7 @@ impl StoreState {
         for client in blocked {
             self.keyspace.end_waiting(client, true);
         }
-        self.replication.waits.iter_mut().for_each(|wait| wait.until = Some(Instant::default()));
+        self.replication.expire_waits();
     }
 }
 

@@ -258,6 +258,11 @@ impl Scripts {
         self.running.is_some() || self.transaction_start.is_some()
     }
 
+    /// Time since the start of the running script or its transaction. Zero if none runs.
+    pub fn running_time(&self, now: Instant) -> Duration {
+        self.running.as_ref().map_or(Duration::ZERO, |running| now.since(running.started))
+    }
+
     /// The client whose script runs.
     pub fn client(&self) -> Option<ClientId> {
         self.running.as_ref().map(|running| running.client)

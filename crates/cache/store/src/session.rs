@@ -2,6 +2,7 @@
 
 use crate::{
     accounts::DEFAULT_USER,
+    cluster::ClusterView,
     commands::{self, Context, Origin},
     input::Unhandled,
     scripts::continue_script,
@@ -117,6 +118,8 @@ pub(crate) struct Session {
     pub executing: VecDeque<(&'static Command, OwnedArguments)>,
     /// Size of its writes in the log from which that `EXEC` refuses its remaining commands.
     pub log_bytes_max: usize,
+    /// In a cluster, the slot map that has admitted the first write of the running script or transaction.
+    pub first_write_view: Option<Arc<ClusterView>>,
     /// Memory for the keys of `WATCH`; 0 if there are none.
     pub watched_bytes: usize,
     pub subscriptions: Subscriptions,
@@ -159,6 +162,7 @@ impl Session {
             transaction: None,
             executing: VecDeque::new(),
             log_bytes_max: 0,
+            first_write_view: None,
             watched_bytes: 0,
             subscriptions: Subscriptions::default(),
             memory: None,
@@ -310,6 +314,7 @@ impl Session {
         let at =
             if command.is_subcommand { state.keyspace.locate_first(command, args) } else { at };
         self.execute(command, args, at, state, output);
+        self.forget_first_write();
         if let Some(tracking) = &mut self.tracking
             && !command.name.starts_with("client|")
             && self.transaction.is_none()
@@ -359,6 +364,12 @@ impl Session {
         output: &mut Vec<u8>,
     ) {
         let (start, started) = (output.len(), state.timing.begin(command, args.len()));
+        if command.is_write
+            && !self.caller.may_wait
+            && let Some(member) = &state.cluster
+        {
+            self.first_write_view.get_or_insert_with(|| member.view.clone());
+        }
         // A script precedes its commands, and `EXEC` follows them.
         let is_script = command.has(Flag::SkipMonitor);
         if is_script {
@@ -550,8 +561,16 @@ impl Session {
             }
         }
         commands::transaction::resume_exec(self, state, output);
+        self.forget_first_write();
         if !self.is_waiting() {
             self.suppress(start, output);
+        }
+    }
+
+    /// Subjects the connection to all checks again, unless its script is still running.
+    fn forget_first_write(&mut self) {
+        if self.waits != Some(Waits::Script) {
+            self.first_write_view = None;
         }
     }
 

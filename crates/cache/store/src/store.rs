@@ -143,7 +143,7 @@ impl Store {
             commands: self.state.traffic.commands,
             connections: self.state.sessions.len() as u64,
             slots: view.map_or(slots::SLOTS, |view| view.slots_len) as u64,
-            is_cluster_down: view.is_some_and(|view| !view.map.cluster_ok),
+            is_cluster_down: self.state.cluster.as_ref().is_some_and(|member| member.is_down()),
             lease_end: view.map(|view| view.lease_end()),
             offset: replication.backlog.end,
             is_link_up: replication.link.as_ref().map(|link| link.is_online()),
@@ -215,7 +215,8 @@ impl Store {
         let login = self.state.logins_due.front().map(|(due, _)| *due);
         let moves =
             self.state.move_deadline().into_iter().chain(self.state.backups.deadline()).min();
-        [self.state.keyspace.deadline(), pause, login, self.replication_deadline(), moves]
+        let lease = self.state.lease_deadline();
+        [self.state.keyspace.deadline(), pause, lease, login, self.replication_deadline(), moves]
             .into_iter()
             .flatten()
             .min()

@@ -188,7 +188,8 @@ impl Tracking {
         }
     }
 
-    fn forget_all(&mut self) {
+    /// Tells every client to empty its cache.
+    pub fn forget_all(&mut self) {
         (self.readers, self.items, self.key_bytes) = (BTreeMap::new(), 0, 0);
         let message = |client: &ClientId| Invalidation { client: *client, keys: None };
         self.messages.extend(self.clients.keys().map(message));

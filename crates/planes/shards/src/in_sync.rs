@@ -3,7 +3,7 @@
 //! The primary awaits a replica *before* it proposes to list it, and until an entry has taken it off the list. So with
 //! [`crate::Acks::Replica`], a listed replica has every acknowledged write.
 
-use crate::{Report, Shard, StoreName};
+use crate::{Report, Shard, StoreName, stores::REPORT_AGE_MAX};
 use base::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,8 +19,22 @@ struct Progress {
     /// The offset of the primary at the time `since`.
     target: u64,
     since: Instant,
+    /// Time of the primary's last report.
+    observed: Instant,
+    /// The longest delay since `since` that was the primary's own. The replica has this much more time.
+    grace: Duration,
     /// Whether the writes after `target` wait for the replica.
     is_awaited: bool,
+}
+
+impl Progress {
+    /// A busy primary reports its `delay`. One that was hung or suspended shows it by the gap between its reports.
+    fn extend_grace(&mut self, now: Instant, delay: Duration) {
+        let gap = now.since(self.observed);
+        let hang = if gap > REPORT_AGE_MAX { gap } else { Duration::ZERO };
+        self.grace = self.grace.max(delay).max(hang);
+        self.observed = now;
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,13 +57,21 @@ impl InSync {
         self.0.retain(|store, _| shard.stores.contains(store));
         for store in shard.replicas() {
             let is_awaited = awaited.contains(&store);
-            let next = |state| Progress { state, target: offset, since: now, is_awaited };
+            let next = |state| Progress {
+                state,
+                target: offset,
+                since: now,
+                observed: now,
+                grace: Duration::ZERO,
+                is_awaited,
+            };
             let first = if shard.in_sync.contains(&store) { State::Current } else { State::Late };
             let progress = self.0.entry(store).or_insert_with(|| next(first));
             progress.is_awaited &= is_awaited;
+            progress.extend_grace(now, report.delay);
             if report.replicas.get(&store).is_some_and(|it| it.offset >= progress.target) {
                 *progress = next(if progress.is_awaited { State::Current } else { State::Joining });
-            } else if now.since(progress.since) > LAG_MAX {
+            } else if now.since(progress.since) > LAG_MAX + progress.grace {
                 *progress = next(State::Late);
             }
         }

@@ -3,7 +3,7 @@
 use crate::{
     Acks, Consent, Epoch, Lineage, Mode, MoveReport, Position, Run, StoreName, Veto, View,
 };
-use base::{Instant, LogIndex};
+use base::{Duration, Instant, LogIndex};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -104,6 +104,8 @@ pub struct Report {
     pub has_databases: bool,
     /// The replicas that receive its stream.
     pub replicas: BTreeMap<StoreName, ReplicaReport>,
+    /// Time for which the store itself has been holding up their confirmations, with a script or a slow disk.
+    pub delay: Duration,
     /// `Some` if its move should end.
     pub moved: Option<MoveReport>,
     /// Its answer to the open switch with this id.

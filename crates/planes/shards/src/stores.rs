@@ -11,7 +11,7 @@ use base::{Duration, Instant, NodeId};
 use std::{collections::BTreeMap, sync::Arc};
 
 /// A store whose last report is older than this is hung.
-const REPORT_AGE_MAX: Duration = Duration::from_millis(1500);
+pub(crate) const REPORT_AGE_MAX: Duration = Duration::from_millis(1500);
 
 /// One run of a store.
 #[derive(Debug, Default)]

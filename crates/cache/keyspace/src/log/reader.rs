@@ -49,6 +49,7 @@ pub struct LogReader {
     /// Whether the log is the replication stream of a primary, which also contains messages such as `PING`.
     is_stream: bool,
     wants_offset: bool,
+    note: Option<Box<[u8]>>,
 }
 
 impl Default for LogReader {
@@ -69,6 +70,7 @@ impl Default for LogReader {
             pending: 0,
             is_stream: false,
             wants_offset: false,
+            note: None,
         }
     }
 }
@@ -92,6 +94,11 @@ impl LogReader {
     /// Whether the primary has requested the offset (`REPLCONF GETACK`) since the last call.
     pub fn take_offset_request(&mut self) -> bool {
         mem::take(&mut self.wants_offset)
+    }
+
+    /// Takes the argument of the last `PING` that had one. A primary uses it for information that Redis may ignore.
+    pub fn take_note(&mut self) -> Option<Box<[u8]>> {
+        self.note.take()
     }
 
     /// Offset in the log after the last applied command or transaction. An unfinished transaction is not counted.
@@ -260,6 +267,8 @@ impl LogReader {
         } else if args.len() == 3 && (is(0, "publish") || is(0, "spublish")) {
             let kind = if is(0, "publish") { Subscription::Channel } else { Subscription::Shard };
             keyspace.pubsub.publish(kind, &args[1], &args[2]);
+        } else if args.len() == 2 && is(0, "ping") {
+            self.note = Some(args[1].into());
         } else if is(0, "cluster") && (is(1, "setslot") || is(1, "syncslots")) {
             // Valkey sends these commands to its replicas when a slot moves. They can be ignored: this store learns slot owners
             // over the cluster bus, and the keys arrive in separate commands.

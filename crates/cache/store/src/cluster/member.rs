@@ -147,7 +147,23 @@ impl Member {
     pub fn info(&self) -> ClusterInfo {
         match &self.authority {
             Authority::Bus(bus) => bus.read(Bus::info),
-            Authority::Node(shard) => shard.topology.info(),
+            Authority::Node(shard) => {
+                let mut info = shard.topology.info();
+                info.cluster_ok &= !self.has_lost_lease() && !shard.topology.is_isolated();
+                info
+            }
+        }
+    }
+
+    /// Whether the keys of this store's shard are unavailable, as far as the store knows.
+    pub fn is_down(&self) -> bool {
+        match &self.authority {
+            Authority::Bus(_) => !self.view.map.cluster_ok,
+            Authority::Node(shard) => {
+                self.has_lost_lease()
+                    || shard.topology.is_isolated()
+                    || shard.topology.lacks_primary()
+            }
         }
     }
 

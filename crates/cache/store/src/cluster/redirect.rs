@@ -1,6 +1,6 @@
 //! Decides whether this store runs a command, or which store the client must use instead.
 
-use super::{Member, PreferredEndpoint};
+use super::{ClusterView, Member, PreferredEndpoint};
 use crate::{
     session::{Asking, Session},
     state::{NO_REPLICAS, READ_ONLY, StoreState},
@@ -9,7 +9,7 @@ use keyspace::{
     Arguments, CommandError, Database, Keyspace,
     command::{Command, Flag},
 };
-use slots::{KeyAccess, KeysPresent, Route, ShardNode};
+use slots::{KeyAccess, KeysPresent, Route, ShardNode, SlotMap};
 
 /// Commands whose first argument is a sharded Pub/Sub channel. A replica also serves these commands.
 const SHARDED_CHANNELS: [&str; 3] = ["spublish", "ssubscribe", "sunsubscribe"];
@@ -119,6 +119,10 @@ impl Session {
         state: &mut StoreState,
     ) -> Result<Option<u16>, Redirect> {
         let StoreState { cluster: Some(member), keyspace, .. } = state else { return Ok(None) };
+        request.access.asking |= self.asking == Asking::Present;
+        if let Some(first_view) = &self.first_write_view {
+            return member.check_after_write(first_view, request, keyspace);
+        }
         if member.is_standalone {
             let access = (request.uses_keys, request.access.writes);
             member.check_standalone(self.caller.client, access, keyspace.now().instant)?;
@@ -127,23 +131,14 @@ impl Session {
         if self.caller.database != Database::FIRST && !request.keys.is_empty() {
             return Err(Redirect::Database);
         }
-        request.access.asking |= self.asking == Asking::Present;
         // The stream of the primary can bring the end of a move sooner than the map.
         let is_current =
             member.shard().is_none_or(|it| it.map_version().0 >= keyspace.dropped_version());
         request.access.replica_suffices = self.reads_replica && is_current || request.has_channels;
-        let slot = request.keys.first().map(|first| slots::slot(first));
-        if let Some(slot) = slot {
-            request.access.slot = slot;
-            request.access.several_keys = request.keys.iter().any(|key| *key != request.keys[0]);
-            member.route(&request, keyspace)?;
-            if member.view.map.is_mine(slot) && !member.may_read(keyspace.now().instant) {
-                return Err(Redirect::ClusterDown);
-            }
-        }
-        let flushes = request.access.writes && member.paused.is_some();
-        if slot.map_or(flushes, |slot| member.is_paused(slot)) {
-            return Err(Redirect::Moving);
+        let slot = member.check_owner(&member.view.map, &mut request, keyspace)?;
+        let is_mine = slot.is_some_and(|slot| member.view.map.is_mine(slot));
+        if is_mine && !member.may_read(keyspace.now().instant) {
+            return Err(Redirect::ClusterDown);
         }
         if request.access.writes && member.lacks_replica() {
             return Err(Redirect::NoReplica);
@@ -175,9 +170,50 @@ impl Member {
         }
     }
 
-    fn route(&self, request: &Request<'_>, keyspace: &mut Keyspace) -> Result<(), Redirect> {
+    /// Checks a command of a script or transaction that has already written. Stopping now would leave half of its writes, so
+    /// a lost lease, replica or role does not count. Its reply is then withheld, like that of any other write.
+    fn check_after_write(
+        &self,
+        first_view: &ClusterView,
+        mut request: Request<'_>,
+        keyspace: &mut Keyspace,
+    ) -> Result<Option<u16>, Redirect> {
+        if self.is_standalone {
+            return Ok(None);
+        }
+        // A store that still acknowledges writes must not accept one for a slot that has moved away.
+        let is_serving = self.view.map.cluster_ok && self.view.has_lease(keyspace.now().instant);
+        let map = if is_serving { &self.view.map } else { &first_view.map };
+        self.check_owner(map, &mut request, keyspace)
+    }
+
+    /// Checks that `map` routes the keys to this store, and that their owner is not about to change. Returns their slot.
+    fn check_owner(
+        &self,
+        map: &SlotMap,
+        request: &mut Request<'_>,
+        keyspace: &mut Keyspace,
+    ) -> Result<Option<u16>, Redirect> {
+        let slot = request.keys.first().map(|first| slots::slot(first));
+        if let Some(slot) = slot {
+            request.access.slot = slot;
+            request.access.several_keys = request.keys.iter().any(|key| *key != request.keys[0]);
+            self.route(map, request, keyspace)?;
+        }
+        let flushes = request.access.writes && self.paused.is_some();
+        if slot.map_or(flushes, |slot| self.is_paused(slot)) {
+            return Err(Redirect::Moving);
+        }
+        Ok(slot)
+    }
+
+    fn route(
+        &self,
+        map: &SlotMap,
+        request: &Request<'_>,
+        keyspace: &mut Keyspace,
+    ) -> Result<(), Redirect> {
         let Request { keys, access, has_channels, .. } = request;
-        let map = &self.view.map;
         if map.owner(access.slot).is_none() {
             return Err(Redirect::SlotUnassigned);
         }

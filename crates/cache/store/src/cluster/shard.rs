@@ -10,8 +10,8 @@
 //! * A lease takes effect after the map of the same order, and only while the store leads its epoch.
 
 use super::{
-    Authority, ClusterView, load::Measured, move_request::MoveRequest, moves::Transfer,
-    switch::Switcher, topology::Topology,
+    Authority, ClusterView, lease::LeaseWait, load::Measured, move_request::MoveRequest,
+    moves::Transfer, switch::Switcher, topology::Topology,
 };
 use crate::{
     Store, ToNode,
@@ -29,8 +29,6 @@ use shards::{
 };
 use std::{collections::VecDeque, fmt, mem, sync::Arc};
 
-/// Commands wait this long for a lease, before they are refused.
-pub(super) const LEASE_WAIT: Duration = Duration::from_secs(1);
 /// The backlog takes up to this part of the memory limit, so that a replica can restart under load without a full sync.
 const BACKLOG_SHARE: usize = 16;
 const BACKLOG_BYTES: (usize, usize) = (1 << 20, 64 << 20);
@@ -94,9 +92,8 @@ pub(crate) struct ShardMember {
     /// Whether the slot map lets this store serve reads as a replica.
     has_keys: bool,
     /// Whether it has led, and has not reached its successor yet.
-    awaits_successor: bool,
-    /// Time since which commands wait for a lease or a successor.
-    waiting_since: Option<Instant>,
+    pub(super) awaits_successor: bool,
+    pub(super) lease_wait: LeaseWait,
     pub wants_report: bool,
     last_report: Report,
     /// Published messages of this turn, and their size.
@@ -123,7 +120,7 @@ impl ShardMember {
             has_run: false,
             has_keys: false,
             awaits_successor: false,
-            waiting_since: None,
+            lease_wait: LeaseWait::None,
             wants_report: true,
             last_report: Report::default(),
             publications: Default::default(),
@@ -153,6 +150,14 @@ impl ShardMember {
     /// Whether the store has read its files.
     pub fn is_loaded(&self) -> bool {
         self.is_loaded
+    }
+
+    /// Notes the progress of the connection to the primary.
+    pub(super) fn observe_link(&mut self, replication: &Replication) {
+        if let Some(link) = &replication.link {
+            self.has_run |= link.has_caught_up(replication.backlog.end);
+            self.awaits_successor &= !link.is_online();
+        }
     }
 
     fn role_for(&self, duty: Duty) -> Role {
@@ -311,24 +316,6 @@ impl StoreState {
         self.follow_lease();
     }
 
-    /// Holds commands for a moment while this store is named as primary but has no lease. It does the same until its
-    /// successor leads, or the two would send clients back and forth.
-    pub fn follow_lease(&mut self) {
-        let (now, link) = (self.now.instant, self.replication.link.as_ref());
-        let is_online = link.is_some_and(|link| link.is_online());
-        let Some(member) = &mut self.cluster else { return };
-        let Authority::Node(shard) = &mut member.authority else { return };
-        shard.has_run |= link.is_some_and(|link| link.has_caught_up(self.replication.backlog.end));
-        shard.awaits_successor &= !is_online;
-        let waits =
-            member.view.slots_len > 0 && !member.view.has_lease(now) || shard.awaits_successor;
-        if waits != shard.waiting_since.is_some() {
-            shard.waiting_since = waits.then_some(now);
-            let pause = Pause { until: now.after(LEASE_WAIT), only_writes: false };
-            self.set_pause(PauseSource::Lease, waits.then_some(pause));
-        }
-    }
-
     /// `CLUSTER FAILOVER`: asks the node to make this store the primary.
     pub fn request_handover(&mut self) -> Result<(), CommandError> {
         let Some(member) = self.shard_mut() else { return Ok(()) };
@@ -390,6 +377,10 @@ impl StoreState {
         self.replication.asked_offset = (holds || shard.awaits_replicas()).then_some(asked);
         let pause = Pause { until: Instant::from_nanos(u64::MAX), only_writes: true };
         self.set_pause(PauseSource::Failover, holds.then_some(pause));
+        if held && !holds {
+            // A replica may have connected meanwhile.
+            self.replicate_key_events();
+        }
     }
 }
 
@@ -437,8 +428,9 @@ impl Store {
         self.deliver();
     }
 
-    /// The next message for the node, at the end of a turn. `holds_replies` says whether any reply is still waiting.
-    pub fn take_node_mail(&mut self, holds_replies: bool) -> Option<ToNode> {
+    /// The next message for the node, at the end of a turn. `holds_replies` says whether any reply is still waiting,
+    /// and `disk_wait` for how long the oldest output has waited for the disk.
+    pub fn take_node_mail(&mut self, holds_replies: bool, disk_wait: Duration) -> Option<ToNode> {
         let Some(shard) = self.state.shard_mut() else {
             return self.state.take_bus_report().map(ToNode::Report);
         };
@@ -452,7 +444,10 @@ impl Store {
             return None;
         }
         let is_busy = holds_replies || self.is_running_script() || self.state.migration.is_some();
-        let report = self.report(holds_writes && !is_busy)?;
+        // No confirmation is read during a script. Whole seconds keep the report from changing in every turn.
+        let delay = disk_wait.max(self.state.scripts.running_time(self.state.now.instant));
+        let delay = Duration::from_secs(delay.as_secs());
+        let report = self.report(holds_writes && !is_busy, delay)?;
         if let Some(load) = self.state.take_load() {
             return Some(ToNode::Load(load));
         }
@@ -462,7 +457,7 @@ impl Store {
         is_due.then(|| ToNode::Report(shard.last_report.clone()))
     }
 
-    fn report(&self, is_final: bool) -> Option<Report> {
+    fn report(&self, is_final: bool, delay: Duration) -> Option<Report> {
         let (shard, replication) = (self.state.shard()?, &self.state.replication);
         let key_state = match self.state.position() {
             _ if !shard.is_loaded => KeyState::Loading,
@@ -480,6 +475,7 @@ impl Store {
             is_final,
             has_databases: self.state.other_database().is_some(),
             replicas: online(replication).collect(),
+            delay,
             moved: shard.transfer.as_ref().and_then(Transfer::report),
             switch: self.state.switcher().and_then(Switcher::answer),
         })

@@ -4,7 +4,7 @@
 //! Sentinel: by the message `+switch-master`, and because their connections close.
 
 use super::{Member, Redirect};
-use crate::state::StoreState;
+use crate::{session::Session, state::StoreState};
 use base::Instant;
 use keyspace::{ClientId, Database, Subscription};
 use shards::StoreName;
@@ -88,17 +88,19 @@ impl StoreState {
         let message = format!("{cache} {addresses}");
         self.keyspace.pubsub.publish(Subscription::Channel, b"+switch-master", message.as_bytes());
         if former == Some(me) {
-            self.close_former_clients();
+            self.close_data_clients(|_| true);
         }
     }
 
-    /// Subscribers stay: published messages reach every store, and some wait for `+switch-master`.
-    fn close_former_clients(&mut self) {
+    /// Closes the selected connections, so that their clients look for the primary again. This includes subscribers, because
+    /// only the primary publishes all key events. Connections that only listen to Sentinel's events stay.
+    pub(super) fn close_data_clients(&mut self, is_selected: impl Fn(&Session) -> bool) {
         let runs_script = self.scripts.client();
         for session in self.sessions.values_mut().flatten() {
             let client = session.caller.client;
             if session.store.is_none()
-                && session.subscriptions.is_empty()
+                && is_selected(session)
+                && !listens_to_sentinel(session)
                 && runs_script != Some(client)
             {
                 session.close();
@@ -106,4 +108,11 @@ impl StoreState {
             }
         }
     }
+}
+
+/// Whether a connection has subscriptions, and all are to events of Sentinel, such as `+switch-master` or `-sdown`.
+fn listens_to_sentinel(session: &Session) -> bool {
+    let kinds = [Subscription::Channel, Subscription::Pattern, Subscription::Shard];
+    let mut names = kinds.into_iter().flat_map(|kind| session.subscriptions.of(kind));
+    !session.subscriptions.is_empty() && names.all(|name| matches!(name.first(), Some(b'+' | b'-')))
 }

@@ -11,7 +11,8 @@
 
 use super::{
     Authority, ClusterBus, ClusterView,
-    shard::{LEASE_WAIT, ShardMember, run_of},
+    lease::LEASE_WAIT,
+    shard::{ShardMember, run_of},
 };
 use crate::{
     Store,

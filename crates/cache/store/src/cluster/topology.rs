@@ -116,6 +116,19 @@ impl Topology {
         }
     }
 
+    /// Whether most voters seem to be down. No primary on this side of the partition can then keep its lease.
+    pub fn is_isolated(&self) -> bool {
+        let voters = &self.view.map.voters.current;
+        let known = voters.iter().filter_map(|voter| self.view.nodes.get(voter));
+        known.filter(|node| !node.is_up).count() * 2 > voters.len()
+    }
+
+    /// Whether this store's shard has slots, and no working primary.
+    pub fn lacks_primary(&self) -> bool {
+        let shard = self.view.map.shard_of(self.me);
+        shard.is_some_and(|(id, shard)| !shard.slots.is_empty() && self.view.has_failed(id))
+    }
+
     /// The cluster counts as available once all slots have an owner. A failed shard stops no other one.
     pub fn info(&self) -> ClusterInfo {
         let nodes = self.nodes();

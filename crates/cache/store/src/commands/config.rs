@@ -4,6 +4,7 @@ use super::{Context, Handler};
 use crate::{
     cluster::{ClusterRow, Member, parse_yes_no, yes_no},
     error_counts::ErrorCounts,
+    replication::KEY_EVENTS,
     state::{ClientTraffic, StoreState},
     timing::SLOW_ENTRIES_MAX,
 };
@@ -156,7 +157,7 @@ fn values(state: &StoreState) -> BTreeMap<&'static str, String> {
     let (limit, policy) = state.keyspace.memory_limit();
     values.insert("maxmemory", limit.unwrap_or(0).to_string());
     values.insert("maxmemory-policy", policy.name().to_owned());
-    values.insert("notify-keyspace-events", state.keyspace.event_selection().text());
+    values.insert(KEY_EVENTS, state.keyspace.event_selection().text());
     values.insert("port", state.facts.port.to_string());
     values.insert("proto-max-bulk-len", keyspace::request::BULK_BYTES_MAX.to_string());
     values.insert("replica-serve-stale-data", yes_no(state.replication.guards.serves_stale));
@@ -194,7 +195,11 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let pair = |number| (context.text(number).to_lowercase(), context.text(number + 1));
     let pairs = (2..context.args.len()).step_by(2).map(pair).collect();
     let changed = configure(context.state, pairs)?;
+    let selects_events = changed.iter().any(|(name, _)| name == KEY_EVENTS);
     context.state.config.values.extend(changed);
+    if selects_events {
+        context.state.replicate_key_events();
+    }
     context.reply.ok();
     Ok(())
 }
@@ -214,7 +219,7 @@ pub(crate) fn configure(
     let mut changed = Vec::new();
     for (name, value) in pairs {
         let failed = |reason: &str| set_error(&name, reason);
-        if name == "notify-keyspace-events" {
+        if name == KEY_EVENTS {
             events =
                 Some(EventSelection::parse(value.as_bytes()).ok_or_else(|| {
                     failed("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")
@@ -252,7 +257,7 @@ pub(crate) fn configure(
             continue;
         }
         // Ordinary users may select events, and the file of `CONFIG REWRITE` must not grow with their text.
-        let selected = events.filter(|_| name == "notify-keyspace-events");
+        let selected = events.filter(|_| name == KEY_EVENTS);
         changed.push((name, selected.map_or(value, |it: EventSelection| it.text())));
     }
     state.overrides = overrides;

@@ -181,7 +181,9 @@ fn synchronise(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         ));
         context.reply.output().extend_from_slice(&stream);
         let replica = replica(context);
-        (replica.state, replica.offset) = (ReplicaState::Online, known);
+        replica.state = ReplicaState::Online;
+        replica.offset = known;
+        context.state.replicate_key_events();
         return Ok(());
     }
     replication.counts.refused += u64::from(context.args[1] != *b"?");

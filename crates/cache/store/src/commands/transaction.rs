@@ -55,7 +55,7 @@ fn exec(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// Continues a transaction after one of its scripts has ended. During the script, the store may
 /// have lost its primary role, its write lease or the slot of the keys. In that case, the remaining
-/// commands are refused.
+/// commands are refused, unless the transaction has already written.
 pub(crate) fn resume_exec(session: &mut Session, state: &mut StoreState, output: &mut Vec<u8>) {
     if !session.is_waiting()
         && !session.executing.is_empty()

@@ -7,7 +7,7 @@
 
 use super::{Output, files::Durability};
 use crate::{Store, cluster::Barrier, pushes::SHARED_BYTES_MIN};
-use base::{Budget, Instant, RequestId, Reservation};
+use base::{Budget, Duration, Instant, RequestId, Reservation};
 use edge::CacheReply;
 use keyspace::ClientId;
 use std::{
@@ -108,6 +108,7 @@ enum Released {
 
 struct Held {
     receiver: Receiver,
+    since: Instant,
     /// The reply leaves when the log is durable up to this position.
     end: u64,
     /// It also waits until the barrier has reached this value.
@@ -177,6 +178,11 @@ impl Replies {
         !self.log.is_empty() || !self.behind_barrier.is_empty()
     }
 
+    /// Time for which the oldest output has waited for the log. The stream to the replicas waits in the same queue.
+    pub fn disk_wait(&self, now: Instant) -> Duration {
+        self.log.front().map_or(Duration::ZERO, |held| now.since(held.since))
+    }
+
     pub fn add_answer(&mut self, id: RequestId, reply: CacheReply) {
         self.answers.push((id, reply));
     }
@@ -207,7 +213,7 @@ impl Replies {
             let confirms_write =
                 matches!(reply, CacheReply::Set(Ok(())) | CacheReply::Import(Ok(_)));
             let receiver = Receiver::Operator(id, reply);
-            let answer = Held { receiver, end, barrier: 0, confirms_write };
+            let answer = Held { receiver, since: now, end, barrier: 0, confirms_write };
             if confirms_write && needed > reached {
                 self.behind_barrier.push_back(Held { barrier: needed, ..answer });
             } else if holds {
@@ -231,7 +237,7 @@ impl Replies {
                 if is_barred { (&mut self.behind_barrier, needed) } else { (&mut self.log, 0) };
             let (receiver, confirms_write) =
                 (Receiver::Client(client, part), writers.binary_search(&client).is_ok());
-            queue.push_back(Held { receiver, end, barrier, confirms_write });
+            queue.push_back(Held { receiver, since: now, end, barrier, confirms_write });
         }
         self.close_ended(store);
     }

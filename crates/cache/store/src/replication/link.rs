@@ -569,6 +569,7 @@ impl StoreState {
         }
         (stream.applied, replication.database) = (stream.reader.offset(), stream.reader.database());
         let wants_offset = stream.reader.take_offset_request();
+        let note = stream.reader.take_note();
         let rest = stream.read;
         replication.backlog.push(&link.input[..applied]);
         if let Some((id, start)) = stream.next_id.take_if(|(_, at)| *at <= replication.backlog.end)
@@ -583,6 +584,9 @@ impl StoreState {
         let has_comment = link.input.get(rest) == Some(&b'#');
         if wants_offset {
             link.send_offset(replication.backlog.end, keyspace.now().instant);
+        }
+        if let Some(note) = note {
+            self.adopt_key_events(&note);
         }
         result.map_err(|error| Failure {
             is_refusal: matches!(error, LogError::Refused { .. }),

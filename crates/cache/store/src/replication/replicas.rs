@@ -361,6 +361,7 @@ impl Store {
         }
         for (client, stream) in streams {
             self.broadcast(&[client], &stream);
+            self.state.replicate_key_events();
         }
         self.end_waits(now);
         self.state.check_handover();

@@ -160,15 +160,14 @@ fn check_slot(
     command: &Command,
     args: Arguments<'_>,
 ) -> Result<(), CommandError> {
-    let has_written = state.scripts.running.as_ref().is_some_and(|running| running.has_written);
+    let has_written = session.first_write_view.is_some();
     let slot = session.check_slot(command, args, state).map_err(|redirect| match redirect {
         Redirect::ClusterDown => {
             "ERR Script attempted to execute a command while the cluster is down"
         }
-        Redirect::ReadOnly if !has_written => READ_ONLY,
-        Redirect::ReadOnly | Redirect::Stale => "ERR Script ran on a store that is no master",
-        Redirect::NoReplica if !has_written => NO_REPLICAS,
-        Redirect::NoReplica => "ERR Script attempted to write while no replica is in sync",
+        Redirect::ReadOnly => READ_ONLY,
+        Redirect::Stale => "ERR Script ran on a store that is no master",
+        Redirect::NoReplica => NO_REPLICAS,
         // A client that repeats the script would repeat its writes.
         Redirect::Moving if has_written => "ERR Script attempted to access a slot that is moving",
         Redirect::Moving => "TRYAGAIN Script attempted to access a slot that is moving",

@@ -1,10 +1,11 @@
 //! Tests of `StoreHost`, with a worker that runs only when the test lets it.
 
 mod applications;
+mod shard;
 
 use crate::{
-    BusHost, BusInput, BusOutput, DiskJob, DiskOutput, DiskWorker, Input, LinkRequest, Output,
-    Persist, Setup, Source, StoreHost,
+    BusHost, BusInput, BusOutput, DiskJob, DiskOutput, DiskWorker, Encoding, Input, LinkRequest,
+    Output, Persist, Setup, Source, StoreHost, ToNode,
 };
 use aof::RealDirectory;
 use base::{Duration, Now, Rng};
@@ -19,6 +20,11 @@ struct Machine {
     worker: Option<Box<DiskWorker>>,
     jobs: Vec<DiskJob>,
     received: BTreeMap<ClientId, String>,
+    /// The same output, byte for byte.
+    raw: BTreeMap<ClientId, Vec<u8>>,
+    to_primary: Vec<u8>,
+    encoding: Option<Box<Encoding>>,
+    report: shards::Report,
     dials: usize,
     answer: Option<edge::CacheReply>,
 }
@@ -26,9 +32,19 @@ struct Machine {
 impl Machine {
     fn new(setup: Setup) -> Self {
         let host = StoreHost::new(Now::START, Rng::from_seed([1; 32]), setup);
-        let (jobs, received) = Default::default();
-        let mut machine =
-            Self { host, now: Now::START, worker: None, jobs, received, dials: 0, answer: None };
+        let mut machine = Self {
+            host,
+            now: Now::START,
+            worker: None,
+            jobs: Vec::new(),
+            received: BTreeMap::new(),
+            raw: BTreeMap::new(),
+            to_primary: Vec::new(),
+            encoding: None,
+            report: shards::Report::default(),
+            dials: 0,
+            answer: None,
+        };
         while machine.host.deadline().is_some_and(|due| due <= machine.now.instant) {
             machine.step(Input::Wake);
         }
@@ -49,6 +65,7 @@ impl Machine {
         while let Some(output) = self.host.poll(self.now.instant) {
             let (client, text) = match output {
                 Output::Send(client, reply) => {
+                    self.raw.entry(client).or_default().extend(reply.bytes());
                     (client, String::from_utf8_lossy(reply.bytes()).into())
                 }
                 Output::Close(client) | Output::Abort(client) => (client, "closed".to_owned()),
@@ -58,6 +75,9 @@ impl Machine {
                         Output::Disk(job) => self.jobs.push(job),
                         Output::Primary(LinkRequest::Connect(..)) => self.dials += 1,
                         Output::Answer(_, reply) => self.answer = Some(reply),
+                        Output::ToPrimary(bytes) => self.to_primary.extend(bytes),
+                        Output::Encode(encoding) => self.encoding = Some(encoding),
+                        Output::Node(ToNode::Report(report)) => self.report = report,
                         _ => {}
                     }
                     continue;

@@ -6,6 +6,7 @@ mod bad_disks;
 mod bootstrap;
 mod broken_links;
 mod cache_auto;
+mod cache_busy;
 mod cache_cluster;
 mod cache_disk;
 mod cache_large_move;

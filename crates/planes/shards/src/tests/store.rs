@@ -187,6 +187,7 @@ impl Store {
             has_refused: matches!(&self.order.1, Duty::Lead(it) if Some(it.epoch) == self.refused),
             is_final: holds_writes && self.replied == self.end(),
             replicas: self.replicas.clone(),
+            delay: Duration::ZERO,
             moved: None,
         };
         let is_due = mem::take(&mut self.wants_report) || report != self.last_report;

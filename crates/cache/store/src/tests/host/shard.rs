@@ -1,0 +1,295 @@
+//! The stores of one shard, with orders that the test gives in place of their nodes.
+
+use super::Machine;
+use crate::{Input, Membership, Setup, tests::terms};
+use base::{LogIndex, NodeId};
+use keyspace::ClientId;
+use shards::{
+    Acks, Cause, Duty, Leading, Map, NodeStores, NodeView, Order, Policy, Primary, Shard,
+    StoreName, View,
+};
+use std::{mem, sync::Arc};
+
+const FIRST: StoreName = StoreName { node: NodeId(1), number: 1 };
+const SECOND: StoreName = StoreName { node: NodeId(2), number: 1 };
+/// Lua code that takes several turns.
+const SLOW: &str = "for i = 1, 2000 do redis.call('ping') end";
+
+#[derive(Clone, Copy, PartialEq)]
+enum Mode {
+    Auto,
+    Single,
+}
+
+/// Three nodes. In `auto` mode, the tested shard has the key `b`, and a second one has the key `a`.
+fn view(mode: Mode, primary: StoreName) -> View {
+    let policy = Policy { is_single: mode == Mode::Single, ..Policy::default() };
+    let node = |number| {
+        let stores = NodeStores {
+            cache: "default".into(),
+            zone: "".into(),
+            ip: Some([10, 0, 0, number].into()),
+            hostname: "".into(),
+            ports: vec![6379],
+            memory_mib: 64,
+            policy,
+            has_bus: false,
+        };
+        (NodeId(number.into()), NodeView { stores, is_up: true, is_leaving: false })
+    };
+    let mut map = Map::default();
+    map.voters.current = [1, 2, 3].map(NodeId).into();
+    map.caches.insert("default".into(), policy);
+    let last = if mode == Mode::Single { 16383 } else { 9999 };
+    map.shards.insert(0, shard((0, last), vec![FIRST, SECOND], primary));
+    if mode == Mode::Auto {
+        let third = StoreName { node: NodeId(3), number: 1 };
+        map.shards.insert(1, shard((10000, 16383), vec![third], third));
+    }
+    View { map: Arc::new(map), nodes: [1, 2, 3].map(node).into(), ..View::default() }
+}
+
+fn shard(slots: (u16, u16), stores: Vec<StoreName>, store: StoreName) -> Arc<Shard> {
+    Arc::new(Shard {
+        cache: "default".into(),
+        lineage: 1,
+        version: LogIndex(2),
+        slots: vec![slots],
+        stores,
+        epoch: LogIndex(2),
+        primary: Some(Primary { store, run: 0, position: None, cause: Cause::First, unix_ms: 0 }),
+        former_primary: None,
+        in_sync: Default::default(),
+        floor: None,
+    })
+}
+
+impl Machine {
+    fn member(mode: Mode, name: StoreName) -> Self {
+        let membership = match mode {
+            Mode::Auto => Membership::Shards(name),
+            Mode::Single => Membership::Single(name),
+        };
+        let cluster = Some((membership, Default::default()));
+        let mut machine = Self::new(Setup { cluster, ..Setup::default() });
+        let duty =
+            if name == FIRST { Duty::Lead(terms()) } else { Duty::Follow(FIRST, LogIndex(2)) };
+        machine.order(view(mode, FIRST), duty);
+        machine
+    }
+
+    fn order(&mut self, view: View, duty: Duty) {
+        let (number, run) = (self.report.order + 1, self.report.run);
+        let order = Order { number, run, view: Arc::new(view), duty, mode: None };
+        self.step(Input::Order(Box::new(order)));
+    }
+
+    /// Lets time pass. The store wakes up only at its deadlines.
+    fn idle(&mut self, milliseconds: u64) {
+        for _ in 0..milliseconds {
+            self.pass(1);
+            if self.host.deadline().is_some_and(|due| due <= self.now.instant) {
+                self.step(Input::Wake);
+            }
+        }
+    }
+
+    /// Sends commands on a new connection, and returns it.
+    fn begin(&mut self, commands: &str) -> ClientId {
+        let client = self.connect();
+        self.ask(client, commands);
+        client
+    }
+
+    fn query(&mut self, commands: &str) -> String {
+        let client = self.connect();
+        self.ask(client, commands)
+    }
+
+    /// Lets the store lead the next epoch, with the keys that it has.
+    fn promote(&mut self, mode: Mode, name: StoreName) {
+        self.order(view(mode, name), Duty::Lead(Leading { epoch: LogIndex(9), ..terms() }));
+    }
+}
+
+/// Connects a replica to its primary. Returns the primary's end of the connection.
+fn link(primary: &mut Machine, replica: &mut Machine) -> ClientId {
+    let client = primary.host.connect_store(primary.now, SECOND, "10.0.0.2:1");
+    replica.step(Input::PrimaryOpened);
+    exchange(primary, replica, client);
+    client
+}
+
+fn exchange(primary: &mut Machine, replica: &mut Machine, client: ClientId) {
+    for _ in 0..10 {
+        primary.step(Input::Received(client, &mem::take(&mut replica.to_primary)));
+        if let Some(encoding) = primary.encoding.take().and_then(|it| it.run()) {
+            primary.step(Input::Encoded(encoding));
+        }
+        replica.step(Input::FromPrimary(&primary.raw.remove(&client).unwrap_or_default()));
+    }
+}
+
+#[test]
+fn script_that_has_written_outlasts_replica_lease_and_role() {
+    let script = format!(
+        "eval \"redis.call('incr','b') {SLOW} redis.call('get','b') redis.call('incr','b')\" 0"
+    );
+    let transaction = format!("multi\r\nincr b\r\neval \"{SLOW}\" 0\r\nincr b\r\nexec");
+    let alone = Leading { acks: Acks::Replica, has_replica: false, ..terms() };
+    let changes = [
+        (FIRST, Duty::Lead(alone)),
+        (FIRST, Duty::Wait),
+        (SECOND, Duty::Follow(SECOND, LogIndex(3))),
+    ];
+    for mode in [Mode::Auto, Mode::Single] {
+        for commands in [&script, &transaction] {
+            for (primary, duty) in changes.clone() {
+                let mut machine = Machine::member(mode, FIRST);
+                let client = machine.begin(commands);
+                machine.order(view(mode, primary), duty);
+                machine.idle(100);
+                assert!(machine.take(client).starts_with("closed"), "the outcome is unknown");
+                machine.promote(mode, FIRST);
+                assert_eq!(machine.query("get b"), "$1 2", "{commands}");
+            }
+        }
+    }
+}
+
+#[test]
+fn earlier_script_does_not_exempt_a_first_write() {
+    let mut machine = Machine::member(Mode::Auto, FIRST);
+    let client = machine.begin("eval \"redis.call('incr','b')\" 0");
+    machine.ask(client, &format!("eval \"{SLOW} redis.call('incr','b')\" 0"));
+    let alone = Leading { acks: Acks::Replica, has_replica: false, ..terms() };
+    machine.order(view(Mode::Auto, FIRST), Duty::Lead(alone));
+    machine.idle(100);
+    assert!(machine.take(client).starts_with("-NOREPLICAS"));
+    assert_eq!(machine.query("get b"), "$1 1");
+}
+
+#[test]
+fn script_that_has_written_reaches_no_other_shard() {
+    let mut machine = Machine::member(Mode::Auto, FIRST);
+    let reply = machine.query("eval \"redis.call('incr','b') redis.call('incr','a')\" 0");
+    assert!(reply.contains("non local key"), "{reply}");
+}
+
+#[test]
+fn end_of_lease_releases_clients_and_their_caches() {
+    for (mode, error) in [(Mode::Auto, "-CLUSTERDOWN"), (Mode::Single, "-READONLY")] {
+        let mut machine = Machine::member(mode, FIRST);
+        let blocked = ["blpop b 0", "xread block 0 streams b $"].map(|it| machine.begin(it));
+        let waiting = machine.begin("wait 1 0");
+        let caching = machine.begin("hello 3\r\nclient tracking on\r\nget b");
+        let subscriber = machine.begin("subscribe __keyevent@0__:expired");
+        machine.idle(2999);
+        assert!(machine.received.is_empty());
+        machine.idle(1);
+        assert_eq!(machine.take(caching), ">2 $10 invalidate _");
+        machine.idle(1000);
+        assert!(blocked.iter().all(|client| machine.take(*client).starts_with(error)));
+        assert_eq!(machine.take(waiting), ":0");
+        assert_eq!(machine.take(subscriber).starts_with("closed"), mode == Mode::Single);
+    }
+}
+
+#[test]
+fn state_is_fail_until_the_lease_returns() {
+    let mut machine = Machine::member(Mode::Auto, FIRST);
+    machine.idle(4000);
+    assert!(machine.query("cluster info").contains("cluster_state:fail"));
+    assert!(machine.host.status().cache.is_cluster_down);
+    let lease_end = machine.now.instant.after(shards::LEASE);
+    machine.order(view(Mode::Auto, FIRST), Duty::Lead(Leading { lease_end, ..terms() }));
+    assert!(machine.query("cluster info").contains("cluster_state:ok"));
+    assert!(!machine.host.status().cache.is_cluster_down);
+}
+
+#[test]
+fn replica_is_down_without_primary_or_most_voters() {
+    let mut machine = Machine::member(Mode::Auto, SECOND);
+    assert!(!machine.host.status().cache.is_cluster_down);
+    let mut failed = view(Mode::Auto, FIRST);
+    failed.reports.insert(0, [2, 3].map(NodeId).into());
+    let mut isolated = view(Mode::Auto, FIRST);
+    for (id, node) in &mut isolated.nodes {
+        node.is_up = *id == SECOND.node;
+    }
+    // Clients refuse to start with the state `fail`, and the other shards still work after a failure.
+    for (view, state) in [(failed, "cluster_state:ok"), (isolated, "cluster_state:fail")] {
+        machine.order(view, Duty::Follow(FIRST, LogIndex(2)));
+        assert!(machine.host.status().cache.is_cluster_down);
+        assert!(machine.query("cluster info").contains(state));
+    }
+}
+
+#[test]
+fn handover_closes_all_subscribers_but_those_of_sentinel() {
+    let mut machine = Machine::member(Mode::Single, FIRST);
+    let closed =
+        ["psubscribe __keyevent@*", "subscribe +switch-master news"].map(|it| machine.begin(it));
+    let of_sentinel = machine.begin("subscribe +switch-master -sdown");
+    machine.order(view(Mode::Single, SECOND), Duty::Follow(SECOND, LogIndex(3)));
+    assert!(closed.iter().all(|client| machine.take(*client).contains("closed")));
+    assert!(machine.take(of_sentinel).ends_with("default 10.0.0.1 6379 10.0.0.2 6379"));
+}
+
+#[test]
+fn key_events_hold_on_the_successor() {
+    for mode in [Mode::Auto, Mode::Single] {
+        let [mut primary, mut replica] = [FIRST, SECOND].map(|it| Machine::member(mode, it));
+        primary.query("config set notify-keyspace-events Kg");
+        let client = link(&mut primary, &mut replica);
+        assert!(replica.query("config get notify*").ends_with(" gK"), "after a full sync");
+        replica.query("config set notify-keyspace-events A");
+        replica.step(Input::PrimaryClosed("reset".to_owned()));
+        primary.step(Input::Closed { client, is_too_slow: false });
+        let client = link(&mut primary, &mut replica);
+        assert!(replica.query("config get notify*").ends_with(" gK"), "after a partial sync");
+        primary.query("config set notify-keyspace-events Ex\r\nset b 1 px 100");
+        exchange(&mut primary, &mut replica, client);
+        replica.promote(mode, SECOND);
+        let subscriber = replica.begin("subscribe __keyevent@0__:expired");
+        replica.idle(300);
+        assert!(replica.take(subscriber).ends_with("expired $1 b"));
+    }
+}
+
+#[test]
+fn replica_connects_and_confirms_during_client_pause() {
+    let [mut primary, mut replica] = [FIRST, SECOND].map(|it| Machine::member(Mode::Auto, it));
+    primary.query("set b 1\r\nclient pause 9000 all");
+    link(&mut primary, &mut replica);
+    primary.order(view(Mode::Auto, FIRST), Duty::Lead(terms()));
+    assert_eq!(primary.report.replicas[&SECOND].offset, primary.host.status().cache.offset);
+}
+
+#[test]
+fn client_pause_freezes_expiry_eviction_and_offset() {
+    let mut machine = Machine::member(Mode::Single, FIRST);
+    machine.query(
+        "set a 1 px 100\r\nhset h f 1 g 1\r\nhpexpire h 100 fields 1 f\r\nclient pause 1500 write",
+    );
+    machine.query("config set maxmemory-policy allkeys-lru maxmemory 1");
+    let before = machine.host.status().cache;
+    machine.idle(1400);
+    assert_eq!(machine.query("get a\r\nexists a\r\nhget h f\r\nwait 1 1"), "$-1 :0 $-1");
+    let during = machine.host.status().cache;
+    assert_eq!((during.keys, during.offset), (2, before.offset));
+    machine.idle(200);
+    assert_eq!(machine.host.status().cache.keys, 0);
+}
+
+/// Otherwise the replicas would add to the old value.
+#[test]
+fn write_behind_client_pause_removes_its_expired_key() {
+    let mut machine = Machine::member(Mode::Single, FIRST);
+    machine.query("set a 5 px 100\r\nclient pause 1000 write");
+    machine.idle(200);
+    let reply =
+        machine.query("client unpause\r\nmulti\r\nclient pause 1000 write\r\nincr a\r\nexec");
+    assert!(reply.ends_with("+OK :1"), "{reply}");
+    assert_eq!(machine.host.status().cache.expired, 1);
+}

@@ -3,6 +3,7 @@
 mod backup;
 mod busy;
 mod faults;
+mod runbooks;
 mod single;
 
 use super::nodes::Cluster;

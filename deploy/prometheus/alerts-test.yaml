@@ -22,6 +22,15 @@ tests:
       - { series: 'process_max_fds{job="trine", instance="n1"}', values: "100x64" }
       - { series: 'trine_auth_failures_total{job="trine", instance="n1", reason="wrong_password"}', values: "0+2x64" }
       - { series: 'trine_auth_failures_total{job="trine", instance="n1", reason="no_credential"}', values: "0+90x64" }
+      - { series: 'trine_health_state{job="trine", instance="n1", state="lagging"}', values: "0x20 1x1 0x42" }
+      - { series: 'trine_raft_fsync_duration_seconds_bucket{job="trine", instance="n1", le="0.25"}', values: "0+91x64" }
+      - { series: 'trine_raft_fsync_duration_seconds_bucket{job="trine", instance="n1", le="1.0"}', values: "0+100x64" }
+      - { series: 'trine_raft_fsync_duration_seconds_bucket{job="trine", instance="n1", le="+Inf"}', values: "0+100x64" }
+      - { series: 'trine_disk_pending_seconds{job="trine", instance="n1"}', values: "1x64" }
+      - { series: 'trine_tls_certificate_expiry_timestamp_seconds{job="trine", instance="n1", used_by="clients"}', values: "1296000x64" }
+      - { series: 'trine_cache_shards_down{job="trine", instance="n1"}', values: "0x20 1x1 0x42" }
+      - { series: 'trine_cache_cluster_down{job="trine", instance="n1", store="1"}', values: "0x20 1x1 0x42" }
+      - { series: 'trine_cache_unacknowledged_losses{job="trine", instance="n1"}', values: "0x64" }
     promql_expr_test:
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 11m }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 13m }
@@ -61,6 +70,7 @@ tests:
     interval: 30s
     input_series:
       - { series: 'trine_disk_full{job="trine", instance="n1"}', values: "1x40" }
+      - { series: 'trine_health_state{job="trine", instance="n1", state="lagging"}', values: "1x40" }
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 18m
@@ -139,3 +149,77 @@ tests:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineCacheDiskFailing"}', value: 1 }]
+
+  - name: a node lags, and is therefore not ready
+    interval: 30s
+    input_series:
+      - { series: 'trine_health_state{job="trine", instance="n1", state="lagging"}', values: "1x40" }
+      - { series: 'trine_ready{job="trine", instance="n1"}', values: "0x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineNodeLagging"}', value: 1 }]
+
+  - name: every fifth fsync is slow
+    interval: 30s
+    input_series:
+      - { series: 'trine_raft_fsync_duration_seconds_bucket{job="trine", instance="n1", le="0.25"}', values: "0+80x40" }
+      - { series: 'trine_raft_fsync_duration_seconds_bucket{job="trine", instance="n1", le="1.0"}', values: "0+100x40" }
+      - { series: 'trine_raft_fsync_duration_seconds_bucket{job="trine", instance="n1", le="+Inf"}', values: "0+100x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineFsyncSlow"}', value: 1 }]
+
+  - name: an fsync never returns
+    interval: 30s
+    input_series:
+      - { series: 'trine_raft_fsync_duration_seconds_bucket{job="trine", instance="n1", le="0.25"}', values: "7x40" }
+      - { series: 'trine_raft_fsync_duration_seconds_bucket{job="trine", instance="n1", le="+Inf"}', values: "7x40" }
+      - { series: 'trine_disk_pending_seconds{job="trine", instance="n1"}', values: "0+30x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineFsyncSlow"}', value: 1 }]
+
+  - name: a certificate expires in 13 days
+    interval: 30s
+    input_series:
+      - { series: 'trine_tls_certificate_expiry_timestamp_seconds{job="trine", instance="n1", used_by="clients"}', values: "1123200x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineCertificateExpiring"}', value: 1 }]
+
+  - name: a shard has no primary, which a starting node does not know yet
+    interval: 30s
+    input_series:
+      - { series: 'trine_cache_shards_down{job="trine", instance="n1"}', values: "1x40" }
+      - { series: 'trine_cache_shards_down{job="trine", instance="n2"}', values: "0x40" }
+      - { series: 'trine_cache_cluster_down{job="trine", instance="n1", store="1"}', values: "1x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineShardDown"}', value: 1 }]
+
+  - name: a node with stores is partitioned
+    interval: 30s
+    input_series:
+      - { series: 'trine_cache_shards_down{job="trine", instance="n1"}', values: "2x40" }
+      - { series: 'trine_cache_shards_down{job="trine", instance="n2"}', values: "0x40" }
+      - { series: 'trine_cache_shards_down{job="trine", instance="n3"}', values: "0x40" }
+      - { series: 'trine_cache_cluster_down{job="trine", instance="n1", store="1"}', values: "1x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineCacheDown"}', value: 1 }]
+
+  - name: a store was promoted with loss
+    interval: 30s
+    input_series:
+      - { series: 'trine_cache_unacknowledged_losses{job="trine", instance="n1"}', values: "0x35 1x5" }
+      - { series: 'trine_cache_unacknowledged_losses{job="trine", instance="n2"}', values: "0x35 1x5" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineCacheDataLoss"}', value: 1 }]

@@ -1,4 +1,5 @@
 # Alerts for Trine. They expect a scrape job with the name `trine` that contains all nodes of a cluster.
+# Every series names this job, because the Helm chart replaces it with that of its release.
 # `command` shows the cause, `runbook` the page of the manual with the next steps.
 groups:
   - name: trine
@@ -15,7 +16,7 @@ groups:
           runbook: docs/runbooks/node-lost.md
 
       - alert: TrineNodeNotReady
-        expr: trine_ready == 0
+        expr: trine_ready{job="trine"} == 0 unless on (job, instance) trine_health_state{job="trine", state="lagging"} == 1
         for: 5m
         labels:
           severity: warning
@@ -25,8 +26,20 @@ groups:
           command: curl 'http://NODE:8848/readyz?verbose'
           runbook: docs/runbooks/node-lost.md
 
+      # A node with a full disk lags, too: TrineDiskFull reports that.
+      - alert: TrineNodeLagging
+        expr: trine_health_state{job="trine", state="lagging"} == 1 unless on (job, instance) trine_disk_full{job="trine"} == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} does not keep up with the cluster"
+          description: Its disk hangs, or it cannot hear the leader. Clients that stay on it read outdated configs.
+          command: trine cluster warnings
+          runbook: docs/runbooks/node-lagging.md
+
       - alert: TrineNoLeader
-        expr: max by (job) (trine_raft_is_leader) == 0
+        expr: max by (job) (trine_raft_is_leader{job="trine"}) == 0
         for: 1m
         labels:
           severity: critical
@@ -37,7 +50,7 @@ groups:
           runbook: docs/runbooks/majority-lost.md
 
       - alert: TrineDiskFull
-        expr: trine_disk_full == 1
+        expr: trine_disk_full{job="trine"} == 1
         for: 1m
         labels:
           severity: critical
@@ -47,9 +60,22 @@ groups:
           command: trine status
           runbook: docs/runbooks/disk-full.md
 
+      # An fsync that never returns is missing from the histogram.
+      - alert: TrineFsyncSlow
+        expr: >-
+          histogram_quantile(0.9, rate(trine_raft_fsync_duration_seconds_bucket{job="trine"}[5m])) > 0.25 or trine_disk_pending_seconds{job="trine"} > 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} for an fsync
+          description: Config changes and cache writes wait for it. A slower disk causes elections and failovers.
+          command: iostat -x 1
+          runbook: docs/runbooks/disk-full.md
+
       # While a node is down, all links to it are, too: TrineNodeDown reports that.
       - alert: TrineLinkDown
-        expr: trine_peer_linked == 0 unless on (job) up{job="trine"} == 0
+        expr: trine_peer_linked{job="trine"} == 0 unless on (job) up{job="trine"} == 0
         for: 5m
         labels:
           severity: warning
@@ -60,7 +86,7 @@ groups:
           runbook: docs/runbooks/wrong-lists.md
 
       - alert: TrineListsDiffer
-        expr: trine_registry_lag_seconds > 60
+        expr: trine_registry_lag_seconds{job="trine"} > 60
         for: 2m
         labels:
           severity: warning
@@ -71,7 +97,7 @@ groups:
           runbook: docs/runbooks/wrong-lists.md
 
       - alert: TrineClockWrong
-        expr: increase(trine_clock_skew_rejected_total[5m]) > 0
+        expr: increase(trine_clock_skew_rejected_total{job="trine"}[5m]) > 0
         labels:
           severity: critical
         annotations:
@@ -83,7 +109,7 @@ groups:
       # Limits of the server's capacity. The others count faulty or idle clients.
       - alert: TrineRefusesRequests
         expr: >-
-          sum by (job, instance, limit) (rate(trine_rejected_total{limit=~"connections|connections_per_address|bodies|calls|lane|writes_pending|push_bytes_all|output|udp_subscribers|config_quota|table_full"}[5m])) > 0
+          sum by (job, instance, limit) (rate(trine_rejected_total{job="trine", limit=~"connections|connections_per_address|bodies|calls|lane|writes_pending|push_bytes_all|output|udp_subscribers|config_quota|table_full"}[5m])) > 0
         for: 5m
         labels:
           severity: critical
@@ -104,7 +130,7 @@ groups:
           runbook: docs/runbooks/refused-requests.md
 
       - alert: TrineLoginsFail
-        expr: sum by (job, instance) (rate(trine_auth_failures_total{reason=~"wrong_password|too_many_failures"}[5m])) > 0.1
+        expr: sum by (job, instance) (rate(trine_auth_failures_total{job="trine", reason=~"wrong_password|too_many_failures"}[5m])) > 0.1
         for: 15m
         labels:
           severity: warning
@@ -114,8 +140,20 @@ groups:
           command: journalctl -u trine --grep 'login refused'
           runbook: docs/runbooks/password-lost.md
 
+      # Lower the threshold if your certificates are renewed later than this.
+      - alert: TrineCertificateExpiring
+        expr: trine_tls_certificate_expiry_timestamp_seconds{job="trine"} - time() < 14 * 86400
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The certificate for {{ $labels.used_by }} on {{ $labels.instance }} expires within 14 days
+          description: After that, new TLS connections fail.
+          command: journalctl -u trine --grep 'TLS certificate'
+          runbook: docs/runbooks/certificate-expiring.md
+
       - alert: TrineCacheRestarted
-        expr: increase(trine_cache_restarts_total[10m]) > 0
+        expr: increase(trine_cache_restarts_total{job="trine"}[10m]) > 0
         labels:
           severity: critical
         annotations:
@@ -125,7 +163,7 @@ groups:
           runbook: docs/cache/operation.md
 
       - alert: TrineCacheDiskFailing
-        expr: trine_cache_disk_failing > 0
+        expr: trine_cache_disk_failing{job="trine"} > 0
         for: 30s
         labels:
           severity: critical
@@ -134,3 +172,36 @@ groups:
           description: Commands that change keys are refused until it can. The log names the reason.
           command: trine cache info
           runbook: docs/runbooks/disk-full.md
+
+      # The median, because a partitioned node sees shards down that work for all other nodes.
+      - alert: TrineShardDown
+        expr: quantile by (job) (0.5, trine_cache_shards_down{job="trine"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: A cache shard has no primary
+          description: Its keys can be neither read nor written. A failover would have ended within seconds.
+          command: trine cache shards
+          runbook: docs/runbooks/shard-down.md
+
+      - alert: TrineCacheDown
+        expr: trine_cache_cluster_down{job="trine"} == 1 unless on (job) quantile by (job) (0.5, trine_cache_shards_down{job="trine"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Store {{ $labels.store }} of {{ $labels.instance }} rejects commands
+          description: It is partitioned from most nodes, or its Redis Cluster has slots without a working owner.
+          command: trine cluster warnings
+          runbook: docs/runbooks/shard-down.md
+
+      - alert: TrineCacheDataLoss
+        expr: max by (job) (trine_cache_unacknowledged_losses{job="trine"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: A cache shard may have lost acknowledged writes
+          description: A store that was not in sync has become its primary. The alert stays until an operator acknowledges the loss.
+          command: trine cluster warnings
+          runbook: docs/runbooks/data-loss.md

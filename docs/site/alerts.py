@@ -50,6 +50,9 @@ def main() -> int:
     expressions = re.findall(r"expr: (?:>-\n)?(.*)", rules)
     used = {name for query in [*expressions, *queries] for name in METRIC.findall(query)}
     failures += [f"/metrics does not contain {name}" for name in sorted(used - names)]
+    # The chart scopes the rules to its release by replacing this selector.
+    for name in re.findall(METRIC.pattern + r'\b(?!\{job="trine")', " ".join(expressions)):
+        failures.append(f'an alert uses {name} without job="trine"')
 
     for alert in re.findall(r"- alert: (\w+)", rules):
         if f'alertname="{alert}"' not in RULE_TESTS.read_text():

@@ -48,6 +48,8 @@ metrics:
   enabled: false
   # Needs the Prometheus operator.
   serviceMonitor: false
+  # Installs the alerts for the targets of that ServiceMonitor.
+  prometheusRule: false
 
 nodeSelector: {}
 tolerations: []

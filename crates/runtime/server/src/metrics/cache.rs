@@ -34,6 +34,20 @@ pub(super) fn write(page: &mut Page, metrics: &[Arc<CacheMetrics>], now: Instant
     write_slots(page, &stores, now);
 }
 
+/// Every node reports the shards, because all stores of a shard may be down.
+pub(super) fn write_shards_down(page: &mut Page, view: &shards::View) {
+    let is_up = |it: shards::Primary| view.nodes.get(&it.store.node).is_some_and(|node| node.is_up);
+    let with_slots = view.map.shards.iter().filter(|(_, shard)| !shard.slots.is_empty());
+    // After a quorum loss, too few voters remain to report a primary as failed.
+    let down =
+        with_slots.filter(|(id, shard)| view.has_failed(**id) || !shard.primary.is_some_and(is_up));
+    page.gauge(
+        "trine_cache_shards_down",
+        "Shards without a working primary, as this node sees them",
+    )
+    .set(down.count() as u64);
+}
+
 fn write_keys(page: &mut Page, stores: &Stores) {
     stores.add(page.gauge("trine_cache_keys", "Keys of the cache"), |it| it.keys);
     let memory = page.gauge("trine_cache_memory_bytes", "Memory of keys and values");
@@ -66,7 +80,7 @@ fn write_slots(page: &mut Page, stores: &Stores, now: Instant) {
     stores.add(page.gauge("trine_cache_slots", "Hash slots that the store owns"), |it| it.slots);
     let down = page.gauge(
         "trine_cache_cluster_down",
-        "1 while the store considers its Redis Cluster down, so that commands with keys are refused",
+        "1 while the store considers its Redis Cluster down, or its own shard without a serving primary",
     );
     stores.add(down, |it| it.is_cluster_down.into());
     let lease = page.gauge(

@@ -89,11 +89,11 @@ impl StoreHost {
     /// the [`DiskWorker`].
     pub fn restart(&mut self, now: Now, mut rng: Rng) {
         let store = self.store.successor(now, rng.fork(), facts(&self.setup, &mut rng));
-        let role = store.state.replication.link.as_ref().map(|link| (link.host.clone(), link.port));
+        let role = store.state.role.assigned().clone();
         *self = Self::around(store, rng, self.setup.clone());
         // The present role is newer than that of the settings.
         if self.setup.cluster.is_none() {
-            self.store.follow(role);
+            self.store.state.assign_role(role);
         }
     }
 
@@ -337,8 +337,9 @@ impl StoreHost {
             return Some(Output::Abort(client));
         }
         let (store, holds_replies) = (&mut self.store, self.replies.holds_any());
+        let disk_wait = self.replies.disk_wait(store.state.now.instant);
         None.or_else(|| store.state.account_requests.pop_front().map(Output::Account))
-            .or_else(|| store.take_node_mail(holds_replies).map(Output::Node))
+            .or_else(|| store.take_node_mail(holds_replies, disk_wait).map(Output::Node))
             .or_else(|| store.take_migration().map(Output::Migrate))
             .or_else(|| store.take_link_request().map(Output::Primary))
             .or_else(|| store.take_link_output().map(Output::ToPrimary))

@@ -83,9 +83,6 @@ pub(crate) struct Member {
     pub commands_done: u64,
     /// Clients that have run a `CLUSTER` command on the bus in this turn.
     commanders: Vec<ClientId>,
-    /// A role change that must wait until the store has loaded its files or has finished a script. The inner value is the
-    /// address of the new primary, or `None` if this store becomes a primary.
-    pub next_role: Option<Option<(String, u16)>>,
     /// Id of the primary that this store must replicate, as last reported by the cluster bus.
     pub primary: Option<slots::StoreId>,
     /// Slots that this store has lost. Their keys must be deleted.
@@ -150,7 +147,23 @@ impl Member {
     pub fn info(&self) -> ClusterInfo {
         match &self.authority {
             Authority::Bus(bus) => bus.read(Bus::info),
-            Authority::Node(shard) => shard.topology.info(),
+            Authority::Node(shard) => {
+                let mut info = shard.topology.info();
+                info.cluster_ok &= !self.has_lost_lease() && !shard.topology.is_isolated();
+                info
+            }
+        }
+    }
+
+    /// Whether the keys of this store's shard are unavailable, as far as the store knows.
+    pub fn is_down(&self) -> bool {
+        match &self.authority {
+            Authority::Bus(_) => !self.view.map.cluster_ok,
+            Authority::Node(shard) => {
+                self.has_lost_lease()
+                    || shard.topology.is_isolated()
+                    || shard.topology.lacks_primary()
+            }
         }
     }
 
@@ -304,7 +317,6 @@ impl Store {
             last_command: 0,
             commands_done: 0,
             commanders: Vec::new(),
-            next_role: None,
             primary: None,
             lost_slots: SlotSet::default(),
             paused: None,

@@ -1,27 +1,13 @@
 //! Scenarios in which every node once gave an answer, but a wrong one.
 
-use crate::common::assert_sound;
+use crate::{
+    common::assert_sound,
+    three_nodes::{call, cluster, secs},
+};
 use base::Duration;
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
 use sim::{CLOSED_PORT, Fault, World, WorldSettings, seeded};
-
-fn secs(seconds: u64) -> Duration {
-    Duration::from_secs(seconds)
-}
-
-fn cluster(seed: u64, settings: WorldSettings) -> World {
-    let mut world = World::cluster(seeded(seed), 3, settings, false);
-    let is_formed = |world: &World| world.is_ready() && (0..3).all(|m| world.voters_of(m) == 3);
-    assert!(world.run_until(secs(30), is_formed), "{:?}", world.unrecovered());
-    world
-}
-
-fn call(world: &mut World, machine: usize, method: Method, path: &str, body: &str) -> Value {
-    let reply = world.request_json(machine, method, path, body, secs(5)).expect("a reply");
-    assert_eq!(reply.status, StatusCode::OK, "{}", reply.text);
-    serde_json::from_str(&reply.text).expect("JSON")
-}
 
 fn restart(world: &mut World, machines: &[usize], down: Duration) {
     for &machine in machines {

@@ -1,0 +1,106 @@
+//! Writes at a follower whose disk hangs, so that it has not applied the latest changes of users and permissions.
+
+use crate::three_nodes::{cluster, leader_first, secs};
+use http::{Method, StatusCode};
+use serde_json::Value;
+use sim::{Fault, HttpReply, World, WorldSettings};
+
+const PASSWORD: &str = "a-long-password";
+const PERMISSION: &str = "/nacos/v1/auth/permissions?role=team&action=rw&resource";
+
+/// A user who is logged in at one machine.
+struct User {
+    machine: usize,
+    token: String,
+}
+
+impl User {
+    fn log_in(world: &mut World, machine: usize, name: &str, password: &str) -> Self {
+        let path = format!("/nacos/v1/auth/login?username={name}&password={password}");
+        let reply = world.request(machine, Method::POST, &path, secs(6)).expect("a reply");
+        let body: Value = serde_json::from_str(&reply.text).expect("JSON");
+        Self { machine, token: body["accessToken"].as_str().expect("a token").to_owned() }
+    }
+
+    /// Sends a request such as `GET /v1/status`.
+    fn send(&self, world: &mut World, request: &str) -> HttpReply {
+        let (method, path) = request.split_once(' ').expect("a method and a path");
+        let method = method.parse().expect("a method");
+        world.request_with(self.machine, method, path, Some(&self.token), secs(6)).expect("a reply")
+    }
+
+    fn succeed(&self, world: &mut World, request: &str) -> String {
+        let reply = self.send(world, request);
+        assert_eq!(reply.status, StatusCode::OK, "{request}: {}", reply.text);
+        reply.text
+    }
+}
+
+/// Returns the administrator at the leader, and the user `eve` with this role at a follower.
+fn users(world: &mut World, role: &str) -> (User, User) {
+    let [leader, follower, _] = leader_first(world);
+    let admin = User::log_in(world, leader, "nacos", "simulated");
+    admin.succeed(world, &format!("POST /nacos/v1/auth/users?username=eve&password={PASSWORD}"));
+    admin.succeed(world, &format!("PUT /v1/roles/{role}/users/eve"));
+    world.run(secs(1));
+    (admin, User::log_in(world, follower, "eve", PASSWORD))
+}
+
+fn slow_down_disk(world: &mut World, machine: usize, seconds: u64) {
+    world.run(secs(1));
+    world.plan_on(machine, world.now(), Fault::SlowDisk(Some(secs(seconds))));
+}
+
+fn with_login() -> WorldSettings {
+    WorldSettings { login: true, ..WorldSettings::default() }
+}
+
+#[test]
+fn former_administrator_changes_nothing() {
+    for revocation in [
+        "DELETE /v1/users/eve",
+        "DELETE /v1/roles/ROLE_ADMIN/users/eve",
+        "PUT /nacos/v1/auth/users?username=eve&newPassword=another-long-password",
+    ] {
+        let mut world = cluster(1, with_login());
+        let (admin, eve) = users(&mut world, "ROLE_ADMIN");
+        let members = admin.succeed(&mut world, "GET /v1/cluster/members");
+        let members: Value = serde_json::from_str(&members).expect("JSON");
+        slow_down_disk(&mut world, eve.machine, 600);
+        admin.succeed(&mut world, revocation);
+        for (write, read) in [
+            ("POST /nacos/v1/auth/users?username=evil&password=a-long-password", "GET /v1/users"),
+            ("PUT /v1/roles/evil/users/nacos", "GET /v1/roles"),
+            (
+                "POST /nacos/v1/cs/configs?group=DEFAULT_GROUP&dataId=evil&content=x",
+                "GET /v1/configs",
+            ),
+            ("POST /nacos/v1/ns/service?serviceName=evil", "GET /v1/services"),
+        ] {
+            let reply = eve.send(&mut world, write);
+            assert!(reply.status.is_server_error(), "the follower admits {write}: {}", reply.text);
+            assert!(!admin.succeed(&mut world, read).contains("evil"), "{revocation}, {write}");
+        }
+        for member in members["members"].as_array().expect("a list") {
+            let node = member["node"].as_str().expect("a name");
+            let reply = eve.send(&mut world, &format!("DELETE /v1/cluster/members/{node}"));
+            assert!(reply.status.is_server_error(), "{}", reply.text);
+        }
+        assert_eq!(world.voters_of(admin.machine), 3);
+    }
+}
+
+#[test]
+fn only_the_revoked_permission_fails_a_write() {
+    for (revoked, status) in [("used", StatusCode::FORBIDDEN), ("other", StatusCode::OK)] {
+        let mut world = cluster(2, with_login());
+        let (admin, eve) = users(&mut world, "team");
+        for group in ["used", "other"] {
+            admin.succeed(&mut world, &format!("POST {PERMISSION}=public:{group}:*"));
+        }
+        slow_down_disk(&mut world, eve.machine, 1);
+        admin.succeed(&mut world, &format!("DELETE {PERMISSION}=public:{revoked}:*"));
+        let reply = eve.send(&mut world, "POST /nacos/v1/cs/configs?group=used&dataId=a&content=x");
+        assert_eq!(reply.status, status, "{}", reply.text);
+    }
+}

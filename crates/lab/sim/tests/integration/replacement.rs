@@ -1,0 +1,1 @@
+//! A node returns with an empty disk, and replaces its former self.

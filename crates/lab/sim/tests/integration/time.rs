@@ -1,0 +1,103 @@
+//! Things that expire do so in time, and never because of one wrong clock.
+
+use crate::three_nodes::{call, cluster, leader_first, secs};
+use http::{Method, StatusCode};
+use sim::{Fault, World, WorldSettings};
+
+const DAY_MS: i64 = 24 * 3_600_000;
+const YEAR_MS: i64 = 365 * DAY_MS;
+
+fn jump(world: &mut World, machine: usize, by_ms: i64) {
+    world.plan_on(machine, world.now(), Fault::ClockJump(by_ms));
+    world.run(secs(1) / 1000);
+}
+
+fn pass_days(world: &mut World, days: i64) {
+    for machine in 0..3 {
+        jump(world, machine, days * DAY_MS);
+    }
+    world.run(secs(5));
+}
+
+fn publish(world: &mut World, machine: usize, key: &str, versions: std::ops::Range<u32>) {
+    for version in versions {
+        let path =
+            format!("/nacos/v1/cs/configs?group=DEFAULT_GROUP&dataId={key}&content={version}");
+        call(world, machine, Method::POST, &path, "");
+    }
+}
+
+fn history_len(world: &mut World, key: &str) -> u64 {
+    world.run(secs(3));
+    let path = format!("/nacos/v1/cs/history?search=accurate&group=DEFAULT_GROUP&dataId={key}");
+    call(world, 0, Method::GET, &path, "")["totalCount"].as_u64().expect("a count")
+}
+
+#[test]
+fn history_expires_30_days_after_replacement() {
+    let mut world = cluster(1, WorldSettings::default());
+    publish(&mut world, 0, "kept", 0..1);
+    publish(&mut world, 0, "removed", 0..2);
+    pass_days(&mut world, 31);
+    publish(&mut world, 1, "kept", 1..15);
+    call(&mut world, 1, Method::DELETE, "/v1/configs/removed", "");
+    pass_days(&mut world, 29);
+    assert_eq!(["kept", "removed"].map(|key| history_len(&mut world, key)), [15, 3]);
+    pass_days(&mut world, 2);
+    assert_eq!(["kept", "removed"].map(|key| history_len(&mut world, key)), [10, 0]);
+}
+
+#[test]
+fn one_wrong_clock_deletes_nothing() {
+    for (rank, by_ms) in [(1, YEAR_MS), (0, YEAR_MS), (1, -YEAR_MS), (0, -YEAR_MS)] {
+        let mut world = cluster(2, WorldSettings::default());
+        let wrong = leader_first(&world)[rank];
+        let right = leader_first(&world)[2];
+        let client = world.add_manual_client(vec![right], &["web"]);
+        world.register(client, "web");
+        let token = call(&mut world, right, Method::POST, "/v1/cluster/join-token", "{}");
+        publish(&mut world, right, "unrelated", 0..12);
+        jump(&mut world, wrong, by_ms);
+        publish(&mut world, wrong, "removed", 0..12);
+        call(&mut world, wrong, Method::DELETE, "/v1/configs/removed", "");
+        world.run(secs(20));
+        publish(&mut world, right, "unrelated", 12..13);
+
+        let case = format!("node {rank}, {by_ms} ms");
+        let lengths = ["unrelated", "removed"].map(|key| history_len(&mut world, key));
+        assert_eq!(lengths, [13, 13], "{case}");
+        for machine in 0..3 {
+            assert_eq!(world.listed(machine, "web").expect("a list").len(), 1, "{case}");
+        }
+        // Only a token that still exists can be revoked.
+        let path = format!("/v1/cluster/join-token/{}", token["id"].as_str().expect("an id"));
+        call(&mut world, right, Method::DELETE, &path, "");
+    }
+}
+
+#[test]
+fn clock_jump_of_single_node_deletes_nothing() {
+    let mut world = World::new(3, WorldSettings::default(), false);
+    assert!(world.run_until(secs(10), World::is_ready));
+    publish(&mut world, 0, "key", 0..12);
+    jump(&mut world, 0, YEAR_MS);
+    publish(&mut world, 0, "key", 12..13);
+    assert_eq!(history_len(&mut world, "key"), 13);
+}
+
+#[test]
+fn lease_ends_on_time_although_leader_changes() {
+    let mut world = cluster(4, WorldSettings::default());
+    let status = |world: &mut World, machine| {
+        world.request(machine, Method::GET, "/v1/locks/job", secs(5)).expect("a reply").status
+    };
+    let [leader, follower, _] = leader_first(&world);
+    call(&mut world, follower, Method::POST, "/v1/locks/job", r#"{"owner": "a", "ttl_ms": 20000}"#);
+    world.run(secs(12));
+    world.stay_down(leader);
+    world.plan_on(leader, world.now(), Fault::Kill);
+    world.run(secs(7));
+    assert_eq!(status(&mut world, follower), StatusCode::OK);
+    world.run(secs(2));
+    assert_eq!(status(&mut world, follower), StatusCode::NOT_FOUND);
+}

@@ -158,3 +158,55 @@ fn last_node_of_three_recovers_as_new_cluster() {
     read_everything(&history, &all);
     history.verify();
 }
+
+/// Acquires a free lock, and returns its fencing token.
+fn acquire(node: SocketAddr, lock: &str) -> u64 {
+    let path = format!("/v1/locks/{lock}");
+    let answer = exchange(node, "POST", &path, r#"{"owner": "a"}"#).expect("it runs");
+    let grant: serde_json::Value = serde_json::from_str(&answer.body).expect("JSON");
+    grant["token"].as_u64().expect(&answer.body)
+}
+
+#[test]
+fn fencing_tokens_increase_across_recoveries() {
+    let mut cluster = Cluster::on_loopback(3).started();
+    let leader = wait_leader(&cluster.apis());
+    let [behind, other] = [(leader + 1) % 3, (leader + 2) % 3];
+    cluster.kill(behind);
+    let tokens = (0..20).map(|number| acquire(cluster.api(leader), &format!("missed-{number}")));
+    let mut highest = tokens.max().expect("20 tokens");
+    cluster.kill(leader);
+    cluster.kill(other);
+    // The second survivor knows nothing of the first recovery.
+    for survivor in [behind, other] {
+        let data = cluster.nodes[survivor].data.display();
+        let (code, _, errors) = cluster.home.run(&format!("cluster recover --data {data} --yes"));
+        assert_eq!(code, 0, "{errors}");
+        cluster.start(survivor);
+        cluster.wait_ready(survivor);
+        let token = acquire(cluster.api(survivor), "next");
+        assert!(token > highest, "{token} follows {highest}");
+        highest = token;
+        cluster.kill(survivor);
+    }
+}
+
+#[test]
+#[ignore = "a replacement takes 10 s"]
+fn replacement_gets_the_name_of_its_former_self() {
+    let mut cluster = Cluster::on_loopback(3).started();
+    let name = |node| {
+        let listed = cluster_of(node);
+        let mut members = listed["members"].as_array().expect("a list").iter();
+        members.find(|member| member["self"] == true).expect("itself")["node"].clone()
+    };
+    let former = name(cluster.api(1));
+    cluster.terminate(1);
+    std::fs::remove_dir_all(&cluster.nodes[1].data).expect("a directory");
+    cluster.start(1);
+    cluster.wait_ready(1);
+    let began = Instant::now();
+    while name(cluster.api(1)) != former {
+        assert!(began.elapsed() < PATIENCE, "{} was {former}", name(cluster.api(1)));
+    }
+}

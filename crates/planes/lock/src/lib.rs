@@ -23,8 +23,10 @@
 //!   which it applied the grant or the latest renewal.
 //! * `End` contains the lease's token and latest renewal. It has no effect if a newer renewal
 //!   precedes it in the log.
-//! * A new leader, or a single node after a restart, has no timers. It restarts the full ttl of
-//!   every lease. So a lease may last longer than its ttl, but never shorter. The same holds for
+//! * Followers keep the same timers, so a leader change does not extend a lease. A node applies a
+//!   request only after the holder has sent it, so no timer ends before the holder's own count.
+//! * After a restart or a snapshot, a node does not know the age of the leases, and counts their
+//!   full ttl again. So a lease may last longer than its ttl, but never shorter. The same holds for
 //!   the waiting times of queued requests.
 //! * A lost `End` of a timer is proposed again. For a lost `Acquire`, `Renew` or `Release`, the node answers
 //!   "no leader" or "outcome unknown". Clients can safely repeat all three. If the current owner

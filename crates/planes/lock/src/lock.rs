@@ -18,7 +18,7 @@ use std::{
 
 /// Maximum number of leases and waiters in one `Command::End`. It limits the cost of a log entry.
 pub(crate) const ENDED_MAX: usize = 256;
-/// Maximum number of locks whose timers a new leader sets in one step.
+/// Maximum number of locks whose timers are set in one step after a restore.
 const SCHEDULED_MAX: usize = 512;
 /// Maximum number of unanswered acquire requests on one node. Further ones are rejected.
 pub const PENDING_MAX: usize = 100_000;
@@ -39,8 +39,8 @@ pub struct Lock {
     pub(crate) connections: Connections,
     is_leader: bool,
     timers: Timers,
-    /// Key at which a new leader continues to set timers. `None` once all timers are set.
-    scheduling: Option<Bound<Arc<str>>>,
+    /// Key at which the setting of timers continues after a restore. `None` once all timers are set.
+    pub(crate) scheduling: Option<Bound<Arc<str>>>,
     /// Leases and waiters that changed since the timers were last updated.
     pub(crate) changed: Vec<TimerKey>,
     pub(crate) outputs: VecDeque<Output>,
@@ -68,7 +68,7 @@ impl Lock {
                 self.remove_waiters(now, places);
                 self.end_leases_of(now, connection);
             }
-            Input::Leads(leads) => self.set_leader(now, leads),
+            Input::Leads(leads) => self.is_leader = leads,
             Input::Applied => self.update_timers(now),
             Input::Restore(piece) => self.restore(&piece),
             Input::Reset => self.reset(),
@@ -86,7 +86,8 @@ impl Lock {
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
         let scheduling = self.scheduling.as_ref().map(|_| Instant::START);
-        [scheduling, self.timers.deadline(), self.pending.deadline()].into_iter().flatten().min()
+        let expiry = self.timers.deadline().filter(|_| self.is_leader);
+        [scheduling, expiry, self.pending.deadline()].into_iter().flatten().min()
     }
 
     /// Current lease of a lock, if it is held.
@@ -213,17 +214,7 @@ impl Lock {
         }
     }
 
-    fn set_leader(&mut self, now: Now, leads: bool) {
-        if self.is_leader == leads {
-            return;
-        }
-        self.is_leader = leads;
-        self.timers.clear();
-        self.scheduling = leads.then_some(Bound::Unbounded);
-        self.schedule_timers(now);
-    }
-
-    /// Sets the timers of the next `SCHEDULED_MAX` locks after this node became the leader. Each timer starts with the
+    /// Sets the timers of the next `SCHEDULED_MAX` locks after a restore. Each timer starts with the
     /// full time, so a lease may last longer than its ttl, but never shorter.
     fn schedule_timers(&mut self, now: Now) {
         let Some(from) = self.scheduling.take() else { return };
@@ -247,9 +238,7 @@ impl Lock {
     /// after they were applied.
     fn update_timers(&mut self, now: Now) {
         for due in std::mem::take(&mut self.changed) {
-            if self.is_leader {
-                self.update_timer(now, due);
-            }
+            self.update_timer(now, due);
         }
     }
 
@@ -272,7 +261,9 @@ impl Lock {
     fn wake(&mut self, now: Now) {
         self.update_timers(now);
         self.schedule_timers(now);
-        self.propose_expired(now);
+        if self.is_leader {
+            self.propose_expired(now);
+        }
         while let Some((requester, pending)) = self.pending.expired(now.instant) {
             if pending.recipient != Recipient::Abandoned {
                 let Requester { connection: to, id } = requester;
@@ -340,7 +331,7 @@ impl Lock {
     pub(crate) fn reset_timers(&mut self) {
         self.changed.clear();
         self.timers.clear();
-        self.scheduling = self.is_leader.then_some(Bound::Unbounded);
+        self.scheduling = None;
     }
 
     /// Publishes the current state of a lock to readers.

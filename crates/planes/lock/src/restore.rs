@@ -2,7 +2,7 @@
 
 use crate::{Lock, Outcome, Output, Reply, Requester, pending::Recipient, rows};
 use base::Row;
-use std::sync::Arc;
+use std::{ops::Bound, sync::Arc};
 
 impl Lock {
     pub(crate) fn reset(&mut self) {
@@ -44,6 +44,7 @@ impl Lock {
                 format!("lock {key} has waiters but no lease; restore this node from its peers");
             return self.outputs.push_back(Output::Halt(why));
         }
+        self.scheduling = (!self.leases.is_empty()).then_some(Bound::Unbounded);
         let held: Vec<Arc<str>> = self.leases.keys().cloned().collect();
         for key in held.into_iter().chain(std::mem::take(&mut self.before_reset)) {
             self.publish(&key);

@@ -1,4 +1,4 @@
-//! Timers of leases and waiters. Only the leader sets them.
+//! Timers of leases and waiters. Every node keeps them, and the leader acts on them.
 
 use base::{Instant, LogIndex};
 use std::{

@@ -370,8 +370,10 @@ fn full_tables_reject_new_locks_and_waiters() {
     }
     let outcome = lock.apply(LogIndex(200_000), &acquire("one more".into(), 200_000, 0)).outcome;
     assert_eq!(outcome, Some(Outcome::Full { what: "locks", limit: crate::LOCKS_MAX }));
-    // A new leader sets all timers in several steps.
-    lock.step(Now::START, Input::Leads(true));
+    // After a restore, the timers are set in several steps.
+    lock.reset_timers();
+    lock.step(Now::START, Input::Restore(Vec::new()));
+    lock.step(Now::START, Input::Restored);
     assert!(lock.timers_len() < crate::LOCKS_MAX / 10);
     let mut steps = 0;
     while lock.deadline().is_some_and(|due| due <= Now::START.instant) {

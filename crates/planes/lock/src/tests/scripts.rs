@@ -134,7 +134,7 @@ testkit::scripts! {
         grant_inside_snapshot_ends_with_connection
         owner_can_repeat_request_after_unknown_outcome
         grant_after_unknown_outcome_ends_unless_repeated
-        new_leader_restarts_the_ttl_of_every_lease
+        new_leader_continues_the_ttl_of_every_lease
         restart_restarts_the_ttl_of_every_lease
         lost_end_is_repeated_and_ignored_after_renewal
         invalid_requests_are_rejected_without_effect

@@ -74,6 +74,7 @@ impl Config {
             }
             Command::Rollout(command) => self.apply_rollout(index.into(), command),
             Command::RecordPast { versions } => self.apply_past(index.into(), versions),
+            Command::ExpireHistory { before_ms } => self.apply_expiry(before_ms),
         }
     }
 
@@ -132,8 +133,7 @@ impl Config {
     pub(crate) fn record_history(&mut self, row: &HistoryRow, rows: &mut Vec<Deferred<Row>>) {
         self.history.insert(row);
         rows.push(rows::history(row));
-        let at_ms = row.entry.modified_ms;
-        for (key, revision) in self.history.prune(&self.retention, &row.entry.key, at_ms) {
+        for (key, revision) in self.history.prune(&self.retention, &row.entry.key) {
             rows.push(rows::no_history(&key, revision));
         }
     }

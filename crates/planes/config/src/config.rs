@@ -54,6 +54,8 @@ pub struct Config {
     /// Size of all entries and gray versions.
     pub(crate) contents_bytes: Usage,
     pub(crate) history: History,
+    /// Time at which this node proposed a `Command::ExpireHistory` that is not applied yet.
+    pub(crate) expiry_proposed: Option<Instant>,
     /// Entries from before the last `Reset` whose keys the restore has not delivered yet. Readers
     /// still see them until the restore ends.
     pub(crate) before_reset: BTreeMap<ConfigKey, Arc<Entry>>,
@@ -109,6 +111,7 @@ impl Config {
             grays: BTreeMap::new(),
             contents_bytes: Usage::default(),
             history: History::default(),
+            expiry_proposed: None,
             before_reset: BTreeMap::new(),
             published_grays: BTreeMap::new(),
             rollouts: BTreeMap::new(),
@@ -152,6 +155,7 @@ impl Config {
             }
             Input::Decided(decision) => self.rollout_decided(decision),
             Input::Buckets { from, id, key } => self.scan_buckets(from, id, key),
+            Input::ExpireHistory { reached_ms } => self.propose_expiry(now.instant, reached_ms),
             Input::Wake => {
                 self.visit_listeners();
                 let notices = self.watchers.continue_announcing();

@@ -75,10 +75,10 @@
 //! * `contents_bytes` is the total size of all entries and gray versions, as `weight` computes it.
 //!   It never grows above `CONTENTS_BYTES_MAX`.
 //! * `entry.revision ≤` the last applied index, and the revisions of a key increase.
-//! * Per key, `history rows ≤ HISTORY_ROWS_MAX`. Rows are also dropped, oldest first, if they are older than
-//!   `HISTORY_AGE_MAX` or if all rows together exceed `HISTORY_BYTES_MAX`. The age is measured against the time in the
-//!   command. Each new row drops at most `HISTORY_PRUNED_MAX` rows for age or size. This limits the cost of a command, and
-//!   the damage that a node with a wrong clock can do.
+//! * Per key, `history rows ≤ HISTORY_ROWS_MAX`. Rows are also dropped, oldest first, if all rows together exceed
+//!   `HISTORY_BYTES_MAX`. Each new row drops at most `HISTORY_PRUNED_MAX` rows, which limits the cost of a command.
+//! * Only `Command::ExpireHistory` drops rows by age (`history/expiry.rs`). The leader proposes it by the time that the
+//!   members agree on, so one wrong clock deletes nothing.
 //! * Unless a restore is in progress, `published_grays = grays`, and every listener has been notified of the md5 of the
 //!   version that its client sees.
 //!
@@ -128,7 +128,7 @@ pub use content::Content;
 pub use gray::GRAY_VERSIONS_MAX;
 pub use history::{
     HISTORY_AGE_MAX, HISTORY_BYTES_MAX, HISTORY_PRUNED_MAX, HISTORY_REPLY_BYTES_MAX,
-    HISTORY_ROWS_MAX,
+    HISTORY_ROWS_MAX, HISTORY_VERSIONS_KEPT,
 };
 pub use labels::{LabelRule, LabelRuleError, Labels};
 pub use listeners::{LISTENERS_MAX, LISTENERS_SHOWN_MAX};

@@ -224,6 +224,10 @@ pub enum Command {
         author: Author,
         at_ms: u64,
     },
+    /// Drops some of the history rows that were replaced before this time, in milliseconds since 1970.
+    ExpireHistory {
+        before_ms: u64,
+    },
 }
 
 /// Result of a committed command, the same on every node.

@@ -56,6 +56,8 @@ pub enum Input {
     /// The leader requests the buckets of the clients on this node that a rollout of `key` affects. `Effect::Buckets`
     /// follows, unless too many requests are unfinished.
     Buckets { from: NodeId, id: u64, key: ConfigKey },
+    /// This node leads, and the clocks of the cluster have reached this time, in milliseconds since 1970.
+    ExpireHistory { reached_ms: u64 },
     /// The deadline has passed.
     Wake,
 }

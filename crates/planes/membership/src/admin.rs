@@ -61,7 +61,7 @@ impl Cluster {
             self.wanted.secret = Some(Secret::random(&mut self.rng));
             self.persist();
         }
-        let expires_ms = self.now.unix_ms.saturating_add(ttl.as_millis() as u64);
+        let expires_ms = self.time(self.now).stamp_ms.saturating_add(ttl.as_millis() as u64);
         let (id, key) = (TokenId(self.rng.next_u64()), Secret::random(&mut self.rng));
         Ok(if reusable {
             Command::MakeToken { id, key, expires_ms }
@@ -169,11 +169,12 @@ impl Cluster {
             return;
         }
         let is_member = |admits: Admission| matches!(admits, Admission::Node(node) if self.membership.is_member(node));
+        let reached_ms = self.time(now).reached_ms;
         let over = self
             .replicated
             .tokens
             .iter()
-            .filter(|(_, token)| token.expires_ms <= now.unix_ms || is_member(token.admits));
+            .filter(|(_, token)| token.expires_ms <= reached_ms || is_member(token.admits));
         let over: Vec<TokenId> = over.map(|(id, _)| *id).collect();
         if !over.is_empty() {
             self.tokens_ended_at = Some(now.instant);

@@ -46,8 +46,9 @@ pub struct Cluster {
     pub(crate) settings: Settings,
     pub(crate) rng: Rng,
     pub(crate) now: Now,
-    /// Wall clock at the start, in milliseconds since 1970.
-    pub(crate) started_ms: u64,
+    pub(crate) started_at: Now,
+    /// Last wall clock reading of each other member, with the instant of its arrival.
+    pub(crate) clocks: BTreeMap<NodeId, Now>,
     pub(crate) me: Introduction,
     /// Identity record on disk.
     pub(crate) identity: Identity,
@@ -117,7 +118,8 @@ impl Cluster {
             settings,
             rng,
             now,
-            started_ms: now.unix_ms,
+            started_at: now,
+            clocks: BTreeMap::new(),
             me,
             wanted,
             identity,
@@ -328,12 +330,15 @@ impl Cluster {
     }
 
     fn peer_message(&mut self, from: NodeId, message: Message) {
-        let Message { generation, address, body, .. } = message;
+        let Message { generation, address, body, sent_ms } = message;
         if self.is_removed(from) {
             return self.send(from, Body::Removed);
         }
         self.record_generation(from, generation);
         self.note_address(from, &address);
+        if let Some(sent_ms) = sent_ms {
+            self.record_clock(from, sent_ms);
+        }
         match body {
             Body::Gossip(message) => {
                 self.gossip_step(gossip::Input::Received { from: address, message });

@@ -24,6 +24,7 @@
 //! | `protocol` | keep members of different versions compatible | protocol versions; has its own essay |
 //! | `duplicate_identity` | detect copied data directories | the node that started later stops |
 //! | `strangers` | detect nodes that formed a cluster of their own by mistake | refused links |
+//! | `time` | keep one wrong clock from deleting data | the median of the members' clocks |
 //! | `balance` | plan which clients move to other nodes | a pure function of the client counts |
 //!
 //! Gossip detects failures, but only Raft changes the membership. A `Down` node is listed as down, receives no
@@ -114,6 +115,7 @@ mod strangers;
 mod surface;
 #[cfg(test)]
 mod tests;
+mod time;
 mod view;
 
 pub use admin::{TRANSFER_TIMEOUT, TRANSFERS_MAX, TTL_MAX};
@@ -136,4 +138,5 @@ pub use secret::{JoinToken, SECRET_BYTES_MAX, SECRET_BYTES_MIN, Secret, TokenId}
 pub use settings::{SEEDS_MAX, Settings};
 pub use strangers::Stranger;
 pub use surface::{Applied, Effect, Input, Output};
+pub use time::ClusterTime;
 pub use view::{Admission, Member, Role, Token, View};

@@ -94,8 +94,9 @@ impl Cluster {
     pub(crate) fn description(&self) -> Description {
         let mut addresses = vec![self.settings.advertise.clone()];
         addresses.extend(self.settings.api.clone());
-        let facts =
-            [started_fact(self.started_ms)].into_iter().chain(unreachable_fact(&self.unreachable));
+        let facts = [started_fact(self.started_at.unix_ms)]
+            .into_iter()
+            .chain(unreachable_fact(&self.unreachable));
         let parts = (ANNOUNCEMENT_FACTS..).zip(self.announcement.chunks(gossip::FACT_BYTES_MAX));
         let facts = facts.chain(parts.map(|(key, part)| Fact { key, value: part.into() }));
         let (roles, protocols) = (Roles(0), self.me.protocols);

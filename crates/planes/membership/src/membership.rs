@@ -66,6 +66,7 @@ impl Cluster {
         self.membership.changing_until = None;
         let membership = &self.membership;
         self.links.reported.retain(|node, _| membership.is_member(*node));
+        self.clocks.retain(|node, _| membership.is_member(*node));
         // Drops the pending join requests, because a new member sent them before it received the log. Each joining node
         // reports its progress again.
         self.membership.joins.clear();

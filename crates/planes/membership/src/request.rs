@@ -70,7 +70,7 @@ pub enum Command {
     MakeToken {
         id: TokenId,
         key: Secret,
-        /// Expiry by the wall clock of the proposing node. The leader ends expired tokens with `EndTokens`.
+        /// Expiry by the cluster time. The leader ends expired tokens with `EndTokens`.
         expires_ms: u64,
     },
     /// Delete tokens.

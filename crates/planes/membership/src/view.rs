@@ -248,7 +248,7 @@ impl Cluster {
                 known.map(|member| HybridTime(member.generation().0))
             },
             started_ms: if is_self {
-                Some(self.started_ms)
+                Some(self.started_at.unix_ms)
             } else {
                 known.and_then(|member| started_ms(&member.record.description))
             },

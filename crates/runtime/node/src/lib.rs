@@ -377,6 +377,7 @@ impl Node {
         self.initialize();
         self.step_reads(reads::Input::Wake);
         self.expire_queries();
+        self.expire_history();
         self.finish_reload();
     }
 

@@ -31,7 +31,7 @@ impl Node {
                 self.planes.naming.step(now, naming::Input::Request { from, id, request });
             }
             Request::Config(request) => {
-                self.planes.config.step(now, config::Input::Request { from, id, request });
+                self.step_config(config::Input::Request { from, id, request });
             }
             Request::Access(request) => {
                 self.planes.access.step(now, access::Input::Request { from, id, request });

@@ -32,9 +32,7 @@ impl Node {
         let instances = guard.map_or(GuardedInstances::Unchanged, |(service, version)| {
             self.guarded_instances(service, version)
         });
-        self.planes
-            .config
-            .step(self.now, Input::Observed { rollout, started, instances, listeners });
+        self.step_config(Input::Observed { rollout, started, instances, listeners });
     }
 
     /// Instances of the guarded service. Returns `Unchanged` if the service list still has the version `known`.

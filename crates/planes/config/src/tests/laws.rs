@@ -10,12 +10,7 @@ use proptest::prelude::*;
 use std::{collections::BTreeMap, sync::Arc};
 use testkit::Tables;
 
-const RETENTION: Retention = Retention {
-    rows_max: 3,
-    age_max: Duration::from_millis(40),
-    bytes_max: 256 * 6 + 5000,
-    pruned_max: 2,
-};
+const RETENTION: Retention = Retention { rows_max: 3, bytes_max: 256 * 6 + 5000, pruned_max: 2 };
 const QUOTA: u64 = 3 * 512 + 2500;
 
 #[derive(Clone, Debug)]
@@ -244,6 +239,7 @@ impl Model {
                 Outcome::Removed { existed: true }
             }
             Command::Rollout(_) => unreachable!("`rollouts.rs` tests them"),
+            Command::ExpireHistory { .. } => unreachable!("the model has no expiry"),
             Command::RecordPast { .. } => {
                 unreachable!("a script tests it")
             }
@@ -251,7 +247,7 @@ impl Model {
     }
 
     fn remember(&mut self, row: HistoryRow) {
-        let (key, at_ms) = (row.entry.key.clone(), row.entry.modified_ms);
+        let key = row.entry.key.clone();
         self.history.push(row);
         let of_key = self.history.iter().filter(|row| row.entry.key == key).count();
         if of_key > RETENTION.rows_max {
@@ -262,9 +258,8 @@ impl Model {
             let bytes: usize = self.history.iter().map(|row| 256 + row.entry.content.len()).sum();
             let age = |(_, row): &(usize, &HistoryRow)| (row.entry.modified_ms, row.revision);
             let oldest = self.history.iter().enumerate().min_by_key(age);
-            let Some((at, oldest)) = oldest else { break };
-            let age_max_ms = RETENTION.age_max.as_millis() as u64;
-            if oldest.entry.modified_ms + age_max_ms < at_ms || bytes as u64 > RETENTION.bytes_max {
+            let Some((at, _)) = oldest else { break };
+            if bytes as u64 > RETENTION.bytes_max {
                 self.history.remove(at);
             }
         }
@@ -427,6 +422,25 @@ fn namespace_uses_up_only_its_own_quotas() {
         assert!(put("greedy", format!("{number:3000}")).0);
     }
     assert_eq!(put("quiet", "second".into()), (true, 2));
+}
+
+#[test]
+fn gray_changes_do_not_age_formal_versions() {
+    let publish = |number: u32| Change::Publish { key: 0, content: number.to_string(), cas: None };
+    let gray = |number: u32| {
+        let rule = GrayRule::Tag("a".into());
+        Change::PublishGray { key: 0, rule, content: number.to_string(), cas: None }
+    };
+    let removal = Change::RemoveGray { key: 0, name: GrayName::Tag("a".into()) };
+    let changes = (0..2).map(publish).chain((0..20).map(gray)).chain([removal]);
+    let commands = changes.map(|change| command(&change, 0));
+    let mut config = Config::new(Settings::default());
+    let mut tables = Tables::default();
+    for (index, command) in (1..).zip(commands.chain([Command::ExpireHistory { before_ms: 1 }])) {
+        tables.write(config.apply(LogIndex(index), command).rows);
+    }
+    assert_eq!(config.history.newest(&key("0"), None, 0, 100, u64::MAX), [2, 1].map(Revision));
+    assert_eq!(restored(&tables, 1).history, config.history);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use super::{AppliedCommand, ListedPlane, NodeEvent, Plane, PlaneStart};
 use crate::{Computed, DiskJob, Node, QueryId, rollouts::Observation};
-use base::LogIndex;
+use base::{LogIndex, Now};
 use config::{Command, Config, Effect, Input, Reply};
 use edge::Notification;
 
@@ -15,6 +15,7 @@ impl Plane for Config {
 
     fn command_protocol(command: &Command) -> u16 {
         match command {
+            Command::ExpireHistory { .. } => 3,
             Command::Describe { .. }
             | Command::PatchGray { .. }
             | Command::PromoteGray { .. }
@@ -65,6 +66,23 @@ impl Plane for Config {
                     node.report_rollout(observation, None);
                 }
             }
+        }
+    }
+}
+
+impl Node {
+    /// Steps the config plane with an input that can change a config. The change is dated by the cluster time, because the
+    /// retention of the history counts from that date.
+    pub(crate) fn step_config(&mut self, input: Input) {
+        let unix_ms = self.planes.membership.time(self.now).stamp_ms;
+        self.planes.config.step(Now { unix_ms, ..self.now }, input);
+    }
+
+    /// Lets the leader drop expired history. This needs no timer of its own, because a late expiry does no harm.
+    pub(crate) fn expire_history(&mut self) {
+        if self.leader == Some(self.id) {
+            let reached_ms = self.planes.membership.time(self.now).reached_ms;
+            self.planes.config.step(self.now, Input::ExpireHistory { reached_ms });
         }
     }
 }

@@ -71,7 +71,7 @@ impl LoneNode {
 
     /// Sends a request and returns the replies.
     pub fn ask(&mut self, request: Request) -> Vec<Reply> {
-        self.step(Input::Request { from: ASKER, id: RequestId(1), request })
+        self.step(Input::Request { from: ASKER, id: RequestId(1), request, authorization: None })
     }
 
     fn step(&mut self, input: Input) -> Vec<Reply> {

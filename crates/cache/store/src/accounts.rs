@@ -29,6 +29,8 @@ pub struct AccountRequest {
     pub address: Arc<str>,
     /// The operation that the client has requested.
     pub operation: AccountOperation,
+    /// The logged-in user, whose permissions the node checks again when it applies a change.
+    pub authorization: Option<access::Authorization>,
 }
 
 /// Operation of an [`AccountRequest`].

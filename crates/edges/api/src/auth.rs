@@ -1,7 +1,7 @@
 //! Authentication and authorization.
 
 use crate::{ConsoleFacts, problem::Problem, route::TokenRule};
-use access::{Action, Denial, Principal};
+use access::{Action, Authorization, Denial, Principal};
 use base::Now;
 use edge::{Login, NotAdmitted, Right, Views};
 use http::{HeaderMap, header::AUTHORIZATION};
@@ -25,23 +25,35 @@ fn token(headers: &HeaderMap) -> Result<Option<Arc<str>>, Problem> {
     }
 }
 
-/// Returns the token of a request, and the client that it identifies.
+/// The client of a request.
+pub(crate) struct Identity {
+    pub(crate) principal: Principal,
+    pub(crate) token: Option<Arc<str>>,
+    pub(crate) authorization: Option<Authorization>,
+}
+
+impl Identity {
+    pub(crate) fn without_token(principal: Principal) -> Self {
+        Self { principal, token: None, authorization: None }
+    }
+}
+
+/// Identifies the client of a request by its token.
 pub(crate) fn identify(
     now: Now,
     facts: &ConsoleFacts,
     views: &dyn Views,
     rule: TokenRule,
     headers: &HeaderMap,
-) -> Result<(Option<Arc<str>>, Principal), Problem> {
+) -> Result<Identity, Problem> {
     if rule == TokenRule::Ignored {
-        return Ok((None, Principal::Anonymous));
+        return Ok(Identity::without_token(Principal::Anonymous));
     }
     let token = token(headers)?;
     if token.is_none() && rule == TokenRule::Optional && facts.login != Login::Open {
-        return Ok((None, Principal::Anonymous));
+        return Ok(Identity::without_token(Principal::Anonymous));
     }
-    let principal = authenticate(now, facts, views, token.as_deref())?;
-    Ok((token, principal))
+    authenticate(now, facts, views, token)
 }
 
 /// Returns the user that a token identifies. If the listener requires no login, a missing or
@@ -50,12 +62,16 @@ pub(crate) fn authenticate(
     now: Now,
     facts: &ConsoleFacts,
     views: &dyn Views,
-    token: Option<&str>,
-) -> Result<Principal, Problem> {
-    let user = token.map(|token| views.access().authenticate(token, now.unix_ms));
+    token: Option<Arc<str>>,
+) -> Result<Identity, Problem> {
+    let user = token.as_ref().map(|token| views.access().verify_token(token, now.unix_ms));
     match (user, facts.login) {
-        (Some(Ok(principal)), _) => Ok(principal),
-        (Some(Err(_)) | None, Login::Open) => Ok(Principal::Open),
+        (Some(Ok(user)), _) => {
+            Ok(Identity { principal: user.principal(), token, authorization: Some(user) })
+        }
+        (Some(Err(_)) | None, Login::Open) => {
+            Ok(Identity { principal: Principal::Open, token, authorization: None })
+        }
         (Some(Err(error)), Login::Required | Login::Warn) => {
             Err(unauthenticated(error.denial(), &error.to_string()))
         }

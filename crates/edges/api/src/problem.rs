@@ -132,6 +132,13 @@ impl Problem {
                     format!("upgrade {node} first; `trine cluster members` shows its address");
                 return Self::new(503, "outdated-member", "nothing was written", why, next);
             }
+            Unavailable::Revoked => (
+                403,
+                "forbidden",
+                "nothing was written",
+                "the login or the permission has been revoked",
+                "log in again, or ask an administrator for the permission",
+            ),
             Unavailable::Stopping => {
                 (503, "stopping", "nothing was done", "the node is stopping", "use another node")
             }

@@ -5,7 +5,8 @@ mod streams;
 mod tasks;
 
 use crate::{
-    ConsoleFacts, Input, Output, auth,
+    ConsoleFacts, Input, Output,
+    auth::{self, Identity},
     op::node::node_read,
     operation::{Api, Context, Done, HttpRequest, HttpResponse, Next, Plan, Start, Step, relay},
     params::Params,
@@ -13,7 +14,7 @@ use crate::{
     route,
     stream::Stream,
 };
-use access::{Action, DeniedRequest, Principal};
+use access::{Action, Authorization, DeniedRequest, Principal};
 use base::{Consistency, Duration, Freshness, Instant, Limit, LogIndex, Now, RequestId};
 use bytes::Bytes;
 use edge::{
@@ -93,6 +94,8 @@ pub(crate) struct Call {
     address: Arc<str>,
     pub(crate) token: Option<Arc<str>>,
     pub(crate) principal: Principal,
+    /// Set for the write of a user.
+    authorization: Option<Authorization>,
     pub(crate) requirement: Requirement,
     pub(crate) freshness: Option<Freshness>,
 
@@ -221,12 +224,11 @@ impl Session {
         if !route.probe {
             self.check_capacity(views).map_err(Problem::unavailable)?;
         }
-        let (token, principal, seen) = match &of_node {
-            Some((principal, seen)) => (None, principal.clone(), *seen),
+        let (Identity { principal, token, authorization }, seen) = match &of_node {
+            Some((principal, seen)) => (Identity::without_token(principal.clone()), *seen),
             None => {
-                let (token, principal) =
-                    auth::identify(now, &self.facts, views, route.token, &head.headers)?;
-                (token, principal, seen(&head.headers)?)
+                let client = auth::identify(now, &self.facts, views, route.token, &head.headers)?;
+                (client, seen(&head.headers)?)
             }
         };
         let seen = self.seen.max(seen);
@@ -259,9 +261,9 @@ impl Session {
             address,
             token,
             principal,
+            authorization: authorization.filter(|_| !head.method.is_safe()),
             requirement: plan.requirement,
             freshness: None,
-
             seen,
             may_write: !head.method.is_safe(),
 
@@ -374,9 +376,14 @@ impl Session {
             self.opened = true;
             self.outputs.push_back(Output::Open);
         }
+        let authorization = match &pending {
+            PendingReply::Operation(call, _) => call.authorization.clone(),
+            PendingReply::Task(call) => self.streams[call].authorization.clone(),
+            PendingReply::Freshness(..) | PendingReply::Ignored => None,
+        };
         self.last_id = self.last_id.next();
         self.pending.insert(self.last_id, pending);
-        self.outputs.push_back(Output::Request { id: self.last_id, request });
+        self.outputs.push_back(Output::Request { id: self.last_id, request, authorization });
     }
 
     fn respond_counted(&mut self, views: &dyn Views, call: Call, response: Option<HttpResponse>) {

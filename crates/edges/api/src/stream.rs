@@ -54,6 +54,8 @@ pub(crate) struct Stream {
     pub(crate) watch: Watch,
     /// Login token, checked before each chunk. If the token has expired or the right was revoked, the stream ends.
     pub(crate) token: Option<Arc<str>>,
+    /// Accompanies the requests of a task.
+    pub(crate) authorization: Option<access::Authorization>,
     pub(crate) right: Right,
     pub(crate) location: String,
     pub(crate) sending: bool,

@@ -83,6 +83,8 @@ pub enum Output {
         id: RequestId,
         /// The request itself.
         request: Request,
+        /// Set if the node must check the permissions of a user again before it writes.
+        authorization: Option<access::Authorization>,
     },
     /// Start or stop sending `SessionEvent::AccessChanged`. After a start, the host sends one at once, because the
     /// tables may have changed since the session last read them.

@@ -157,6 +157,9 @@ pub enum Unavailable {
         /// Protocol version that the change needs.
         needs: u16,
     },
+    /// The request was admitted with outdated users or permissions; nothing was written.
+    #[error("the login or the permission has been revoked: nothing was written")]
+    Revoked,
     /// The node is stopping.
     #[error("the node is stopping: nothing was done; use another node")]
     Stopping,
@@ -180,6 +183,7 @@ impl Reply {
                 | Unavailable::OutcomeUnknown
                 | Unavailable::DiskFull
                 | Unavailable::OutdatedMember { .. }
+                | Unavailable::Revoked
                 | Unavailable::Stopping,
             )
             | Self::Fresh(_)

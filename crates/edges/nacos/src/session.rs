@@ -443,7 +443,7 @@ impl Session {
         self.send_lock_requests();
         match next {
             Ok(Step::Ask(request, suspended)) => {
-                self.ask(Some(id), request);
+                self.ask(Some(&call.state), request);
                 call.suspended = Some(suspended);
             }
             Ok(Step::Done(End::Hold(due))) => call.due = Some(due),
@@ -532,10 +532,11 @@ impl Session {
         }
     }
 
-    fn ask(&mut self, call: Option<CallId>, ask: edge::Request) {
+    fn ask(&mut self, call: Option<&call::CallState>, request: edge::Request) {
         self.last_request = self.last_request.next();
-        self.pending_requests.insert(self.last_request, call);
-        self.outputs.push_back(Output::Request { id: self.last_request, request: ask });
+        self.pending_requests.insert(self.last_request, call.map(|call| call.id));
+        let authorization = call.and_then(|call| call.authorization.clone());
+        self.outputs.push_back(Output::Request { id: self.last_request, request, authorization });
     }
 
     fn reply(&mut self, now: Now, views: &impl Views, id: RequestId, reply: edge::Reply) {

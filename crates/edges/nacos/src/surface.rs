@@ -78,6 +78,8 @@ pub enum Output {
         /// Unique within the session.
         id: RequestId,
         request: Request,
+        /// Set if the node must check the permissions of a user again before it writes.
+        authorization: Option<access::Authorization>,
     },
     /// The client completed its setup on the stream, and can now register instances and subscribe. Its instances and
     /// subscriptions end with the connection.

@@ -70,6 +70,7 @@
 mod access;
 mod allow;
 mod apply;
+mod authorization;
 mod cache_user;
 mod change;
 mod check;
@@ -90,6 +91,7 @@ mod token;
 pub use access::{Access, Settings};
 pub use allow::{CachePermissions, Denied};
 pub use apply::{NAMESPACES_MAX, PERMISSIONS_MAX, ROLES_MAX, USERS_MAX};
+pub use authorization::Authorization;
 pub use cache_user::{CacheUser, NO_PASSWORD};
 pub use check::{TOKEN_KEY_BYTES, bcrypt_hash as check_bcrypt_hash, change as check_change};
 pub use config_consistency::ConfigConsistency;

@@ -1,6 +1,6 @@
 //! Access tokens: JWTs signed with HMAC-SHA256. No other variant of JWT is accepted.
 
-use crate::{Denial, Principal, View};
+use crate::{Authorization, Denial, Principal, View};
 use base::{Duration, Revision};
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use hmac::{Hmac, KeyInit, Mac};
@@ -83,6 +83,14 @@ impl View {
     /// # Errors
     /// The reason why the token is refused. The error contains no part of the token.
     pub fn authenticate(&self, token: &str, now_unix_ms: u64) -> Result<Principal, TokenError> {
+        Ok(Principal::User(self.verify_token(token, now_unix_ms)?.user))
+    }
+
+    /// Like [`Self::authenticate`], for a request that may write.
+    ///
+    /// # Errors
+    /// The reason why the token is refused.
+    pub fn verify_token(&self, token: &str, now_unix_ms: u64) -> Result<Authorization, TokenError> {
         if token.len() > TOKEN_BYTES_MAX {
             return Err(TokenError::Malformed);
         }
@@ -108,7 +116,7 @@ impl View {
         if Revision(rev) < user.tokens_since {
             return Err(TokenError::Ended);
         }
-        Ok(Principal::User(name.clone()))
+        Ok(Authorization { logged_in_at: Revision(rev), ..self.authorization(name.clone()) })
     }
 
     /// Whether `bytes` contain a valid token, in whichever encoding of a request. Only the first candidate is verified, so

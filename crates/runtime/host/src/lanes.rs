@@ -203,7 +203,12 @@ mod tests {
     #[test]
     fn urgent_inputs_precede_requests_of_a_full_lane() {
         let from = ConnectionId { node: NodeId(1), boot: HybridTime(1), counter: 1 };
-        let ask = || Input::Request { from, id: RequestId(1), request: Request::Status };
+        let ask = || Input::Request {
+            from,
+            id: RequestId(1),
+            request: Request::Status,
+            authorization: None,
+        };
         let mut lanes = Lanes::new(LANE_LEN_MAX);
         for _ in 0..LANE_LEN_MAX {
             lanes.push(ask()).expect("below the limit");

@@ -72,7 +72,8 @@ impl Host {
             Some(_) => return true,
         };
         let request = Request::Access(access::Request::Change(change));
-        let input = Input::Request { from: NO_CLIENT, id: RequestId(0), request };
+        let input =
+            Input::Request { from: NO_CLIENT, id: RequestId(0), request, authorization: None };
         // If the lane is full, the request is dropped, and the next call tries again.
         if lock(&self.lanes).push(input).is_ok() {
             self.run(now, &[]);

@@ -1,6 +1,7 @@
 //! Content of a Raft log entry: a command for one replicated plane, and its origin.
 
 use crate::planes::Command;
+use access::Authorization;
 use base::{HybridTime, NodeId, ProposalId};
 use config::{Command::Rollout, RolloutCommand::Continue};
 use consensus::LARGE_BYTES_MIN;
@@ -28,7 +29,12 @@ pub(crate) struct Origin {
 pub fn removals(me: NodeId, nodes: &[NodeId]) -> Vec<Vec<u8>> {
     let origin = Origin { node: me, generation: HybridTime(0), proposal: ProposalId(0) };
     let removal = |node: &NodeId| {
-        Entry { origin, command: Command::Cluster(membership::Command::Remove(*node)) }.encode()
+        Entry {
+            origin,
+            command: Command::Cluster(membership::Command::Remove(*node)),
+            authorization: None,
+        }
+        .encode()
     };
     nodes.iter().map(removal).collect()
 }
@@ -37,6 +43,9 @@ pub fn removals(me: NodeId, nodes: &[NodeId]) -> Vec<Vec<u8>> {
 pub(crate) struct Entry {
     pub(crate) origin: Origin,
     pub(crate) command: Command,
+    /// The user who has requested the command. It is encoded after the other fields, and only if it is set.
+    #[serde(skip)]
+    pub(crate) authorization: Option<Authorization>,
 }
 
 impl Entry {
@@ -44,7 +53,11 @@ impl Entry {
         // The log keeps this buffer, so it must have no spare room.
         let mut bytes = Vec::with_capacity(self.size());
         bytes.push(version(self.command.protocol()));
-        postcard::to_extend(self, bytes).expect("a command is plain data")
+        let encoded = match &self.authorization {
+            Some(authorization) => postcard::to_extend(&(self, authorization), bytes),
+            None => postcard::to_extend(self, bytes),
+        };
+        encoded.expect("a command is plain data")
     }
 
     /// Whether the entry is too large to be encoded within a step.
@@ -61,7 +74,11 @@ impl Entry {
     /// Size of the encoding. Finding it reads no contents.
     fn size(&self) -> usize {
         let counter = postcard::ser_flavors::Size::default();
-        1 + postcard::serialize_with_flavor(self, counter).expect("a command is plain data")
+        let size = match &self.authorization {
+            Some(authorization) => postcard::serialize_with_flavor(&(self, authorization), counter),
+            None => postcard::serialize_with_flavor(self, counter),
+        };
+        1 + size.expect("a command is plain data")
     }
 
     /// # Errors
@@ -70,7 +87,7 @@ impl Entry {
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, String> {
         match bytes.split_first() {
             Some((found, rest)) if (FIRST_VERSION..=version(PROTOCOLS.max)).contains(found) => {
-                postcard::from_bytes(rest).map_err(|error| format!("log entry: {error}"))
+                Self::decode_fields(rest).map_err(|error| format!("log entry: {error}"))
             }
             Some((found, _)) => Err(format!(
                 "log entry of version {found}, this build reads {FIRST_VERSION} to {}: start the build that wrote it",
@@ -78,6 +95,14 @@ impl Entry {
             )),
             None => Err("log entry without a version".to_owned()),
         }
+    }
+
+    fn decode_fields(bytes: &[u8]) -> postcard::Result<Self> {
+        let (mut entry, rest): (Self, _) = postcard::take_from_bytes(bytes)?;
+        if !rest.is_empty() {
+            entry.authorization = Some(postcard::from_bytes(rest)?);
+        }
+        Ok(entry)
     }
 }
 

@@ -2,7 +2,6 @@
 
 use crate::{
     DiskJob, Halt, Node, Notice, Output, PeerMessage, PeerPayload, Phase, RESTORED_TABLES,
-    command::Entry,
     planes::{Command, ListedPlane, NodeEvent, each_plane},
     proposals::{self, ProposalRefusal},
     reads,
@@ -169,12 +168,13 @@ impl Node {
         assert!(index > self.applied, "entry {index} applied after {}", self.applied);
         self.cause = Cause::Log(index);
         self.applied = index;
-        let Entry { origin, command } = match self.proposals.large.take(data) {
+        let entry = match self.proposals.large.take(data) {
             Ok(entry) => entry,
             Err(reason) => return self.halt(Halt::permanent(reason)),
         };
-        self.needs_checkpoint |= must_survive_restart(&command);
-        let outcome = self.apply_command(index, command);
+        self.needs_checkpoint |= must_survive_restart(&entry.command);
+        let origin = entry.origin;
+        let outcome = self.apply_entry(index, entry);
         // Publish the views before the reply, so a read after the reply returns the written data.
         self.pump_planes();
         if self.proposals.is_own(origin) {

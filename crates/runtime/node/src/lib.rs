@@ -67,6 +67,7 @@
 #![allow(missing_docs)]
 
 mod agreement;
+mod authorization;
 mod backup;
 mod clock_watch;
 mod command;
@@ -171,6 +172,7 @@ pub struct Node {
     clocks: clock_watch::ClockWatch,
     proposals: Proposals,
     reads: Reads,
+    authorizations: authorization::Authorizations,
     /// Set while the tables are read again after a snapshot.
     reloading: Option<commit::Reload>,
     /// Requests that wait for replies of other nodes.
@@ -225,7 +227,10 @@ impl Node {
             Input::RegistrationDenied { client, service, address, why } => {
                 self.registration_denied(client, &service, address, why);
             }
-            Input::Request { from, id, request } => self.request(from, id, request),
+            Input::Request { from, id, request, authorization } => match authorization {
+                Some(user) => self.user_request(Waiter { to: from, id }, request, user),
+                None => self.request(from, id, request),
+            },
             Input::Restore(piece) => self.restore(*piece),
             Input::WarmStart(pieces) => self.warm_start(pieces),
             Input::Restored => self.restored(),
@@ -417,18 +422,13 @@ impl Node {
                 reads::Output::ReadIndex(id) => {
                     self.step_consensus(consensus::Input::ReadIndex { id })
                 }
-                reads::Output::Fresh {
-                    waiter: Waiter { to, id },
-                    staleness,
-                    unconfirmed,
-                    level,
-                } => {
+                reads::Output::Fresh { waiter, staleness, unconfirmed, level } => {
                     let (applied, served_by) = (self.published_index(), self.id);
                     let freshness = Freshness { level, staleness, applied, served_by, unconfirmed };
-                    self.reply(to, id, Reply::Fresh(freshness));
+                    self.finish_read(waiter, Reply::Fresh(freshness));
                 }
-                reads::Output::Starting(Waiter { to, id }) => {
-                    self.reply(to, id, Reply::Unavailable(Unavailable::Starting));
+                reads::Output::Starting(waiter) => {
+                    self.finish_read(waiter, Reply::Unavailable(Unavailable::Starting));
                 }
             }
         }

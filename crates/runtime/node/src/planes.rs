@@ -15,11 +15,11 @@ pub(crate) use self::shards::PROTOCOL as SHARDS_PROTOCOL;
 pub(crate) use list::{Command, Planes, each_plane};
 pub use list::{RestoredPiece, ViewUpdate};
 
-use crate::{Halt, NO_CLIENT, Node, Output, Settings};
+use crate::{Halt, NO_CLIENT, Node, Output, Settings, command::Entry};
 use base::{
     ConnectionId, Deferred, HybridClock, HybridTime, LogIndex, NodeId, Now, RequestId, Rng, Row,
 };
-use edge::Reply;
+use edge::{Reply, Unavailable};
 use std::ops::Range;
 
 /// Maximum number of tables per plane. Table `t` of plane `p` has the number `16 * p + t` on disk.
@@ -186,11 +186,14 @@ impl Node {
         pumped
     }
 
-    /// Applies a committed command. Returns the reply for the client, unless the client has to wait.
-    pub(crate) fn apply_command(&mut self, index: LogIndex, command: Command) -> Option<Reply> {
-        let rows = self.planes.membership.use_protocol(command.protocol());
+    /// Applies a committed entry. Returns the reply for the client, unless the client has to wait.
+    pub(crate) fn apply_entry(&mut self, index: LogIndex, entry: Entry) -> Option<Reply> {
+        let rows = self.planes.membership.use_protocol(entry.command.protocol());
         self.add_rows::<::membership::Cluster>(rows);
-        command.apply(self, index)
+        if !self.is_authorized(&entry) {
+            return Some(Reply::Unavailable(Unavailable::Revoked));
+        }
+        entry.command.apply(self, index)
     }
 
     fn apply_to<P: Plane>(&mut self, index: LogIndex, command: P::Command) -> Option<Reply> {

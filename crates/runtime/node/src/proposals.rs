@@ -52,6 +52,7 @@ use crate::{
     planes::Command,
     requests::Waiter,
 };
+use access::Authorization;
 use base::{HybridTime, Instant, NodeId, ProposalId, Term};
 use consensus::Data;
 use edge::{Reply, Unavailable};
@@ -61,7 +62,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 pub(crate) enum Input {
     /// A client of this node writes.
-    Write(Waiter, Command),
+    Write(Waiter, Command, Option<Authorization>),
     /// Result of `Output::Encode`.
     Encoded(Box<(Attempt, LargeEntry)>),
 
@@ -162,9 +163,9 @@ impl Proposals {
 
     pub(crate) fn step(&mut self, now: Instant, input: Input) {
         match input {
-            Input::Write(waiter, command) => {
+            Input::Write(waiter, command, authorization) => {
                 let attempt = Attempt { id: self.next_id(), waiter, began: now, refused_in: None };
-                self.attempt(now, attempt, command);
+                self.attempt(now, attempt, command, authorization);
             }
             Input::Encoded(encoded) => {
                 let (attempt, entry) = *encoded;
@@ -239,9 +240,15 @@ impl Proposals {
 /// The origin.
 impl Proposals {
     /// Encodes the command under the new id of the attempt (invariant 4).
-    fn attempt(&mut self, now: Instant, attempt: Attempt, command: Command) {
+    fn attempt(
+        &mut self,
+        now: Instant,
+        attempt: Attempt,
+        command: Command,
+        authorization: Option<Authorization>,
+    ) {
         let origin = Origin { node: self.me, generation: self.generation, proposal: attempt.id };
-        let entry = Entry { origin, command };
+        let entry = Entry { origin, command, authorization };
         if entry.is_large() {
             self.outputs.push_back(Output::Encode(Box::new(LargeWrite { attempt, entry })));
         } else {
@@ -329,10 +336,11 @@ impl Proposals {
         let (ProposalRefusal::NotLeader | ProposalRefusal::Late, Some(entry)) = (why, entry) else {
             return self.refuse(waiter, why.into());
         };
-        let command = self.large.decode(&entry).expect("this node encoded it").command;
+        let Entry { command, authorization, .. } =
+            self.large.decode(&entry).expect("this node encoded it");
         let refused_in = (why == ProposalRefusal::NotLeader).then_some(term);
         let attempt = Attempt { id: self.next_id(), waiter, began, refused_in };
-        self.attempt(now, attempt, command);
+        self.attempt(now, attempt, command, authorization);
     }
 
     fn give_up(&mut self, id: ProposalId) {

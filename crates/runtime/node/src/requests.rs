@@ -13,7 +13,7 @@ use journal::Cause;
 use membership::State;
 
 /// Request that waits for its reply.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Waiter {
     pub(crate) to: ConnectionId,
     pub(crate) id: RequestId,
@@ -83,7 +83,9 @@ impl Node {
         if let Some(why) = self.refusal_of(&command) {
             return self.reply(to, id, Reply::Unavailable(why));
         }
-        self.step_proposals(proposals::Input::Write(Waiter { to, id }, command));
+        let waiter = Waiter { to, id };
+        let authorization = self.authorizations.take(waiter);
+        self.step_proposals(proposals::Input::Write(waiter, command, authorization));
     }
 
     /// Status of the node. It is available in every phase.

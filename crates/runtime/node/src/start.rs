@@ -119,6 +119,7 @@ impl Node {
             clocks_ahead: BTreeSet::new(),
             clocks: crate::clock_watch::ClockWatch::default(),
             proposals: Proposals::new(id, generation, settings.proposals_max),
+            authorizations: crate::authorization::Authorizations::default(),
             reloading: None,
             reads: Reads::new(now.instant, applied),
             queries: crate::queries::Queries::default(),

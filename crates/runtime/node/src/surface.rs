@@ -58,6 +58,8 @@ pub enum Input {
         /// Unique within the connection.
         id: RequestId,
         request: Request,
+        /// Set if the node must check the permissions of a user again before it writes.
+        authorization: Option<access::Authorization>,
     },
     /// Rows of the state tables, at start or after `DiskJob::Restore`.
     Restore(Box<RestoredPiece>),

@@ -35,6 +35,8 @@ pub enum AccountOutput {
         id: RequestId,
         /// The request.
         request: Box<Request>,
+        /// See [`AccountRequest::authorization`].
+        authorization: Option<access::Authorization>,
     },
     /// The waiting client, and the reply to its request.
     Reply(ClientId, AccountReply),
@@ -50,6 +52,7 @@ pub enum AccountOutput {
 pub struct AccountSession {
     password_chars_min: usize,
     running: Option<(ClientId, Operation)>,
+    authorization: Option<access::Authorization>,
     last_request: u64,
     outputs: VecDeque<AccountOutput>,
 }
@@ -64,7 +67,13 @@ impl AccountSession {
     /// Creates a session. New passwords must have at least `password_chars_min` characters.
     #[must_use]
     pub fn new(password_chars_min: usize) -> Self {
-        Self { password_chars_min, running: None, last_request: 0, outputs: VecDeque::new() }
+        Self {
+            password_chars_min,
+            running: None,
+            authorization: None,
+            last_request: 0,
+            outputs: VecDeque::new(),
+        }
     }
 
     /// Returns the operation and its first step, or the reply that refuses the request.
@@ -97,7 +106,8 @@ impl AccountSession {
         self.outputs.push_back(match step {
             Step::Send(request) => {
                 self.last_request += 1;
-                AccountOutput::Request { id: RequestId(self.last_request), request }
+                let authorization = self.authorization.clone();
+                AccountOutput::Request { id: RequestId(self.last_request), request, authorization }
             }
             Step::Finish(reply) => AccountOutput::Reply(client, reply),
         });
@@ -130,6 +140,7 @@ impl edge::Session for AccountSession {
         match input {
             AccountInput::Request(request) => {
                 let client = request.client;
+                self.authorization.clone_from(&request.authorization);
                 match self.begin(views, request) {
                     Ok((operation, step)) => {
                         self.running = Some((client, operation));

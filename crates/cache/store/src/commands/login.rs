@@ -44,7 +44,13 @@ pub(super) fn send_to_node(
         return Err("ERR logins and changes of users are not available in transactions".into());
     }
     let (client, address) = (context.session.caller.client, context.session.address.clone());
-    context.state.account_requests.push_back(AccountRequest { client, address, operation });
+    // Without authentication, the default user has all permissions and no account.
+    let has_account = |user: &str| context.state.facts.login || user != DEFAULT_USER;
+    let user = context.session.user.clone().filter(|user| has_account(user));
+    let authorization =
+        user.zip(context.state.access.as_ref()).map(|(user, view)| view.authorization(user));
+    let request = AccountRequest { client, address, operation, authorization };
+    context.state.account_requests.push_back(request);
     context.session.waits = Some(waits);
     Ok(())
 }

@@ -41,6 +41,7 @@ impl Session {
         let mut stream = Stream {
             watch,
             token: call.token,
+            authorization: call.authorization,
             right: call.requirement.right,
             location: call.location,
             sending: false,
@@ -196,8 +197,8 @@ impl Session {
     /// Whether the client is still authorized. If not, the stream ends with a problem report.
     fn is_still_authorized(&mut self, now: Now, views: &dyn Views, call: CallId) -> bool {
         let Some(stream) = self.streams.get(&call) else { return false };
-        let result = auth::authenticate(now, &self.facts, views, stream.token.as_deref())
-            .and_then(|principal| auth::authorize(views, &principal, &stream.right));
+        let result = auth::authenticate(now, &self.facts, views, stream.token.clone())
+            .and_then(|client| auth::authorize(views, &client.principal, &stream.right));
         let Err(problem) = result else { return true };
         let chunk = ServerEvent::new("end", &problem.describe(&stream.location)).encode();
         let stream = self.streams.remove(&call).expect("it was found above");

@@ -127,7 +127,7 @@ fn respond(mut conversation: Conversation, mut input: Input) -> http::Response<B
         let (id, request) = match conversation.session.poll() {
             Some(Output::Http { response, .. }) => return response,
             Some(Output::StreamStart { head, .. }) => return head.map(|()| Bytes::new()),
-            Some(Output::Request { id, request }) => (id, request),
+            Some(Output::Request { id, request, .. }) => (id, request),
             other => panic!("neither a response nor a request: {other:?}"),
         };
         if matches!(request, Request::Naming(naming::Request::Deregister { .. })) {

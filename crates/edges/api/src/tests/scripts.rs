@@ -620,7 +620,7 @@ fn show(output: &Output) -> String {
             format!("{} chunk\n    {}", call.0, text.trim_end().replace('\n', "\n    "))
         }
         Output::StreamEnd(call) => format!("{} end", call.0),
-        Output::Request { id, request } => format!("{id} {request:?}"),
+        Output::Request { id, request, .. } => format!("{id} {request:?}"),
         Output::WatchAccess(wanted) => format!("watch access: {wanted}"),
         Output::Open => "open".to_owned(),
         Output::Acknowledged { service, version } => {

@@ -9,7 +9,7 @@ use crate::{
         login_errors::{no_credential, password_error, token_error},
     },
 };
-use access::{Action, Principal, Resource};
+use access::{Action, Authorization, Principal, Resource};
 use base::{Consistency, Freshness};
 use edge::{Admission, Caller, Login, NodePhase, NotAdmitted, PasswordCheck, Right, Source, ask};
 use std::sync::Arc;
@@ -32,17 +32,28 @@ fn authenticate(context: &mut Context<'_>, start: Start) -> Next {
         Credential::None => Err(no_credential()),
         Credential::OfNode(principal) => Ok(principal.clone()),
         Credential::Token(token) => {
-            context.views.access().authenticate(token, context.now.unix_ms).map_err(token_error)
+            let user = context.views.access().verify_token(token, context.now.unix_ms);
+            user.map(|user| log_in(context, user)).map_err(token_error)
         }
         Credential::Password { user, password } => {
             let check = PasswordCheck::new(context.views, context.address().into(), user, password);
             return Step::check_password(context, check, |context, user| {
-                let principal = user.map(|user| Principal::User(user.name));
+                let principal =
+                    user.map(|user| log_in(context, user.access.authorization(user.name)));
                 continue_as(context, principal.map_err(password_error), start)
             });
         }
     };
     continue_as(context, principal, start)
+}
+
+/// Returns the principal of an authenticated user, and keeps the authorization if the call depends on it.
+fn log_in(context: &mut Context<'_>, user: Authorization) -> Principal {
+    let principal = user.principal();
+    if context.call.is_write() && guest_purpose(context).is_none() {
+        context.call.authorization = Some(user);
+    }
+    principal
 }
 
 fn continue_as(
@@ -92,14 +103,22 @@ fn not_in_log(source: Source) -> ApiError {
 
 /// Lets a denied call continue as [`Principal::Guest`] if the login mode is `Login::Warn` and guests may make the call.
 fn guest(context: &mut Context<'_>, error: ApiError) -> Result<Principal, ApiError> {
-    let (Some(why), Login::Warn) = (error.denial, context.facts.login) else { return Err(error) };
-    let (call, right) = (&context.call, context.call.guard.right());
-    let may = right.check(context.views, &Principal::Guest).is_ok();
-    let Some(purpose) = purpose(right).filter(|_| may) else { return Err(error) };
+    let (Some(why), Some(purpose)) = (error.denial, guest_purpose(context)) else {
+        return Err(error);
+    };
+    let call = &context.call;
     let denied = call.denied_request(context.facts, context.transport, why);
     let agent = if call.agent.is_empty() { &context.client.agent } else { &call.agent };
     context.call.admitted = Some(AdmittedRequest { denied, agent: Arc::clone(agent), purpose });
     Ok(Principal::Guest)
+}
+
+/// The purpose of a call that is admitted even without a valid login. `None` for other calls.
+fn guest_purpose(context: &Context<'_>) -> Option<&'static str> {
+    let right = context.call.guard.right();
+    let is_admitted =
+        context.facts.login == Login::Warn && right.check(context.views, &Principal::Guest).is_ok();
+    purpose(right).filter(|_| is_admitted)
 }
 
 /// Short description of a call, for the warning about a missing or invalid login. `None` if its resources are not known yet.

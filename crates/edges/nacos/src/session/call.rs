@@ -10,7 +10,7 @@ use crate::{
         response::{Response, Transport},
     },
 };
-use access::{Action, Denial, DeniedRequest, Principal};
+use access::{Action, Authorization, Denial, DeniedRequest, Principal};
 use base::{Consistency, Demand, Freshness, Instant, LogIndex, Now};
 use bytes::Bytes;
 use edge::{CallId, NODE_RESPONSE_BYTES_MAX, Requirement, Suspended, Views};
@@ -42,6 +42,8 @@ pub(crate) struct CallState {
     attempt: Attempt,
     pub(super) credential: Credential,
     pub(crate) principal: Principal,
+    /// Set for a write that depends on the permissions of a user.
+    pub(super) authorization: Option<Authorization>,
     /// Client address reported by a proxy.
     pub(crate) forwarded: Option<IpAddr>,
     /// Value of the request's `Vipserver-Tag` header. It selects gray versions of configs.
@@ -96,6 +98,7 @@ impl Call {
             attempt,
             credential,
             principal: Principal::Anonymous,
+            authorization: None,
             forwarded,
             tag,
             agent: Arc::default(),

@@ -27,7 +27,7 @@ impl Driver {
         let mut responses = Vec::new();
         while let Some(output) = self.test.session.poll() {
             match output {
-                Output::Request { id, request } => {
+                Output::Request { id, request, .. } => {
                     let reply = self.apply(request);
                     self.test.step(SessionEvent::Reply { id, reply });
                 }

@@ -331,7 +331,7 @@ proptest! {
                         prop_assert!(json["headers"].is_object() && json["requestId"].is_string());
                         prop_assert!(json["module"].is_string());
                     }
-                    Output::Request { id, request } => drop(requests.insert(id, request)),
+                    Output::Request { id, request, .. } => drop(requests.insert(id, request)),
                     Output::Opened { .. }
                     | Output::Activity
                     | Output::Moving

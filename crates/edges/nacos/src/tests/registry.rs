@@ -107,7 +107,7 @@ impl Registry {
         session.step(self.now, &self.views, input.into());
         while let Some(output) = self.sessions.get_mut(&client).and_then(Session::poll) {
             match output {
-                Output::Request { id, request: edge::Request::Naming(request) } => {
+                Output::Request { id, request: edge::Request::Naming(request), .. } => {
                     let from = connection(client);
                     let request = ::naming::Input::Request { from, id, request };
                     self.naming.step(self.now, request);

@@ -33,7 +33,7 @@ impl TransferDriver {
         loop {
             match self.test.session.poll().expect("an answer") {
                 Output::Http { response, .. } => return response,
-                Output::Request { id, request } => {
+                Output::Request { id, request, .. } => {
                     let answer = self.answer(request);
                     self.test.step(SessionEvent::Reply { id, reply: answer });
                 }

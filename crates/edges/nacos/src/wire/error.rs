@@ -226,6 +226,7 @@ impl From<Unavailable> for ApiError {
     fn from(why: Unavailable) -> Self {
         let code = match why {
             Unavailable::Starting => return Self::starting(),
+            Unavailable::Revoked => return Self::no_right(),
             Unavailable::Overloaded | Unavailable::TooManyQueries => 503,
             Unavailable::NoLeader
             | Unavailable::OutcomeUnknown
@@ -235,6 +236,7 @@ impl From<Unavailable> for ApiError {
         };
         let status = match why {
             Unavailable::DiskFull => StatusCode::INSUFFICIENT_STORAGE,
+            Unavailable::Revoked => StatusCode::FORBIDDEN,
             Unavailable::Starting
             | Unavailable::NoLeader
             | Unavailable::OutcomeUnknown

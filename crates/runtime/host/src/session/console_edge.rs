@@ -46,7 +46,9 @@ impl HostedSession for Session {
                     host.push_chunk(now, slot, StreamId::Events(call), Chunk::Bytes(chunk));
                 }
                 Output::StreamEnd(call) => host.end_stream(now, slot, StreamId::Events(call)),
-                Output::Request { id, request } => host.request(slot, id, request),
+                Output::Request { id, request, authorization } => {
+                    host.request(slot, id, request, authorization)
+                }
                 Output::Open => host.announce(slot, state),
                 Output::Acknowledged { service, version } => {
                     let connection = slot.id();

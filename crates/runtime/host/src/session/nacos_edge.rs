@@ -70,7 +70,9 @@ impl HostedSession for Session {
                     let payload = payload.map_body(|body| slot.connection().hold(body));
                     host.push_chunk(now, slot, StreamId::Grpc, Chunk::Payload(payload));
                 }
-                Output::Request { id, request } => host.request(slot, id, request),
+                Output::Request { id, request, authorization } => {
+                    host.request(slot, id, request, authorization)
+                }
                 Output::Opened { agent } => {
                     let is_slow = nacos::is_slow_to_register_again(&agent);
                     let agent = host.counters.add_client(&agent);

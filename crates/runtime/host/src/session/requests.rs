@@ -9,6 +9,7 @@ use crate::{
     mutex::lock,
     work::{Candidate, Task, WorkOwner},
 };
+use access::Authorization;
 use base::{Limit, RequestId};
 use edge::{HostReply, HostRequest, Password, Reply, Request, SessionEvent, Unavailable};
 use node::Input;
@@ -17,10 +18,16 @@ use std::sync::Arc;
 impl Host {
     /// Passes a request to the node, or handles it in the host if it is a `Request::Host`. The session receives exactly one
     /// reply.
-    pub(super) fn request(&self, slot: &dyn AnySlot, id: RequestId, request: Request) {
+    pub(super) fn request(
+        &self,
+        slot: &dyn AnySlot,
+        id: RequestId,
+        request: Request,
+        authorization: Option<Authorization>,
+    ) {
         match request {
             Request::Host(request) => self.request_host(slot, id, request),
-            request => self.request_node(slot, id, request),
+            request => self.request_node(slot, id, request, authorization),
         }
     }
 
@@ -78,11 +85,17 @@ impl Host {
 
     /// Queues a request for the node. If its lane is full, the request is rejected immediately, without taking the node's
     /// lock.
-    fn request_node(&self, slot: &dyn AnySlot, id: RequestId, request: Request) {
+    fn request_node(
+        &self,
+        slot: &dyn AnySlot,
+        id: RequestId,
+        request: Request,
+        authorization: Option<Authorization>,
+    ) {
         if let Request::Access(access::Request::Attempted { attempt, right: true }) = &request {
             self.views.credentials.remember(attempt.password);
         }
-        let input = Input::Request { from: slot.id(), id, request };
+        let input = Input::Request { from: slot.id(), id, request, authorization };
         if lock(&self.lanes).push(input).is_err() {
             self.overloaded(slot, id, limits::LANE);
         }

@@ -25,7 +25,9 @@ impl HostedSession for AccountSession {
     fn carry_out(host: &Host, _: Now, slot: &Slot<Self>, state: &mut SessionState<Self>) {
         while let Some(output) = state.session.poll() {
             match output {
-                AccountOutput::Request { id, request } => host.request(slot, id, *request),
+                AccountOutput::Request { id, request, authorization } => {
+                    host.request(slot, id, *request, authorization)
+                }
                 AccountOutput::Reply(client, reply) => {
                     slot.connection().send(Sending::Store(StoreMail::Account(client, reply)));
                 }

@@ -410,6 +410,9 @@ impl Cluster {
     fn ask(&mut self, id: NodeId, request: Request) {
         self.last_request += 1;
         let from = ConnectionId { node: id, boot: HybridTime(1), counter: 1 };
-        self.step(id, Input::Request { from, id: RequestId(self.last_request), request });
+        self.step(
+            id,
+            Input::Request { from, id: RequestId(self.last_request), request, authorization: None },
+        );
     }
 }

@@ -10,7 +10,9 @@ const DIRECTORY: &str = env!("CARGO_MANIFEST_DIR");
 fn log_entries_keep_their_encoding() {
     let format: Format<Entry> =
         Format { name: "log-entries", version_at: 0, encode: Entry::encode, decode: Entry::decode };
-    format.check(DIRECTORY, &samples());
+    let mut entries: Vec<Entry> = samples();
+    entries.push(Entry { authorization: samples().pop(), ..entries[0].clone() });
+    format.check(DIRECTORY, &entries);
 }
 
 /// Covers only one Raft and one cluster message, because the crates `consensus` and `membership` test their own encodings.

@@ -72,7 +72,10 @@ impl OneNode {
     fn ask(&mut self, request: Request) {
         self.last_request += 1;
         let id = RequestId(self.last_request);
-        self.node.step(self.now, Input::Request { from: connection(1), id, request });
+        self.node.step(
+            self.now,
+            Input::Request { from: connection(1), id, request, authorization: None },
+        );
     }
 
     fn publish(&mut self, key: &str, content: &str, cas_md5: Option<String>) {

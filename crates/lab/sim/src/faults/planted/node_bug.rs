@@ -105,7 +105,9 @@ impl NodeBug {
                 let messages = self.peer_messages(message).into_iter();
                 messages.map(|message| Input::Peer { from, message }).collect()
             }
-            (_, Input::Request { from, id, request }) => self.requests(from, id, request),
+            (_, Input::Request { from, id, request, authorization: None }) => {
+                self.requests(from, id, request)
+            }
             (_, input) => vec![input],
         }
     }
@@ -175,7 +177,8 @@ impl NodeBug {
             ) => *token = self.tokens.get(&token.0).copied().unwrap_or(*token),
             _ => {}
         }
-        [Some(Input::Request { from, id, request }), repeated].into_iter().flatten().collect()
+        let input = Input::Request { from, id, request, authorization: None };
+        [Some(input), repeated].into_iter().flatten().collect()
     }
 
     fn reply(&mut self, to: ConnectionId, id: RequestId, reply: Reply) {
@@ -192,7 +195,12 @@ impl NodeBug {
             }
             naming::Request::Deregister { client, .. } => {
                 let request = self.registered.remove(client)?;
-                Some(Input::Request { from: NO_CONNECTION, id: RequestId(0), request })
+                Some(Input::Request {
+                    from: NO_CONNECTION,
+                    id: RequestId(0),
+                    request,
+                    authorization: None,
+                })
             }
             _ => None,
         }

@@ -23,9 +23,9 @@ pub const CHANGES_MAX: usize = 256;
 /// limit: their total size must not exceed the limit for a single content.
 pub const CHANGES_DETAILS_BYTES_MAX: usize = 1 << 20;
 
-/// Bit position that splits `Entry::created` for configs that one request creates together. The
-/// lower bits hold the log index, and the upper bits hold the position of the change in the
-/// request. The value stays below 2^53, so that JavaScript represents it exactly.
+/// Configs that one request creates together get ids (`Entry::created`) that are 2^44 apart, starting at the log index. So
+/// the ids of two requests differ unless their indexes are an exact multiple of 2^44 apart. The ids stay below 2^53, so that
+/// JavaScript represents them exactly.
 const PLACE_SHIFT: u32 = 44;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -211,7 +211,7 @@ impl Config {
             if is_new {
                 // Configs that are created together get different values of `created`, because config lists show this value
                 // as the id.
-                entry.created = Revision(revision.0 | (place as u64) << PLACE_SHIFT);
+                entry.created = Revision(revision.0 + ((place as u64) << PLACE_SHIFT));
             }
             if !replaced.is_some_and(|replaced| entry.repeats(replaced)) {
                 self.set(entry, Arc::clone(message), &mut rows);

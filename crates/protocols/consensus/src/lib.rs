@@ -86,8 +86,8 @@
 //! Entries after the applied index of the tables follow as `Apply`.
 //!
 //! When a majority is lost for good, operators work offline: [`log_summary`] describes the log of a node, and
-//! [`make_sole_voter`] lets this node continue alone. `offline.rs` explains why the node keeps its whole log.
-//! [`start_after`] starts the log of a node that was restored from a backup.
+//! [`surviving_entries`] completes its state. `offline.rs` explains why the node keeps its whole log.
+//! [`start_after`] starts the log of a node that was recovered, or restored from a backup.
 //!
 //! # Limits
 //!
@@ -132,7 +132,7 @@ pub use error::{Error, HaltReason, MessageFault};
 pub use inspect::{InspectedEntry, InspectedMessage, Inspection, Purpose, Role};
 pub use members::{MEMBERS_MAX, Members};
 pub use message::{MESSAGE_BYTES_MAX, Message};
-pub use offline::{LogSummary, log_summary, make_sole_voter, start_after};
+pub use offline::{LogSummary, log_summary, start_after, surviving_entries};
 pub use proposals::PROPOSALS_MAX;
 pub use reads::READS_WAITING_MAX;
 pub use settings::{APPEND_BYTES_MAX, APPENDS_IN_FLIGHT_MAX, APPLY_BYTES_MAX, Settings};

@@ -9,12 +9,12 @@
 //! There the tail ends before the first slot that may follow a missed value. Keeping more could apply a write without an
 //! earlier one, or a repeated write twice. The other engines would have refused those slots.
 //!
-//! Membership changes in the log are replaced by empty entries, and the snapshot record at the
-//! start of the log is rewritten to name this node as the only voter. The former members must not
-//! replicate this log afterwards, so the driver gives the cluster a new id in the same transaction.
+//! The driver applies the kept entries to its state tables, and then starts a new log, as after a restore. Membership
+//! changes are left out, because the new log has only one member.
 
 use crate::{
-    Error, codec::engine_of_log, log::records, paxos, raft, replica::FIRST_SNAPSHOT_INDEX, zab,
+    Data, Error, codec::engine_of_log, log::records, paxos, raft, replica::FIRST_SNAPSHOT_INDEX,
+    zab,
 };
 use base::{Engine, LogIndex, LogWrite, NodeId, RecoveredLog, Term};
 use std::collections::BTreeSet;
@@ -53,24 +53,22 @@ pub fn log_summary(recovered: RecoveredLog) -> Result<Option<LogSummary>, Error>
     }
 }
 
-/// Creates the write that makes this node the only voter of its log. `commands` are appended as the first entries of a
-/// new term, and the whole log counts as committed. The same transaction must change the cluster id.
+/// The entries that a last survivor must still apply to its state tables, in order.
 ///
 /// # Errors
 /// As [`crate::Consensus::recover`], and if the log was never written.
-pub fn make_sole_voter(
-    me: NodeId,
-    recovered: RecoveredLog,
-    commands: Vec<Vec<u8>>,
-) -> Result<LogWrite, Error> {
-    match engine_of_log(&recovered).unwrap_or_default() {
-        Engine::Raft => raft::survivor::make_sole_voter(me, recovered, commands),
-        Engine::Paxos => records::make_sole_voter::<paxos::HardState>(me, recovered, commands),
-        Engine::Zab => records::make_sole_voter::<zab::HardState>(me, recovered, commands),
-    }
+pub fn surviving_entries(recovered: RecoveredLog) -> Result<Vec<(LogIndex, Data)>, Error> {
+    let applied = recovered.applied;
+    let mut entries = match engine_of_log(&recovered).unwrap_or_default() {
+        Engine::Raft => raft::survivor::surviving_entries(recovered),
+        Engine::Paxos => records::surviving_entries::<paxos::HardState>(recovered),
+        Engine::Zab => records::surviving_entries::<zab::HardState>(recovered),
+    }?;
+    entries.retain(|(index, data)| *index > applied && !data.is_empty());
+    Ok(entries)
 }
 
-/// Creates the first log write of a node whose state was restored from a backup. The log starts
+/// Creates the first log write of a node whose state was restored or recovered. The log starts
 /// after `index`, with this node as the only voter.
 #[must_use]
 pub fn start_after(engine: Engine, index: LogIndex, me: NodeId) -> LogWrite {
@@ -98,7 +96,10 @@ pub(crate) fn check_applied(start: u64, applied: u64, last: u64) -> Result<u64, 
         return Err(log_error(applied, "the log was compacted beyond the state tables"));
     }
     if applied > last {
-        return Err(log_error(applied, "the state tables are ahead of the log"));
+        return Err(log_error(
+            applied,
+            "the state tables are ahead of the log; if `trine cluster recover` was interrupted, run it again",
+        ));
     }
     Ok(applied.max(start))
 }

@@ -29,6 +29,7 @@ const WARM_START_PIECES_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Name under which the disk stores the upper bound of the issued hybrid times.
 const CLOCK_VALUE: &str = "clock";
 
+mod new_log;
 mod restore;
 mod snapshots;
 mod survivor;

@@ -1,10 +1,10 @@
 //! Content of a backup: the replicated state without the parts that belong to the old cluster and its connections.
 
 use crate::{
-    Input, Node, Output, Recovered, Settings,
+    OfflineState,
     planes::{ListedPlane, table_of},
 };
-use base::{NodeId, Now, Rng, Row};
+use base::Row;
 
 /// Whether a state table belongs to a backup. Unknown tables, which a newer version wrote, belong to it.
 ///
@@ -34,28 +34,11 @@ pub struct BackupCounts {
 }
 
 /// Checks the rows of a backup by restoring them into a node, as at the start of a node.
+#[derive(Default)]
 pub struct BackupCheck {
-    node: Node,
+    state: OfflineState,
     gray_versions: usize,
     config_changes: usize,
-}
-
-impl Default for BackupCheck {
-    fn default() -> Self {
-        let address = membership::Address::new("127.0.0.1:7848").expect("plain text");
-        let settings = Settings {
-            cluster: membership::Settings::alone(membership::Identity::fresh(NodeId(1)), address),
-            journal_bytes_max: 0,
-            log_bytes_max: 0,
-            proposals_max: 0,
-            naming: naming::Settings::default(),
-            config: config::Settings::default(),
-            access: access::Settings::default(),
-            shards: shards::Settings::default(),
-        };
-        let node = Node::new(settings, Now::START, Rng::from_seed([0; 32]), Recovered::default());
-        Self { node, gray_versions: 0, config_changes: 0 }
-    }
 }
 
 impl BackupCheck {
@@ -73,7 +56,7 @@ impl BackupCheck {
         };
         self.gray_versions += count(config::GRAYS_TABLE);
         self.config_changes += count(config::HISTORY_TABLE);
-        self.step(Input::restore(rows))
+        self.state.restore(rows)
     }
 
     /// Checks that the rows do not contradict each other. Returns the number of items of each kind.
@@ -81,8 +64,8 @@ impl BackupCheck {
     /// # Errors
     /// If the rows contradict each other.
     pub fn finish(mut self) -> Result<BackupCounts, String> {
-        self.step(Input::Restored)?;
-        let Self { node, gray_versions, config_changes } = self;
+        self.state.finish_restore()?;
+        let Self { state: OfflineState { node }, gray_versions, config_changes } = self;
         let access = node.planes.access.view();
         if access.token_key.is_none() {
             return Err("the key of the login tokens is missing".to_owned());
@@ -98,15 +81,5 @@ impl BackupCheck {
             persistent_instances: naming.responsible_instances,
             locks: node.planes.lock.len().0,
         })
-    }
-
-    fn step(&mut self, input: Input) -> Result<(), String> {
-        self.node.step(Now::START, input);
-        while let Some(output) = self.node.poll() {
-            if let Output::Halt(halt) = output {
-                return Err(halt.reason);
-            }
-        }
-        Ok(())
     }
 }

@@ -23,22 +23,6 @@ pub(crate) struct Origin {
     pub(crate) proposal: ProposalId,
 }
 
-/// Creates log entries that remove these nodes permanently, for the log of the stopped node `me`. The entries have
-/// generation 0, which no running node uses, so no client waits for their outcome.
-#[must_use]
-pub fn removals(me: NodeId, nodes: &[NodeId]) -> Vec<Vec<u8>> {
-    let origin = Origin { node: me, generation: HybridTime(0), proposal: ProposalId(0) };
-    let removal = |node: &NodeId| {
-        Entry {
-            origin,
-            command: Command::Cluster(membership::Command::Remove(*node)),
-            authorization: None,
-        }
-        .encode()
-    };
-    nodes.iter().map(removal).collect()
-}
-
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Entry {
     pub(crate) origin: Origin,

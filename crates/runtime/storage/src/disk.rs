@@ -138,6 +138,14 @@ impl Disk {
         Ok(applied)
     }
 
+    /// Index after which the entries of the log begin.
+    ///
+    /// # Errors
+    /// [`Error::Full`] after a failed [`Disk::reopen`].
+    pub fn compacted(&self) -> Result<LogIndex, Error> {
+        Ok(LogIndex(self.opened()?.log.compacted()))
+    }
+
     /// Reads one row.
     ///
     /// # Errors

@@ -308,7 +308,7 @@ fn write_error(file: &Path, error: &io::Error) -> Failure {
 }
 
 #[expect(clippy::disallowed_methods, reason = "this command is not part of a simulation")]
-fn now() -> Now {
+pub(super) fn now() -> Now {
     let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     Now { unix_ms: since_1970.as_millis() as u64, ..Now::START }
 }

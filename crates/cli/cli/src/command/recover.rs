@@ -1,7 +1,7 @@
 //! `trine cluster recover`: forms a new cluster from one remaining node, after a majority is lost permanently. The
 //! command works on the data directory of the stopped node.
 
-use super::data_directory;
+use super::{backup::now, data_directory};
 use crate::{
     output::{self, Format, Rows},
     problem::{Exit, Failure},
@@ -70,7 +70,7 @@ pub(crate) fn run(format: Format, args: &Args) -> Result<(), Failure> {
         confirm()?;
     }
     let cluster = survivor
-        .go_alone(&mut Rng::from_seed(random()?))
+        .go_alone(now(), &mut Rng::from_seed(random()?))
         .map_err(|why| failure(&args.data, &why))?
         .to_string();
     if format == Format::Json {
@@ -191,7 +191,10 @@ fn failure(data: &Path, why: &RecoverError) -> Failure {
         RecoverError::Disk(storage::Error::Full { .. }) => {
             (Exit::Unavailable, "disk-full", "free some space, then run it again")
         }
-        RecoverError::Disk(_) | RecoverError::Identity(_) | RecoverError::Log(_) => {
+        RecoverError::Disk(_)
+        | RecoverError::Identity(_)
+        | RecoverError::Log(_)
+        | RecoverError::State(_) => {
             (Exit::Failed, "disk", "recover another remaining node, or restore a backup")
         }
     };

@@ -2,7 +2,7 @@
 
 use super::{Entry, Log, Snapshot, Stamp};
 use crate::{
-    Error, LogSummary, Members, Settings,
+    Data, Error, LogSummary, Members, Settings,
     codec::{NUMBER_MAX, decode, encode},
     content::Content,
     offline::{check_applied, is_blank, log_error},
@@ -193,33 +193,19 @@ pub(crate) fn log_summary<H: HardState>(
     }))
 }
 
-pub(crate) fn make_sole_voter<H: HardState>(
-    me: NodeId,
+pub(crate) fn surviving_entries<H: HardState>(
     recovered: RecoveredLog,
-    commands: Vec<Vec<u8>>,
-) -> Result<LogWrite, Error> {
+) -> Result<Vec<(LogIndex, Data)>, Error> {
     let stored = read::<H>(recovered)?.filter(|stored| stored.log.start.index > 0);
-    let Stored { log, hard_state, .. } = stored.ok_or(log_error(0, "it is empty"))?;
-    let term = hard_state.term_and_commit().term + 1;
-    let emptied = |(_, entry): (u64, &Entry<H::Stamp>)| match entry.content {
-        Content::Members(_) => Entry { stamp: entry.stamp, content: Content::NO_OP },
-        Content::Data(_) => entry.clone(),
-    };
-    let appended = (1..).zip(commands).map(|(number, data)| Entry {
-        stamp: Stamp::new(term, number),
-        content: Content::Data(data.into()),
-    });
-    let entries = (log.start.index + 1..).zip(log.unbroken().map(emptied).chain(appended));
-    let entries: Vec<_> =
-        entries.map(|(index, entry)| (LogIndex(index), entry.record(index))).collect();
-    let commit = log.start.index + entries.len() as u64;
-    let start = Snapshot { members: Members::of_voters(vec![me]), ..log.start };
-    Ok(LogWrite {
-        truncate_from: Some(LogIndex(log.commit + 1)),
-        entries,
-        hard_state: Some(H::new(TermAndCommit { term, commit }).record()),
-        // Compacting at the current start of the log removes no entries. It only rewrites the members.
-        compact: Some((LogIndex(start.index), snapshot_record(&start, &[]))),
-        ..LogWrite::default()
-    })
+    let Stored { log, .. } = stored.ok_or(log_error(0, "it is empty"))?;
+    let mut entries = Vec::new();
+    let mut latest_term = log.applied_term;
+    for (index, entry) in log.unbroken() {
+        // The origin rule of Multi-Paxos. In ZAB, terms never decrease.
+        if entry.stamp.term() >= latest_term {
+            latest_term = entry.stamp.term();
+            entries.extend(entry.content.data().map(|data| (LogIndex(index), data.clone())));
+        }
+    }
+    Ok(entries)
 }

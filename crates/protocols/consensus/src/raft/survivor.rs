@@ -5,7 +5,7 @@ use super::{
     recover,
     wire::{HardState, LogEntry, SnapshotMeta, encode},
 };
-use crate::{Error, LogSummary, Members, content::Content};
+use crate::{Data, Error, LogSummary, Members, content::Content, offline::log_error};
 use base::{LogIndex, LogWrite, MemberChange, NodeId, RecoveredLog, Term};
 use raft::{GetEntriesContext, Storage, eraftpb::Entry};
 use std::collections::BTreeSet;
@@ -65,40 +65,13 @@ fn changed(mut members: Members, changes: &[MemberChange]) -> Members {
     members
 }
 
-pub(crate) fn make_sole_voter(
-    me: NodeId,
-    recovered: RecoveredLog,
-    commands: Vec<Vec<u8>>,
-) -> Result<LogWrite, Error> {
-    let nothing = Error::Log { index: LogIndex(0), why: "it is empty" };
-    let found = recover::written(recovered)?.ok_or(nothing)?;
-    let start = found.log.start();
-    let term = found.hard_state.term + 1;
-    let emptied = |entry: Entry| {
-        // The entry that ends a joint change is replaced too, although its list of changes is empty.
-        let content = Content::NO_OP;
-        let changes_members = matches!(LogEntry::from_engine(&entry).content, Content::Members(_));
-        changes_members.then_some(LogEntry { term: entry.term, index: entry.index, content })
+pub(crate) fn surviving_entries(recovered: RecoveredLog) -> Result<Vec<(LogIndex, Data)>, Error> {
+    let found = recover::written(recovered)?.ok_or(log_error(0, "it is empty"))?;
+    let data = |entry: &Entry| {
+        let data = LogEntry::from_engine(entry).content.data()?.clone();
+        Some((LogIndex(entry.index), data))
     };
-    let emptied = entries(&found.log).into_iter().filter_map(emptied);
-    let appended = commands.into_iter().zip(found.log.last() + 1..).map(|(data, index)| LogEntry {
-        term,
-        index,
-        content: Content::Data(data.into()),
-    });
-    let written: Vec<LogEntry> = emptied.chain(appended).collect();
-    let last = written.last().map_or(0, |entry| entry.index).max(found.log.last());
-    let members = Members { voters: vec![me], ..Members::default() };
-    let meta = SnapshotMeta { members, ..start.clone() };
-    let record = |entry: &LogEntry| (LogIndex(entry.index), encode(entry));
-    Ok(LogWrite {
-        entries: written.iter().map(record).collect(),
-        hard_state: Some(encode(&HardState { term, vote: me.0, commit: last })),
-        // Compacting at the current start of the log removes no entries. It only rewrites the
-        // members in the snapshot record.
-        compact: Some((LogIndex(start.index), encode(&meta))),
-        ..LogWrite::default()
-    })
+    Ok(entries(&found.log).iter().filter_map(data).collect())
 }
 
 pub(crate) fn start_after(index: LogIndex, me: NodeId) -> LogWrite {

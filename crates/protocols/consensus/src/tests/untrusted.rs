@@ -89,7 +89,7 @@ fn damaged_records_never_panic_recovery() {
                 entries.chain(&mut log.hard_state).chain(&mut log.snapshot).collect();
             let at = rng.below(records.len() as u64) as usize;
             damage(records[at], &mut rng);
-            let _ = (log_summary(log.clone()), make_sole_voter(NodeId(1), log.clone(), Vec::new()));
+            let _ = (log_summary(log.clone()), surviving_entries(log.clone()));
             let settings = Settings { engine, ..Settings::new(NodeId(1), vec![], 1) };
             match Consensus::recover(settings, Now::START, log) {
                 Ok(mut node) => drain(&mut node, Now::START),

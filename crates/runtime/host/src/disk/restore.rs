@@ -11,19 +11,13 @@
 //!
 //! A backup contains no log, so the new cluster can have any consensus engine.
 
-use super::CLOCK_VALUE;
+use super::{CLOCK_VALUE, new_log::index_after};
 use crate::start::{clock_ceiling, random_node};
 use base::{Engine, HybridTime, LogIndex, NodeId, Now, Rng, Row};
 use membership::{ClusterId, Identity};
 use node::{BackupCheck, BackupCounts, consensus};
 use std::io::{self, Read};
 use storage::{BackupDecoder, BackupError, BackupHeader, BackupPart, Location, NewDisk, SavedKeys};
-
-/// Upper bound for the number of log entries that a cluster writes per millisecond. A restore skips this many log indexes
-/// for each millisecond since the backup, because the old cluster may have used them.
-const ENTRIES_PER_MS_MAX: u64 = 100;
-/// Number of log indexes that every restore skips in addition, in case the clocks of the old and the new machine differ.
-const INDEX_GAP: u64 = 1 << 32;
 
 const CHUNK_BYTES: usize = 256 << 10;
 
@@ -88,19 +82,13 @@ pub fn restore_backup(
     let disk = NewDisk::create(place)?;
     let summary = backup.check(header, |rows| disk.put(rows))?;
     let cluster = ClusterId::random(rng);
-    let index = index_after(&summary.header, now);
+    let index = index_after(LogIndex(summary.header.index), now);
     let restored = RestoredNode { node: random_node(rng), cluster, index };
     let identity = Identity { engine, ..Identity::fresh(restored.node) }.alone_in(cluster).encode();
     let clock = clock_after(&summary.header, now).0.to_be_bytes();
     let write = consensus::start_after(engine, index, restored.node);
     disk.finish(&identity, (CLOCK_VALUE, &clock), &write)?;
     Ok((summary, restored))
-}
-
-/// Returns a log index above all indexes that the old cluster can have used by now.
-fn index_after(backup: &BackupHeader, now: Now) -> LogIndex {
-    let elapsed_ms = now.unix_ms.saturating_sub(backup.created_ms);
-    LogIndex(backup.index + INDEX_GAP + elapsed_ms * ENTRIES_PER_MS_MAX)
 }
 
 /// Returns a hybrid time later than all times that the old cluster can have issued by now. If the hybrid clock of the

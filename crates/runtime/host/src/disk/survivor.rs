@@ -1,17 +1,26 @@
 //! Recovery of a cluster that permanently lost its majority: turns the disk of a stopped node into a new cluster.
 //!
-//! One disk transaction makes all changes. The node becomes the sole founder and the only voter of a new cluster, its whole
-//! log counts as committed, and all other nodes are marked as removed. After a crash, either the old or the new state
-//! exists. Former members that reconnect are rejected because of the new cluster id, and are notified that they were
-//! removed.
+//! The node becomes the sole founder and the only voter of a new cluster. Former members that reconnect are rejected because
+//! of the new cluster id, and are notified that they were removed. Recovery cannot restore data that only the lost nodes had;
+//! the operator is warned about this first.
 //!
-//! `node::consensus::make_sole_voter` creates the log write of this transaction. Recovery cannot restore data that only the
-//! lost nodes had; the operator is warned about this first.
+//! There are two durable steps:
+//!
+//! 1. The state tables receive the rest of the log and the removal of all other nodes. Their index jumps above all indexes
+//!    that the lost nodes can have used (`new_log.rs`).
+//! 2. The identity and the log are replaced together.
+//!
+//! Between them, the tables are ahead of the log. No node runs with such a disk, and a second recovery completes it.
 
-use base::{NodeId, RecoveredLog, Rng};
+use super::{RESTORE_BYTES_MAX, RESTORE_ROWS_MAX, new_log::index_after};
+use base::{LogIndex, NodeId, Now, RecoveredLog, Rng, Row};
 use membership::{ClusterId, Identity};
-use node::consensus::{self, LogSummary};
-use storage::{Disk, Location};
+use node::{
+    OfflineState, RESTORED_TABLES,
+    consensus::{self, LogSummary},
+};
+use std::ops::Bound;
+use storage::{Disk, Location, Range};
 
 /// Disk of a stopped node that belongs to a cluster of several nodes. The disk stays locked while this value exists.
 #[derive(Debug)]
@@ -23,7 +32,7 @@ pub struct Survivor {
     log_summary: LogSummary,
 }
 
-/// Reason why a disk cannot be recovered. Nothing was changed.
+/// Reason why a disk cannot be recovered.
 #[derive(Debug, thiserror::Error)]
 pub enum RecoverError {
     /// The location contains no node.
@@ -44,6 +53,9 @@ pub enum RecoverError {
     /// The identity record is invalid.
     #[error(transparent)]
     Identity(#[from] membership::Error),
+    /// The tables or the log contain something that this build cannot apply.
+    #[error("the state cannot be used: {0}")]
+    State(String),
     /// The log is invalid.
     #[error(transparent)]
     Log(#[from] consensus::Error),
@@ -63,7 +75,10 @@ impl Survivor {
         let identity = recovered.identity.as_deref().ok_or(RecoverError::NeverFormed)?;
         let identity = Identity::decode(identity)?;
         let log = recovered.log;
-        let log_summary = consensus::log_summary(log.clone())?.ok_or(RecoverError::NeverFormed)?;
+        // An interrupted recovery has left the tables ahead of the log.
+        let last = log.entries.last().map_or(disk.compacted()?, |(index, _)| *index);
+        let within_log = RecoveredLog { applied: log.applied.min(last), ..log.clone() };
+        let log_summary = consensus::log_summary(within_log)?.ok_or(RecoverError::NeverFormed)?;
         let cluster = identity.formation.cluster().ok_or(RecoverError::NeverFormed)?;
         if !log_summary.named.contains(&identity.node) {
             return Err(RecoverError::NoMember);
@@ -102,18 +117,53 @@ impl Survivor {
         !self.log_summary.voters.contains(&self.node())
     }
 
-    /// Makes the node the only voter of a new cluster, in one durable transaction. Returns the id of the new cluster.
+    /// Makes the node the only voter of a new cluster. Returns the id of the new cluster.
     ///
     /// # Errors
-    /// If the disk cannot store the change. After a failed fsync, the change may be stored or not; after other errors,
-    /// nothing has changed. The recovery can be repeated in both cases.
-    pub fn go_alone(mut self, rng: &mut Rng) -> Result<ClusterId, RecoverError> {
+    /// If the state is unreadable, or the disk cannot store the change. The recovery can be repeated.
+    pub fn go_alone(mut self, now: Now, rng: &mut Rng) -> Result<ClusterId, RecoverError> {
+        let index = index_after(self.log_summary.last.max(self.log.applied), now);
+        let rows = self.final_rows(index)?;
+        self.disk.apply_rows(index.0, &rows)?;
+        self.disk.checkpoint()?;
+
         let cluster = ClusterId::random(rng);
-        let (me, forgotten) = (self.node(), self.forgotten());
-        let write = consensus::make_sole_voter(me, self.log, node::removals(me, &forgotten))?;
-        let identity = self.identity.alone_in(cluster);
-        self.disk.append_as(&identity.encode(), &write)?;
+        let write = consensus::start_after(self.log_summary.engine, index, self.node());
+        self.disk.append_as(&self.identity.alone_in(cluster).encode(), &write)?;
         Ok(cluster)
+    }
+
+    /// The rows that the rest of the log and the removal of the other nodes change.
+    fn final_rows(&self, index: LogIndex) -> Result<Vec<Row>, RecoverError> {
+        let mut state = self.load_state()?;
+        let mut rows = Vec::new();
+        if self.log.applied < self.log_summary.last {
+            for (index, entry) in consensus::surviving_entries(self.log.clone())? {
+                rows.extend(state.apply(index, &entry).map_err(RecoverError::State)?);
+            }
+        }
+        for node in self.forgotten() {
+            rows.extend(state.remove_node(index, node));
+        }
+        Ok(rows)
+    }
+
+    fn load_state(&self) -> Result<OfflineState, RecoverError> {
+        let mut state = OfflineState::default();
+        for table in RESTORED_TABLES {
+            let mut range =
+                Range { bytes: RESTORE_BYTES_MAX, ..Range::all(table, RESTORE_ROWS_MAX) };
+            loop {
+                let found = self.disk.range(&range)?;
+                let Some((last_key, _)) = found.last() else { break };
+                range.from = Bound::Excluded(last_key.clone());
+                let rows =
+                    found.into_iter().map(|(key, value)| Row { table, key, value: Some(value) });
+                state.restore(rows.collect()).map_err(RecoverError::State)?;
+            }
+        }
+        state.finish_restore().map_err(RecoverError::State)?;
+        Ok(state)
     }
 }
 

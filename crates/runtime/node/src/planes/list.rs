@@ -69,7 +69,7 @@ macro_rules! planes {
             }
 
             /// Applies the command to its plane.
-            pub(super) fn apply(self, node: &mut Node, index: LogIndex) -> Option<Reply> {
+            pub(crate) fn apply(self, node: &mut Node, index: LogIndex) -> Option<Reply> {
                 match self {
                     $(Self::$Type(command) => node.apply_to::<$name::$Type>(index, command),)*
                 }

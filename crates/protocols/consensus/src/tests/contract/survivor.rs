@@ -7,18 +7,10 @@ fn ids(ids: &[u64]) -> BTreeSet<NodeId> {
     ids.iter().copied().map(NodeId).collect()
 }
 
-/// Destroys all other nodes and restarts the survivor as the only voter.
-fn continue_alone(world: &mut World, survivor: u64, commands: &[&str]) {
-    let lost: Vec<u64> = world.nodes.keys().copied().filter(|id| *id != survivor).collect();
-    for id in lost {
-        world.crash(id);
-        world.nodes.remove(&id);
-    }
-    let node = world.nodes.get_mut(&survivor).unwrap();
-    let commands = commands.iter().map(|text| (*text).into()).collect();
-    let write = make_sole_voter(NodeId(survivor), node.disk.recovered.clone(), commands).unwrap();
-    node.disk.write(&write, &mut None);
-    world.start(survivor);
+/// The writes that a recovery of this node applies to its tables.
+fn surviving_texts(world: &World, survivor: u64) -> Vec<String> {
+    let entries = surviving_entries(world.nodes[&survivor].disk.recovered.clone()).unwrap();
+    entries.iter().map(|(_, data)| String::from_utf8(data.to_vec()).unwrap()).collect()
 }
 
 fn surviving_follower_keeps_writes_of_lost_leader(engine: Engine) {
@@ -47,24 +39,8 @@ fn surviving_follower_keeps_writes_of_lost_leader(engine: Engine) {
             "the commit index on disk is a lower bound: {}",
             found.commit
         );
-        continue_alone(&mut world, follower, &["removed"]);
-        let found = log_summary(world.nodes[&follower].disk.recovered.clone()).unwrap().unwrap();
-        assert_eq!((found.last, found.commit), (LogIndex(5), LogIndex(5)));
-        assert_eq!((found.voters, found.sole_voter), (ids(&[follower]), Some(NodeId(follower))));
-        world.propose(follower, 3, "alone");
-        world.run(500);
-        assert_eq!(world.texts(follower), ["agreed", "told", "removed", "alone"]);
-        // A new node can join and receives all data.
-        world.add(9, &[]);
-        let changes = vec![MemberChange::AddLearner(NodeId(9))];
-        world.step(follower, Input::ChangeMembers { id: ProposalId(4), changes });
-        world.run(1000);
-        let changes = vec![MemberChange::AddVoter(NodeId(9))];
-        world.step(follower, Input::ChangeMembers { id: ProposalId(5), changes });
-        world.run(1000);
-        assert_eq!(world.texts(9), world.texts(follower));
-        let voters = &world.nodes[&9].running.as_ref().unwrap().members().voters;
-        assert_eq!(*voters, [NodeId(follower), NodeId(9)]);
+        let expected: &[&str] = if checkpoints { &["told"] } else { &["agreed", "told"] };
+        assert_eq!(surviving_texts(&world, follower), expected);
     }
 }
 
@@ -77,9 +53,7 @@ fn surviving_leader_keeps_unreplicated_entries(engine: Engine) {
     world.propose(leader, 1, "unknown");
     world.run(100);
     world.crash(leader);
-    continue_alone(&mut world, leader, &[]);
-    world.run(100);
-    assert_eq!(world.texts(leader), ["unknown"]);
+    assert_eq!(surviving_texts(&world, leader), ["unknown"]);
 }
 
 /// The survivor misses the write `lost`, and receives the next one.
@@ -102,12 +76,7 @@ fn survivor_keeps_no_write_after_missed_one(engine: Engine) {
         }
     }
     world.crash(follower);
-    // The survivor starts a new history, in which acknowledged writes may be missing.
-    world.first_applied.clear();
-    continue_alone(&mut world, follower, &["removed"]);
-    world.run(100);
-    let texts = world.texts(follower);
-    let kept = &texts[..texts.len() - 1];
+    let kept = surviving_texts(&world, follower);
     assert_eq!(kept, &["lost", "next"][..kept.len()]);
 }
 
@@ -140,10 +109,7 @@ fn survivor_ignores_member_changes_in_log(engine: Engine) {
     let found = log_summary(world.nodes[&5].disk.recovered.clone()).unwrap().unwrap();
     assert_eq!(found.voters, ids(&[leader, mates[1], 4, 5]));
     assert_eq!((found.named, found.sole_voter), (ids(&[1, 2, 3, 4, 5]), None));
-    continue_alone(&mut world, 5, &["removed"]);
-    world.run(500);
-    assert_eq!(world.texts(5), ["agreed", "removed"]);
-    assert_eq!(world.leader(), Some(5));
+    assert_eq!(surviving_texts(&world, 5), ["agreed"]);
 }
 
 fn uncommitted_removal_does_not_make_sole_voter(engine: Engine) {
@@ -162,19 +128,14 @@ fn uncommitted_removal_does_not_make_sole_voter(engine: Engine) {
         (ids(&[leader]), None),
         "the removal is not committed"
     );
-    continue_alone(&mut world, leader, &[]);
-    world.run(100);
-    assert_eq!(world.leader(), Some(leader));
 }
 
 #[test]
 fn recovery_from_empty_log_is_refused() {
     assert_eq!(log_summary(RecoveredLog::default()), Ok(None));
-    assert!(make_sole_voter(NodeId(1), RecoveredLog::default(), Vec::new()).is_err());
+    assert!(surviving_entries(RecoveredLog::default()).is_err());
     let torn = RecoveredLog { hard_state: Some(vec![99]), ..RecoveredLog::default() };
-    assert!(
-        log_summary(torn.clone()).is_err() && make_sole_voter(NodeId(1), torn, Vec::new()).is_err()
-    );
+    assert!(log_summary(torn.clone()).is_err() && surviving_entries(torn).is_err());
 }
 
 for_each_engine! {

@@ -56,16 +56,9 @@ fn backup_of_version_1_can_be_restored() {
     assert!(matches!(again, RestoreError::Disk(storage::Error::NotEmpty { .. })), "{again}");
 }
 
-/// Restores of the same backup skip all indexes that earlier clusters may have used.
 #[test]
-fn later_restore_continues_above_earlier_one() {
+fn hybrid_clock_stays_ahead_after_a_restore() {
     let header = verify_backup(BACKUP).expect("it is complete").header;
-    let first = index_after(&header, NOW);
-    let entries = 50 * 3_600_000;
-    let hour_later = Now { unix_ms: NOW.unix_ms + 3_600_000, ..NOW };
-    assert!(first.0 > header.index && index_after(&header, hour_later).0 > first.0 + entries);
-    let clock_behind = Now { unix_ms: 0, ..NOW };
-    assert!(index_after(&header, clock_behind).0 > header.index + entries);
     let ahead =
         BackupHeader { clock: HybridTime::from_unix_ms(header.created_ms + 60_000).0, ..header };
     assert!(clock_after(&ahead, NOW).unix_ms() > NOW.unix_ms + 60_000);

@@ -56,20 +56,20 @@ fn survivor_becomes_sole_voter_of_new_cluster() {
     assert_eq!(survivor.log_summary().last, LogIndex(1));
     let before = survivor.cluster();
     assert!(matches!(open(&sim), Err(RecoverError::Disk(storage::Error::InUse { .. }))));
-    let after = survivor.go_alone(&mut rng(2)).expect("room");
+    let after = survivor.go_alone(Now::START, &mut rng(2)).expect("room");
     assert_ne!(before, after);
     assert!(matches!(open(&sim), Err(RecoverError::SoleVoter)), "a second run changes nothing");
     let (_disk, recovered) = Disk::open(Location::Simulated(sim)).expect("it is whole");
     let identity = Identity::decode(&recovered.identity.expect("kept")).expect("whole");
     assert_eq!((identity.node, identity.formation.cluster()), (NodeId(1), Some(after)));
-    assert_eq!(recovered.log.entries.len(), 2, "two removals");
+    assert!(recovered.log.applied.0 >= 1 << 32, "the lost nodes may have used later indexes");
 }
 
 #[test]
 fn survivor_keeps_its_engine() {
     for engine in Engine::ALL {
         let sim = disk_of(engine, &[1, 2, 3]);
-        open(&sim).expect("one of three").go_alone(&mut rng(2)).expect("room");
+        open(&sim).expect("one of three").go_alone(Now::START, &mut rng(2)).expect("room");
         assert!(matches!(open(&sim), Err(RecoverError::SoleVoter)), "{engine}");
         let (_disk, recovered) = Disk::open(Location::Simulated(sim)).expect("it is whole");
         let identity = Identity::decode(&recovered.identity.expect("kept")).expect("whole");
@@ -98,8 +98,8 @@ fn recovery_is_refused_without_lost_majority() {
     assert!(matches!(open(&nothing), Err(RecoverError::NoMember)));
 }
 
-/// After a power cut at any moment of a recovery, the node is either still a member of its old cluster of three, or the
-/// only member of a new cluster. In both cases, the disk can be opened again.
+/// After a power cut at any moment of a recovery, the node is the only member of a new cluster, or the recovery can be
+/// repeated.
 #[test]
 fn recovery_crash_leaves_old_or_new_cluster() {
     let start = disk(&[1, 2, 3]);
@@ -111,14 +111,14 @@ fn recovery_crash_leaves_old_or_new_cluster() {
             let sim = start.copy();
             sim.crash_after(cut);
             if let Ok(survivor) = open(&sim) {
-                is_done = survivor.go_alone(&mut rng(2)).is_ok();
+                is_done = survivor.go_alone(Now::START, &mut rng(2)).is_ok();
             }
             sim.crash(fate);
             match open(&sim) {
                 Ok(survivor) => {
                     assert!(!is_done, "an acknowledged recovery is lost");
                     assert_eq!(survivor.cluster(), before);
-                    survivor.go_alone(&mut rng(3)).expect("the second run");
+                    survivor.go_alone(Now::START, &mut rng(3)).expect("the second run");
                     outcomes[0] += 1;
                 }
                 Err(RecoverError::SoleVoter) => outcomes[1] += 1,

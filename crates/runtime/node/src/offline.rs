@@ -1,0 +1,77 @@
+//! The replicated state of a node that is not running.
+
+use crate::{Input, Node, Output, Recovered, Settings, command::Entry, planes::Command};
+use base::{Deferred, LogIndex, NodeId, Now, Rng, Row};
+
+/// The planes of a node without a disk, peers or clients. It receives all rows first, and then log entries.
+pub struct OfflineState {
+    pub(crate) node: Node,
+}
+
+impl Default for OfflineState {
+    fn default() -> Self {
+        let address = membership::Address::new("127.0.0.1:7848").expect("plain text");
+        let settings = Settings {
+            cluster: membership::Settings::alone(membership::Identity::fresh(NodeId(1)), address),
+            journal_bytes_max: 0,
+            log_bytes_max: 0,
+            proposals_max: 0,
+            naming: naming::Settings::default(),
+            config: config::Settings::default(),
+            access: access::Settings::default(),
+            shards: shards::Settings::default(),
+        };
+        let node = Node::new(settings, Now::START, Rng::from_seed([0; 32]), Recovered::default());
+        Self { node }
+    }
+}
+
+impl OfflineState {
+    /// Loads the next rows of the state tables.
+    ///
+    /// # Errors
+    /// If a row is unreadable, or a newer version wrote it.
+    pub fn restore(&mut self, rows: Vec<Row>) -> Result<(), String> {
+        self.node.step(Now::START, Input::restore(rows));
+        self.discard_outputs()
+    }
+
+    /// Ends the loading of rows.
+    ///
+    /// # Errors
+    /// If the rows contradict each other.
+    pub fn finish_restore(&mut self) -> Result<(), String> {
+        self.node.step(Now::START, Input::Restored);
+        self.discard_outputs()
+    }
+
+    /// Applies a log entry, and returns the changed rows.
+    ///
+    /// # Errors
+    /// If this build cannot read the entry.
+    pub fn apply(&mut self, index: LogIndex, entry: &[u8]) -> Result<Vec<Row>, String> {
+        self.node.apply_entry(index, Entry::decode(entry)?);
+        let rows = self.take_rows();
+        self.discard_outputs()?;
+        Ok(rows)
+    }
+
+    /// Removes a node from the cluster permanently, and returns the changed rows.
+    pub fn remove_node(&mut self, index: LogIndex, node: NodeId) -> Vec<Row> {
+        Command::Cluster(membership::Command::Remove(node)).apply(&mut self.node, index);
+        self.take_rows()
+    }
+
+    fn take_rows(&mut self) -> Vec<Row> {
+        self.node.rows.drain(..).map(Deferred::into_value).collect()
+    }
+
+    fn discard_outputs(&mut self) -> Result<(), String> {
+        while let Some(output) = self.node.poll() {
+            if let Output::Halt(halt) = output {
+                return Err(halt.reason);
+            }
+        }
+        Ok(())
+    }
+}

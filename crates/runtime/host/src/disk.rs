@@ -172,6 +172,11 @@ impl DiskWorker {
         })
     }
 
+    /// See [`Disk::warning`].
+    pub(crate) fn warning(&self) -> Option<node::Notice> {
+        self.disk.warning().map(|text| node::Notice::Warning(text.into()))
+    }
+
     /// Persists the identity of this node, before other nodes receive it.
     ///
     /// # Errors

@@ -176,7 +176,7 @@ impl Host {
             check_signal: crate::Signal::default(),
             salts,
             halted: Mutex::default(),
-            notices: Mutex::default(),
+            notices: Mutex::new(worker.warning().into_iter().collect()),
             denials: Mutex::default(),
             anonymous_clients: Mutex::default(),
             reloads: crate::ReloadRequests::default(),

@@ -15,7 +15,7 @@ use crate::{
     record::{CHECKSUM_BYTES, seal, unseal},
 };
 
-const FILE: &str = "witness";
+pub(crate) const FILE: &str = "witness";
 const RECORD_BYTES: usize = CHECKSUM_BYTES + 16;
 
 /// Latest acknowledged commits of the log and the tables.

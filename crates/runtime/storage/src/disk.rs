@@ -46,6 +46,8 @@ struct Open {
     tables: Tables,
     commit_marks: CommitMarks,
     marks: Marks,
+    /// See [`Disk::warning`].
+    lacked_marks: bool,
 }
 
 impl Open {
@@ -70,12 +72,25 @@ impl Disk {
             return Err(Error::Outdated);
         }
         if area.is_half_restored() {
+            // A restore writes no commit marks, so with them a node has run here.
+            if area.exists(crate::commit_marks::FILE) {
+                return Err(Error::corrupt(crate::log::FILE, "it is missing"));
+            }
             return Err(Error::Unfinished);
         }
         area.hold_reserve();
         let (open, recovered) = open_files(&area)?;
         let warm_start = WarmStart::new(area.clone());
         Ok((Self { area, warm_start, open: Some(open), incoming: None, stopped: None }, recovered))
+    }
+
+    /// Damage that was found at the start and does not prevent it. The commit marks are written without an fsync, so a power
+    /// failure can damage them on a healthy disk.
+    #[must_use]
+    pub fn warning(&self) -> Option<&'static str> {
+        self.open.as_ref()?.lacked_marks.then_some(
+            "the file `witness` in the data directory was missing or damaged, so this start could not check that the log has all acknowledged writes. If the directory was copied or repaired and the other members are running, start this node with an empty directory instead",
+        )
     }
 
     /// Reopens both files after [`Error::Full`] and reads the durable state. Unacknowledged changes and rows applied
@@ -355,7 +370,15 @@ impl Disk {
 
 fn open_files(area: &Area) -> Result<(Open, Recovered), Error> {
     let commit_marks = CommitMarks::open(area)?;
-    let acknowledged = commit_marks.read().unwrap_or_default();
+    let stored_marks = commit_marks.read();
+    let acknowledged = stored_marks.unwrap_or_default();
+    // Checked first, because opening would create empty files in place of the lost ones.
+    if acknowledged.log > 0 && area.log_file().is_none() {
+        return Err(Error::corrupt(crate::log::FILE, "it is missing"));
+    }
+    if acknowledged.checkpoint > 0 && !area.exists(crate::tables::FILE) {
+        return Err(Error::corrupt(crate::tables::FILE, "it is missing"));
+    }
     let (mut log, mut entries) = Log::open(area, acknowledged.log)?;
     let tables = Tables::open(area)?;
     let marks = Marks { log: log.sequence(), checkpoint: tables.applied()? };
@@ -377,5 +400,7 @@ fn open_files(area: &Area) -> Result<(Open, Recovered), Error> {
         },
         identity: log.value(IDENTITY),
     };
-    Ok((Open { log, tables, commit_marks, marks }, recovered))
+    // The first group creates the log, and has no mark.
+    let lacked_marks = stored_marks.is_none() && marks.log > 1;
+    Ok((Open { log, tables, commit_marks, marks, lacked_marks }, recovered))
 }

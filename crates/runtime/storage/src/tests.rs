@@ -13,6 +13,7 @@ mod crashes;
 mod faults;
 mod flips;
 mod log;
+mod lost_files;
 mod snapshots;
 
 pub(crate) fn rng(seed: u8) -> Rng {

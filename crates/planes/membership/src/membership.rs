@@ -178,7 +178,7 @@ impl Cluster {
             if !learners.contains(node) {
                 return Some(Output::Effect(Effect::Change(vec![MemberChange::AddLearner(*node)])));
             }
-            if self.is_ready(*node) && voters.len() < VOTERS_MAX && !self.is_address_taken(*node) {
+            if self.is_ready(*node) && voters.len() < VOTERS_MAX && self.is_additional(*node) {
                 return Some(Output::Effect(Effect::Change(vec![MemberChange::AddVoter(*node)])));
             }
         }

@@ -1,7 +1,8 @@
 //! Names of nodes, for people. Protocols identify a node only by its id.
 //!
 //! Each node requests the name of its settings in the Raft log. So all nodes show the same names, also for members that
-//! are down. If another node has the name, the requester gets a suffix: `web-2`. A node without a name is shown by its id.
+//! are down. If another node has the name, the requester gets a suffix: `web-2`. It asks again when the name is
+//! free, for example after the removal of its former self. A node without a name is shown by its id.
 
 use crate::{Cluster, Command, Output};
 use base::NodeId;
@@ -60,7 +61,7 @@ impl Names {
 
     /// Gives `node` the requested name, or the first free one with a suffix. The names of `removed` nodes are free.
     pub fn grant(&mut self, node: NodeId, requested: &Arc<str>, removed: &BTreeSet<NodeId>) {
-        if self.0.get(&node).is_some_and(|name| name.requested == *requested) {
+        if self.is_settled(node, requested, removed) {
             return;
         }
         let others = self.0.iter().filter(|(other, _)| **other != node && !removed.contains(other));
@@ -69,6 +70,18 @@ impl Names {
         let mut candidates = std::iter::once(Arc::clone(requested)).chain(suffixed);
         let granted = candidates.find(|name| !taken.contains(&**name)).expect("few are taken");
         self.insert(node, Name { requested: Arc::clone(requested), granted });
+    }
+
+    /// Whether `node` has the requested name, or has a suffix because another node still has that name.
+    fn is_settled(&self, node: NodeId, requested: &Arc<str>, removed: &BTreeSet<NodeId>) -> bool {
+        let Some(own) = self.0.get(&node).filter(|own| own.requested == *requested) else {
+            return false;
+        };
+        own.granted == *requested
+            || self
+                .0
+                .iter()
+                .any(|(other, name)| name.granted == *requested && !removed.contains(other))
     }
 
     pub(crate) fn insert(&mut self, node: NodeId, name: Name) {
@@ -87,7 +100,7 @@ impl Cluster {
     /// Command that this node must propose to get the name of its settings.
     pub(crate) fn name_change(&self) -> Option<Command> {
         let (node, name) = (self.me.node, self.settings.name.as_ref()?);
-        let has_name = self.replicated.names.0.get(&node).is_some_and(|own| own.requested == *name);
+        let has_name = self.replicated.names.is_settled(node, name, &self.replicated.removed);
         let can_propose = self.membership.leader.is_some() && self.membership.is_member(node);
         // A node that replaces a lost member waits for the removal of that member, which frees its name.
         (!has_name && can_propose && !self.has_predecessor())
@@ -107,9 +120,10 @@ mod tests {
             names.of(NodeId(node))
         };
         assert_eq!([7, 8, 9].map(|node| grant(node, "web", &[])), ["web", "web-2", "web-3"]);
-        assert_eq!(grant(8, "web", &[7]), "web-2", "a repeated request changes nothing");
+        assert_eq!(grant(8, "web", &[]), "web-2", "a repeated request changes nothing");
         assert_eq!(grant(10, "web", &[7]), "web");
         assert_eq!(grant(9, "web-2", &[7]), "web-2-2");
+        assert_eq!(grant(8, "web", &[7, 10]), "web", "the suffix ends when the name is free");
         assert_eq!(names.of_all(&[NodeId(7), NodeId(11)]), ["web", "n11"]);
     }
 

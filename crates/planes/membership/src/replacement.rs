@@ -54,15 +54,14 @@ impl Cluster {
         }
     }
 
-    /// Whether a learner must not become a voter yet, because another member has the same address and no link to this
-    /// node. The learner will probably replace that member.
-    pub(crate) fn is_address_taken(&self, newcomer: NodeId) -> bool {
+    /// Whether a learner may get a vote of its own, because it is known not to replace a member. That needs a link to it.
+    /// Without one, the learner may be a replacement that has died too, and two dead voters of four would end the quorum.
+    pub(crate) fn is_additional(&self, newcomer: NodeId) -> bool {
         let Some(linked) = self.links.up.get(&newcomer) else { return false };
         let members = self.membership.voters.iter().chain(&self.membership.learners).copied();
         members
-            .filter(|node| *node != newcomer && *node != self.me.node)
-            .filter(|node| !self.links.up.contains_key(node))
-            .any(|node| self.address_of(node) == Some(&linked.peer.address))
+            .filter(|node| *node != self.me.node && !self.links.up.contains_key(node))
+            .all(|node| self.address_of(node) != Some(&linked.peer.address))
     }
 
     /// Whether another member had the address of this node, and has not been removed yet.

@@ -38,6 +38,7 @@ mod perspectives;
 mod recover;
 mod reload;
 mod role;
+mod scale_in;
 mod service;
 mod status;
 mod user;

@@ -4,11 +4,14 @@ mod banner;
 mod dev;
 mod lab;
 mod logs;
+mod rejoin;
 mod signals;
 
 pub use dev::FaultControl;
 pub use lab::{LabServe, lab};
 
+use host::HaltKind;
+use rejoin::JoinEpoch;
 use server::{
     Auth, CacheCluster, Flags, Listen, ListenerKind, LogLevel, Settings, SettingsSource, StartError,
 };
@@ -136,7 +139,11 @@ pub fn server(server: Server) -> ExitCode {
         tracing::info!(names = unused.join(" "), "settings of Nacos without effect");
     }
     let source = SettingsSource { flags, file: server.file, variables, set_log_level };
-    run(serve(settings, source))
+    let epoch = JoinEpoch::of(&settings);
+    match epoch.as_ref().map_or(Ok(false), JoinEpoch::prepare) {
+        Ok(has_risen) => run(serve(settings, source, epoch.filter(|_| has_risen))),
+        Err(error) => fail(NOT_STARTED, "the data directory cannot be used", &error.to_string()),
+    }
 }
 
 /// Drops `--token-file` if its value comes from `TRINE_TOKEN_FILE`. That variable names the login
@@ -163,7 +170,8 @@ fn run(server: impl Future<Output = ExitCode>) -> ExitCode {
     result
 }
 
-async fn serve(settings: Settings, source: SettingsSource) -> ExitCode {
+/// Runs a node. `rejoin` is set if the node may join again, should it turn out to be removed.
+async fn serve(settings: Settings, source: SettingsSource, rejoin: Option<JoinEpoch>) -> ExitCode {
     #[expect(clippy::disallowed_methods, reason = "the banner shows the duration of the start")]
     let started = std::time::Instant::now();
     // Handle signals before the ports open, so that an early signal does not kill the process during the start.
@@ -196,7 +204,13 @@ async fn serve(settings: Settings, source: SettingsSource) -> ExitCode {
     tokio::select! {
         biased;
         never = show_banner => match never {},
-        halt = running.halted() => fail_halted(&halt),
+        halt = running.halted() => match rejoin.filter(|_| halt.kind == HaltKind::Removed) {
+            Some(epoch) => {
+                let error = epoch.restart_as_new_node();
+                fail(NOT_STARTED, "the removed node cannot join again", &error.to_string())
+            }
+            None => fail_halted(&halt),
+        },
         () = signals.stop(|| running.reload()).instrument(span.clone()) => tokio::select! {
             biased;
             () = running.stop() => ExitCode::from(STOPPED),
@@ -257,7 +271,7 @@ fn with_advice(error: &StartError) -> String {
 
 /// Reports why a node has stopped by itself. The exit code tells supervisors whether to restart it.
 fn fail_halted(halt: &host::Halt) -> ExitCode {
-    if halt.restart_helps {
+    if halt.kind == HaltKind::Transient {
         fail(INTERNAL_ERROR, "the node stopped", &halt.reason)
     } else {
         fail(NOT_STARTED, "the node stopped, and a restart does not help", &halt.reason)

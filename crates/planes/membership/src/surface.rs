@@ -108,4 +108,6 @@ pub enum Effect {
     Left,
     /// Stop the node for this reason. It has a new id on disk and must be started again.
     Restart(String),
+    /// Stop the node with this message, because it was removed from the cluster.
+    Removed(String),
 }

@@ -127,7 +127,7 @@ impl Host {
     /// over this work.
     pub fn halt_on_panic(&self, run: impl FnOnce()) {
         if let Err(panic) = catch_unwind(AssertUnwindSafe(run)) {
-            self.halt(Halt { reason: panic_text(panic.as_ref()), restart_helps: true });
+            self.halt(Halt::transient(panic_text(panic.as_ref())));
         }
     }
 
@@ -183,8 +183,7 @@ impl Host {
                     self.push_input(write.encode(&|key, md5| self.published_content(key, md5)));
                 }),
                 Err(panic) => {
-                    return self
-                        .halt(Halt { reason: panic_text(panic.as_ref()), restart_helps: true });
+                    return self.halt(Halt::transient(panic_text(panic.as_ref())));
                 }
             }
             self.views.trim_past_lists();

@@ -96,7 +96,7 @@ pub use links::{
     URGENT_BYTES_MAX, message_in_frame,
 };
 pub use naming::{Check, Checker};
-pub use node::{Halt, MemberNotice, Notice};
+pub use node::{Halt, HaltKind, MemberNotice, Notice};
 pub use password_reset::PasswordReset;
 pub use probe::Probe;
 pub use reload::ReloadRequests;

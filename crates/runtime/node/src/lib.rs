@@ -106,7 +106,7 @@ pub use queries::{
     ClientsQuery, NodeQuery, QUERIES_MAX, QueryId, QueryMessage, QueryReply, REPLY_TIMEOUT,
 };
 pub use start::{NO_CLIENT, Recovered, Settings};
-pub use surface::{Halt, InitialSecrets, Input, Output, ReadStatus};
+pub use surface::{Halt, HaltKind, InitialSecrets, Input, Output, ReadStatus};
 
 use base::{ConnectionId, Deferred, Freshness, Instant, LogIndex, NodeId, Now, RequestId, Row};
 use edge::{Notification, Reply, Unavailable};

@@ -213,7 +213,7 @@ impl Node {
             return None;
         }
         self.outputs.clear();
-        self.halt(Halt { reason: reason.to_owned(), restart_helps: true });
+        self.halt(Halt::transient(reason.to_owned()));
         self.outputs.pop_front()
     }
 

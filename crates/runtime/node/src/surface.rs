@@ -260,12 +260,26 @@ pub enum Output {
 pub struct Halt {
     /// The reason in words, and what to do next.
     pub reason: String,
-    /// Whether a restart can help. Otherwise the node halts again until an operator changes something.
-    pub restart_helps: bool,
+    pub kind: HaltKind,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HaltKind {
+    /// A restart can help.
+    Transient,
+    /// The node halts again until an operator changes something.
+    Permanent,
+    /// The node was removed from its cluster, and can return only with an empty data directory.
+    Removed,
 }
 
 impl Halt {
     pub(crate) fn permanent(reason: String) -> Self {
-        Self { reason, restart_helps: false }
+        Self { reason, kind: HaltKind::Permanent }
+    }
+
+    #[must_use]
+    pub fn transient(reason: String) -> Self {
+        Self { reason, kind: HaltKind::Transient }
     }
 }

@@ -1,7 +1,7 @@
 //! `trine cluster members|join-token|rebalance|remove|transfer-leader|verify`. Other commands have
 //! their own modules.
 
-use super::{agreement, cache_moves, cache_shards, load, perspectives, recover, service};
+use super::{agreement, cache_moves, cache_shards, load, perspectives, recover, scale_in, service};
 use crate::{
     client::{Call, Client},
     options,
@@ -42,6 +42,8 @@ pub(crate) enum Verb {
         #[arg(long)]
         accept_loss: bool,
     },
+    /// Drain and remove the highest-numbered nodes, before a StatefulSet is scaled in
+    ScaleIn(scale_in::Args),
     /// Compare the service lists of all nodes with those of the node at --server
     Verify {
         /// Make each differing node exchange all its registrations with the node at --server, then
@@ -147,6 +149,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             output::write(format, &result, || client_rows(&result));
             return print_rebalance_result(&result, dry_run);
         }
+        Verb::ScaleIn(args) => return scale_in::run(client, &args).await,
         Verb::Recover(args) => return recover::run(format, &args),
         Verb::TransferLeader { node } => {
             let call = Call::new(Method::PUT, &["v1", "cluster", "leader"]);
@@ -392,7 +395,7 @@ fn advice(members: &[Member]) -> Option<String> {
 }
 
 /// Removes a node. In the mode `auto`, it is drained first; with `force`, its primaries only hand over.
-async fn remove(
+pub(super) async fn remove(
     client: &Client,
     node: &str,
     force: bool,
@@ -451,10 +454,10 @@ pub(super) fn behind(member: &Member) -> String {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
 
-    fn member(node: &str) -> Member {
+    pub(crate) fn member(node: &str) -> Member {
         Member {
             node: node.to_owned(),
             id: node.to_owned(),

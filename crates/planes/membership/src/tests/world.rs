@@ -225,7 +225,7 @@ impl World {
                 | crate::Command::UseToken { .. } => panic!("tokens are created only on request"),
             },
             Output::Effect(Effect::Left) => self.print(&format!("{name}: left")),
-            Output::Halt(why) | Output::Effect(Effect::Restart(why)) => {
+            Output::Halt(why) | Output::Effect(Effect::Restart(why) | Effect::Removed(why)) => {
                 let why = why.split(':').next().unwrap_or_default().to_owned();
                 self.print(&format!("{name} halts: {why}"));
                 self.stop(name);

@@ -1,7 +1,7 @@
 //! Connects the cluster membership to the node.
 
 use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
-use crate::{DiskJob, Halt, LeaveStep, Node, PeerPayload};
+use crate::{DiskJob, Halt, HaltKind, LeaveStep, Node, PeerPayload};
 use base::{LogIndex, MemberChange};
 use membership::{Cluster, Command, Effect, Input, Reply};
 
@@ -65,7 +65,8 @@ impl Plane for Cluster {
                 node.step_consensus(consensus::Input::TransferLeader { to })
             }
             Effect::Left => node.left(LeaveStep::Cluster),
-            Effect::Restart(reason) => node.halt(Halt { reason, restart_helps: true }),
+            Effect::Restart(reason) => node.halt(Halt::transient(reason)),
+            Effect::Removed(reason) => node.halt(Halt { reason, kind: HaltKind::Removed }),
         }
     }
 }

@@ -21,6 +21,8 @@ pub struct ClusterSettings {
     pub join: Vec<Address>,
     /// Number of nodes that bootstrap the cluster together.
     pub expect: Option<u32>,
+    /// Number that an operator raises to let a removed node join again.
+    pub join_epoch: Option<u64>,
     /// Consensus engine that the operator has chosen. With `None`, a member of a cluster uses the one on its disk.
     pub engine: Option<Engine>,
     /// Shared secret with which the nodes of the cluster authenticate each other.
@@ -73,6 +75,7 @@ pub(crate) fn resolve(flags: &Flags, restarted: bool) -> Result<ClusterSettings,
         advertise: flags.advertise.as_deref().map(advertise).transpose()?,
         join: flags.join.iter().flatten().map(|text| join(text)).collect::<Result<_, _>>()?,
         expect: flags.expect,
+        join_epoch: flags.join_epoch,
         engine: flags.consensus,
         secret,
         token: token.transpose().map_err(|problem| invalid(token_setting, problem))?,
@@ -114,6 +117,10 @@ fn check(
     if settings.token.is_some() && settings.join.is_empty() {
         let problem = "a join token needs the address of a running node: add --join";
         return Err(invalid(token_setting, problem.to_owned()));
+    }
+    if settings.join_epoch.is_some() && settings.join.is_empty() {
+        let problem = "a removed node would form a cluster of its own: add --join";
+        return Err(invalid("join-epoch", problem.to_owned()));
     }
     let Some(expect) = settings.expect else { return Ok(()) };
     if expect == 1 && settings.join.is_empty() {

@@ -58,6 +58,7 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "advertise" cluster.advertise: Restart;
     "join" cluster.join: Restart;
     "expect" cluster.expect: FirstStart;
+    "join_epoch" cluster.join_epoch: Restart;
     "consensus" cluster.engine: Restart;
     "token, token_file" cluster.token: FirstStart;
     "cluster_secret_file" cluster.secret: Restart;
@@ -129,6 +130,7 @@ mod tests {
         other.cluster.advertise = Some(Advertise { host: "a".to_owned(), port: None });
         other.cluster.join = vec![membership::Address::new("a:1").expect("an address")];
         other.cluster.expect = Some(3);
+        other.cluster.join_epoch = Some(2);
         other.cluster.engine = Some(base::Engine::Zab);
         other.cluster.secret = Some(placeholder_secret());
         let token = "trine-0000000000000abc-".to_owned() + &"07".repeat(32);

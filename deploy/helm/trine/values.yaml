@@ -1,5 +1,16 @@
-# Number of nodes: 1, 3 or 5. To add nodes later, raise it. To remove some, run `trine cluster remove NODE` first.
+# Number of nodes: 1, 3 or 5. Change it with `helm upgrade`, not with `kubectl scale`.
 replicas: 3
+
+scaleIn:
+  # Time for draining and removing nodes. Keep it below the `--timeout` of Helm, which is 5 minutes by default.
+  timeoutSeconds: 270
+
+# The grace period of the pods is the sum of both times, plus 5 s.
+shutdown:
+  # A terminating pod accepts connections for this time, until Services and load balancers have dropped it.
+  delaySeconds: 5
+  # Time for moving clients, the leadership and cache primaries to other nodes.
+  timeoutSeconds: 20
 
 image:
   # A registry of yours with the image of `cargo xtask dist image`.
@@ -10,7 +21,7 @@ image:
 imagePullSecrets: []
 
 # Secret with the keys `cluster-secret` and `admin-password`. By default, it has the name of the release. Create it
-# before the installation; NOTES.txt shows the command.
+# before the installation; NOTES.txt shows the command. Keep the password up to date, because a scale-in logs in with it.
 secretName: ""
 
 # Further settings, as the variables of `trine server --help`.

@@ -36,6 +36,7 @@ const english: Locale = {
         items: [
           { text: "Production checklist", link: "/production" },
           { text: "Operations", link: "/operations" },
+          { text: "Kubernetes", link: "/kubernetes" },
           { text: "Upgrade", link: "/upgrade" },
           { text: "Web pages that use the server", link: "/web-pages" },
         ],

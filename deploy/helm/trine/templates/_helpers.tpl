@@ -18,3 +18,57 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- define "trine.domain" -}}
 {{ include "trine.name" . }}-nodes.{{ .Release.Namespace }}.svc
 {{- end }}
+
+{{- define "trine.container" -}}
+image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+{{- end }}
+
+{{/* Settings that the pods of the nodes share with the pod of the scale-in hook. */}}
+{{- define "trine.pod" -}}
+automountServiceAccountToken: false
+# Kubernetes would add variables such as TRINE_PORT, which look like settings.
+enableServiceLinks: false
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+{{- with .Values.imagePullSecrets }}
+imagePullSecrets: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.nodeSelector }}
+nodeSelector: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{- define "trine.volumes" -}}
+- name: secrets
+  secret:
+    secretName: {{ .Values.secretName | default (include "trine.name" .) }}
+    defaultMode: 0440
+# `trine login` stores its token here.
+- name: login
+  emptyDir: { medium: Memory, sizeLimit: 1Mi }
+{{- end }}
+
+{{- define "trine.mounts" -}}
+- { name: secrets, mountPath: /run/secrets/trine, readOnly: true }
+- { name: login, mountPath: /run/login }
+{{- end }}
+
+{{/* Host names of all nodes, separated by commas. */}}
+{{- define "trine.hosts" -}}
+{{- range $index := until (int .Values.replicas) -}}
+{{ if $index }},{{ end }}{{ include "trine.name" $ }}-{{ $index }}.{{ include "trine.domain" $ }}
+{{- end }}
+{{- end }}

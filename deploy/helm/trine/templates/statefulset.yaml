@@ -17,21 +17,8 @@ spec:
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
-      automountServiceAccountToken: false
-      # Kubernetes would add variables such as TRINE_PORT, which look like settings.
-      enableServiceLinks: false
-      # A stop takes up to 20 s.
-      terminationGracePeriodSeconds: 30
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
+      {{- include "trine.pod" . | nindent 6 }}
+      terminationGracePeriodSeconds: {{ add .Values.shutdown.delaySeconds .Values.shutdown.timeoutSeconds 5 }}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -40,17 +27,13 @@ spec:
             matchLabels: {{- include "trine.selector" . | nindent 14 }}
       containers:
         - name: trine
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "trine.container" . | nindent 10 }}
           args:
             - server
             - --advertise=$(POD_NAME).{{ include "trine.domain" . }}
-            {{- if gt (int .Values.replicas) 1 }}
-            - --expect={{ .Values.replicas }}
-            {{- range $index := until (int .Values.replicas) }}
-            - --join={{ include "trine.name" $ }}-{{ $index }}.{{ include "trine.domain" $ }}
-            {{- end }}
-            {{- end }}
+            - --file=/etc/trine/$(POD_NAME).toml
+            - --shutdown-delay={{ .Values.shutdown.delaySeconds }}s
+            - --stop-timeout={{ .Values.shutdown.timeoutSeconds }}s
             {{- if .Values.cache.enabled }}
             - --cache-cluster=auto
             - --cache-stores={{ .Values.cache.stores }}
@@ -67,6 +50,7 @@ spec:
             - name: POD_IP
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
             {{- end }}
+            - { name: XDG_CONFIG_HOME, value: /run/login }
             - { name: TRINE_CLUSTER_SECRET_FILE, value: /run/secrets/trine/cluster-secret }
             - { name: TRINE_ADMIN_PASSWORD_FILE, value: /run/secrets/trine/admin-password }
             {{- if .Values.metrics.enabled }}
@@ -97,24 +81,14 @@ spec:
             periodSeconds: 3
             timeoutSeconds: 2
           resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /var/lib/trine }
-            - { name: secrets, mountPath: /run/secrets/trine, readOnly: true }
+            - { name: settings, mountPath: /etc/trine, readOnly: true }
+            {{- include "trine.mounts" . | nindent 12 }}
       volumes:
-        - name: secrets
-          secret:
-            secretName: {{ .Values.secretName | default (include "trine.name" .) }}
-            defaultMode: 0440
-      {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+        - name: settings
+          configMap: { name: {{ include "trine.name" . }}-nodes }
+        {{- include "trine.volumes" . | nindent 8 }}
   volumeClaimTemplates:
     - metadata:
         name: data

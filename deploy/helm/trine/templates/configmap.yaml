@@ -1,0 +1,19 @@
+{{- $name := include "trine.name" . }}
+{{- $installed := (lookup "v1" "ConfigMap" .Release.Namespace (print $name "-nodes")).data | default dict }}
+# The settings that depend on `replicas`. They are not in the pod template, so changing them restarts no pod.
+#
+# A new cluster forms only if all `expect` pods are empty. `join_epoch` is the revision that has added the pod: a removed
+# node returns from its retained volume only when a later scale-out adds its pod again.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-nodes
+  labels: {{- include "trine.labels" . | nindent 4 }}
+data:
+  {{- range $index := until (int .Values.replicas) }}
+  {{- $file := printf "%s-%d.toml" $name $index }}
+  {{ $file }}: |
+    join = {{ include "trine.hosts" $ | splitList "," | toJson }}
+    expect = {{ $.Values.replicas }}
+    {{ get $installed $file | regexFind "join_epoch = [0-9]+" | default (print "join_epoch = " $.Release.Revision) }}
+  {{- end }}

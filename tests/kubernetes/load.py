@@ -1,0 +1,186 @@
+"""Clients that use the Service all the time, and record everything that an application would notice."""
+
+import asyncio
+import itertools
+import logging
+import tempfile
+import time
+from collections import defaultdict
+from enum import Enum
+
+import aiohttp
+from redis.asyncio.cluster import RedisCluster
+from v2.nacos import (
+    ClientConfigBuilder,
+    ConfigParam,
+    NacosConfigService,
+    NacosNamingService,
+    RegisterInstanceParam,
+    SubscribeServiceParam,
+)
+
+USER = "nacos"
+GROUP = "DEFAULT_GROUP"
+SERVICE = "orders"
+# Each instance has a connection of its own, so they are spread over the pods.
+INSTANCES = 6
+PORTS = (8848, 9848, 6379)
+INTERVAL_S = 0.2
+TIMEOUT_S = 3
+# Longer than an election or one retry of a client, and shorter than a wait for the DNS cache.
+PAUSE_S_MAX = 10
+
+
+class Problem(Enum):
+    REFUSED = "failed connection or request at the Service"
+    INCOMPLETE = "incomplete instance list"
+    PAUSE = "pause of writes"
+    LOST = "lost write"
+
+
+class Writer:
+    """Writes a new key each time, whose value is its name, and remembers the acknowledged ones."""
+
+    def __init__(self, name, write, read, report):
+        self.name = name
+        self.write = write
+        self.read = read
+        self.report = report
+        self.acknowledged = []
+        self.longest_pause_s = 0.0
+        self.last_error = None
+
+    async def run(self):
+        last_success = time.monotonic()
+        for number in itertools.count():
+            await asyncio.sleep(INTERVAL_S)
+            key = f"{self.name}-{number}"
+            try:
+                if not await self.write(key):
+                    continue
+            except Exception as error:  # The outcome is unknown, so nothing is expected of this key.
+                self.last_error = error
+                continue
+            self.acknowledged.append(key)
+            pause_s = time.monotonic() - last_success
+            last_success += pause_s
+            self.longest_pause_s = max(self.longest_pause_s, pause_s)
+            if pause_s > PAUSE_S_MAX:
+                self.report(Problem.PAUSE, f"{self.name}: {pause_s:.1f} s; last error: {self.last_error!r}")
+
+    async def verify(self):
+        """Waits until writes succeed, and reads all acknowledged ones."""
+        goal = len(self.acknowledged) + 10
+        while len(self.acknowledged) < goal:
+            await asyncio.sleep(INTERVAL_S)
+        for key in self.acknowledged[:goal]:
+            if await self.read(key) != key:
+                self.report(Problem.LOST, key)
+        print(f"  {self.name}: {goal} writes read back, longest pause {self.longest_pause_s:.1f} s")
+        self.longest_pause_s = 0.0
+
+
+class Load:
+    def __init__(self, host, password):
+        self.host = host
+        self.password = password
+        self.problems = defaultdict(list)
+        self.complete_lists = 0
+        self.pushes = 0
+
+    async def start(self):
+        # A new connection for each request reaches every pod that the Service offers.
+        self.http = aiohttp.ClientSession(
+            f"http://{self.host}:8848",
+            connector=aiohttp.TCPConnector(force_close=True),
+            timeout=aiohttp.ClientTimeout(TIMEOUT_S),
+            raise_for_status=True,
+        )
+        async with self.http.post("/v1/login", json={"username": USER, "password": self.password}) as response:
+            self.http.headers["Authorization"] = "Bearer " + (await response.json())["token"]
+        self.providers = [await self.register(8000 + number) for number in range(INSTANCES)]
+        self.writers = [await self.config_writer(), self.cache_writer()]
+        self.tasks = [asyncio.create_task(client.run()) for client in self.writers]
+        self.tasks.append(asyncio.create_task(self.probe()))
+        await self.verify()
+        await self.providers[0].subscribe(SubscribeServiceParam(service_name=SERVICE, subscribe_callback=self.pushed))
+
+    async def verify(self):
+        """Waits until all clients are served, and returns the problems since the last call."""
+        self.complete_lists = 0
+        while self.complete_lists < 20:
+            await asyncio.sleep(INTERVAL_S)
+        for writer in self.writers:
+            await writer.verify()
+        problems = dict(self.problems)
+        self.problems.clear()
+        return problems
+
+    def report(self, problem, detail):
+        self.problems[problem].append(f"{time.strftime('%T')} {detail}")
+
+    def sdk_settings(self):
+        folder = tempfile.mkdtemp()
+        builder = ClientConfigBuilder().server_address(f"{self.host}:8848").username(USER).password(self.password)
+        settings = builder.log_dir(folder).log_level(logging.WARNING).cache_dir(folder).build()
+        settings.update_cache_when_empty = True
+        return settings
+
+    async def register(self, port):
+        client = await NacosNamingService.create_naming_service(self.sdk_settings())
+        await client.register_instance(RegisterInstanceParam(service_name=SERVICE, ip="127.0.0.1", port=port))
+        return client
+
+    async def config_writer(self):
+        client = await NacosConfigService.create_config_service(self.sdk_settings())
+
+        async def write(key):
+            return await client.publish_config(ConfigParam(data_id=key, group=GROUP, content=key))
+
+        # The SDK could answer from its own cache.
+        async def read(key):
+            path = f"/nacos/v1/cs/configs?group={GROUP}&dataId={key}&consistency=linearizable"
+            async with self.http.get(path, raise_for_status=False) as response:
+                assert response.status in (200, 404), await response.text()
+                return await response.text()
+
+        return Writer("config", write, read, self.report)
+
+    def cache_writer(self):
+        client = RedisCluster(
+            self.host,
+            6379,
+            username=USER,
+            password=self.password,
+            decode_responses=True,
+            socket_timeout=TIMEOUT_S,
+            socket_connect_timeout=1,
+            # Only the address of the Service outlives the pods.
+            dynamic_startup_nodes=False,
+        )
+        return Writer("cache", lambda key: client.set(key, key), client.get, self.report)
+
+    async def pushed(self, instances):
+        self.pushes += 1
+        self.check_list("pushed", {instance.port for instance in instances if instance.healthy})
+
+    def check_list(self, source, ports):
+        if len(ports) == INSTANCES:
+            self.complete_lists += 1
+        else:
+            self.complete_lists = 0
+            self.report(Problem.INCOMPLETE, f"{source}: {sorted(ports)}")
+
+    async def probe(self):
+        while True:
+            await asyncio.sleep(INTERVAL_S)
+            try:
+                for port in PORTS:
+                    _, connection = await asyncio.wait_for(asyncio.open_connection(self.host, port), TIMEOUT_S)
+                    connection.close()
+                async with self.http.get(f"/nacos/v1/ns/instance/list?serviceName={SERVICE}") as response:
+                    hosts = (await response.json())["hosts"]
+                self.check_list("queried", {host["port"] for host in hosts if host["healthy"]})
+            except (OSError, aiohttp.ClientError) as error:
+                self.complete_lists = 0
+                self.report(Problem.REFUSED, f"{type(error).__name__}: {error}")

@@ -68,6 +68,7 @@ impl Cluster {
         self.membership.changing_until = None;
         let membership = &self.membership;
         self.links.reported.retain(|node, _| membership.is_member(*node));
+        self.clocks.retain(|node, _| membership.is_member(*node));
         // Drops the pending join requests, because a new member sent them before it received the log. Each joining node
         // reports its progress again.
         self.membership.joins.clear();
@@ -91,10 +92,10 @@ impl Cluster {
     }
 
     pub(crate) fn halt_as_removed(&mut self) {
-        self.outputs.push_back(Output::Halt(format!(
+        self.outputs.push_back(Output::Effect(Effect::Removed(format!(
             "node {} was removed from the cluster for good: an operator removed it, or a new node took its place. To add this machine again, start it with an empty data directory and a join token (`trine cluster join-token` creates one)",
             self.me.node
-        )));
+))));
     }
 
     pub(crate) fn leader_changed(&mut self, leader: Option<NodeId>, is_self: bool) {
@@ -179,7 +180,7 @@ impl Cluster {
             if !learners.contains(node) {
                 return Some(Output::Effect(Effect::Change(vec![MemberChange::AddLearner(*node)])));
             }
-            if self.is_ready(*node) && voters.len() < VOTERS_MAX && !self.is_address_taken(*node) {
+            if self.is_ready(*node) && voters.len() < VOTERS_MAX && self.is_additional(*node) {
                 return Some(Output::Effect(Effect::Change(vec![MemberChange::AddVoter(*node)])));
             }
         }

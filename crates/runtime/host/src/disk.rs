@@ -29,6 +29,7 @@ const WARM_START_PIECES_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Name under which the disk stores the upper bound of the issued hybrid times.
 const CLOCK_VALUE: &str = "clock";
 
+mod new_log;
 mod restore;
 mod snapshots;
 mod survivor;
@@ -169,6 +170,11 @@ impl DiskWorker {
             warm_start,
             clock_high_water: HybridTime(clock.unwrap_or(0)),
         })
+    }
+
+    /// See [`Disk::warning`].
+    pub(crate) fn warning(&self) -> Option<node::Notice> {
+        self.disk.warning().map(|text| node::Notice::Warning(text.into()))
     }
 
     /// Persists the identity of this node, before other nodes receive it.

@@ -69,6 +69,7 @@
 #![allow(missing_docs)]
 
 mod agreement;
+mod authorization;
 mod backup;
 mod clock_watch;
 mod command;
@@ -81,6 +82,7 @@ mod health;
 mod inspect;
 mod large_entries;
 mod notice;
+mod offline;
 mod peers;
 mod planes;
 mod proposals;
@@ -93,7 +95,6 @@ mod start;
 mod surface;
 
 pub use backup::{BackupCheck, BackupCounts, is_backed_up};
-pub use command::removals;
 pub use computation::Computed;
 pub use consensus;
 pub use disk_job::DiskJob;
@@ -101,6 +102,7 @@ pub use health::HealthReport;
 pub use inspect::{Inspection, published_changes};
 pub use large_entries::{LargeEntry, PublishedContent};
 pub use notice::{MemberNotice, Notice};
+pub use offline::OfflineState;
 pub use peers::{PeerMessage, PeerPayload};
 pub use planes::{RESTORED_TABLES, RestoredPiece, ViewUpdate};
 pub use proposals::{Attempt, LargeWrite, PROPOSALS_MAX, ProposalMessage, ProposalRefusal};
@@ -108,7 +110,7 @@ pub use queries::{
     ClientsQuery, NodeQuery, QUERIES_MAX, QueryId, QueryMessage, QueryReply, REPLY_TIMEOUT,
 };
 pub use start::{NO_CLIENT, Recovered, Settings};
-pub use surface::{Halt, InitialSecrets, Input, Output, ReadStatus};
+pub use surface::{Halt, HaltKind, InitialSecrets, Input, Output, ReadStatus};
 
 use base::{ConnectionId, Deferred, Freshness, Instant, LogIndex, NodeId, Now, RequestId, Row};
 use edge::{Notification, Reply, Unavailable};
@@ -176,6 +178,7 @@ pub struct Node {
     clocks: clock_watch::ClockWatch,
     proposals: Proposals,
     reads: Reads,
+    authorizations: authorization::Authorizations,
     /// Set while the tables are read again after a snapshot.
     reloading: Option<commit::Reload>,
     /// Requests that wait for replies of other nodes.
@@ -230,7 +233,10 @@ impl Node {
             Input::RegistrationDenied { client, service, address, why } => {
                 self.registration_denied(client, &service, address, why);
             }
-            Input::Request { from, id, request } => self.request(from, id, request),
+            Input::Request { from, id, request, authorization } => match authorization {
+                Some(user) => self.user_request(Waiter { to: from, id }, request, user),
+                None => self.request(from, id, request),
+            },
             Input::Restore(piece) => self.restore(*piece),
             Input::WarmStart(pieces) => self.warm_start(pieces),
             Input::Restored => self.restored(),
@@ -391,6 +397,7 @@ impl Node {
         self.initialize();
         self.step_reads(reads::Input::Wake);
         self.expire_queries();
+        self.expire_history();
         self.finish_reload();
     }
 
@@ -430,18 +437,13 @@ impl Node {
                 reads::Output::ReadIndex(id) => {
                     self.step_consensus(consensus::Input::ReadIndex { id })
                 }
-                reads::Output::Fresh {
-                    waiter: Waiter { to, id },
-                    staleness,
-                    unconfirmed,
-                    level,
-                } => {
+                reads::Output::Fresh { waiter, staleness, unconfirmed, level } => {
                     let (applied, served_by) = (self.published_index(), self.id);
                     let freshness = Freshness { level, staleness, applied, served_by, unconfirmed };
-                    self.reply(to, id, Reply::Fresh(freshness));
+                    self.finish_read(waiter, Reply::Fresh(freshness));
                 }
-                reads::Output::Starting(Waiter { to, id }) => {
-                    self.reply(to, id, Reply::Unavailable(Unavailable::Starting));
+                reads::Output::Starting(waiter) => {
+                    self.finish_read(waiter, Reply::Unavailable(Unavailable::Starting));
                 }
             }
         }

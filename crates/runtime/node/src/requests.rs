@@ -13,7 +13,7 @@ use journal::Cause;
 use membership::State;
 
 /// Request that waits for its reply.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Waiter {
     pub(crate) to: ConnectionId,
     pub(crate) id: RequestId,
@@ -31,7 +31,7 @@ impl Node {
                 self.planes.naming.step(now, naming::Input::Request { from, id, request });
             }
             Request::Config(request) => {
-                self.planes.config.step(now, config::Input::Request { from, id, request });
+                self.step_config(config::Input::Request { from, id, request });
             }
             Request::Access(request) => {
                 self.planes.access.step(now, access::Input::Request { from, id, request });
@@ -85,7 +85,9 @@ impl Node {
         if let Some(why) = self.refusal_of(&command) {
             return self.reply(to, id, Reply::Unavailable(why));
         }
-        self.step_proposals(proposals::Input::Write(Waiter { to, id }, command));
+        let waiter = Waiter { to, id };
+        let authorization = self.authorizations.take(waiter);
+        self.step_proposals(proposals::Input::Write(waiter, command, authorization));
     }
 
     /// Status of the node. It is available in every phase.

@@ -125,6 +125,7 @@ impl Node {
             clocks_ahead: BTreeSet::new(),
             clocks: crate::clock_watch::ClockWatch::default(),
             proposals: Proposals::new(id, generation, settings.proposals_max),
+            authorizations: crate::authorization::Authorizations::default(),
             reloading: None,
             reads: Reads::new(now.instant, applied),
             queries: crate::queries::Queries::default(),
@@ -218,7 +219,7 @@ impl Node {
             return None;
         }
         self.outputs.clear();
-        self.halt(Halt { reason: reason.to_owned(), restart_helps: true });
+        self.halt(Halt::transient(reason.to_owned()));
         self.outputs.pop_front()
     }
 

@@ -38,6 +38,7 @@ impl LoneNode {
             journal_bytes_max: 1 << 20,
             log_bytes_max: host::LOG_BYTES_MAX,
             proposals_max: node::PROPOSALS_MAX,
+            election_timeout: host::ELECTION_TIMEOUT,
             naming: naming::Settings::default(),
             config: config::Settings::default(),
             access: access::Settings::default(),

@@ -31,8 +31,8 @@ pub enum Error {
     },
     /// The manifest is truncated or was changed, so it may not list all files.
     #[error(
-        "{} is damaged: {0}. No file was changed. Restore the manifest, or write it again: see \"Repair damaged files\" in the manual",
-        crate::MANIFEST
+        "{manifest} is damaged: {0}. No file was changed. Restore the manifest, or write it again: see \"Repair damaged files\" in the manual",
+        manifest = crate::MANIFEST
     )]
     DamagedManifest(String),
     /// The caller needs a mark, but the keys have none.

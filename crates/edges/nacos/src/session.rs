@@ -532,7 +532,7 @@ impl Session {
         }
     }
 
-    fn ask(&mut self, call: Option<&call::CallState>, request: edge::Request) {
+    fn ask(&mut self, call: Option<&CallState>, request: edge::Request) {
         self.last_request = self.last_request.next();
         self.pending_requests.insert(self.last_request, call.map(|call| call.id));
         let authorization = call.and_then(|call| call.authorization.clone());

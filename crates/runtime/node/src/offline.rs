@@ -16,6 +16,7 @@ impl Default for OfflineState {
             journal_bytes_max: 0,
             log_bytes_max: 0,
             proposals_max: 0,
+            election_timeout: consensus::ELECTION_TIMEOUT,
             naming: naming::Settings::default(),
             config: config::Settings::default(),
             access: access::Settings::default(),

@@ -101,7 +101,7 @@ fn blocked_standard_error_does_not_freeze_the_server() {
     log.set_nonblocking(true).expect("a socket");
     while std::io::Write::write(&mut log, b"\n").is_ok() {}
     log.set_nonblocking(false).expect("a socket");
-    let api = std::net::SocketAddr::from(([127, 0, 0, 1], testkit::reserve_port()));
+    let api = SocketAddr::from(([127, 0, 0, 1], testkit::reserve_port()));
     let home = Home::new();
     let line = format!("server --memory --listen-api {api} --listen-grpc= --listen-peer=");
     let mut command = home.command(&line);

@@ -310,7 +310,7 @@ impl InstanceHistory {
             let written =
                 confirmed.after(WARM_START_TIME + self.pause_time(machine, confirmed, outage.from));
             let was_unwritable = self.was_unwritable(machine, confirmed, outage.from);
-            !alone || !outage.snapshot_kept || written > outage.from || full
+            !alone || !outage.snapshot_kept || written > outage.from || was_unwritable
         })
     }
 
@@ -412,7 +412,7 @@ impl InstanceHistory {
         let matters = |ready: Instant| ready.after(ORPHAN_TIME) >= ended;
         for (machine, outage, ready) in outages.into_iter().filter(|(.., ready)| matters(*ready)) {
             let shown = until.after(WARM_START_TIME + self.pause_time(machine, ended, outage.from));
-            let full = self.was_full(machine, ended, outage.from);
+            let was_unwritable = self.was_unwritable(machine, ended, outage.from);
             if !outage.snapshot_kept || shown > outage.from || was_unwritable {
                 let hidden =
                     ready.after(ORPHAN_TIME + self.pause_time(machine, ready, observed.from));
@@ -489,7 +489,7 @@ impl InstanceHistory {
 
     /// Whether the disk could not store a new warm-start snapshot at some time between these moments.
     fn was_unwritable(&self, machine: usize, from: Instant, to: Instant) -> bool {
-        let from = super::fault_periods::instant_before(from, WARM_START_TIME);
+        let from = instant_before(from, WARM_START_TIME);
         self.faults.unwritable_disk(machine).any(|span| span.overlaps(from, to))
     }
 }

@@ -7,7 +7,7 @@ use crate::{
 use base::Duration;
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
-use sim::{CLOSED_PORT, Fault, World, WorldSettings, seeded};
+use sim::{CLOSED_PORT, Fault, World, WorldSettings};
 
 fn restart(world: &mut World, machines: &[usize], down: Duration) {
     for &machine in machines {

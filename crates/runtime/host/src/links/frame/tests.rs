@@ -20,6 +20,7 @@ fn frames_keep_their_encoding() {
         encode: |frame| {
             let frame = match frame {
                 Frame::Message(message) => of_message(message),
+                Frame::Status(status) => of_status(status),
                 Frame::Piece { through, number, piece } => of_piece(*through, *number, piece),
                 Frame::End { through, pieces, message } => of_end(*through, *pieces, message),
             };
@@ -40,6 +41,16 @@ fn frames_keep_their_encoding() {
     let frames = [Frame::Message(message(vec![7; 3])), piece].into_iter().chain(snapshot.take(1));
     format.check(env!("CARGO_MANIFEST_DIR"), &frames.collect::<Vec<_>>());
 }
+#[test]
+fn status_frame_round_trips() {
+    for report in samples::<HealthReport>() {
+        for is_receiving_snapshot in [false, true] {
+            let status = PeerStatus { report, is_receiving_snapshot };
+            assert_eq!(decode(&of_status(&status)), Ok(Frame::Status(status)));
+        }
+    }
+}
+
 
 #[test]
 fn short_or_random_messages_are_not_compressed() {

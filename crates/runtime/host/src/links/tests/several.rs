@@ -166,7 +166,7 @@ fn removed_node_halts() {
     net.run_until("it stops", |net| net.host(removed).halted().is_some());
     let halt = net.host(removed).halted().expect("just seen");
     assert!(halt.reason.contains("was removed from the cluster for good"), "{halt:?}");
-    assert!(!halt.restart_helps);
+    assert_eq!(halt.kind, node::HaltKind::Removed);
     net.publish(leader, "a", "without it");
 }
 

@@ -14,7 +14,7 @@ const PUBLISH: &str = "/nacos/v1/cs/configs?group=g&dataId=stolen&content=x";
 async fn start(auth: Auth) -> Target {
     let settings = Settings::in_memory(PASSWORD, Limits::default());
     let allowed_origins = vec![ALLOWED.parse().expect("an origin")];
-    Target::with_settings(Settings { auth, allowed_origins, ..settings }).await
+    Box::pin(Target::with_settings(Settings { auth, allowed_origins, ..settings })).await
 }
 
 async fn ask(target: &Target, verb: &str, path: &str, headers: &str) -> Reply {

@@ -53,6 +53,8 @@ pub struct CacheLayout {
     pub login: bool,
     /// Whether the clock of a store counts while it is suspended, as `CLOCK_BOOTTIME` does.
     pub counts_suspension: bool,
+    /// Additional time for each piece of a full sync. It stands for a large number of keys.
+    pub copy_time: Duration,
 }
 
 impl Default for CacheLayout {
@@ -68,6 +70,7 @@ impl Default for CacheLayout {
             is_adoptable: false,
             login: false,
             counts_suspension: true,
+            copy_time: Duration::ZERO,
         }
     }
 }
@@ -127,8 +130,21 @@ impl World {
     /// Starts a cluster of nodes that run a cache. A machine that has stopped stays off until `power_on`.
     #[must_use]
     pub fn with_cache(seed: u64, layout: CacheLayout, keep_trace: bool) -> Self {
+        Self::with_founders(seed, layout, layout.machines, keep_trace)
+    }
+
+    /// Like [`Self::with_cache`], but only the first `founders` machines run. The others join when they are switched on.
+    pub(crate) fn with_founders(
+        seed: u64,
+        layout: CacheLayout,
+        founders: usize,
+        keep_trace: bool,
+    ) -> Self {
         let settings = WorldSettings { login: layout.login, ..WorldSettings::default() };
-        let mut world = Self::cluster(seeded(seed), layout.machines, settings, keep_trace);
+        let mut world = Self::cluster(seeded(seed), founders, settings, keep_trace);
+        for _ in founders..layout.machines {
+            world.add_machine(founders);
+        }
         let store = |number| SimStore::new(number, &layout, world.rng.fork());
         let stores = (0..layout.stores()).map(store).collect();
         let clients = (0..layout.clients).map(|_| CacheClient::default()).collect();

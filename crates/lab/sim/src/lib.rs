@@ -108,6 +108,7 @@ mod check;
 mod clients;
 mod faults;
 mod history;
+mod operator;
 mod run;
 mod timeline;
 mod world;
@@ -126,6 +127,7 @@ pub use history::{
     ClientEvent, ConfigOp, Event, Instance, InstanceEnd, LockEvent, Outcome, PersistentStep,
     ServiceList,
 };
+pub use operator::{Disk, Gate, Operator, Verdict};
 pub use run::{Report, RunSettings, run, run_cluster, run_drill};
 pub use timeline::timeline;
 pub use world::{

@@ -259,6 +259,22 @@ impl World {
         used.set(used.get() + time);
     }
 
+    /// Whether each key has had an acknowledged write after this time, if the cache has clients.
+    pub(crate) fn is_cache_written_since(&self, since: Instant) -> bool {
+        self.cache.clients.is_empty() || self.cache.laws.all_keys_written_since(since)
+    }
+
+    /// Number of acknowledged writes that no running primary has.
+    pub(crate) fn lost_cache_writes(&self) -> usize {
+        let contents: Vec<Content> = (0..self.cache.stores.len())
+            .filter(|store| self.shard_primary(*store) == Some(*store))
+            .filter_map(|store| self.cache.stores[store].process.as_ref())
+            .map(|process| Content::of(&process.host))
+            .collect();
+        let (_, lost) = self.cache.laws.count(&contents);
+        lost
+    }
+
     /// Number of error replies and lost connections of all clients so far.
     #[must_use]
     pub fn cache_errors(&self) -> usize {

@@ -29,6 +29,7 @@ struct State {
     /// Number of the current run. Files that an earlier run has opened cannot be written any more.
     generation: u64,
     has_crashed: bool,
+    is_full: bool,
 }
 
 #[derive(Clone, Default)]
@@ -58,6 +59,7 @@ impl SimDirectory {
             fault: None,
             generation: 0,
             has_crashed: false,
+            is_full: false,
         })))
     }
 
@@ -77,6 +79,10 @@ impl SimDirectory {
     /// Injects a fault at the operation with this number.
     pub fn fail_at(&self, operation: u64, fault: DirectoryFault) {
         self.lock().fault = Some((operation, fault));
+    }
+
+    pub(crate) fn set_full(&self, is_full: bool) {
+        self.lock().is_full = is_full;
     }
 
     pub fn has_crashed(&self) -> bool {
@@ -237,6 +243,9 @@ struct SimFile {
 impl LogFile for SimFile {
     fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
         let mut state = self.directory.lock();
+        if state.is_full {
+            return Err(ErrorKind::StorageFull.into());
+        }
         let result = state.change(self.generation);
         // A failed write may still store a part of its bytes.
         let written = if result.is_ok() { bytes.len() } else { bytes.len() / 2 };

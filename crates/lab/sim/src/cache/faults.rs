@@ -64,6 +64,11 @@ impl World {
         directory.fail_at(directory.operations() + 1, DirectoryFault::Error);
     }
 
+    /// While the disk of a store is full, every write to it fails.
+    pub fn fill_store_disk(&mut self, store: usize, is_full: bool) {
+        self.cache.stores[store].directory.set_full(is_full);
+    }
+
     pub(super) fn hang(&mut self, store: usize, thread: Thread, duration: Duration) {
         self.trace
             .line(self.now, format_args!("s{store} thread {thread:?} hangs for {duration:?}"));

@@ -133,7 +133,7 @@ impl World {
         now
     }
 
-    pub(super) fn stores_on(&self, machine: usize) -> Vec<usize> {
+    pub(crate) fn stores_on(&self, machine: usize) -> Vec<usize> {
         (machine..self.cache.stores.len()).step_by(self.machines.len()).collect()
     }
 

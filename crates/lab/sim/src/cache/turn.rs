@@ -175,7 +175,7 @@ impl World {
             Output::StartDisk(worker) => self.process(store).worker = Some(worker),
             Output::Disk(job) => self.queue_store_job(store, job),
             Output::Encode(encoding) => {
-                let delay = self.random_duration(self.settings.work);
+                let delay = self.random_duration(self.settings.work) + self.cache.layout.copy_time;
                 self.plan_store(store, delay, StoreEvent::Encode(encoding));
             }
             Output::Notice(notice) => self.take_notice(store, &notice),

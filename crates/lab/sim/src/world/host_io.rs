@@ -263,7 +263,13 @@ impl World {
         let damage_found =
             !failed && self.may_be_damaged(machine) && !reason.contains("broken invariant");
         let abandoned = reason.contains("lost its data") && self.has_lost_founder(machine);
-        if !(failed || damage_found || abandoned || self.machines[machine].damage_expected) {
+        let removed = self.machines[machine].removal_expected && reason.contains("removed");
+        if !(failed
+            || damage_found
+            || abandoned
+            || removed
+            || self.machines[machine].damage_expected)
+        {
             self.violations.push(format!("the host of m{machine} halted: {reason}"));
         }
         self.record(Event::Halted { machine, reason });

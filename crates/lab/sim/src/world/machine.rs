@@ -15,6 +15,8 @@ const WALL_START_MS: u64 = 1_790_000_000_000;
 pub(crate) struct Machine {
     /// Whether the host may halt, because a failing fsync was injected.
     pub(crate) halt_expected: bool,
+    /// Whether the host may halt, because an operator removes it from the cluster.
+    pub(crate) removal_expected: bool,
     /// Copy of the disk from before the damage.
     pub(crate) backup: Option<Backup>,
     /// Whether the disk of this cluster member lost fsyncs or was damaged. Such a disk has no backup, because the other
@@ -72,6 +74,7 @@ impl Machine {
     ) -> Self {
         Self {
             halt_expected: false,
+            removal_expected: false,
             backup: None,
             disk_suspect: false,
             syncs_lost_since: None,
@@ -116,6 +119,11 @@ impl Machine {
         let advertise = self.settings.cluster.advertise.clone();
         self.settings.cluster =
             host::ClusterSettings { advertise, ..host::ClusterSettings::alone() };
+    }
+
+    /// Takes effect at the next start.
+    pub(crate) fn set_name(&mut self, name: &str) {
+        self.settings.cluster.name = Some(name.into());
     }
 
     /// Gives the node stores in the mode `auto`. Takes effect at the next start.

@@ -9,12 +9,13 @@ use crate::{
 use base::Duration;
 use bytes::Bytes;
 use edge::{CallId, Login};
-use host::{Arrival, Host, Sending};
+use host::{Arrival, Chunk, Host, Sending, StreamId};
 use http::{Method, StatusCode};
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::{IpAddr, Ipv4Addr, SocketAddr},
     sync::Arc,
+    task::{Poll, Waker},
 };
 
 pub(super) const OPERATOR: SocketAddr =
@@ -156,6 +157,36 @@ impl World {
             | Sending::Close
             | Sending::Abort => None,
         }
+    }
+
+    /// Receives a response that comes in parts, such as a backup. Returns `None` if it has not ended within `limit`.
+    pub(crate) fn download(
+        &mut self,
+        machine: usize,
+        path: &str,
+        limit: Duration,
+    ) -> Option<Vec<u8>> {
+        let host = self.machines[machine].host().cloned()?;
+        let now = self.machines[machine].now(self.now);
+        let connection = host.open(now, OPERATOR, machine_address(machine, 8848), Login::Open);
+        let request = http::Request::get(path).body(Bytes::new()).expect("the path is plain");
+        let call = CallId(1);
+        host.deliver(now, connection, Arrival::Http { call, forwarded: None, request });
+        self.process_host_outputs(machine);
+        let deadline = self.now.after(limit);
+        self.run_until(limit, |_| host.take_sending(connection).is_some());
+        let mut file = Vec::new();
+        while self.advance(deadline) {
+            let now = self.machines[machine].now(self.now);
+            match host.poll_stream(now, connection, StreamId::Events(call), Waker::noop()) {
+                Poll::Ready(Some(Chunk::Bytes(part))) => file.extend_from_slice(&part),
+                Poll::Ready(Some(Chunk::Payload(_))) => unreachable!("this is no gRPC stream"),
+                Poll::Ready(None) => return Some(file),
+                Poll::Pending => {}
+            }
+            self.process_host_outputs(machine);
+        }
+        None
     }
 
     /// Reads a config from a machine, and waits at most `limit`.

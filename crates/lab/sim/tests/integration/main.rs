@@ -17,6 +17,8 @@ mod common;
 mod crash_sweep;
 mod explain;
 mod gray_failures;
+mod last_copy;
+mod operations;
 mod outdated_permissions;
 mod planted_bugs;
 mod planted_peers;

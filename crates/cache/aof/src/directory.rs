@@ -44,7 +44,19 @@ pub trait Directory: Send + Sync {
     /// If it cannot be removed.
     fn remove(&self, path: &str) -> io::Result<()>;
 
-    /// Names of the files in a directory. The list is empty if the directory does not exist.
+    /// Moves a directory atomically, and leaves an empty one in its place. Waits until this is durable.
+    ///
+    /// # Errors
+    /// If it cannot be moved.
+    fn move_directory(&self, from: &str, to: &str) -> io::Result<()>;
+
+    /// Removes a directory with its files.
+    ///
+    /// # Errors
+    /// If it cannot be removed.
+    fn remove_directory(&self, path: &str) -> io::Result<()>;
+
+    /// Names of the entries of a directory. The list is empty if the directory does not exist.
     ///
     /// # Errors
     /// If the directory cannot be read.
@@ -128,6 +140,19 @@ impl Directory for RealDirectory {
 
     fn remove(&self, path: &str) -> io::Result<()> {
         fs::remove_file(self.0.join(path))
+    }
+
+    fn move_directory(&self, from: &str, to: &str) -> io::Result<()> {
+        let mut builder = DirBuilder::new();
+        builder.recursive(true).mode(DIRECTORY_MODE);
+        builder.create(self.0.join(to).with_file_name(""))?;
+        self.rename(from, to)?;
+        builder.create(self.0.join(from))?;
+        sync_directory(&self.0)
+    }
+
+    fn remove_directory(&self, path: &str) -> io::Result<()> {
+        fs::remove_dir_all(self.0.join(path))
     }
 
     fn names(&self, path: &str) -> io::Result<Vec<String>> {

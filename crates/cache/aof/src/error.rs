@@ -13,6 +13,14 @@ pub enum Error {
         /// Error from the operating system.
         source: io::Error,
     },
+    /// `lost+found` holds a copy that must not be deleted yet.
+    #[error(
+        "{file} has the keys of an earlier loss: save them, and run `trine cache acknowledge-loss`"
+    )]
+    Protected {
+        /// Path in the directory of the store.
+        file: String,
+    },
     /// The manifest is malformed, or names a file outside its directory.
     #[error("{file}, line {line}: {reason}")]
     Manifest {

@@ -24,6 +24,7 @@ mod block;
 mod directory;
 mod error;
 mod log_file;
+mod lost_and_found;
 mod manifest;
 mod recovery;
 mod writer;
@@ -31,6 +32,7 @@ mod writer;
 pub use base::{BaseWriter, remove_incomplete_base, remove_incomplete_dump};
 pub use directory::{Directory, LogFile, RealDirectory};
 pub use error::Error;
+pub use lost_and_found::SetAside;
 pub use recovery::{Progress, Recovery};
 pub use writer::LogWriter;
 

@@ -9,6 +9,7 @@
 
 mod bus;
 mod bus_host;
+pub(crate) mod last_copy;
 mod lease;
 mod load;
 mod member;

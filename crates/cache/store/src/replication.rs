@@ -152,7 +152,7 @@ pub(crate) struct Replication {
     /// User and password with which this store logs in to its primary.
     login: Option<(String, String)>,
     /// Whether a full synchronisation has begun and the store's files on disk still contain the old keys.
-    replaces_files: bool,
+    pub replaces_files: bool,
     pub counts: SyncCounts,
     events: VecDeque<ReplicationEvent>,
 }

@@ -32,6 +32,7 @@ mod login;
 mod man;
 mod migrate;
 mod ns;
+mod ok_to_stop;
 mod password;
 mod permission;
 mod perspectives;

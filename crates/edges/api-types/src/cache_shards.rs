@@ -210,6 +210,14 @@ pub struct ShardPromotion {
     pub accept_loss: bool,
 }
 
+/// The promotions of a shard that may have lost acknowledged writes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct ShardLosses {
+    /// Number of those that no operator has acknowledged.
+    pub unacknowledged: usize,
+}
+
 /// A change of the primary that has begun. It may still fail.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(JsonSchema))]

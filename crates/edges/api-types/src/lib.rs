@@ -29,6 +29,7 @@ mod members;
 mod perspectives;
 mod providers;
 mod rebalance;
+mod redundancy;
 mod reload;
 mod services;
 mod shard_warnings;
@@ -54,8 +55,8 @@ pub use cache_backup::{
 };
 pub use cache_shards::{
     CachePlan, CachePolicy, CacheShard, CacheShards, KeyAmount, PromotionCause, ShardChange,
-    ShardFailover, ShardPrimary, ShardPromotion, ShardReplica, ShardState, SlotMove, SlotMoveStart,
-    purpose_name, store_name,
+    ShardFailover, ShardLosses, ShardPrimary, ShardPromotion, ShardReplica, ShardState, SlotMove,
+    SlotMoveStart, purpose_name, store_name,
 };
 pub use cache_stores::{CacheStore, MovingKeys, StoreHealth, StoreNumbers, StoreRole};
 pub use cache_switch::{CacheSwitch, CacheSwitches};
@@ -84,6 +85,7 @@ pub use members::{Cluster, JoinToken, JoinTokenOptions, Leadership, Member, NewJ
 pub use perspectives::{Perspective, Perspectives};
 pub use providers::{ProvidedInstance, ProvidedInstances, Provider};
 pub use rebalance::{NodeClients, PlannedMove, Rebalance, RebalanceResult};
+pub use redundancy::{NodeRedundancy, OkToStop, Redundancy};
 pub use reload::Reload;
 pub use services::{
     BeatResult, COPIED_FROM, Instance, InstanceUpdate, Registration, RegistrationResult, Service,

@@ -6,7 +6,7 @@ use super::{
 };
 use base::NodeId;
 use shards::{
-    Acks, Action, HOT_KEY_BYTES_MAX, HotSlot, Policy, Shard, ShardId, Step, StoreName, View,
+    Acks, Action, HOT_KEY_BYTES_MAX, HotSlot, Loss, Policy, Shard, ShardId, Step, StoreName, View,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,7 +26,7 @@ impl Warning {
         shows_keys: bool,
     ) -> Vec<Self> {
         let layout = Layout { me, view, cluster, shows_keys };
-        let mut found = Vec::new();
+        let mut found: Vec<Self> = view.map.open_losses().map(Self::of_loss).collect();
         for (id, shard) in &view.map.shards {
             found.extend(match ShardState::of(view, *id, shard) {
                 ShardState::Failed => layout.check_primary(*id, shard),
@@ -46,6 +46,15 @@ impl Warning {
             found.extend(layout.check_voters());
         }
         found
+    }
+
+    fn of_loss(&Loss { shard, unix_ms, .. }: &Loss) -> Self {
+        let time = crate::rfc3339(unix_ms);
+        let text = format!(
+            "shard {shard} may have lost acknowledged writes at {time}. A store that returns with them keeps them in its `lost+found`"
+        );
+        let command = format!("trine cache acknowledge-loss {shard}");
+        Self::new("data-loss", Vec::new(), text, &command).with("shard", shard).with("time", time)
     }
 
     /// Warns if a step of the planner says that a shard cannot give its slots away.

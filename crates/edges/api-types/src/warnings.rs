@@ -37,7 +37,7 @@ pub struct Warning {
     /// `service-unhealthy` or `service-disabled`. Without the parameter `node` also `no-answer`, and for the cache
     /// `cache-silent`, `cache-down`, `cache-loading`, `cache-memory-low`, `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
     /// `lease-missing`, `replica-link-down`, `cache-on-one-node`, `primaries-on-one-node` and `replica-missing`. For the
-    /// mode `auto`, with or without `node`: `shard-down`, `shard-read-only`, `replicas-lacking`, `too-few-nodes`,
+    /// mode `auto`, with or without `node`: `data-loss`, `shard-down`, `shard-read-only`, `replicas-lacking`, `too-few-nodes`,
     /// `no-failover`, `voters-in-one-zone`, `shard-in-one-zone`, `cache-settings-differ`, `hot-slot`, `move-postponed` and
     /// `spare-stores`.
     pub kind: String,

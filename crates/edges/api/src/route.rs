@@ -17,11 +17,11 @@ use api_types::{
     ConfigSummary, Credentials, Drain, DrainEvent, Explanation, Grant, GrayUpdate, GrayVersion,
     History, HotKeys, ImportResult, Instance, InstanceUpdate, JoinTokenOptions, Leadership, List,
     ListenerCounts, Load, Lock, Me, Namespace, NamespaceConsistency, NamespaceUpdate, NewJoinToken,
-    PasswordChange, PastChange, Perspectives, PlannedChange, ProvidedInstances, Rebalance,
-    RebalanceResult, Registration, RegistrationResult, Reload, Renewal, Repair, Role, Rollout,
-    RolloutStart, Service, ServiceList, ServiceUpdate, ShardChange, ShardFailover, ShardPromotion,
-    SlotMoveStart, Status, SubscriberCounts, Subscribers, Token, TopicEvent, User, UserUpdate,
-    Verification, Warnings, WriteResult,
+    OkToStop, PasswordChange, PastChange, Perspectives, PlannedChange, ProvidedInstances,
+    Rebalance, RebalanceResult, Redundancy, Registration, RegistrationResult, Reload, Renewal,
+    Repair, Role, Rollout, RolloutStart, Service, ServiceList, ServiceUpdate, ShardChange,
+    ShardFailover, ShardLosses, ShardPromotion, SlotMoveStart, Status, SubscriberCounts,
+    Subscribers, Token, TopicEvent, User, UserUpdate, Verification, Warnings, WriteResult,
 };
 use description::{probe, route};
 use http::Method;
@@ -108,6 +108,13 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::GET, "/v1/cluster/perspectives", op::cluster::perspectives::parse)
         .summary("Show how each node sees the others")
         .returns::<Perspectives>(),
+    route(Method::GET, "/v1/cluster/ok-to-stop", op::cluster::ok_to_stop::parse)
+        .summary("Check whether stopping some nodes would cost the quorum or the last copy of a shard")
+        .query("nodes=n1")
+        .returns::<OkToStop>(),
+    route(Method::GET, "/v1/cluster/redundancy", op::cluster::ok_to_stop::parse_redundancy)
+        .summary("Show which nodes serve, and of which shards they have a complete copy")
+        .returns::<Redundancy>(),
     route(Method::GET, "/v1/cluster/members", op::cluster::member_list::parse)
         .summary("List the members of the cluster")
         .returns::<Cluster>(),
@@ -341,6 +348,9 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Begin to give a failed shard to a store that may lack writes")
         .body::<ShardPromotion>(r#"{"accept_loss": true}"#)
         .returns::<ShardChange>(),
+    route(Method::POST, "/v1/cache/shards/{}/acknowledge-loss", op::cache::shards::acknowledge_loss)
+        .summary("Begin to end the warning about the data loss of a shard; repeat until none is left")
+        .returns::<ShardLosses>(),
     route(Method::POST, "/v1/cache/moves", op::cache::shards::begin_move)
         .summary("Begin the next move that brings slots to a shard; repeat until the shard has them")
         .body::<SlotMoveStart>(r#"{"slots": [100, 199], "to": 0}"#)

@@ -51,8 +51,32 @@ impl NodeStores {
     #[must_use]
     pub fn fit(&self) -> bool {
         let failures = Failures::new(LogIndex(u64::MAX), &BTreeSet::from([SHARDS_MAX - 1]));
-        let longest = Announcement { stores: Some(self.clone()), is_leaving: true, failures };
+        let unfit = (1..=STORES_MAX).collect();
+        let longest =
+            Announcement { stores: Some(self.clone()), failures, unfit, ..Announcement::default() };
         self.ports.len() <= STORES_MAX.into() && longest.encode().len() <= ANNOUNCEMENT_BYTES_MAX
+    }
+}
+
+/// Some of the stores of one node, by their numbers from 1 to [`STORES_MAX`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoreSet(u64);
+
+impl StoreSet {
+    /// Whether the set has the store with this number.
+    #[must_use]
+    pub fn contains(self, number: u8) -> bool {
+        number <= STORES_MAX && self.0 & 1 << number != 0
+    }
+
+    pub(crate) fn is_empty(self) -> bool {
+        self.0 == 0
+    }
+}
+
+impl FromIterator<u8> for StoreSet {
+    fn from_iter<I: IntoIterator<Item = u8>>(numbers: I) -> Self {
+        Self(numbers.into_iter().fold(0, |bits, number| bits | 1 << number))
     }
 }
 
@@ -104,6 +128,10 @@ pub(crate) struct Announcement {
     pub(crate) stores: Option<NodeStores>,
     pub(crate) is_leaving: bool,
     pub(crate) failures: Failures,
+    /// See [`crate::NodeView::unfit`].
+    pub(crate) unfit: StoreSet,
+    /// See the module `rejoin`.
+    pub(crate) withholds_spares: bool,
 }
 
 impl Announcement {

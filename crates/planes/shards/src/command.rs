@@ -1,8 +1,8 @@
 //! The entries that change the map. An entry that does not fit the map any more changes nothing.
 
 use crate::{
-    Cause, Decision, Goals, Lineage, Map, Move, MoveReport, Obstacle, Policy, Position, Primary,
-    Ranges, SHARDS_MAX, Shard, ShardId, StoreName, Veto, Voters,
+    Acks, Cause, Decision, Goals, Lineage, Loss, Map, Move, MoveReport, Obstacle, Policy, Position,
+    Primary, Ranges, SHARDS_MAX, Shard, ShardId, StoreName, Veto, Voters,
 };
 use base::{LogIndex, NodeId};
 use serde::{Deserialize, Serialize};
@@ -100,6 +100,13 @@ pub enum Command {
         /// The result of the stores' answers.
         decision: Decision,
     },
+    /// Ends the warning about the losses of a shard.
+    AcknowledgeLoss {
+        /// Number of the shard.
+        shard: ShardId,
+        /// Version of the map that the operator has seen. A later loss stays open.
+        seen: LogIndex,
+    },
 }
 
 /// A shard of a new cache.
@@ -118,10 +125,12 @@ pub struct NewShard {
 pub enum ShardChange {
     /// Replaces the stores. The primary must be among them.
     Place(Vec<StoreName>),
-    /// Replaces the list of the replicas that are in sync. Only the primary adds to it.
+    /// Replaces the list of the replicas that are in sync.
     SetInSync(BTreeSet<StoreName>),
     /// Begins a new epoch.
     Promote(Primary),
+    /// Empties the in-sync list. The primary has stopped acknowledging writes at this position. See [`Shard::is_frozen`].
+    Freeze(Position),
 }
 
 impl Map {
@@ -135,8 +144,8 @@ impl Map {
                 self.create(&cache, policy, shards.into_iter().map(shard))
             }
             Command::SetPolicy { cache, expected, policy } => {
-                let present = self.caches.get_mut(&cache).filter(|_| expected == self.version);
-                present.map(|present| *present = policy)
+                let fits = expected == self.version && self.caches.contains_key(&cache);
+                fits.then(|| self.set_policy(index, cache, policy))
             }
             Command::SetVoters { expected, voters } => self.voters.set(index, expected, voters),
             Command::DropFormerVoters { expected } => {
@@ -163,6 +172,9 @@ impl Map {
                 (expected == self.version).then(|| self.begin_switch(index, cache, stores))
             }
             Command::EndSwitch { id, decision } => self.end_switch(index, id, decision),
+            Command::AcknowledgeLoss { shard, seen } => {
+                self.acknowledge_losses(shard, seen).then_some(())
+            }
         };
         if result.is_some() {
             self.version = index;
@@ -181,6 +193,18 @@ impl Map {
         shards.try_for_each(|shard| next.add(shard))?;
         next.switches.released.remove(cache);
         next.caches.insert(cache.clone(), policy).is_none().then(|| *self = next)
+    }
+
+    fn set_policy(&mut self, index: LogIndex, cache: Arc<str>, policy: Policy) {
+        if policy.acks == Acks::Primary {
+            // Acknowledgements resume without a replica. The new version also voids a late `Freeze`.
+            for shard in self.shards.values_mut().filter(|shard| shard.cache == cache) {
+                let shard = Arc::make_mut(shard);
+                shard.is_frozen = false;
+                shard.version = index;
+            }
+        }
+        self.caches.insert(cache, policy);
     }
 
     fn add(&mut self, shard: Shard) -> Option<()> {
@@ -210,11 +234,31 @@ impl Map {
                 shard.in_sync.retain(|store| stores.contains(store));
                 shard.stores = stores;
             }
-            ShardChange::SetInSync(in_sync) => shard.in_sync = in_sync,
+            ShardChange::SetInSync(in_sync) => {
+                shard.is_frozen &= in_sync.is_empty();
+                shard.in_sync = in_sync;
+            }
+            ShardChange::Freeze(position) if position.lineage != shard.lineage => return None,
+            ShardChange::Freeze(position) => {
+                shard.in_sync.clear();
+                shard.floor = shard.floor.max(Some(position));
+                shard.is_frozen = true;
+            }
             ShardChange::Promote(primary) => shard.promote(index, primary)?,
         }
         let promoted = shard.primary.filter(|_| shard.epoch == index);
+        let lineage = shard.lineage;
         self.put(id, shard)?;
+        if let Some(Primary { cause: Cause::Loss, position: kept, unix_ms, .. }) = promoted {
+            self.record_loss(Loss {
+                shard: id,
+                lineage,
+                epoch: index,
+                kept,
+                unix_ms,
+                is_acknowledged: false,
+            });
+        }
         // A new source would serve the slots during the pause, and a new target may lack what its predecessor has imported.
         if let Some((primary, (open, _))) = promoted.zip(self.moves.of(id)) {
             self.moves.end(open, (index, primary.unix_ms), Some(Obstacle::Promotion));
@@ -262,6 +306,7 @@ impl Shard {
             former_primary,
             in_sync,
             floor,
+            is_frozen: false,
         }
     }
 
@@ -270,7 +315,9 @@ impl Shard {
             return None;
         }
         self.former_primary = self.primary.replace(primary).map(|former| former.store);
-        self.in_sync.extend(self.former_primary);
+        if !self.is_frozen {
+            self.in_sync.extend(self.former_primary);
+        }
         self.in_sync.remove(&primary.store);
         self.epoch = epoch;
         match primary.cause {
@@ -280,6 +327,7 @@ impl Shard {
             Cause::First | Cause::Loss => {
                 self.floor = Some(Position { lineage: self.lineage, epoch, offset: 0 });
                 self.in_sync.clear();
+                self.is_frozen = false;
             }
         }
         Some(())

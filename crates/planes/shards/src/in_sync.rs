@@ -3,7 +3,7 @@
 //! The primary awaits a replica *before* it proposes to list it, and until an entry has taken it off the list. So with
 //! [`crate::Acks::Replica`], a listed replica has every acknowledged write.
 
-use crate::{Report, Shard, StoreName, stores::REPORT_AGE_MAX};
+use crate::{Acks, Cause, Report, Shard, StoreName, View, stores::REPORT_AGE_MAX};
 use base::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -50,6 +50,7 @@ impl InSync {
     pub(crate) fn observe(
         &mut self,
         now: Instant,
+        view: &View,
         shard: &Shard,
         (report, offset): (&Report, u64),
         awaited: &BTreeSet<StoreName>,
@@ -69,7 +70,9 @@ impl InSync {
             let progress = self.0.entry(store).or_insert_with(|| next(first));
             progress.is_awaited &= is_awaited;
             progress.extend_grace(now, report.delay);
-            if report.replicas.get(&store).is_some_and(|it| it.offset >= progress.target) {
+            if is_excluded(view, shard, report, store) {
+                *progress = next(State::Late);
+            } else if report.replicas.get(&store).is_some_and(|it| it.offset >= progress.target) {
                 *progress = next(if progress.is_awaited { State::Current } else { State::Joining });
             } else if now.since(progress.since) > LAG_MAX + progress.grace {
                 *progress = next(State::Late);
@@ -93,4 +96,24 @@ impl InSync {
         let on_time = self.0.iter().filter(|(_, progress)| progress.state != State::Late);
         on_time.map(|(store, _)| *store)
     }
+}
+
+/// Whether a replica does not count, whatever it has confirmed.
+fn is_excluded(view: &View, shard: &Shard, report: &Report, store: StoreName) -> bool {
+    if view
+        .nodes
+        .get(&store.node)
+        .is_some_and(|node| node.is_up && node.unfit.contains(store.number))
+    {
+        return true;
+    }
+    // Writes need not wait for a store that has departed, as long as another replica confirms them.
+    let has_departed = |store: StoreName| {
+        let has_failed = shard.former_primary == Some(store)
+            && shard.primary.is_some_and(|primary| primary.cause == Cause::Failover);
+        !view.is_fit(store) || has_failed && !report.replicas.contains_key(&store)
+    };
+    view.map.policy(shard).acks == Acks::Replica
+        && has_departed(store)
+        && shard.in_sync.iter().any(|other| !has_departed(*other))
 }

@@ -2,6 +2,7 @@
 
 use crate::{
     Action, Command, Effect, Map, Notice, SILENCE, Shards, Step,
+    announcement::Announcement,
     map::is_majority,
     planner::{self, Cluster, Node},
     primary::PROPOSE_AGAIN,
@@ -67,6 +68,12 @@ impl Shards {
         }
     }
 
+    pub(crate) fn note_unreplicated(&mut self) {
+        let shards = self.map.shards.iter().filter(|(_, shard)| shard.in_sync.is_empty());
+        let since = |id| self.unreplicated.get(id).copied().unwrap_or(self.now.instant);
+        self.unreplicated = shards.map(|(id, _)| (*id, since(id))).collect();
+    }
+
     /// The list changes in two entries. Between them, a primary needs both lists.
     ///
     /// A voter that knows the first entry no longer counts for a primary that does not. So [`SILENCE`] after a majority
@@ -99,7 +106,8 @@ impl Shards {
         let nodes = self.peers.iter().map(|(id, peer)| {
             let stores = peer.announcement.stores.as_ref();
             let is_up = peer.is_up && !peer.announcement.is_leaving;
-            (*id, Node { stores, is_up, age: now.since(peer.since) })
+            let Announcement { unfit, withholds_spares, .. } = peer.announcement;
+            (*id, Node { stores, is_up, age: now.since(peer.since), unfit, withholds_spares })
         });
         let nodes: BTreeMap<_, _> = nodes.collect();
         let up = nodes.values().filter(|node| node.is_up).count();
@@ -115,6 +123,11 @@ impl Shards {
                 .keys()
                 .copied()
                 .filter(|id| self.view.has_failed(*id))
+                .collect(),
+            unreplicated: self
+                .unreplicated
+                .iter()
+                .map(|(id, since)| (*id, now.since(*since)))
                 .collect(),
             is_complete: is_complete && !self.map.voters.current.is_empty(),
             statistics: &self.statistics,

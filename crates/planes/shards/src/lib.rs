@@ -13,6 +13,9 @@
 //! | `primary.rs` | the node of a primary | the handover to a replica |
 //! | `election.rs` | the nodes of a failed shard | its next primary |
 //! | `stores.rs` | every node with stores | the [`Order`] for each of them |
+//! | `redundancy.rs` | every node with stores | which copies are complete, and when a start has ended |
+//! | `rejoin.rs` | a node with a new id | which shards get the keys that it has brought |
+//! | `loss.rs` | every node | which losses an operator has yet to acknowledge |
 //! | `switch.rs` | the consensus leader | when a cache passes from the cluster bus to the map, or back |
 //! | `statistics.rs` | voters | which shards are too full or too busy |
 //! | `planner.rs`, `placement.rs` | the consensus leader | where stores and slots should be. No failover depends on it |
@@ -30,8 +33,8 @@
 //!
 //! 1. An epoch belongs to one run of one store. A restarted store is a candidate like the others.
 //! 2. At any instant, at most one store has the lease of a shard, if the rates of the clocks differ by less than 5 %.
-//! 3. A store becomes primary only if it is in sync and has reached the floor. The exceptions are recorded as
-//!    [`Cause::Loss`].
+//! 3. A store becomes primary only if it has reached the floor, and is in sync or the shard is frozen. The exceptions are
+//!    recorded as a [`Loss`].
 //! 4. With [`Acks::Replica`], each replica that is in sync has received every acknowledged write.
 //! 5. Each command names the version that it expects. So it may be lost, late or repeated.
 #![forbid(unsafe_code)]
@@ -43,6 +46,7 @@ mod evacuation;
 mod in_sync;
 mod leader;
 mod lease;
+mod loss;
 mod map;
 mod message;
 mod moves;
@@ -52,6 +56,8 @@ mod placement;
 mod planner;
 mod primary;
 mod publications;
+mod redundancy;
+mod rejoin;
 mod request;
 mod rows;
 mod shards;
@@ -64,16 +70,17 @@ mod tests;
 mod view;
 mod voter;
 
-pub use announcement::{ANNOUNCEMENT_BYTES_MAX, NodeStores, STORES_MAX};
+pub use announcement::{ANNOUNCEMENT_BYTES_MAX, NodeStores, STORES_MAX, StoreSet};
 pub use command::{Command, NewShard, ShardChange};
 pub use lease::LEASE;
+pub use loss::Loss;
 pub use map::{
     Acks, Balance, Cause, Epoch, Goals, Lineage, Map, Policy, Position, Primary, Ranges, Run,
     SHARDS_MAX, SLOTS, Shard, ShardId, StoreName, Voters,
 };
 pub use message::Message;
 pub use moves::{EndedMove, MOVE_SLOTS_MAX, Move, MoveId, MoveReport, Moves, Obstacle, Purpose};
-pub use order::{Duty, KeyState, Leading, Order, ReplicaReport, Report, Succession};
+pub use order::{DiskState, Duty, KeyState, Leading, Order, ReplicaReport, Report, Succession};
 pub use planner::{Action, Reason, Step};
 pub use publications::{PUBLISHED_BYTES_MAX, Publication};
 pub use request::{Refusal, Reply, Request};

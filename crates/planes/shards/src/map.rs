@@ -1,6 +1,6 @@
 //! The map: which shard has which slots, and which stores hold it.
 
-use crate::{Moves, NodeStores, Switches};
+use crate::{Loss, Moves, NodeStores, Switches};
 use base::{Duration, LogIndex, NodeId};
 use serde::{Deserialize, Serialize};
 use slots::SlotSet;
@@ -187,6 +187,9 @@ pub struct Shard {
     pub in_sync: BTreeSet<StoreName>,
     /// A store below this position must not become primary. `None` while the shard is new.
     pub floor: Option<Position>,
+    /// Whether no write beyond the floor is acknowledged, because [`Acks::Replica`] lacks a replica. Any store that reaches
+    /// the floor may then take over, like Kafka's eligible leader replicas (KIP-966).
+    pub is_frozen: bool,
 }
 
 impl Shard {
@@ -206,8 +209,14 @@ impl Shard {
     #[must_use]
     pub fn is_eligible(&self, store: StoreName, position: Option<Position>) -> bool {
         let Some(floor) = self.floor else { return self.stores.contains(&store) };
-        (self.in_sync.contains(&store) || self.is_primary(store))
+        (self.is_listed(store) || self.is_frozen)
             && position.is_some_and(|position| position.reaches(floor))
+    }
+
+    /// Whether a store is the primary, or on the in-sync list.
+    #[must_use]
+    pub fn is_listed(&self, store: StoreName) -> bool {
+        self.in_sync.contains(&store) || self.is_primary(store)
     }
 
     /// Whether the map names this store as the primary.
@@ -304,6 +313,8 @@ pub struct Map {
     pub goals: Goals,
     /// Changes between the modes `manual` and `auto`.
     pub switches: Switches,
+    /// Promotions that may have lost acknowledged writes, oldest first.
+    pub losses: Vec<Loss>,
 }
 
 impl Map {

@@ -52,7 +52,7 @@ pub struct Leading {
     pub acks: Acks,
     /// The replicas that are in sync, and those that may become so by an entry that is not applied yet.
     pub awaited: BTreeSet<StoreName>,
-    /// Whether the map lists any replica as in sync.
+    /// Whether the map lists any replica as in sync, and the shard is not about to be frozen.
     pub has_replica: bool,
     /// Whether writes must wait, so that a successor can reach the final position.
     pub holds_writes: bool,
@@ -85,6 +85,20 @@ impl KeyState {
     }
 }
 
+/// Whether a store could keep its keys through a restart.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum DiskState {
+    /// The files follow the keys, or the store is meant to have none.
+    #[default]
+    Working,
+    /// The files still hold the keys from before a full sync.
+    Replacing,
+    /// An fsync is long overdue.
+    Hung,
+    /// A write has failed, for example because the disk is full.
+    Failed,
+}
+
 /// State of a store. It reports at its start, after each order, and when a handover or a move makes progress.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
@@ -94,6 +108,10 @@ pub struct Report {
     pub order: u64,
     /// Where its keys come from.
     pub key_state: KeyState,
+    /// The state of its files.
+    pub disk: DiskState,
+    /// If it leads: no write beyond this position has been acknowledged.
+    pub acknowledged: Option<Position>,
     /// Whether it leads, or receives the stream of its primary.
     pub is_on_duty: bool,
     /// Whether it has refused to lead, because it has lost keys since it was chosen.

@@ -115,7 +115,8 @@ impl Shards {
     pub(crate) fn renew_leases(&mut self) {
         let now = self.now.instant;
         self.last_renewal = now;
-        let claims: Vec<Claim> = self.stores.values().filter_map(|it| it.claim(now)).collect();
+        let claims: Vec<Claim> =
+            self.stores.values().filter_map(|it| it.claim(now, &self.view)).collect();
         if !claims.is_empty() {
             self.send_to_voters(&Body::Renew { sent: now.as_nanos(), claims });
         }
@@ -176,10 +177,11 @@ impl Shards {
                 .or_insert_with(|| Election::new(now.instant, &map.shards[&id]));
         }
         for id in self.elections.keys().copied().collect::<Vec<ShardId>>() {
-            let (shard, election) =
-                (&map.shards[&id], self.elections.get_mut(&id).expect("listed"));
-            let is_gone = |store: StoreName| self.members.removed.contains(&store.node);
-            let change = election.decide(now, shard, is_gone);
+            let shard = &map.shards[&id];
+            let mut gone = shard.stores.clone();
+            gone.retain(|store| self.is_answered_for(store.node));
+            let election = self.elections.get_mut(&id).expect("listed");
+            let change = election.decide(now, shard, &self.members, &gone);
             if let Some(round) = election.ask(now.instant, || self.rng.next_u64()) {
                 for store in &shard.stores {
                     self.send(store.node, Body::Ask { shard: id, round, store: store.number });

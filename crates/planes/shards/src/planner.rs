@@ -15,7 +15,7 @@ mod step;
 pub use step::{Action, Reason, Step};
 
 use crate::{
-    Map, NodeStores, Policy, SHARDS_MAX, Shard, ShardId, StoreName,
+    Map, NodeStores, Policy, SHARDS_MAX, Shard, ShardId, StoreName, StoreSet,
     placement::{Spares, next_handover},
     statistics::Statistics,
 };
@@ -38,6 +38,8 @@ pub(crate) struct Cluster<'a> {
     pub(crate) removed: &'a BTreeSet<NodeId>,
     /// Shards without a working primary.
     pub(crate) failed: BTreeSet<ShardId>,
+    /// Shards without a replica that is in sync, and for how long they have had none.
+    pub(crate) unreplicated: BTreeMap<ShardId, Duration>,
     /// Whether no more nodes are expected, so that a new cache can be placed.
     pub(crate) is_complete: bool,
     pub(crate) statistics: &'a Statistics,
@@ -51,6 +53,8 @@ pub(crate) struct Node<'a> {
     pub(crate) is_up: bool,
     /// Time since it has come up or gone down.
     pub(crate) age: Duration,
+    pub(crate) unfit: StoreSet,
+    pub(crate) withholds_spares: bool,
 }
 
 pub(crate) fn plan(cluster: &Cluster<'_>) -> Vec<Step> {
@@ -100,7 +104,12 @@ impl Cluster<'_> {
         for (id, node, stores) in self.nodes_of(cache) {
             let is_free =
                 |it: &StoreName| !self.is_draining(*it) && self.map.shard_of(*it).is_none();
-            let free = stores.names(id).filter(|it| node.is_up && is_free(it));
+            // No spare can have the keys of a cache that does not exist yet.
+            let is_offered =
+                node.is_up && !(node.withholds_spares && self.map.caches.contains_key(cache));
+            let free = stores
+                .names(id)
+                .filter(|it| is_offered && is_free(it) && !node.unfit.contains(it.number));
             spares.add_node(id, stores.zone.clone(), free.collect());
         }
         self.map.shards_of(cache).for_each(|(_, shard)| spares.count_pairs(&shard.stores));

@@ -6,10 +6,18 @@
 //! 2. When a replica has confirmed that position, the primary proposes it as the successor. If none does in time, it resumes.
 //! 3. After proposing, it resumes only when an entry has changed the shard. A timeout would not do: the proposal could
 //!    still be applied, and the writes since would be lost.
+//!
+//! A primary whose node stops never resumes. If it finds no successor, it leaves the list as it is, so that its shard fails
+//! over as after a crash.
+//!
+//! # Losing the last replica with `Acks::Replica`
+//!
+//! 1. The primary stops acknowledging writes, and reports how far it has got.
+//! 2. It proposes to freeze the shard at that position. As in a handover, only an entry lets it resume.
 
 use crate::{
-    Cause, Command, Epoch, Leading, Map, Mode, MoveReport, Primary, Report, Shard, ShardChange,
-    ShardId, StoreName, in_sync::InSync, lease::Lease,
+    Acks, Cause, Command, Epoch, Leading, Map, Mode, MoveReport, Position, Primary, Report, Shard,
+    ShardChange, ShardId, StoreName, View, in_sync::InSync, lease::Lease,
 };
 use base::{Duration, Instant, LogIndex, Now};
 use std::collections::BTreeSet;
@@ -51,6 +59,10 @@ struct Proposals {
     /// The replicas in all proposed lists.
     listed: BTreeSet<StoreName>,
     successor: Option<Primary>,
+    /// Whether the store must stop acknowledging writes, so that the shard can be frozen.
+    is_freezing: bool,
+    /// The position at which it has stopped.
+    frozen_at: Option<Position>,
 }
 
 impl Leadership {
@@ -67,26 +79,35 @@ impl Leadership {
     }
 
     /// Takes a report that answers the order `leading`.
-    pub(crate) fn observe(&mut self, now: Instant, shard: &Shard, leading: &Leading, it: &Report) {
+    pub(crate) fn observe(
+        &mut self,
+        now: Instant,
+        view: &View,
+        shard: &Shard,
+        leading: &Leading,
+        it: &Report,
+    ) {
         if let Some(position) = it.key_state.position().filter(|_| it.is_on_duty) {
-            self.in_sync.observe(now, shard, (it, position.offset), &leading.awaited);
+            self.in_sync.observe(now, view, shard, (it, position.offset), &leading.awaited);
+            if self.proposals.is_freezing && !leading.has_replica {
+                self.proposals.frozen_at = it.acknowledged;
+            }
         }
     }
 
-    /// The entry to propose now, if any. `last` is the report of the store if its position is final. `is_available` says
-    /// whether a store can take over.
+    /// The entry to propose now, if any. `last` is the report of the store if its position is final.
     pub(crate) fn propose(
         &mut self,
         now: Now,
+        view: &View,
         shard: &Shard,
         last: Option<&Report>,
-        is_available: impl Fn(StoreName) -> bool,
     ) -> Option<Command> {
         if self.proposals.version != shard.version {
             self.proposals = Proposals { version: shard.version, ..Proposals::default() };
         }
         if self.proposals.successor.is_none() {
-            self.proposals.successor = self.successor(now, shard, last, is_available);
+            self.proposals.successor = self.successor(now, view, shard, last);
             self.proposals.at.take_if(|_| self.proposals.successor.is_some());
         }
         self.handover.take_if(|it| it.until <= now.instant && !it.is_last);
@@ -95,7 +116,7 @@ impl Leadership {
         }
         let change = match self.proposals.successor {
             Some(successor) => ShardChange::Promote(successor),
-            None => ShardChange::SetInSync(self.next_list(now.instant, shard, last)?),
+            None => self.next_list(now.instant, view, shard)?,
         };
         self.proposals.at = Some(now.instant);
         Some(Command::Change { shard: self.shard, expected: shard.version, change })
@@ -122,40 +143,44 @@ impl Leadership {
     fn successor(
         &self,
         now: Now,
+        view: &View,
         shard: &Shard,
         last: Option<&Report>,
-        is_available: impl Fn(StoreName) -> bool,
     ) -> Option<Primary> {
         let (handover, last) = (self.handover.as_ref()?, last?);
-        let mut complete = complete_replicas(shard, last).filter(|store| is_available(*store));
+        let mut complete = complete_replicas(shard, last).filter(|store| view.is_fit(*store));
         let store = complete.find(|store| handover.to.is_none_or(|to| to == *store))?;
         let (run, position) = (last.replicas[&store].run, last.key_state.position());
         Some(Primary { store, run, position, cause: Cause::Handover, unix_ms: now.unix_ms })
     }
 
-    /// The list of replicas to propose, if one is due.
-    fn next_list(
-        &mut self,
-        now: Instant,
-        shard: &Shard,
-        last: Option<&Report>,
-    ) -> Option<BTreeSet<StoreName>> {
-        let list = match (&self.handover, last) {
-            // It stops without a successor. No replica that lacks its last writes may replace it meanwhile.
-            (Some(handover), Some(last)) if handover.until <= now => {
-                complete_replicas(shard, last).collect()
-            }
-            (Some(_), _) => return None,
-            // A primary that receives no confirmations must not blame its replicas: only a listed one can replace it.
-            (None, _) if !self.lease.is_fresh(now) => return None,
-            (None, _) => self.in_sync.wanted(shard),
-        };
+    /// The change of the in-sync list to propose, if one is due.
+    fn next_list(&mut self, now: Instant, view: &View, shard: &Shard) -> Option<ShardChange> {
+        if self.proposals.is_freezing {
+            return self.proposals.frozen_at.map(ShardChange::Freeze);
+        }
+        // A primary that receives no confirmations must not blame its replicas: only a listed one can replace it.
+        if !self.lease.is_fresh(now) {
+            return None;
+        }
+        let list = self.in_sync.wanted(shard);
+        // A slow replica must not hold up the handover to another one, but it is better than none.
+        if self.handover.is_some() && !list.iter().any(|store| view.is_fit(*store)) {
+            return None;
+        }
+        if list.is_empty()
+            && !shard.in_sync.is_empty()
+            && view.map.policy(shard).acks == Acks::Replica
+        {
+            self.proposals.is_freezing = true;
+            return None;
+        }
         // An unchanged list still changes the version, which ends the earlier proposals.
         if list == shard.in_sync && self.proposals.at.is_none() {
             return None;
         }
         self.proposals.listed.extend(&list);
-        Some(list)
+        Some(ShardChange::SetInSync(list))
     }
 
     /// The terms for the store. `None` until the lease has begun.
@@ -168,7 +193,7 @@ impl Leadership {
             lease_end: self.lease.end()?,
             acks: map.policy(shard).acks,
             awaited: listed.chain(self.in_sync.keeping_up()).collect(),
-            has_replica: !shard.in_sync.is_empty(),
+            has_replica: !shard.in_sync.is_empty() && !self.proposals.is_freezing,
             holds_writes: self.handover.is_some()
                 || self.proposals.successor.is_some()
                 || map.mode(&shard.cache) == Mode::Releasing,
@@ -176,10 +201,9 @@ impl Leadership {
         })
     }
 
-    /// Whether a stopping node still has something to do for this shard.
-    pub(crate) fn delays_stop(&self, now: Instant, shard: &Shard) -> bool {
-        let waits = self.handover.as_ref().is_some_and(|handover| now < handover.until);
-        !shard.in_sync.is_empty() && (waits || self.proposals.at.is_some())
+    /// Whether a stopping node may still find a successor. A replica that is not in sync yet can catch up in time.
+    pub(crate) fn delays_stop(&self, view: &View, shard: &Shard) -> bool {
+        self.proposals.successor.is_some() || shard.replicas().any(|store| view.is_fit(store))
     }
 
     pub(crate) fn deadline(&self, now: Instant) -> Option<Instant> {

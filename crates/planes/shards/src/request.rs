@@ -21,6 +21,8 @@ pub enum Request {
     },
     /// Promote the best store that answers, although only a silent store can have all keys of the failed shard.
     AcceptLoss(ShardId),
+    /// End the warning about the losses of a shard. The caller repeats this until the map shows it.
+    AcknowledgeLoss(ShardId),
     /// Memory and CPU time of the shards that have reported. Only voters know them.
     Loads,
     /// Begin the next move that brings slots to a shard. The caller repeats this until the shard has them all.
@@ -123,6 +125,7 @@ impl Shards {
             Request::HandOver { shard, to } => self.request_handover(shard, to),
             Request::Switch { is_adoption } => self.request_switch(is_adoption),
             Request::AcceptLoss(shard) => self.accept_loss(shard),
+            Request::AcknowledgeLoss(shard) => self.acknowledge_loss(shard),
         };
         result.map_or_else(Reply::Refused, Reply::Begun)
     }
@@ -136,7 +139,7 @@ impl Shards {
         self.leader.ok_or(Refusal::NoLeader)?;
         let primary = shard.primary.filter(|_| !self.view.has_failed(id));
         let primary = primary.ok_or(Refusal::Failed(id))?;
-        let fits = |it: &StoreName| self.view.is_available(*it) && to.is_none_or(|to| to == *it);
+        let fits = |it: &StoreName| self.view.is_fit(*it) && to.is_none_or(|to| to == *it);
         if !shard.in_sync.iter().any(fits) {
             return Err(Refusal::NoSuccessor(id));
         }
@@ -200,6 +203,19 @@ impl Shards {
             self.propose(Command::SetGoals(goals));
         }
         Ok(self.map.version)
+    }
+
+    fn acknowledge_loss(&mut self, shard: ShardId) -> Result<Epoch, Refusal> {
+        self.leader.ok_or(Refusal::NoLeader)?;
+        let seen = self.map.version;
+        if self.map.open_losses().any(|loss| loss.shard == shard) {
+            self.propose(Command::AcknowledgeLoss { shard, seen });
+        } else if !self.map.shards.contains_key(&shard)
+            && self.map.losses.iter().all(|loss| loss.shard != shard)
+        {
+            return Err(Refusal::UnknownShard(shard));
+        }
+        Ok(seen)
     }
 
     fn accept_loss(&mut self, id: ShardId) -> Result<Epoch, Refusal> {

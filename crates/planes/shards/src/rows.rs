@@ -11,7 +11,7 @@ const SHARDS: u8 = 1;
 /// One row, from the first switch on.
 const SWITCHES: u8 = 2;
 /// First byte of each value.
-const VERSION: u8 = 1;
+const VERSION: u8 = 2;
 
 fn row(table: u8, key: &[u8], value: &impl Serialize) -> Row {
     let value = postcard::to_extend(value, vec![VERSION]).expect("the map is plain data");
@@ -21,6 +21,10 @@ fn row(table: u8, key: &[u8], value: &impl Serialize) -> Row {
 fn decode<T: DeserializeOwned>(row: &Row) -> Result<T, String> {
     match row.value.as_deref() {
         Some([VERSION, bytes @ ..]) => postcard::from_bytes(bytes).map_err(|it| it.to_string()),
+        // Version 2 has appended `Map::losses` and `Shard::is_frozen`. A zero byte is the default of both.
+        Some([1, bytes @ ..]) => {
+            postcard::from_bytes(&[bytes, &[0]].concat()).map_err(|it| it.to_string())
+        }
         Some(_) | None => Err("its version is unknown: start the build that wrote it".to_owned()),
     }
 }
@@ -33,7 +37,7 @@ impl Map {
         let head = row(
             HEAD,
             b"map",
-            &(self.version, &self.voters, &self.caches, &self.moves, &self.goals),
+            &(self.version, &self.voters, &self.caches, &self.moves, &self.goals, &self.losses),
         );
         let switches = self.switches.last.as_ref().map(|_| row(SWITCHES, b"all", &self.switches));
         let removed = before.iter().filter(|id| !self.shards.contains_key(id));
@@ -44,7 +48,10 @@ impl Map {
 
     pub(crate) fn restore(&mut self, row: &Row) -> Result<(), String> {
         match row.table {
-            HEAD => (self.version, self.voters, self.caches, self.moves, self.goals) = decode(row)?,
+            HEAD => {
+                (self.version, self.voters, self.caches, self.moves, self.goals, self.losses) =
+                    decode(row)?
+            }
             SHARDS => {
                 let (id, shard): (ShardId, Arc<Shard>) = decode(row)?;
                 self.shards.insert(id, shard);

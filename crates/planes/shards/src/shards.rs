@@ -24,8 +24,8 @@ use std::{
 pub(crate) const TICK: Duration = Duration::from_millis(500);
 /// A tick that is this late means that the process was paused.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
-/// Longest time for which the handovers delay a stop.
-const LEAVE_TIME_MAX: Duration = Duration::from_secs(2);
+/// Longest time for which the handovers delay a stop, unless [`Input::HandOverAll`] has named another.
+const LEAVE_TIME_MAX: Duration = Duration::from_secs(7);
 
 /// Settings of the plane on one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -58,6 +58,8 @@ pub(crate) enum Phase {
     Starting,
     Running,
     /// The primaries hand over, until this time at most.
+    HandingOver(Instant),
+    /// The same, while the node waits for nothing else.
     Leaving(Instant),
     Left,
 }
@@ -68,7 +70,10 @@ pub struct Shards {
     pub(crate) settings: Settings,
     pub(crate) now: Now,
     pub(crate) rng: Rng,
-    started: Instant,
+    pub(crate) started: Instant,
+    /// Whether the node has started without a map. It may then replace a node that has lost its disk.
+    pub(crate) is_new: bool,
+    has_read_disk: bool,
     /// Time of the last `settle`. Deadlines after it are still open, even if a later input has arrived.
     settled: Instant,
     pub(crate) phase: Phase,
@@ -90,6 +95,8 @@ pub struct Shards {
     /// The stores of this node that have reported, by number.
     pub(crate) stores: BTreeMap<u8, LocalStore>,
     pub(crate) elections: BTreeMap<ShardId, Election>,
+    /// The shards without a replica that is in sync, and since when this node has seen them so.
+    pub(crate) unreplicated: BTreeMap<ShardId, Instant>,
     pub(crate) statistics: Statistics,
     pub(crate) leader: Option<NodeId>,
     pub(crate) evacuation: Evacuation,
@@ -122,6 +129,8 @@ impl Shards {
             rng,
             started: now.instant,
             settled: now.instant,
+            is_new: true,
+            has_read_disk: false,
             is_caught_up: false,
             applied: Map::default(),
             map: Arc::default(),
@@ -134,6 +143,7 @@ impl Shards {
             voter: Voter::new(now.instant),
             stores: BTreeMap::new(),
             elections: BTreeMap::new(),
+            unreplicated: BTreeMap::new(),
             statistics: Statistics::default(),
             leader: None,
             evacuation: Evacuation::default(),
@@ -154,7 +164,14 @@ impl Shards {
             Input::Restore(rows) => return self.restore(&rows),
             Input::Reset => return self.applied = Map::default(),
             Input::Applied if self.applied.version <= self.map.version => return,
-            Input::Restored | Input::Applied => self.take_map(self.applied.clone()),
+            Input::Restored => {
+                // Later rows come from a snapshot of another node.
+                if !mem::replace(&mut self.has_read_disk, true) {
+                    self.is_new = self.applied.caches.is_empty();
+                }
+                self.take_map(self.applied.clone());
+            }
+            Input::Applied => self.take_map(self.applied.clone()),
             Input::CaughtUp => {
                 self.take_map(self.applied.clone());
                 self.is_caught_up = true;
@@ -175,7 +192,15 @@ impl Shards {
                 let reply = self.answer(request);
                 self.outputs.push_back(Output::Reply { to: from, id, reply });
             }
-            Input::Leave => self.phase = Phase::Leaving(now.instant.after(LEAVE_TIME_MAX)),
+            Input::HandOverAll(limit) => self.phase = Phase::HandingOver(now.instant.after(limit)),
+            Input::Leave => {
+                self.phase = match self.phase {
+                    Phase::HandingOver(until) | Phase::Leaving(until) => Phase::Leaving(until),
+                    Phase::Starting | Phase::Running | Phase::Left => {
+                        Phase::Leaving(now.instant.after(LEAVE_TIME_MAX))
+                    }
+                };
+            }
             Input::Wake => {}
         }
         self.settle();
@@ -210,10 +235,12 @@ impl Shards {
     pub fn view_from_scratch(&self) -> View {
         let mut view = View { map: self.map.clone(), ..View::default() };
         for (node, Peer { is_up, announcement, .. }) in &self.peers {
-            let Announcement { stores, is_leaving, failures } = announcement;
+            let Announcement { stores, is_leaving, failures, unfit, .. } = announcement;
             if let Some(stores) = stores.clone().filter(|stores| !self.map.is_manual(stores)) {
-                view.nodes
-                    .insert(*node, NodeView { stores, is_up: *is_up, is_leaving: *is_leaving });
+                view.nodes.insert(
+                    *node,
+                    NodeView { stores, is_up: *is_up, is_leaving: *is_leaving, unfit: *unfit },
+                );
             }
             if !is_up || *failures == Failures::default() {
                 continue;
@@ -231,6 +258,7 @@ impl Shards {
         view.hot_slots =
             reported.filter_map(|(id, it)| Some((*id, it.hot_slot.clone()?))).collect();
         view.is_starting = self.is_starting();
+        view.copies = self.complete_copies();
         view
     }
 
@@ -263,6 +291,7 @@ impl Shards {
         self.local_shards = self.map.shards.iter().filter_map(local).collect();
         self.view_is_old = true;
         self.postpone_balancing(&before);
+        self.note_unreplicated();
         if self.is_caught_up {
             self.notices(&before)
                 .into_iter()
@@ -371,6 +400,7 @@ impl Shards {
         self.renew_leases();
         self.spread_version();
         self.evacuate();
+        self.return_spares();
     }
 
     /// Brings the failure reports of this node up to date, and announces them.
@@ -382,9 +412,11 @@ impl Shards {
         }
         let failures = Failures::new(self.map.version, &self.voter.failed(self.now.instant));
         let stores = self.announced_stores();
-        let is_stopping = matches!(self.phase, Phase::Leaving(_) | Phase::Left);
-        let is_leaving = stores.is_some() && (is_stopping || !self.evacuation.targets.is_empty());
-        let announcement = Announcement { stores, is_leaving, failures };
+        let is_leaving =
+            stores.is_some() && (self.is_stopping() || !self.evacuation.targets.is_empty());
+        let unfit = self.unfit_stores();
+        let withholds_spares = !self.is_manual() && self.withholds_spares();
+        let announcement = Announcement { stores, is_leaving, failures, unfit, withholds_spares };
         if announcement != self.announced {
             self.effect(Effect::Announce(announcement.encode()));
             self.announced = announcement;
@@ -400,13 +432,22 @@ impl Shards {
                 self.effect(Effect::Left);
                 Phase::Left
             }
-            Phase::Starting | Phase::Running | Phase::Leaving(_) | Phase::Left => self.phase,
+            Phase::Starting
+            | Phase::Running
+            | Phase::HandingOver(_)
+            | Phase::Leaving(_)
+            | Phase::Left => self.phase,
         };
         self.phase = next;
         self.view_is_old |= self.view.is_starting != self.is_starting();
+        self.view_is_old |= self.view.copies != self.complete_copies();
     }
 
-    fn is_manual(&self) -> bool {
+    pub(crate) fn is_stopping(&self) -> bool {
+        matches!(self.phase, Phase::HandingOver(_) | Phase::Leaving(_) | Phase::Left)
+    }
+
+    pub(crate) fn is_manual(&self) -> bool {
         self.settings.stores.as_ref().is_some_and(|stores| self.map.is_manual(stores))
     }
 

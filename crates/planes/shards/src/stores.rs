@@ -1,11 +1,11 @@
 //! The stores of this node: their reports, and their orders.
 
 use crate::{
-    Duty, Effect, Epoch, KeyState, NodeStores, Notice, Order, Report, Shard, ShardId, Shards,
-    StoreName, Succession,
+    DiskState, Duty, Effect, Epoch, KeyState, NodeStores, Notice, Order, Report, Shard, ShardId,
+    Shards, StoreName, StoreSet, Succession, View,
     message::{Body, Claim},
     primary::Leadership,
-    shards::Phase,
+    shards::TICK,
 };
 use base::{Duration, Instant, NodeId};
 use std::{collections::BTreeMap, sync::Arc};
@@ -13,11 +13,16 @@ use std::{collections::BTreeMap, sync::Arc};
 /// A store whose last report is older than this is hung.
 pub(crate) const REPORT_AGE_MAX: Duration = Duration::from_millis(1500);
 
+/// A store that has not reported for this long has failed to start, or is stuck.
+const SILENCE_MAX: Duration = Duration::from_secs(30);
+
 /// One run of a store.
 #[derive(Debug, Default)]
 pub(crate) struct LocalStore {
     report: Report,
     reported: Instant,
+    /// Time since then in which it was asked to report. A pause of the whole node does not count.
+    silence: Duration,
     /// Its newest order.
     order: Option<Order>,
     /// Whether the store must report again, even if its order stays the same.
@@ -39,10 +44,21 @@ impl LocalStore {
     /// Asks for a sign of life.
     pub(crate) fn probe(&mut self) {
         self.needs_report = true;
+        self.silence += TICK;
     }
 
-    pub(crate) fn claim(&self, now: Instant) -> Option<Claim> {
+    pub(crate) fn recent_report(&self) -> Option<&Report> {
+        (self.silence <= REPORT_AGE_MAX).then_some(&self.report)
+    }
+
+    pub(crate) fn claim(&self, now: Instant, view: &View) -> Option<Claim> {
         let Leadership { shard, epoch, lease, .. } = self.leadership.as_ref()?;
+        // Its replies wait for the disk, so it cannot hand over. Giving up the lease causes a failover.
+        let can_be_replaced =
+            || view.map.shards.get(shard).is_some_and(|it| view.has_successor(it));
+        if self.report.disk == DiskState::Hung && can_be_replaced() {
+            return None;
+        }
         let has_lease = lease.end().is_some_and(|end| now < end) && !self.report.has_refused;
         let claim = Claim { shard: *shard, epoch: *epoch, has_lease };
         (now.since(self.reported) <= REPORT_AGE_MAX).then_some(claim)
@@ -100,10 +116,12 @@ impl Shards {
             && let (Some(leadership), Some((_, shard))) =
                 (&mut store.leadership, self.map.shard_of(name))
         {
-            leadership.observe(now, shard, leading, &report);
+            leadership.observe(now, &self.view, shard, leading, &report);
         }
         let Report { run, key_state, order: obeyed, .. } = report;
-        (store.report, store.reported) = (report, now);
+        store.report = report;
+        store.reported = now;
+        store.silence = Duration::ZERO;
         let released: Vec<_> = store.ended.extract_if(.., |(.., order)| *order <= obeyed).collect();
         let questions = std::mem::take(&mut store.questions).into_iter();
         let answered: BTreeMap<_, _>;
@@ -196,13 +214,13 @@ impl Shards {
         store.follow_map(now.instant, name, shard);
         let Some((_, shard)) = shard else { return Duty::Wait };
         if let Some(leadership) = &mut store.leadership {
-            if matches!(self.phase, Phase::Leaving(_)) && !shard.in_sync.is_empty() {
-                leadership.hand_over(now.instant, None, true);
+            let has_failed_disk = store.report.disk == DiskState::Failed && self.leader.is_some();
+            if (self.is_stopping() || has_failed_disk) && self.view.has_successor(shard) {
+                leadership.hand_over(now.instant, None, self.is_stopping());
             }
             let is_held = store.held_from.is_some_and(|first| first <= store.report.order);
             let last = Some(&store.report).filter(|report| is_held && report.is_final);
-            let is_available = |store| self.view.is_available(store);
-            if let Some(command) = leadership.propose(now, shard, last, is_available) {
+            if let Some(command) = leadership.propose(now, &self.view, shard, last) {
                 self.propose(command);
             }
             if let Some(command) = leadership.end_move(now, &map, store.report.moved) {
@@ -217,24 +235,32 @@ impl Shards {
 
     /// Whether a stopping node must still wait for one of its primaries.
     pub(crate) fn has_handovers(&self) -> bool {
-        let delays =
-            |it: &Leadership| it.delays_stop(self.now.instant, &self.map.shards[&it.shard]);
+        let delays = |it: &Leadership| it.delays_stop(&self.view, &self.map.shards[&it.shard]);
         let is_busy = |store: &LocalStore| {
             !store.ended.is_empty() || store.leadership.as_ref().is_some_and(delays)
         };
         self.leader.is_some() && self.stores.values().any(is_busy)
     }
 
-    /// Whether each store of this node is in sync or leads. A store that waits for another node does not count, because
-    /// that would keep the registry and the configs of this node out of service, too.
-    pub(crate) fn are_stores_ready(&self) -> bool {
-        let Some(own) = &self.settings.stores else { return true };
-        let is_ready = |name: StoreName| {
-            let Some((id, shard)) = self.map.shard_of(name) else { return true };
-            let is_on_duty = self.stores.get(&name.number).is_some_and(|it| it.report.is_on_duty);
-            self.view.waiting.contains_key(&id)
-                || is_on_duty && (shard.is_primary(name) || shard.in_sync.contains(&name))
-        };
-        self.map.caches.contains_key(&own.cache) && own.names(self.me).all(is_ready)
+    /// The last report of a store. `None` before its first one.
+    pub(crate) fn report_of(&self, number: u8) -> Option<&Report> {
+        self.stores.get(&number).map(|store| &store.report)
+    }
+
+    /// See [`crate::NodeView::unfit`].
+    pub(crate) fn is_unfit(&self, number: u8) -> bool {
+        match self.stores.get(&number) {
+            Some(store) => {
+                store.silence > SILENCE_MAX
+                    || matches!(store.report.disk, DiskState::Hung | DiskState::Failed)
+            }
+            None => self.now.instant.since(self.started) > SILENCE_MAX,
+        }
+    }
+
+    pub(crate) fn unfit_stores(&self) -> StoreSet {
+        let own = self.settings.stores.iter().filter(|_| !self.is_manual());
+        let numbers = own.flat_map(|own| own.names(self.me)).map(|store| store.number);
+        numbers.filter(|number| self.is_unfit(*number)).collect()
     }
 }

@@ -4,7 +4,7 @@ use crate::{
     Command, EndedMove, Epoch, Load, Message, Order, Primary, Publication, Reply, Report, Request,
     ShardId, Step, StoreName, Succession, View,
 };
-use base::{ConnectionId, HybridTime, NodeId, RequestId, Row};
+use base::{ConnectionId, Duration, HybridTime, NodeId, RequestId, Row};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -50,6 +50,8 @@ pub enum Input {
     },
     /// The node lags, so its primaries should move to these serving nodes. An empty set ends this.
     Evacuate(BTreeSet<NodeId>),
+    /// The node will stop. Its primaries look for successors, for at most this time.
+    HandOverAll(Duration),
     /// The node stops. [`Effect::Left`] follows.
     Leave,
     /// The deadline has passed.
@@ -65,6 +67,8 @@ pub struct Members {
     pub voters: BTreeSet<NodeId>,
     /// Former members that can never return.
     pub removed: BTreeSet<NodeId>,
+    /// For nodes that have returned with a new id: that id, by the former one.
+    pub successors: BTreeMap<NodeId, NodeId>,
 }
 
 /// One member, by gossip.

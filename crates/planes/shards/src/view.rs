@@ -1,6 +1,6 @@
 //! Published state of the plane.
 
-use crate::{HotSlot, Map, NodeStores, Shard, ShardId, StoreName, map::is_majority};
+use crate::{HotSlot, Map, NodeStores, Shard, ShardId, StoreName, StoreSet, map::is_majority};
 use base::NodeId;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -23,6 +23,8 @@ pub struct View {
     /// True from the start of a node with stores until it can vote and its replicas are in sync. Stopping another node
     /// meanwhile can interrupt the cache.
     pub is_starting: bool,
+    /// The shards of which this node has a complete copy: in sync, and on a working disk.
+    pub copies: BTreeSet<ShardId>,
 }
 
 /// A node with stores.
@@ -34,6 +36,8 @@ pub struct NodeView {
     pub is_up: bool,
     /// Whether it gives up its primaries, because it stops or lags.
     pub is_leaving: bool,
+    /// Its stores that cannot keep keys, because their disks have failed or hang, or because they do not run.
+    pub unfit: StoreSet,
 }
 
 impl View {
@@ -59,6 +63,17 @@ impl View {
         let cache = &self.nodes.get(&node)?.stores.cache;
         let mut shards = self.map.shards_of(cache);
         shards.next().filter(|(_, it)| self.map.policy(it).is_single && shards.next().is_none())
+    }
+
+    /// Whether a store is available, and can keep the keys that it receives.
+    #[must_use]
+    pub fn is_fit(&self, store: StoreName) -> bool {
+        self.is_available(store) && !self.nodes[&store.node].unfit.contains(store.number)
+    }
+
+    /// Whether a shard has a replica to which its primary could hand over.
+    pub(crate) fn has_successor(&self, shard: &Shard) -> bool {
+        shard.in_sync.iter().any(|store| self.is_fit(*store))
     }
 
     /// Whether the node of a store is up and does not stop.

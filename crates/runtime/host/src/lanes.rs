@@ -185,6 +185,7 @@ fn lane(input: &Input) -> Lane {
         | Input::Moving(_)
         | Input::Closed { .. }
         | Input::Published(..)
+        | Input::HandOverPrimaries(_)
         | Input::Leave => Lane::Write,
         Input::ClientsReply { .. } | Input::RegistrationDenied { .. } => Lane::Inspect,
         Input::Request { request, .. } => match request.kind() {

@@ -302,6 +302,12 @@ impl Host {
         lock(&self.halted).clone()
     }
 
+    /// Begins to hand the cache primaries over. [`Self::leave`] waits for that until `limit` has passed.
+    pub fn hand_over_primaries(&self, now: Now, limit: base::Duration) {
+        self.push_input(node::Input::HandOverPrimaries(limit));
+        self.run(now, &[]);
+    }
+
     /// Prepares the node to stop. The node transfers its leadership and announces its departure to the peers. `has_left`
     /// returns `true` when this is done; how long that takes depends on the peers.
     pub fn leave(&self, now: Now) {

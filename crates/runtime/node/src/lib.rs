@@ -261,6 +261,7 @@ impl Node {
             }
             Input::IdentityKept => self.step_membership(membership::Input::IdentityKept),
             Input::Stopping => self.health.set_stopping(),
+            Input::HandOverPrimaries(limit) => self.step_shards(shards::Input::HandOverAll(limit)),
             Input::Leave => self.leave(),
             Input::SnapshotOpened { to, through } => self.snapshot_opened(to, through),
             Input::SnapshotSent { to, ok } => {

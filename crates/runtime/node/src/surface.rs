@@ -162,6 +162,8 @@ pub enum Input {
     DiskPending(Option<Instant>),
     /// The shutdown has begun. The node reports this, but works as before until `Leave`.
     Stopping,
+    /// The cache primaries look for successors while the clients drain, for at most this time.
+    HandOverPrimaries(base::Duration),
     /// Prepare to stop: hand over the shards of the cache, transfer leadership, hand over the registrations of HTTP clients, and notify the other members.
     /// `Output::Left` follows.
     Leave,

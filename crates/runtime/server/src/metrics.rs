@@ -99,7 +99,7 @@ fn page(gauges: &Gauges, connection: &HttpConnection) -> String {
     write_journal(&mut page, gauges);
     write_rejections(&mut page, gauges, host);
     cache::write(&mut page, &connection.shared.stores, connection.shared.clock.instant());
-    cache::write_shards_down(&mut page, &host.shards());
+    cache::write_shards(&mut page, &host.shards());
     process::write(&mut page);
     page.finish()
 }

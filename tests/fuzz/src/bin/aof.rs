@@ -85,6 +85,14 @@ impl Directory for Memory {
         Ok(())
     }
 
+    fn move_directory(&self, _: &str, _: &str) -> io::Result<()> {
+        unreachable!("a recovery moves no directory")
+    }
+
+    fn remove_directory(&self, _: &str) -> io::Result<()> {
+        unreachable!("a recovery removes no directory")
+    }
+
     fn names(&self, path: &str) -> io::Result<Vec<String>> {
         let files = self.0.lock().expect("one thread");
         let names = files.keys().filter_map(|name| name.strip_prefix(path)?.strip_prefix('/'));

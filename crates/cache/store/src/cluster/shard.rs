@@ -24,8 +24,8 @@ use base::{Duration, Instant, LogIndex};
 use edge::ShardProgress;
 use keyspace::{ClientId, CommandError, Database, Subscription};
 use shards::{
-    Acks, Duty, Epoch, KeyState, Leading, Order, PUBLISHED_BYTES_MAX, Position, Publication,
-    ReplicaReport, Report, Request, Run, StoreName, Succession,
+    Acks, DiskState, Duty, Epoch, KeyState, Leading, Order, PUBLISHED_BYTES_MAX, Position,
+    Publication, ReplicaReport, Report, Request, Run, StoreName, Succession,
 };
 use std::{collections::VecDeque, fmt, mem, sync::Arc};
 
@@ -86,6 +86,8 @@ pub(crate) struct ShardMember {
     order: u64,
     /// The terms of its role that are in effect. Only `StoreState::set_terms` changes them.
     leading: Option<Leading>,
+    /// Upper bound of the acknowledged writes of the shard, while the store leads.
+    acknowledged: Option<Position>,
     is_loaded: bool,
     /// Whether it has written a stream in this run, or has caught up with one.
     has_run: bool,
@@ -116,6 +118,7 @@ impl ShardMember {
             topology: Topology { me, view: Arc::default() },
             order: 0,
             leading: None,
+            acknowledged: None,
             is_loaded: false,
             has_run: false,
             has_keys: false,
@@ -337,17 +340,35 @@ impl StoreState {
     pub fn begin_epoch(&mut self, &Leading { lineage, epoch, .. }: &Leading) {
         let position = self.position().filter(|position| position.lineage == lineage);
         self.take_over_stream();
-        self.replication.id = stream_id(Position { lineage, epoch, offset: 0 });
+        let empty = Position { lineage, epoch, offset: 0 };
+        self.replication.id = stream_id(empty);
+        if let Some(shard) = self.shard_mut() {
+            // Earlier primaries may have acknowledged all that it inherits.
+            shard.acknowledged = Some(position.unwrap_or(empty));
+        }
         if let Some((Position { offset, .. }, shard)) = position.zip(self.shard_mut()) {
             shard.successions.push_back(Succession::Continued { epoch, offset });
         } else {
             self.replication.former = None;
             self.replication.backlog.restart(0);
             self.update_recording();
-            // These are keys of another shard.
+            // These are keys of another shard. Their files may be the last copy, so the deletion is not appended to them.
             if !self.keyspace.is_empty() {
+                self.replication.replaces_files = true;
                 self.run_internally(Database::FIRST, &[b"flushall", b"async"]);
             }
+        }
+    }
+
+    /// Notes that the replies to writes up to this offset may leave.
+    pub fn note_acknowledged(&mut self, offset: u64) {
+        let offset = offset.min(self.replication.backlog.end);
+        if let Some(ShardMember { leading: Some(leading), acknowledged: Some(position), .. }) =
+            self.shard_mut()
+            && offset > position.offset
+        {
+            position.epoch = leading.epoch;
+            position.offset = offset;
         }
     }
 
@@ -430,7 +451,12 @@ impl Store {
 
     /// The next message for the node, at the end of a turn. `holds_replies` says whether any reply is still waiting,
     /// and `disk_wait` for how long the oldest output has waited for the disk.
-    pub fn take_node_mail(&mut self, holds_replies: bool, disk_wait: Duration) -> Option<ToNode> {
+    pub fn take_node_mail(
+        &mut self,
+        holds_replies: bool,
+        disk_wait: Duration,
+        disk: DiskState,
+    ) -> Option<ToNode> {
         let Some(shard) = self.state.shard_mut() else {
             return self.state.take_bus_report().map(ToNode::Report);
         };
@@ -447,7 +473,7 @@ impl Store {
         // No confirmation is read during a script. Whole seconds keep the report from changing in every turn.
         let delay = disk_wait.max(self.state.scripts.running_time(self.state.now.instant));
         let delay = Duration::from_secs(delay.as_secs());
-        let report = self.report(holds_writes && !is_busy, delay)?;
+        let report = self.report(holds_writes && !is_busy, delay, disk)?;
         if let Some(load) = self.state.take_load() {
             return Some(ToNode::Load(load));
         }
@@ -457,7 +483,7 @@ impl Store {
         is_due.then(|| ToNode::Report(shard.last_report.clone()))
     }
 
-    fn report(&self, is_final: bool, delay: Duration) -> Option<Report> {
+    fn report(&self, is_final: bool, delay: Duration, disk: DiskState) -> Option<Report> {
         let (shard, replication) = (self.state.shard()?, &self.state.replication);
         let key_state = match self.state.position() {
             _ if !shard.is_loaded => KeyState::Loading,
@@ -470,6 +496,8 @@ impl Store {
             run: shard.run,
             order: shard.order,
             key_state,
+            disk,
+            acknowledged: shard.acknowledged.filter(|_| shard.leading.is_some()),
             is_on_duty: shard.leading.is_some() || is_online,
             has_refused: self.state.role.has_refused(),
             is_final,

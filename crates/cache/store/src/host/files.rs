@@ -9,12 +9,13 @@ use super::{
 };
 use crate::{
     Store,
-    cluster::Mark,
+    cluster::{Mark, last_copy},
     persistence::SaveRequest,
     replication::{LogProgress, LogStage},
 };
 use aof::{Directory, Error, Recovery};
 use base::{Duration, Instant, Rng};
+use shards::{DiskState, Position};
 use std::{collections::VecDeque, mem, sync::Arc};
 
 /// After a disk error, the store tries to write again at this interval.
@@ -23,6 +24,8 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 const PENDING_BYTES_MAX: u64 = 64 << 20;
 /// With [`Persist::Everysec`], the maximum age of a change that is not durable.
 const UNSYNCED_MAX: Duration = Duration::from_secs(1);
+/// A disk that makes nothing durable for this long counts as hung.
+const HUNG_AFTER: Duration = Duration::from_secs(10);
 /// Changes within this time count as old as the first of them.
 const AGE_RESOLUTION: Duration = Duration::from_millis(10);
 
@@ -96,6 +99,7 @@ impl Files {
             return Err(Error::Unmarked);
         }
         store.state.check_databases()?;
+        let has_keys = !store.state.keyspace.is_empty();
         // An error here, such as a full disk, is not fatal: the store serves the keys that it has read, and refuses writes.
         let writer = recovery.finish(setup.rng.next_u64() as u32);
         store.state.choose_authority(mark.and_then(|mark| mark.0));
@@ -109,6 +113,7 @@ impl Files {
         let mut log = Log {
             is_always,
             mark: mark.filter(|_| store.state.shard().is_some()),
+            stored: mark.and_then(|mark| mark.0).filter(|_| has_keys),
             ..Log::default()
         };
         let worker = DiskWorker::new(setup, writer);
@@ -166,6 +171,22 @@ impl Files {
         matches!(self, Self::Open(log) if log.is_replacing)
     }
 
+    pub fn disk_state(&self, store: &Store) -> DiskState {
+        let Self::Open(log) = self else { return DiskState::Working };
+        if log.has_failed {
+            DiskState::Failed
+        } else if log.is_replacing || store.replaces_files() {
+            DiskState::Replacing
+        } else if log
+            .waits_since
+            .is_some_and(|since| store.state.now.instant.since(since) > HUNG_AFTER)
+        {
+            DiskState::Hung
+        } else {
+            DiskState::Working
+        }
+    }
+
     pub fn durability(&self) -> Durability {
         let Self::Open(log) = self else { return Durability::default() };
         // After a disk error, writes are refused, so replies need not wait. The exception is a turn that has changed keys
@@ -194,6 +215,12 @@ pub(super) struct Log {
     end: u64,
     /// The last mark that was given to the worker. `None` outside of the mode `auto`.
     mark: Option<Mark>,
+    /// Position of the keys in the files, if they have any. It stays behind `mark` while the files are being replaced.
+    stored: Option<Position>,
+    /// Whether the store has replaced those keys in memory.
+    has_other_keys: bool,
+    /// Time since which the worker has had changes to sync, and has not reported.
+    waits_since: Option<Instant>,
     /// Position up to which the worker has taken the log.
     written: u64,
     durable: u64,
@@ -226,6 +253,16 @@ impl Log {
         (status.pending_bytes, status.delays) = (self.end - self.written, self.delays);
         store.set_files_status(status);
         self.is_replacing &= store.is_saving(SaveRequest::Base);
+        self.waits_since = (self.durable < self.end).then_some(store.state.now.instant);
+        self.note_stored(store);
+    }
+
+    fn note_stored(&mut self, store: &Store) {
+        if !self.has_failed && !self.is_replacing && !store.replaces_files() {
+            self.has_other_keys = false;
+            let position = self.mark.and_then(|mark| mark.0).or(self.stored);
+            self.stored = position.filter(|_| !store.state.keyspace.is_empty());
+        }
     }
 
     fn append(&mut self, store: &Store, bytes: Vec<u8>, now: Instant, outputs: &mut Outputs) {
@@ -254,6 +291,8 @@ impl Log {
             Some(_) | None => self.unsynced.push_back((self.end, now)),
         }
         self.has_appended = true;
+        self.waits_since.get_or_insert(now);
+        self.note_stored(store);
         self.push(Job::Log(bytes), outputs);
     }
 
@@ -272,6 +311,7 @@ impl Log {
         if store.replaces_files() {
             self.retry_at = now.after(RETRY_INTERVAL);
             if !store.is_saving(SaveRequest::Base) && store.begin_replacement() {
+                self.has_other_keys = true;
                 self.replace(store, outputs);
             }
             return;
@@ -298,7 +338,11 @@ impl Log {
     fn replace(&mut self, store: &mut Store, outputs: &mut Outputs) {
         self.is_replacing = true;
         self.unsynced.clear();
-        self.push(Job::Replace(Box::new(store.snapshot(SaveRequest::Base))), outputs);
+        // A retry after a disk error can write the same keys again. Then nothing is overwritten.
+        let overwritten = self.stored.filter(|_| self.has_other_keys);
+        let map = store.state.shard().map(|shard| &shard.topology.view.map);
+        let aside = map.zip(overwritten).and_then(|(map, files)| last_copy::set_aside(map, files));
+        self.push(Job::Replace(Box::new(store.snapshot(SaveRequest::Base)), aside), outputs);
     }
 
     fn push(&self, job: Job, outputs: &mut Outputs) {

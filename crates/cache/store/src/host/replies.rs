@@ -196,6 +196,9 @@ impl Replies {
     pub fn confirm(&mut self, store: &mut Store, disk: Durability, now: Instant) {
         let has_lease = store.has_write_lease(now);
         let Barrier { needed, reached } = store.barrier(has_lease);
+        if has_lease {
+            store.state.note_acknowledged(reached);
+        }
         if self.holds_any() || !self.barred.is_empty() {
             // The queue `log` goes first: a client's replies in it are older than its replies in `behind_barrier`.
             self.release(|replies| &mut replies.log, disk, reached, has_lease);

@@ -213,6 +213,8 @@ pub enum Notice {
     DiskFailed(aof::Error),
     /// The log can be written again.
     DiskRecovered,
+    /// The files had writes that the cache has lost, and were moved to this path in the store's directory.
+    SetAside(String),
     /// `SAVE` or `BGSAVE` has failed.
     DumpFailed(aof::Error),
     /// A new base could not be written. The old files stay in use.

@@ -6,7 +6,7 @@ use crate::{
     persistence::{FilesStatus, SaveRequest, SaveStatus},
     replication::LogStage,
 };
-use aof::{BaseWriter, Directory, Error, LogWriter};
+use aof::{BaseWriter, Directory, Error, LogWriter, SetAside};
 use base::{Duration, Instant, Now, Rng};
 use keyspace::SnapshotWriter;
 use std::{collections::VecDeque, io, sync::Arc};
@@ -44,7 +44,7 @@ pub(super) enum Job {
     /// Write all keys to a file.
     Save(SaveRequest, Box<SnapshotWriter>),
     /// Start over with a base of these keys and a new log. Needed after a disk error or a full sync.
-    Replace(Box<SnapshotWriter>),
+    Replace(Box<SnapshotWriter>, Option<SetAside>),
     Saved(Box<Save>),
 }
 
@@ -228,9 +228,13 @@ impl DiskWorker {
                 self.mark_new_log(now, mark)?;
                 self.begin_save(SaveRequest::Base, Ok(file));
             }
-            Job::Replace(snapshot) => {
+            Job::Replace(snapshot, aside) => {
                 let salt = self.setup.rng.next_u64() as u32;
                 self.base_started = Some(now.instant);
+                if let Some(aside) = aside {
+                    let path = aside.run(&*self.setup.directory)?;
+                    self.outputs.push_back(DiskOutput::Notice(Notice::SetAside(path)));
+                }
                 let (writer, file) =
                     LogWriter::replace(self.setup.directory.clone(), *snapshot, salt)?;
                 self.writer = Some(writer);

@@ -95,6 +95,11 @@ pub(crate) enum Verb {
         #[arg(long, required = true)]
         accept_loss: bool,
     },
+    /// End the warning about a shard's data loss; a later loss may then replace the files in `lost+found`
+    AcknowledgeLoss {
+        /// Number of the shard, as shown by `trine cluster warnings`
+        shard: u16,
+    },
     /// Restart a stuck store of the node that receives the command; it loses the keys that are not on disk
     Restart {
         /// Number of the store on its node, or its name, such as n1/2
@@ -163,6 +168,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::Move { slots, to } => cache_moves::move_slots(client, slots, to).await?,
         Verb::Drain { node, cancel } => cache_moves::run_drain(client, &node, cancel).await?,
         Verb::Promote { shard, .. } => cache_shards::promote(client, shard).await?,
+        Verb::AcknowledgeLoss { shard } => cache_shards::acknowledge_loss(client, shard).await?,
         Verb::Adopt => cache_switch::run(client, "adopt").await?,
         Verb::Release => cache_switch::run(client, "release").await?,
         Verb::Restart { store, accept_loss } => {

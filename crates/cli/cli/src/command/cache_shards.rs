@@ -7,7 +7,7 @@ use crate::{
 };
 use api_types::{
     CachePlan, CacheShard, CacheShards, Cluster, PromotionCause, ShardChange, ShardFailover,
-    ShardPromotion, ShardReplica, ShardState, rfc3339,
+    ShardLosses, ShardPromotion, ShardReplica, ShardState, rfc3339,
 };
 use http::Method;
 use std::time::Duration;
@@ -55,6 +55,27 @@ pub(super) async fn failover(client: &Client, id: u16, to: Option<String>) -> Re
     let shard = hand_over(client, id, to).await?;
     output::result(&shard, &outcome(&shard));
     Ok(())
+}
+
+pub(super) async fn acknowledge_loss(client: &Client, id: u16) -> Result<(), Failure> {
+    let call =
+        Call::new(Method::POST, &["v1", "cache", "shards", &id.to_string(), "acknowledge-loss"]);
+    let deadline = tokio::time::Instant::now() + CHANGE_TIMEOUT;
+    while tokio::time::Instant::now() < deadline {
+        let losses: ShardLosses = client.call(call.clone()).await?;
+        if losses.unacknowledged == 0 {
+            output::result(&losses, &format!("shard {id} has no unacknowledged loss"));
+            return Ok(());
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+    Err(Failure::new(
+        Exit::TimedOut,
+        "timeout",
+        "the loss is not acknowledged yet",
+        "the log accepts no entries",
+        "see `trine cluster warnings`, and repeat the command",
+    ))
 }
 
 pub(super) async fn promote(client: &Client, id: u16) -> Result<(), Failure> {

@@ -1,7 +1,10 @@
 //! `trine cluster members|join-token|rebalance|remove|transfer-leader|verify`. Other commands have
 //! their own modules.
 
-use super::{agreement, cache_moves, cache_shards, load, perspectives, recover, scale_in, service};
+use super::{
+    agreement, cache_moves, cache_shards, load, ok_to_stop, perspectives, recover, scale_in,
+    service,
+};
 use crate::{
     client::{Call, Client},
     options,
@@ -42,6 +45,8 @@ pub(crate) enum Verb {
         #[arg(long)]
         accept_loss: bool,
     },
+    /// Check that stopping some nodes would cost neither the quorum nor the last in-sync copy of a cache shard
+    OkToStop(ok_to_stop::Args),
     /// Drain and remove the highest-numbered nodes, before a StatefulSet is scaled in
     ScaleIn(scale_in::Args),
     /// Compare the service lists of all nodes with those of the node at --server
@@ -139,6 +144,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             return agreement::run(client, format, since, at).await;
         }
         Verb::Load { since } => return load::run(client, format, since).await,
+        Verb::OkToStop(args) => return ok_to_stop::run(client, &args).await,
         Verb::Warnings => return perspectives::warnings(client, format).await,
         Verb::Perspectives => return perspectives::run(client, format).await,
         Verb::Verify { fix } => return verify(client, format, fix).await,

@@ -7,6 +7,7 @@ pub(crate) mod leader_put;
 pub(crate) mod load;
 pub(crate) mod member_delete;
 pub(crate) mod member_list;
+pub(crate) mod ok_to_stop;
 pub(crate) mod perspectives;
 pub(crate) mod rebalance;
 pub(crate) mod verify;

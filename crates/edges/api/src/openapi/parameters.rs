@@ -110,6 +110,7 @@ const QUERY: &[QueryParameter] = &[
         "node",
         "Name or id of the node whose own state is returned. By default, some routes merge the state of all nodes",
     ),
+    text("nodes", "Names or ids of nodes, separated by commas"),
     number("offset", "Number of entries to skip"),
     text("pattern", "Only keys that match this pattern, as in `SCAN` of Redis"),
     flag("progress", "Whether to ask the stores for the lag of replicas and the progress of moves"),

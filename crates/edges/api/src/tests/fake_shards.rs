@@ -46,6 +46,7 @@ fn shard(group: &str, slots: (u16, u16)) -> Shard {
         slots: vec![slots],
         epoch: LogIndex(3),
         primary: Some(Primary { store: stores[0], run: 1, position: None, cause, unix_ms }),
+        is_frozen: false,
         former_primary: stores.get(1).copied(),
         in_sync: group.split(',').skip(1).filter(|it| !it.ends_with('?')).map(store).collect(),
         floor: None,
@@ -64,7 +65,7 @@ fn node(NodeId(number): NodeId) -> NodeView {
         memory_mib: 256,
         policy: Policy::default(),
     };
-    NodeView { stores, is_up: true, is_leaving: false }
+    NodeView { stores, is_up: true, is_leaving: false, unfit: Default::default() }
 }
 
 fn moved(from: u16, to: u16) -> Move {

@@ -17,6 +17,8 @@ requests! {
         { Reply::Begun(version) => Ok(version), Reply::Refused(why) => Err(why) }
     Switch { is_adoption: bool } -> Result<Epoch, Refusal>
         { Reply::Begun(version) => Ok(version), Reply::Refused(why) => Err(why) }
+    AcknowledgeLoss { shard: ShardId } [Request::AcknowledgeLoss(shard)] -> Result<Epoch, Refusal>
+        { Reply::Begun(version) => Ok(version), Reply::Refused(why) => Err(why) }
     AcceptLoss { shard: ShardId } [Request::AcceptLoss(shard)] -> Result<Epoch, Refusal>
         { Reply::Begun(epoch) => Ok(epoch), Reply::Refused(why) => Err(why) }
 }

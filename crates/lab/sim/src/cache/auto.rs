@@ -242,6 +242,12 @@ impl World {
         self.stop_machine(machine, Fault::Stop);
     }
 
+    /// The files of a store.
+    #[must_use]
+    pub fn store_directory(&self, store: usize) -> &SimDirectory {
+        &self.cache.stores[store].directory
+    }
+
     /// Deletes the files of a store that does not run.
     pub fn wipe_store(&mut self, store: usize) {
         self.cache.stores[store].directory = SimDirectory::new(self.rng.fork());

@@ -222,15 +222,32 @@ impl Directory for SimDirectory {
         Ok(())
     }
 
+    fn move_directory(&self, from: &str, to: &str) -> io::Result<()> {
+        let names = self.names(from)?;
+        let mut state = self.lock();
+        let generation = state.generation;
+        state.change(generation)?;
+        for name in names {
+            let file = state.names.remove(&format!("{from}/{name}")).expect("just listed");
+            state.names.insert(format!("{to}/{name}"), file);
+        }
+        state.durable_names = state.names.clone();
+        state.unsynced.clear();
+        Ok(())
+    }
+
+    fn remove_directory(&self, path: &str) -> io::Result<()> {
+        self.names(path)?.iter().try_for_each(|name| self.remove(&format!("{path}/{name}")))
+    }
+
     fn names(&self, path: &str) -> io::Result<Vec<String>> {
         let state = self.lock();
         let prefix = format!("{path}/");
-        Ok(state
-            .names
-            .keys()
-            .filter_map(|name| name.strip_prefix(&prefix))
-            .map(str::to_owned)
-            .collect())
+        let inside =
+            state.names.keys().filter_map(|name| name.strip_prefix(&prefix)?.split('/').next());
+        let mut names: Vec<String> = inside.map(str::to_owned).collect();
+        names.dedup();
+        Ok(names)
     }
 }
 

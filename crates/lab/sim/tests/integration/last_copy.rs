@@ -3,8 +3,9 @@
 //! Three machines run one shard. Store `n` is on machine `n`.
 
 use crate::auto::{POWER_LOSS, finish, layout, seconds, start};
+use aof::Directory;
 use base::Duration;
-use shards::{Acks, Cause, Policy};
+use shards::{Acks, Cause, Policy, Request};
 use sim::{CacheLayout, Fault, World};
 use store::Persist;
 
@@ -156,4 +157,42 @@ fn last_replica_without_its_tail_waits_for_the_primary() {
     world.run(seconds(12));
     assert_eq!(world.shard_primary(replica), Some(primary));
     assert_eq!(finish(world).lost, 0);
+}
+
+/// Promotes an emptied replica while the primary is down, and starts the primary again.
+fn accept_loss(world: &mut World, primary: usize, replica: usize) {
+    world.stop_machine(primary, Fault::Kill);
+    world.stop_machine(replica, Fault::Kill);
+    world.wipe_store(replica);
+    world.power_on(replica);
+    world.run(seconds(12));
+    world.request_shards(replica, Request::AcceptLoss(0));
+    world.run(seconds(3));
+    assert_eq!(cause(world), Cause::Loss);
+    world.power_on(primary);
+    world.run(seconds(6));
+}
+
+#[test]
+fn lost_keys_are_kept_until_the_loss_is_acknowledged() {
+    let mut world = start(10, one_shard(Acks::Primary, 1));
+    let [primary, replica, _] = roles(&world);
+    let copies = |world: &World| world.store_directory(primary).names("lost+found").unwrap();
+    let open_losses = |world: &World| world.shards().unwrap().map.open_losses().count();
+    accept_loss(&mut world, primary, replica);
+    let first = copies(&world);
+    let log = format!("lost+found/{}/appendonly.aof.1.incr.aof", first[0]);
+    let log = world.store_directory(primary).read(&log);
+    assert!(String::from_utf8_lossy(&log).contains("key15"));
+
+    world.command_store(primary, "CLUSTER FAILOVER");
+    world.run(seconds(2));
+    accept_loss(&mut world, primary, replica);
+    assert_eq!((&copies(&world), open_losses(&world)), (&first, 2));
+
+    world.request_shards(replica, Request::AcknowledgeLoss(0));
+    world.heal_cache();
+    assert_eq!((copies(&world).len(), open_losses(&world)), (1, 0));
+    assert_ne!(copies(&world), first);
+    finish(world);
 }

@@ -107,3 +107,66 @@ fn restore_keeps_configs_and_increases_tokens() -> Verdict {
     operator.back_up_and_restore(seconds(5))?;
     operator.audit()
 }
+
+#[test]
+fn ok_to_stop_guards_the_quorum_and_the_last_copy() -> Verdict {
+    let mut operator = Operator::install(9, large_cache(Acks::Primary), 3)?;
+    assert!(operator.is_ok_to_stop(&[0]));
+    assert!(!operator.is_ok_to_stop(&[0, 1]));
+    for store in [1, 4] {
+        operator.world.fill_store_disk(store, true);
+    }
+    operator.pause(seconds(1))?;
+    assert!(!operator.is_ok_to_stop(&[0]));
+    assert!(operator.is_ok_to_stop(&[1]));
+    operator.lose(2);
+    assert!(!operator.is_ok_to_stop(&[1]), "gossip has not noticed yet");
+    Ok(())
+}
+
+/// Shows that the audit can fail, and that the loss is reported.
+#[test]
+fn audit_finds_the_loss_of_both_copies() -> Verdict {
+    let mut operator = Operator::install(10, layout(Acks::Replica), 3)?;
+    for machine in [1, 2] {
+        operator.lose(machine);
+        operator.world.wipe_store(machine);
+        operator.world.wipe_store(machine + 3);
+        operator.start(machine, Disk::Kept);
+    }
+    let finding = operator.audit().unwrap_err();
+    assert!(finding.ends_with("lost, with a warning") && !finding.contains(" 0 "), "{finding}");
+    Ok(())
+}
+
+#[test]
+#[ignore = "sweeps over seeds"]
+fn restarts_lose_nothing_in_any_layout() {
+    for seed in testkit::seeds(0..12) {
+        let (machines, stores_per_machine, replicas) =
+            [(3, 2, 1), (3, 1, 1), (5, 2, 1), (3, 3, 2)][seed as usize % 4];
+        let auto = Some(Policy { replicas, ..Policy::default() });
+        let layout =
+            CacheLayout { machines, stores_per_machine, auto, ..large_cache(Acks::Primary) };
+        let mut operator = Operator::install(seed, layout, machines).unwrap();
+        let gate = if seed % 3 == 0 { Gate::OkToStop } else { Gate::Ready };
+        operator.restart_all(Disk::Empty, gate).unwrap();
+        operator.audit().unwrap();
+    }
+}
+
+#[test]
+#[ignore = "sweeps over seeds"]
+fn procedures_lose_nothing_during_gray_failures() {
+    for seed in testkit::seeds(0..12) {
+        let layout = CacheLayout { machines: 4, ..large_cache(Acks::Replica) };
+        let mut operator = Operator::install(seed, layout, 3).unwrap();
+        operator.allow_trouble();
+        let result = match seed % 3 {
+            0 => operator.restart_all(Disk::Kept, Gate::Ready),
+            1 => operator.restart_all(Disk::Empty, Gate::OkToStop),
+            _ => operator.scale_out(3).and_then(|()| operator.scale_in(0)),
+        };
+        result.and_then(|()| operator.audit()).unwrap();
+    }
+}

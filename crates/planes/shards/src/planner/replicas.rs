@@ -1,8 +1,11 @@
 //! Keeps the stores of each shard complete. A store is added first, and another is removed only when enough are in sync.
 
 use super::{Action, Cluster, Reason, Step};
-use crate::{Shard, ShardId, StoreName, placement::Spares};
+use crate::{Acks, Shard, ShardId, StoreName, placement::Spares};
 use base::Duration;
+
+/// A shard that rejects writes for lack of a replica gets a spare after this time. A restart usually takes less.
+const REJECTING_TIME_MAX: Duration = Duration::from_secs(10);
 
 impl Cluster<'_> {
     /// `possible` is the number of replicas for which the cache has nodes.
@@ -16,7 +19,8 @@ impl Cluster<'_> {
         let (replicas, working) =
             (usize::from(self.map.policy(shard).replicas), self.working(shard).count());
         let is_retiring = self.map.goals.retiring.contains(&id);
-        if working <= replicas
+        let wanted = replicas + 1 + usize::from(self.needs_substitute(id, shard));
+        if working < wanted
             && (!is_retiring || working == 0)
             && let Some(spare) = spares.take(&shard.stores)
         {
@@ -50,6 +54,19 @@ impl Cluster<'_> {
         let surplus = self.surplus(shard, &shard.stores, spares)?;
         (synced.len() >= replicas && working > replicas + 1 && !is_syncing)
             .then(|| step(without(surplus), Reason::TooManyReplicas))
+    }
+
+    /// Whether none of a shard's replicas gets in sync, for example because of a broken link or a full disk.
+    fn needs_substitute(&self, id: ShardId, shard: &Shard) -> bool {
+        let policy = self.map.policy(shard);
+        let patience = match policy.acks {
+            Acks::Replica => REJECTING_TIME_MAX,
+            Acks::Primary => policy.replace_after,
+        };
+        policy.replicas > 0
+            && !self.failed.contains(&id)
+            && self.working(shard).count() == shard.stores.len()
+            && self.unreplicated.get(&id).is_some_and(|time| *time >= patience)
     }
 
     /// The first shard of a cache that stays, and lacks a store.

@@ -61,12 +61,13 @@ fn rows_keep_their_encoding() {
             map.restore(&decode_row(bytes)).map(|()| map)
         },
     };
-    let head = |(version, voters, caches, moves, goals)| Map {
+    let head = |(version, voters, caches, moves, goals, losses)| Map {
         version,
         voters,
         caches,
         moves,
         goals,
+        losses,
         ..Map::default()
     };
     let shard = |it: Shard| Map { shards: [(300, Arc::new(it))].into(), ..Map::default() };

@@ -100,6 +100,13 @@ impl Laws {
         }
         for shard in self.map.shards.values() {
             let Some(write) = self.promised.get(&shard.lineage) else { continue };
+            if shard.is_frozen {
+                let floor = shard.floor.map(|floor| (floor.epoch, floor.offset));
+                assert!(
+                    Some((write.epoch, write.offset)) <= floor,
+                    "a frozen shard has acknowledged {write:?}"
+                );
+            }
             for name in &shard.in_sync {
                 let has_received = stores[name].has(*write) || stores[name].has_lost(*write);
                 assert!(has_received, "a listed replica lacks a write: {name:?}, {write:?}");
@@ -112,7 +119,7 @@ impl Laws {
 fn check_successor(before: &Shard, new: Primary) {
     let (Some(old), Some(floor)) = (before.primary, before.floor) else { return };
     let is_listed = old.store == new.store || before.in_sync.contains(&new.store);
-    assert!(is_listed, "promoted although not in sync: {new:?}");
+    assert!(is_listed || before.is_frozen, "promoted although not in sync: {new:?}");
     let reaches_floor = new.position.is_some_and(|it| {
         it.lineage == floor.lineage && (it.epoch, it.offset) >= (floor.epoch, floor.offset)
     });

@@ -62,7 +62,13 @@ impl Cluster {
             let down = self.down.get(id).copied();
             (
                 *id,
-                Node { stores: Some(stores), is_up: down.is_none(), age: down.unwrap_or(secs(60)) },
+                Node {
+                    stores: Some(stores),
+                    is_up: down.is_none(),
+                    age: down.unwrap_or(secs(60)),
+                    unfit: Default::default(),
+                    withholds_spares: false,
+                },
             )
         });
         let (map, nodes, removed) = (&self.map, nodes.collect(), &self.removed);
@@ -72,6 +78,7 @@ impl Cluster {
             nodes,
             removed,
             failed,
+            unreplicated: Default::default(),
             is_complete: true,
             statistics,
             unix_ms,

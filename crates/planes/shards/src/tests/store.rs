@@ -52,6 +52,7 @@ pub struct Store {
     replicas: BTreeMap<StoreName, ReplicaReport>,
     /// Offset up to which its client has a reply.
     replied: u64,
+    acknowledged: Option<Position>,
     wants_report: bool,
     last_report: Report,
 }
@@ -122,6 +123,7 @@ impl Store {
         self.replicas.clear();
         (self.leading, self.has_run, self.replied) = (Some(leading), true, self.end());
         self.keys.stream = Some((lineage, epoch));
+        self.acknowledged = position.or(self.position());
         self.keys.stream
     }
 
@@ -135,7 +137,8 @@ impl Store {
 
     /// Replies to the writes that need not wait any longer. Returns the last one that has succeeded.
     fn reply(&mut self, now: Instant) -> Option<(Lineage, Acks, Write)> {
-        let Some(&Leading { lineage, acks, ref awaited, .. }) = self.lease(now) else {
+        let terms = self.lease(now).filter(|it| it.acks == Acks::Primary || it.has_replica);
+        let Some(&Leading { lineage, epoch, acks, ref awaited, .. }) = terms else {
             self.replied = self.end();
             return None;
         };
@@ -148,6 +151,7 @@ impl Store {
             return None;
         }
         self.replied = reached;
+        self.acknowledged = Some(Position { lineage, epoch, offset: reached });
         Some((lineage, acks, self.keys.writes[reached as usize - 1]))
     }
 
@@ -174,6 +178,8 @@ impl Store {
         }
         let report = Report {
             switch: None,
+            disk: crate::DiskState::Working,
+            acknowledged: self.acknowledged,
             has_databases: false,
             run: self.run,
             order: self.order.0,

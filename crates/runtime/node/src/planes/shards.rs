@@ -2,14 +2,14 @@
 
 use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
 use crate::{Node, Notice, Output, PeerPayload};
-use base::{LogIndex, Rng};
+use base::{LogIndex, NodeId, Rng};
 use journal::{Kind, Promotion, ShardEvent, Subject};
 use membership::{Names, Role};
 use shards::{
     Cause, Command, Effect, EndedMove, Input, Member, Members, Reply, ShardId, Shards, StoreName,
     Succession,
 };
-use std::{mem, sync::Arc};
+use std::{collections::BTreeMap, mem, sync::Arc};
 
 const _: () = assert!(shards::ANNOUNCEMENT_BYTES_MAX <= membership::ANNOUNCEMENT_BYTES_MAX);
 
@@ -39,7 +39,8 @@ impl Plane for Shards {
             | Command::BeginMove { .. }
             | Command::EndMove { .. }
             | Command::BeginSwitch { .. }
-            | Command::EndSwitch { .. } => PROTOCOL,
+            | Command::EndSwitch { .. }
+            | Command::AcknowledgeLoss { .. } => PROTOCOL,
         }
     }
 
@@ -98,7 +99,11 @@ impl Node {
         if self.shown_members.replace(view.clone()).is_some_and(|it| Arc::ptr_eq(&it, &view)) {
             return;
         }
-        let mut members = Members { removed: view.removed.clone(), ..Members::default() };
+        let mut members = Members {
+            removed: view.removed.clone(),
+            successors: successors(&view),
+            ..Members::default()
+        };
         for member in view.members.iter().filter(|it| it.is_self || it.role != Role::None) {
             let (generation, announcement) = (member.generation, member.announcement.clone());
             let is_up = member.state.is_present();
@@ -107,6 +112,19 @@ impl Node {
         }
         self.step_shards(Input::Members(members));
     }
+}
+
+/// A member succeeds the removed nodes that had its name. Until a lost member is removed, the node at its address does.
+fn successors(view: &membership::View) -> BTreeMap<NodeId, NodeId> {
+    let named = view.members.iter().filter_map(|it| Some((view.names.get(it.node)?, it.node)));
+    let by_name: BTreeMap<&str, NodeId> = named.collect();
+    let removed =
+        view.removed.iter().filter_map(|old| Some((*old, *by_name.get(view.names.get(*old)?)?)));
+    let displaced = view
+        .members
+        .iter()
+        .filter(|it| !it.is_linked && it.peer.as_ref() == Some(&view.me.address));
+    removed.chain(displaced.map(|old| (old.node, view.me.node))).collect()
 }
 
 /// The event for the journal, and the shards that it concerns.

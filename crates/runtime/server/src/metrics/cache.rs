@@ -35,7 +35,7 @@ pub(super) fn write(page: &mut Page, metrics: &[Arc<CacheMetrics>], now: Instant
 }
 
 /// Every node reports the shards, because all stores of a shard may be down.
-pub(super) fn write_shards_down(page: &mut Page, view: &shards::View) {
+pub(super) fn write_shards(page: &mut Page, view: &shards::View) {
     let is_up = |it: shards::Primary| view.nodes.get(&it.store.node).is_some_and(|node| node.is_up);
     let with_slots = view.map.shards.iter().filter(|(_, shard)| !shard.slots.is_empty());
     // After a quorum loss, too few voters remain to report a primary as failed.
@@ -46,6 +46,11 @@ pub(super) fn write_shards_down(page: &mut Page, view: &shards::View) {
         "Shards without a working primary, as this node sees them",
     )
     .set(down.count() as u64);
+    page.gauge(
+        "trine_cache_unacknowledged_losses",
+        "Promotions with possible data loss that no operator has acknowledged",
+    )
+    .set(view.map.open_losses().count() as u64);
 }
 
 fn write_keys(page: &mut Page, stores: &Stores) {

@@ -26,6 +26,10 @@ impl NoticeLog {
                 tracing::error!(%error, "cache cannot write to disk: commands that change keys are refused until it can");
             }
             Notice::DiskRecovered => tracing::info!("cache writes to disk again"),
+            Notice::SetAside(path) => tracing::warn!(
+                path,
+                "cache files moved aside: they have keys that the cache has lost"
+            ),
             Notice::DumpFailed(error) => tracing::warn!(%error, "dump of the cache not written"),
             Notice::BaseFailed(error) => tracing::warn!(%error, "log of the cache not shortened"),
             Notice::Overridden(lines) => tracing::warn!(

@@ -53,8 +53,9 @@ impl RunningServer {
     async fn shut_down(mut self) {
         let start = Instant::now();
         tracing::info!(timeout_s = self.stop_timeout.as_secs_f64(), "stopping");
-        // Clients get 80% of the timeout to leave. The rest is reserved for leaving the cluster and for writing to disk.
-        let clients_timeout = self.stop_timeout.mul_f32(0.8);
+        // Clients and cache primaries get 70% of the timeout, and leaving the cluster 10%. The last fifth is for the disk.
+        let clients_timeout = self.stop_timeout.mul_f32(0.7);
+        self.host.hand_over_primaries(self.clock.now(), clients_timeout);
         // Sending fails only if no task is left to notify.
         let _ = self.phase.send(Phase::Draining);
         self.drain(self.stop_timeout.mul_f32(0.4)).await;
@@ -67,7 +68,7 @@ impl RunningServer {
             let count = self.host.connections_open();
             tracing::warn!(count, "stop timeout reached: closing the remaining connections");
         }
-        self.leave(start + self.stop_timeout.mul_f32(0.9)).await;
+        self.leave(start + self.stop_timeout.mul_f32(0.8)).await;
         let _ = self.phase.send(Phase::Stopped);
         let deadline = start + self.stop_timeout;
         self.end_tasks_and_threads(deadline).await;

@@ -35,7 +35,10 @@ fn view(mode: Mode, primary: StoreName) -> View {
             policy,
             has_bus: false,
         };
-        (NodeId(number.into()), NodeView { stores, is_up: true, is_leaving: false })
+        (
+            NodeId(number.into()),
+            NodeView { stores, is_up: true, is_leaving: false, unfit: Default::default() },
+        )
     };
     let mut map = Map::default();
     map.voters.current = [1, 2, 3].map(NodeId).into();
@@ -58,6 +61,7 @@ fn shard(slots: (u16, u16), stores: Vec<StoreName>, store: StoreName) -> Arc<Sha
         stores,
         epoch: LogIndex(2),
         primary: Some(Primary { store, run: 0, position: None, cause: Cause::First, unix_ms: 0 }),
+        is_frozen: false,
         former_primary: None,
         in_sync: Default::default(),
         floor: None,

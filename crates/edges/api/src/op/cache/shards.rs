@@ -9,7 +9,7 @@ use crate::{
 };
 use access::{Action, Resource};
 use api_types::{
-    CachePlan, CacheShards, CacheSwitches, ShardChange, ShardFailover, ShardPromotion,
+    CachePlan, CacheShards, CacheSwitches, ShardChange, ShardFailover, ShardLosses, ShardPromotion,
     SlotMoveStart, store_name,
 };
 use edge::{Right, Unavailable, ask};
@@ -135,6 +135,18 @@ pub(crate) fn promote(request: &mut HttpRequest) -> Result<Plan, Problem> {
     }
     Ok(plan(Action::Write, move |_| {
         Step::ask(ask::shards::AcceptLoss { shard }, move |cx, it| respond(cx, shard, None, it))
+    }))
+}
+
+pub(crate) fn acknowledge_loss(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    let shard = shard(request)?;
+    Ok(plan(Action::Write, move |_| {
+        Step::ask(ask::shards::AcknowledgeLoss { shard }, move |cx, answer| {
+            answer.map_err(|why| refusal("the loss was not acknowledged", why))?;
+            let view = cx.views.shards();
+            let open = view.map.open_losses().filter(|loss| loss.shard == shard);
+            json(&ShardLosses { unacknowledged: open.count() })
+        })
     }))
 }
 

@@ -1,0 +1,37 @@
+//! Whether the cluster can do without some of its nodes.
+
+#[cfg(feature = "schema")]
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The share of each node in the cluster's redundancy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct Redundancy {
+    /// The nodes that answered.
+    pub nodes: Vec<NodeRedundancy>,
+    /// Nodes that did not answer.
+    pub silent: Vec<String>,
+}
+
+/// The share of one node, by its own account.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct NodeRedundancy {
+    /// Name of the node.
+    pub node: String,
+    /// Whether it has finished its start, knows a leader, and applies the log.
+    pub serving: bool,
+    /// The cache shards of which it has a complete copy: in sync, and on a working disk.
+    pub shards: Vec<u16>,
+}
+
+/// Whether some nodes can be stopped now.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(JsonSchema))]
+pub struct OkToStop {
+    /// True if the remaining nodes have a quorum, and an in-sync copy of each cache shard.
+    pub ok: bool,
+    /// The objections. Empty if `ok` is true.
+    pub reasons: Vec<String>,
+}

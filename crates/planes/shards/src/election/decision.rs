@@ -1,0 +1,150 @@
+//! The decision of an election, as a pure function of the stores' answers. The first row that applies wins.
+//!
+//! | answers | decision |
+//! |---|---|
+//! | a store certainly has every acknowledged write | promote the best eligible store |
+//! | a store is loading, or is silent and may still answer | wait |
+//! | the shard is new | promote its first store |
+//! | all listed and removed stores have answered, and the files of a listed one seem complete | promote the store that is furthest ahead |
+//! | all stores have answered, or an operator accepts the loss | the same, and record a loss |
+//! | anything else | wait for the silent stores |
+//!
+//! A restarted store cannot know how many writes its files lack: its disk may have failed, or may still hold the keys from
+//! before a full sync. That is why the fourth row needs the answers of the others.
+
+use crate::{Cause, KeyState, Members, Position, Run, Shard, StoreName};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
+
+/// Everything that one round has found out.
+pub(super) struct Ballot<'a> {
+    pub shard: &'a Shard,
+    pub members: &'a Members,
+    pub candidates: Vec<Candidate>,
+    /// The stores that are silent or loading.
+    pub awaited: &'a [StoreName],
+    /// Whether one of them is likely to answer soon.
+    pub expects_answer: bool,
+    pub accepts_loss: bool,
+}
+
+pub(super) enum Decision {
+    Promote(Candidate, Cause),
+    /// Replace the in-sync list, because the shard has no primary to do so. Another election follows.
+    List(BTreeSet<StoreName>),
+    Wait,
+}
+
+/// A store that has answered. The greatest is the best.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Candidate {
+    /// False for the run that has just failed. It is the last resort, because it would probably fail again.
+    is_new: bool,
+    pub position: Option<Position>,
+    has_stream: bool,
+    rank: Reverse<usize>,
+    pub store: StoreName,
+    pub run: Run,
+}
+
+impl Ballot<'_> {
+    pub fn decide(&self) -> Decision {
+        let Some(furthest) = self.furthest(|_| true) else { return Decision::Wait };
+        if let Some(best) = self.best_with_all_writes() {
+            self.promote(best)
+        } else if self.expects_answer {
+            Decision::Wait
+        } else if self.shard.floor.is_none() {
+            Decision::Promote(furthest, Cause::First)
+        } else if self.has_complete_files() && !self.may_lack_writes() {
+            self.promote(furthest)
+        } else if self.awaited.is_empty() || self.accepts_loss {
+            Decision::Promote(furthest, Cause::Loss)
+        } else {
+            self.unlist_outdated()
+        }
+    }
+
+    fn is_eligible(&self, candidate: &Candidate) -> bool {
+        self.shard.is_eligible(candidate.store, candidate.position)
+    }
+
+    fn furthest(&self, counts: impl Fn(&Candidate) -> bool) -> Option<Candidate> {
+        let candidates = self.candidates.iter().copied().filter(counts);
+        candidates.max_by_key(|it| (it.position, self.is_eligible(it), *it))
+    }
+
+    fn best_with_all_writes(&self) -> Option<Candidate> {
+        let eligible = || self.candidates.iter().copied().filter(|it| self.is_eligible(it));
+        // After `trine cluster recover`, the map may be older than the files of the removed nodes.
+        let floor_suffices =
+            self.shard.is_frozen && !self.awaited.iter().any(|store| self.is_removed(*store));
+        if !floor_suffices && !eligible().any(|it| it.has_stream) {
+            return None;
+        }
+        // Even the run that has failed is better than a restarted store that lacks some of its writes.
+        let running = eligible().max().filter(|best| best.has_stream);
+        running.or_else(|| self.furthest(|it| self.is_eligible(it)))
+    }
+
+    /// Whether a listed store has all that the map knows of: the floor, and the keys with which the last primary began.
+    fn has_complete_files(&self) -> bool {
+        let start = self.shard.primary.and_then(|primary| primary.position);
+        let known = self.shard.floor.max(start);
+        self.candidates.iter().any(|it| self.is_listed(it.store) && it.position >= known)
+    }
+
+    fn may_lack_writes(&self) -> bool {
+        self.awaited.iter().any(|store| self.is_listed(*store) || self.is_removed(*store))
+    }
+
+    fn is_removed(&self, store: StoreName) -> bool {
+        self.members.removed.contains(&store.node)
+    }
+
+    /// Whether the map lists a store, or the store of its node's former self.
+    fn is_listed(&self, store: StoreName) -> bool {
+        let mut listed = self.shard.stores.iter().filter(|it| self.shard.is_listed(**it));
+        listed.any(|it| *it == store || self.members.successors.get(&it.node) == Some(&store.node))
+    }
+
+    /// The map accepts only a listed store, so one that is ahead of them all is listed first.
+    fn promote(&self, best: Candidate) -> Decision {
+        if !self.is_eligible(&best) {
+            return Decision::List(&self.shard.in_sync | &BTreeSet::from([best.store]));
+        }
+        match self.shard.primary {
+            Some(_) => Decision::Promote(best, Cause::Failover),
+            // The shard is adopted, and its floor is the final position of its primary on the bus.
+            None => Decision::Promote(best, Cause::Handover),
+        }
+    }
+
+    fn unlist_outdated(&self) -> Decision {
+        let outdated = self.candidates.iter().filter(|it| !self.is_eligible(it));
+        let list = &self.shard.in_sync - &outdated.map(|it| it.store).collect();
+        if list == self.shard.in_sync { Decision::Wait } else { Decision::List(list) }
+    }
+}
+
+pub(super) fn candidates(
+    shard: &Shard,
+    answers: &BTreeMap<StoreName, (Run, KeyState)>,
+) -> Vec<Candidate> {
+    let candidate = |(rank, store): (usize, &StoreName)| {
+        let (run, key_state) = *answers.get(store).filter(|(_, it)| *it != KeyState::Loading)?;
+        let position = key_state.position().filter(|position| position.lineage == shard.lineage);
+        let has_failed = shard.primary.is_some_and(|it| (it.store, it.run) == (*store, run));
+        Some(Candidate {
+            is_new: !has_failed && position.is_some(),
+            position,
+            has_stream: position.is_some() && matches!(key_state, KeyState::Running(_)),
+            rank: Reverse(rank),
+            store: *store,
+            run,
+        })
+    };
+    shard.stores.iter().enumerate().filter_map(candidate).collect()
+}

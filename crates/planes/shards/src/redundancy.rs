@@ -1,0 +1,66 @@
+//! Which stores of this node count as a copy of their shard, and whether the node's start has restored redundancy.
+//!
+//! Kubernetes stops the next node as soon as this one is ready, so each answer here needs positive evidence.
+
+use crate::{Action, DiskState, KeyState, Reason, ShardId, Shards, Step, StoreName};
+use std::collections::BTreeSet;
+
+impl Shards {
+    /// The shards of which this node has a complete copy, in memory and in its files.
+    pub(crate) fn complete_copies(&self) -> BTreeSet<ShardId> {
+        let complete =
+            self.local_shards.iter().filter(|(number, id)| self.has_copy(**number, **id));
+        complete.map(|(_, id)| *id).collect()
+    }
+
+    fn has_copy(&self, number: u8, id: ShardId) -> bool {
+        let Some(report) = self.stores.get(&number).and_then(|store| store.recent_report()) else {
+            return false;
+        };
+        self.map.shards[&id].is_listed(StoreName { node: self.me, number })
+            && report.is_on_duty
+            && report.disk == DiskState::Working
+            && matches!(report.key_state, KeyState::Running(_))
+    }
+
+    /// Whether all copies that this node's start has to restore are complete.
+    ///
+    /// A shard that waits for another node does not count, because that would keep the registry and the configs of this
+    /// node out of service, too.
+    pub(crate) fn are_stores_ready(&self) -> bool {
+        let Some(own) = &self.settings.stores else { return true };
+        // The planner's steps below depend on the gossip record.
+        let offers_spares =
+            self.peers.get(&self.me).is_some_and(|me| !me.announcement.withholds_spares);
+        self.map.caches.contains_key(&own.cache)
+            && offers_spares
+            && self.local_shards.iter().all(|(number, id)| self.is_store_ready(*number, *id))
+            && self.map.shards_of(&own.cache).all(|(id, _)| !self.is_being_restored(id))
+            && !self.steps().iter().any(restores_replicas)
+    }
+
+    fn is_store_ready(&self, number: u8, id: ShardId) -> bool {
+        let is_loaded = self.report_of(number).is_some_and(|it| it.key_state != KeyState::Loading);
+        // A new node with a broken store stays unready, because the next node may lose its files as well.
+        let is_beyond_help = self.is_unfit(number) && !self.is_new;
+        self.has_copy(number, id)
+            || is_beyond_help
+            || is_loaded && self.view.waiting.contains_key(&id)
+    }
+
+    /// Whether a working shard has yet to replace a lost store. The new copy need not be on this node.
+    fn is_being_restored(&self, id: ShardId) -> bool {
+        let shard = &self.map.shards[&id];
+        let is_copying = |store| self.view.is_fit(store) && !shard.in_sync.contains(&store);
+        let has_lost_store = shard.stores.iter().any(|store| self.is_former_member(store.node));
+        !self.view.has_failed(id)
+            && (has_lost_store || self.is_new && shard.replicas().any(is_copying))
+    }
+}
+
+fn restores_replicas(step: &Step) -> bool {
+    matches!(
+        step.reason,
+        Reason::TooFewReplicas | Reason::TooManyReplicas | Reason::MisplacedSpares
+    ) || matches!(step.action, Action::Keep(_))
+}

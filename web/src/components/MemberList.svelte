@@ -11,10 +11,11 @@
 
   interface Props {
     members: Member[]
+    checkStop: (member: Member) => void
     lead: (member: Member) => void
     remove: (member: Member) => void
   }
-  let { members, lead, remove }: Props = $props()
+  let { members, checkStop, lead, remove }: Props = $props()
 
   let open = $state('')
 
@@ -48,6 +49,7 @@
             {#if member.log_behind !== undefined}<div><dt>{t('member.log')}</dt><dd>{member.log_behind === 0 ? t('log.complete') : t('log.behind', { n: member.log_behind })}</dd></div>{/if}
           </dl>
           {#if rights.server}<p class="acts">
+            <button class="button" onclick={() => checkStop(member)}>{t('cluster.check_stop')}</button>
             {#if !member.leader && member.role === 'voter'}<button class="button" onclick={() => lead(member)}>{t('cluster.lead')}</button>{/if}
             {#if !member.self}<button class="button" onclick={() => remove(member)}>{t('cluster.remove_it')}</button>{/if}
           </p>{/if}

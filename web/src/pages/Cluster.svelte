@@ -1,7 +1,7 @@
 <script lang="ts">
   import { get, path, problemOf, send } from '../api/client'
   import { Loader } from '../api/load.svelte'
-  import type { Cluster, Member, Problem, RebalanceResult, NewJoinToken } from '../api/types'
+  import type { Cluster, Member, OkToStop, Problem, RebalanceResult, NewJoinToken } from '../api/types'
   import Agreement from '../components/Agreement.svelte'
   import ClientShare from '../components/ClientShare.svelte'
   import CodeBlock from '../components/CodeBlock.svelte'
@@ -48,6 +48,10 @@
     await send('PUT', 'v1/cluster/leader', { body: { node: member.node } })
     notify(t('cluster.leads', { node: cluster.name(member.node) }))
   })
+  const checkStop = (member: Member) => attempt(async () => {
+    const { ok, reasons } = await get<OkToStop>('v1/cluster/ok-to-stop', { nodes: member.id })
+    notify(t(ok ? 'cluster.may_stop' : 'cluster.must_run', { node: member.node, reasons: reasons.join('; ') }))
+  })
   const rebalance = () => attempt(async () => {
     const { asked } = (await (await send('POST', 'v1/cluster/rebalance', { body: {} })).json()) as RebalanceResult
     notify(t('clients.asked', { n: asked }))
@@ -82,7 +86,7 @@
       <p class="quiet">{t('cluster.join_why', { time: time(invitation.expires_at) })}</p>
     </section>
   {/if}
-  {#if members.data}<MemberList members={members.data.members} {lead} remove={(member) => (removed = member)} />{/if}
+  {#if members.data}<MemberList members={members.data.members} {checkStop} {lead} remove={(member) => (removed = member)} />{/if}
   {#if devCluster.exists}<Faults />{/if}
   {#if members.data}
     <div class="grid">

@@ -5,6 +5,28 @@ use std::{fmt::Display, ops::Range, panic::Location, path::Path, thread};
 /// Environment variable that replaces the seeds of a test: `SEEDS=46` or `SEEDS=100..200`.
 const VARIABLE: &str = "SEEDS";
 
+/// Environment variable that makes each [`sweep`] use all its seeds. `.ci/run full` sets it.
+const FULL_SWEEPS: &str = "FULL_SWEEPS";
+
+/// Like [`seeds()`], but uses only the first quarter of `all` unless the environment variable `FULL_SWEEPS` is set.
+#[track_caller]
+pub fn sweep<T>(all: impl IntoIterator<Item = T>) -> impl Iterator<Item = T>
+where
+    T: Copy + Display + TryFrom<u64>,
+{
+    let mut chosen: Vec<T> = all.into_iter().collect();
+    if !sweeps_are_full() {
+        chosen.truncate(chosen.len().div_ceil(4));
+    }
+    seeds(chosen)
+}
+
+/// Whether each [`sweep`] uses all its own seeds, so that counts over them have their full values.
+#[must_use]
+pub fn sweeps_are_full() -> bool {
+    std::env::var_os(FULL_SWEEPS).is_some() && !seeds_are_overridden()
+}
+
 /// Iterates over the seeds of a test: `default`, or the seeds in the environment variable `SEEDS`.
 ///
 /// If the test panics during the iteration, prints the command that replays the current seed.

@@ -48,7 +48,7 @@ fn halted(world: &World, machine: usize) -> Option<&str> {
 
 #[test]
 fn follower_without_acknowledged_entries_halts() {
-    for seed in testkit::seeds(0..3) {
+    for seed in testkit::sweep(0..3) {
         let mut world = cluster(seed);
         let leader = world.leader().expect("a leader");
         let bad = (leader + 1) % 3;
@@ -67,7 +67,7 @@ fn follower_without_acknowledged_entries_halts() {
 
 #[test]
 fn leader_without_acknowledged_entries_is_replaced() {
-    for seed in testkit::seeds(0..3) {
+    for seed in testkit::sweep(0..3) {
         let mut world = cluster(seed);
         let bad = world.leader().expect("a leader");
         lose_fsyncs(&mut world, bad, 400);

@@ -11,7 +11,7 @@ fn pass(settings: RunSettings) {
 
 #[test]
 fn seeds_of_three_nodes_pass() {
-    for seed in testkit::seeds(1..=6) {
+    for seed in testkit::sweep(1..=6) {
         pass(RunSettings::new(seed, 3));
     }
 }

@@ -3,7 +3,7 @@
 use sim::run;
 
 fn pass(seeds: std::ops::RangeInclusive<u64>) {
-    for seed in testkit::seeds(seeds) {
+    for seed in testkit::sweep(seeds) {
         let report = run(seed, None, false);
         assert!(report.passed(), "{report}");
     }

@@ -197,7 +197,7 @@ fn churn(engine: Engine, seed: u8) -> World {
 
 fn changes_of_members_under_faults_keep_writes(engine: Engine) {
     let (mut acknowledged, mut changes) = (0, 0);
-    for seed in testkit::seeds([0, 1, 2, 3, 4, 5, 6, 7, 51, 64]) {
+    for seed in testkit::sweep([0, 1, 2, 3, 4, 5, 6, 7, 51, 64]) {
         let world = churn(engine, seed);
         let leader = world.leader().unwrap_or_else(|| panic!("seed {seed}: no leader"));
         let texts = world.texts(leader);
@@ -221,8 +221,9 @@ fn changes_of_members_under_faults_keep_writes(engine: Engine) {
         }
         acknowledged += texts.len();
     }
+    let (writes_min, changes_min) = if testkit::sweeps_are_full() { (1000, 50) } else { (200, 10) };
     assert!(
-        testkit::seeds_are_overridden() || acknowledged > 1000 && changes > 50,
+        testkit::seeds_are_overridden() || acknowledged > writes_min && changes > changes_min,
         "{acknowledged}, {changes}"
     );
 }

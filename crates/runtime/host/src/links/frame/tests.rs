@@ -51,7 +51,6 @@ fn status_frame_round_trips() {
     }
 }
 
-
 #[test]
 fn short_or_random_messages_are_not_compressed() {
     let short = of_message(&message(vec![0; 500]));

@@ -179,7 +179,7 @@ impl Run {
 #[test]
 fn lock_has_one_holder_despite_random_crashes() {
     let mut grants = 0;
-    for seed in testkit::seeds(0..12) {
+    for seed in testkit::sweep(0..12) {
         let mut run = Run::new(seed);
         for _ in 0..STEPS {
             run.step();
@@ -189,5 +189,6 @@ fn lock_has_one_holder_despite_random_crashes() {
     if testkit::seeds_are_overridden() {
         return;
     }
-    assert!(grants > 60, "only {grants} grants: nothing was tried");
+    let expected = if testkit::sweeps_are_full() { 60 } else { 10 };
+    assert!(grants > expected, "only {grants} grants: nothing was tried");
 }

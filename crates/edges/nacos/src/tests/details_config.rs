@@ -192,6 +192,7 @@ fn import_counts_only_published_configs() {
         let Some(Output::Request {
             request: edge::Request::Host(edge::HostRequest::Inspect(bytes)),
             id,
+            ..
         }) = test.session.poll()
         else {
             panic!("the archive is inspected first")

@@ -41,6 +41,7 @@ fn frames_keep_their_encoding() {
     let frames = [Frame::Message(message(vec![7; 3])), piece].into_iter().chain(snapshot.take(1));
     format.check(env!("CARGO_MANIFEST_DIR"), &frames.collect::<Vec<_>>());
 }
+
 #[test]
 fn status_frame_round_trips() {
     for report in samples::<HealthReport>() {
@@ -50,7 +51,6 @@ fn status_frame_round_trips() {
         }
     }
 }
-
 
 #[test]
 fn short_or_random_messages_are_not_compressed() {

@@ -117,18 +117,27 @@ impl Error {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Fault {
     Full,
+    /// A read went past the end of the file.
+    Truncated,
     Sync(String),
     Io(String),
 }
 
 impl Fault {
     pub(crate) fn of(error: &io::Error) -> Self {
-        if is_full(error) { Self::Full } else { Self::Io(error.to_string()) }
+        if is_full(error) {
+            Self::Full
+        } else if error.kind() == io::ErrorKind::UnexpectedEof {
+            Self::Truncated
+        } else {
+            Self::Io(error.to_string())
+        }
     }
 
     pub(crate) fn error(self, file: &'static str) -> Error {
         match self {
             Self::Full => Error::Full { file },
+            Self::Truncated => Error::corrupt(file, "the file is truncated"),
             Self::Sync(why) => Error::SyncFailed { file, why },
             Self::Io(why) => Error::Io { file, why },
         }

@@ -3,7 +3,7 @@
 use super::{Edit, Mutation, Test::Shards};
 
 const COMMAND: &str = "crates/planes/shards/src/command.rs";
-const ELECTION: &str = "crates/planes/shards/src/election.rs";
+const ELECTION: &str = "crates/planes/shards/src/election/decision.rs";
 const IN_SYNC: &str = "crates/planes/shards/src/in_sync.rs";
 const LEADER: &str = "crates/planes/shards/src/leader.rs";
 const LEASE: &str = "crates/planes/shards/src/lease.rs";
@@ -113,7 +113,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "shards-no-in-sync-list",
         edits: &[Edit {
             file: MAP,
-            text: "(self.in_sync.contains(&store) || self.is_primary(store))",
+            text: "(self.is_listed(store) || self.is_frozen)",
             replacement: "true",
         }],
         test: Shards("failover", "running_replica_off_the_list_does_not_lead"),
@@ -121,11 +121,7 @@ pub const MUTATIONS: &[Mutation] = &[
     },
     Mutation {
         name: "shards-restarted-store-does-not-wait",
-        edits: &[Edit {
-            file: ELECTION,
-            text: "if !may_lack_writes =>",
-            replacement: "if true =>",
-        }],
+        edits: &[Edit { file: ELECTION, text: " && !self.may_lack_writes()", replacement: "" }],
         test: Shards("failover", "restarted_store_waits_for_a_silent_one_that_is_in_sync"),
         finding: "a store leads without its last writes",
     },

@@ -127,7 +127,7 @@ pub use history::{
     ClientEvent, ConfigOp, Event, Instance, InstanceEnd, LockEvent, Outcome, PersistentStep,
     ServiceList,
 };
-pub use operator::{Disk, Gate, Operator, Verdict};
+pub use operator::{Disk, Gate, Operator, ProcedureResult};
 pub use run::{Report, RunSettings, run, run_cluster, run_drill};
 pub use timeline::timeline;
 pub use world::{

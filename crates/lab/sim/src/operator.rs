@@ -26,7 +26,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const REPLY_TIMEOUT: Duration = Duration::from_secs(6);
 
 /// `Err` describes a broken guarantee, or a step that has not finished.
-pub type Verdict<T = ()> = Result<T, String>;
+pub type ProcedureResult<T = ()> = Result<T, String>;
 
 /// A cluster with a cache in `auto` mode, its clients, and its operator. Machine 0 runs the node `n1`.
 pub struct Operator {
@@ -43,7 +43,7 @@ impl Operator {
     ///
     /// # Errors
     /// If the cluster does not become ready.
-    pub fn install(seed: u64, layout: CacheLayout, founders: usize) -> Verdict<Self> {
+    pub fn install(seed: u64, layout: CacheLayout, founders: usize) -> ProcedureResult<Self> {
         let mut world = World::with_founders(seed, layout, founders, false);
         for (machine, state) in world.machines.iter_mut().enumerate() {
             state.set_name(&node_name(machine));
@@ -61,7 +61,7 @@ impl Operator {
     ///
     /// # Errors
     /// If a guarantee is broken meanwhile.
-    pub fn pause(&mut self, duration: Duration) -> Verdict {
+    pub fn pause(&mut self, duration: Duration) -> ProcedureResult {
         let end = self.world.now.after(duration);
         self.wait("the pause ends", |operator| operator.world.now >= end)
     }
@@ -83,7 +83,11 @@ impl Operator {
     }
 
     /// Lets the clients work until a condition holds.
-    fn wait(&mut self, goal: &str, mut is_reached: impl FnMut(&mut Self) -> bool) -> Verdict {
+    fn wait(
+        &mut self,
+        goal: &str,
+        mut is_reached: impl FnMut(&mut Self) -> bool,
+    ) -> ProcedureResult {
         let deadline = self.world.now.after(STEP_TIME_MAX);
         while !is_reached(self) {
             if self.world.now >= deadline {
@@ -100,12 +104,12 @@ impl Operator {
         Ok(())
     }
 
-    fn await_ready(&mut self, machine: usize) -> Verdict {
+    fn await_ready(&mut self, machine: usize) -> ProcedureResult {
         let goal = format!("{} is ready", node_name(machine));
         self.wait(&goal, |operator| is_ready(&mut operator.world, machine))
     }
 
-    fn await_all_ready(&mut self) -> Verdict {
+    fn await_all_ready(&mut self) -> ProcedureResult {
         self.members.clone().into_iter().try_for_each(|machine| self.await_ready(machine))
     }
 }

@@ -24,7 +24,7 @@ impl DiskQueue {
     }
 
     /// Notes that the taken jobs are complete.
-    pub(crate) fn complete(&mut self) {
+    pub(crate) fn finish_batch(&mut self) {
         self.is_running = false;
         self.pending_since = None;
     }

@@ -72,7 +72,7 @@ impl Host {
 
     /// Processes completions of disk jobs.
     pub fn disk_done(&self, now: Now, done: Vec<DiskDone>) {
-        lock(&self.disk_jobs).complete();
+        lock(&self.disk_jobs).finish_batch();
         for done in done {
             match done {
                 DiskDone::IdentityKept => self.push_input(Input::IdentityKept),

@@ -201,9 +201,13 @@ impl Host {
             denial_signal: crate::Signal::default(),
             state_signal: crate::Signal::default(),
         });
-        let tables = node::DiskJob::Restore { table: RESTORED_TABLES.start, after: None };
-        host.push_disk_job(tables.into());
+        host.request_first_piece();
         Ok(StartedHost { host, worker })
+    }
+
+    fn request_first_piece(&self) {
+        let tables = node::DiskJob::Restore { table: RESTORED_TABLES.start, after: None };
+        self.push_disk_job(tables.into());
     }
 
     /// Passes a piece of the state tables to the node and requests the next one.

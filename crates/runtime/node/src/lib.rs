@@ -217,18 +217,15 @@ impl Node {
     }
 
     fn process(&mut self, input: Input) {
-        let now = self.now;
         match input {
             Input::Opened(connection) => self.opened(connection),
-            Input::Activity(it) => self.planes.naming.step(now, naming::Input::Activity(it)),
-            Input::Moving(it) => self.planes.naming.step(now, naming::Input::Moving(it)),
-            Input::SlowClient(it) => self.planes.naming.step(now, naming::Input::SlowClient(it)),
+            Input::Activity(it) => self.step_naming(naming::Input::Activity(it)),
+            Input::Moving(it) => self.step_naming(naming::Input::Moving(it)),
+            Input::SlowClient(it) => self.step_naming(naming::Input::SlowClient(it)),
             Input::Closed { connection, reason } => self.closed(connection, reason),
             Input::Acknowledged { connection, service, version } => {
                 self.cause = Cause::Connection(connection);
-                self.planes
-                    .naming
-                    .step(now, naming::Input::Acknowledged { connection, service, version });
+                self.step_naming(naming::Input::Acknowledged { connection, service, version });
             }
             Input::RegistrationDenied { client, service, address, why } => {
                 self.registration_denied(client, &service, address, why);
@@ -253,9 +250,7 @@ impl Node {
             Input::MemberExpected { by } => {
                 self.step_membership(membership::Input::MemberExpected { by });
             }
-            Input::Welcome(secret) => {
-                self.step_membership(membership::Input::SecretReceived(secret))
-            }
+            Input::Welcome(it) => self.step_membership(membership::Input::SecretReceived(it)),
             Input::Invited { token, node } => {
                 self.step_membership(membership::Input::TokenUsed { token, node });
             }
@@ -269,17 +264,14 @@ impl Node {
             }
             Input::ClientsReply { to, id, reply } => self.clients_reply(to, id, reply),
             Input::Checked { id, healthy } => {
-                self.planes.naming.step(now, naming::Input::Checked { id, healthy });
+                self.step_naming(naming::Input::Checked { id, healthy });
             }
-            Input::Persisted(id) => {
-                self.disk_latency.write_finished(id, now.instant);
-                self.step_consensus(consensus::Input::Persisted(id));
-            }
+            Input::Persisted(id) => self.persisted(id),
             Input::Checkpointed(applied) => {
                 self.step_consensus(consensus::Input::Checkpointed { applied });
             }
             Input::Loaded { id, rows } => {
-                self.planes.config.step(now, config::Input::Loaded { id, rows });
+                self.planes.config.step(self.now, config::Input::Loaded { id, rows });
             }
             Input::Encoded(it) => self.step_proposals(proposals::Input::Encoded(it)),
             Input::Decoded(entries) => self.proposals.large.keep(entries),
@@ -293,6 +285,15 @@ impl Node {
             Input::DiskPending(since) => self.health.set_disk_pending(since),
             Input::Wake => self.wake(),
         }
+    }
+
+    fn step_naming(&mut self, input: naming::Input) {
+        self.planes.naming.step(self.now, input);
+    }
+
+    fn persisted(&mut self, id: consensus::WriteId) {
+        self.disk_latency.write_finished(id, self.now.instant);
+        self.step_consensus(consensus::Input::Persisted(id));
     }
 
     /// Next output, in order. Inputs since the last call are batched: many proposals become one `Persist`.

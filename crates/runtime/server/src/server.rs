@@ -156,8 +156,6 @@ impl BoundServer {
         let StartedHost { host, worker } = Host::begin(host_settings, clock.now(), rng, self.disk)?;
         let threads = Threads::start(&host, clock, worker).map_err(StartError::no_thread)?;
         let (phase_sender, phase) = watch::channel(Phase::Serving);
-        let (state_changed, waker) = waker::notify_all();
-        host.state_signal.listen(waker);
         let certificates: Arc<[_]> =
             client_tls.iter().map(|tls| tls.files()).chain(tls.files()).collect();
         let mut server = RunningServer {
@@ -178,7 +176,7 @@ impl BoundServer {
             listeners: Vec::new(),
             tasks: Vec::new(),
             threads,
-            state_changed,
+            state_changed: watch_state(&host),
             hangup: Arc::default(),
             // The span has the level `error`, so that it is enabled at every log level.
             span: tracing::error_span!("node", node = %host.id(), name = tracing::field::Empty),
@@ -214,6 +212,13 @@ impl BoundServer {
         server.tasks.push(spawn(reloader));
         Ok(server)
     }
+}
+
+/// Notifies its waiters whenever the state of the node changes.
+fn watch_state(host: &Host) -> Arc<Notify> {
+    let (state_changed, waker) = waker::notify_all();
+    host.state_signal.listen(waker);
+    state_changed
 }
 
 fn host_settings(

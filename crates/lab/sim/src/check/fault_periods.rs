@@ -102,13 +102,7 @@ impl FaultPeriods {
                 Event::LinkChanged { from, to, cut } => faults.cut(*at, *from, *to, *cut),
                 Event::LinkReset { .. } => faults.resets.push(Span { from: *at, to: Some(*at) }),
                 Event::LatencyChanged { from, to, max } => {
-                    let spans = faults.slow.entry((*from, *to)).or_default();
-                    if let Some(last) = spans.last_mut() {
-                        last.to = last.to.or(Some(*at));
-                    }
-                    if *max >= SLOW {
-                        spans.push(Span { from: *at, to: None });
-                    }
+                    faults.set_latency(*at, *from, *to, *max)
                 }
                 Event::Client { .. }
                 | Event::ConnectionLost { .. }
@@ -126,6 +120,16 @@ impl FaultPeriods {
         }
         faults.add_gray_failures(history);
         faults
+    }
+
+    fn set_latency(&mut self, at: Instant, from: Endpoint, to: Endpoint, max: Duration) {
+        let spans = self.slow.entry((from, to)).or_default();
+        if let Some(last) = spans.last_mut() {
+            last.to = last.to.or(Some(at));
+        }
+        if max >= SLOW {
+            spans.push(Span { from: at, to: None });
+        }
     }
 
     /// Adds the faults whose duration is known in advance. They come last, because `read` expects an open span at the

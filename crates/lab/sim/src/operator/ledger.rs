@@ -7,7 +7,7 @@
 //! keys        the primaries end with every acknowledged write of the cache
 //! ```
 
-use super::{Operator, POLL_INTERVAL, REPLY_TIMEOUT, Verdict, is_ready, node_name};
+use super::{Operator, POLL_INTERVAL, ProcedureResult, REPLY_TIMEOUT, is_ready, node_name};
 use crate::World;
 use base::{Duration, Instant};
 use http::{Method, StatusCode};
@@ -48,7 +48,7 @@ impl Ledger {
     }
 
     /// Checks the lists, and uses the next member if a round of work is due.
-    pub fn work(&mut self, world: &mut World, members: &BTreeSet<usize>) -> Verdict {
+    pub fn work(&mut self, world: &mut World, members: &BTreeSet<usize>) -> ProcedureResult {
         for &machine in members {
             if self.expects_complete_lists && is_ready(world, machine) {
                 self.check_instances(world, machine)?;
@@ -70,7 +70,7 @@ impl Ledger {
     }
 
     /// Tokens are log indexes, so those of different locks can be compared.
-    fn take_lock(&mut self, world: &mut World, machine: usize, name: &str) -> Verdict {
+    fn take_lock(&mut self, world: &mut World, machine: usize, name: &str) -> ProcedureResult {
         let path = format!("/v1/locks/{name}");
         let body = r#"{"owner": "worker", "ttl_ms": 5000}"#;
         let reply = world.request_json(machine, Method::PUT, &path, body, POLL_INTERVAL);
@@ -83,14 +83,14 @@ impl Ledger {
         Ok(())
     }
 
-    fn check_instances(&self, world: &mut World, machine: usize) -> Verdict {
+    fn check_instances(&self, world: &mut World, machine: usize) -> ProcedureResult {
         match world.listed(machine, SERVICE) {
             Some(listed) if listed.len() == self.instances => Ok(()),
             listed => Err(format!("instances: {} is ready with {listed:?}", node_name(machine))),
         }
     }
 
-    fn check_configs(&self, world: &mut World, machine: usize) -> Verdict {
+    fn check_configs(&self, world: &mut World, machine: usize) -> ProcedureResult {
         for name in &self.configs {
             let reply = world.read_config(machine, name, REPLY_TIMEOUT);
             if reply.as_ref().is_none_or(|reply| reply.text != *name) {
@@ -106,7 +106,7 @@ impl Operator {
     ///
     /// # Errors
     /// If something is lost or stays broken, or if a loss is reported.
-    pub fn audit(&mut self) -> Verdict {
+    pub fn audit(&mut self) -> ProcedureResult {
         self.next_trouble = None;
         self.await_all_ready()?;
         self.await_instances()?;
@@ -131,7 +131,7 @@ impl Operator {
     }
 
     /// Waits until all members list all instances. From then on they must keep doing so.
-    pub(super) fn await_instances(&mut self) -> Verdict {
+    pub(super) fn await_instances(&mut self) -> ProcedureResult {
         self.wait("all nodes list all instances", |Self { world, members, ledger, .. }| {
             members.iter().all(|machine| ledger.check_instances(world, *machine).is_ok())
         })?;

@@ -1,6 +1,6 @@
 //! The procedures of `docs/operations.md` and of the runbooks. Each fails if it does not finish, or breaks a guarantee.
 
-use super::{Operator, REPLY_TIMEOUT, Verdict, node_name};
+use super::{Operator, ProcedureResult, REPLY_TIMEOUT, node_name};
 use crate::Fault;
 use base::Duration;
 use host::Survivor;
@@ -27,7 +27,7 @@ pub enum Gate {
 
 impl Operator {
     /// Restarts one node after another.
-    pub fn restart_all(&mut self, disk: Disk, gate: Gate) -> Verdict {
+    pub fn restart_all(&mut self, disk: Disk, gate: Gate) -> ProcedureResult {
         for machine in self.members.clone() {
             if gate == Gate::OkToStop {
                 let goal = format!("{} may stop", node_name(machine));
@@ -50,13 +50,13 @@ impl Operator {
     }
 
     /// Adds the node of a machine that is no member.
-    pub fn scale_out(&mut self, machine: usize) -> Verdict {
+    pub fn scale_out(&mut self, machine: usize) -> ProcedureResult {
         self.start(machine, Disk::Empty);
         self.await_ready(machine)
     }
 
     /// `trine cluster remove`, which drains the node first. Then the machine is switched off for good.
-    pub fn scale_in(&mut self, machine: usize) -> Verdict {
+    pub fn scale_in(&mut self, machine: usize) -> ProcedureResult {
         let name = node_name(machine);
         self.members.remove(&machine);
         self.world.machines[machine].removal_expected = true;
@@ -96,7 +96,7 @@ impl Operator {
     /// `trine cluster recover` on the only node that still runs. The caller then starts the others.
     ///
     /// The runbook allows the loss of the configs that this node had not received.
-    pub fn recover(&mut self, machine: usize) -> Verdict {
+    pub fn recover(&mut self, machine: usize) -> ProcedureResult {
         while let Some(newest) = self.ledger.configs.last()
             && let Some(reply) = self.world.read_config(machine, newest, REPLY_TIMEOUT)
             && reply.text != *newest
@@ -116,7 +116,7 @@ impl Operator {
     /// Creates a backup, loses all disks after `delay`, restores the first node, and lets the others join it.
     ///
     /// The backup has no cache keys, because the command line copies those, and it is not simulated.
-    pub fn back_up_and_restore(&mut self, delay: Duration) -> Verdict {
+    pub fn back_up_and_restore(&mut self, delay: Duration) -> ProcedureResult {
         let members = self.members.clone();
         let first = *members.first().expect("a cluster has members");
         let saved = self.ledger.configs.len();

@@ -2,7 +2,7 @@
 
 use crate::auto::{layout, seconds};
 use shards::{Acks, Policy};
-use sim::{CacheLayout, Disk, Gate, Operator, Verdict};
+use sim::{CacheLayout, Disk, Gate, Operator, ProcedureResult};
 use store::Persist;
 
 /// A cache with so much data that a full sync takes longer than a restart.
@@ -11,14 +11,14 @@ fn large_cache(acks: Acks) -> CacheLayout {
 }
 
 #[test]
-fn rolling_restart_loses_nothing() -> Verdict {
+fn rolling_restart_loses_nothing() -> ProcedureResult {
     let mut operator = Operator::install(1, large_cache(Acks::Primary), 3)?;
     operator.restart_all(Disk::Kept, Gate::Ready)?;
     operator.audit()
 }
 
 #[test]
-fn rolling_restart_with_empty_disks_loses_nothing() -> Verdict {
+fn rolling_restart_with_empty_disks_loses_nothing() -> ProcedureResult {
     let mut operator = Operator::install(2, large_cache(Acks::Primary), 3)?;
     operator.restart_all(Disk::Empty, Gate::Ready)?;
     operator.audit()
@@ -26,7 +26,7 @@ fn rolling_restart_with_empty_disks_loses_nothing() -> Verdict {
 
 /// The spare of a third node can take the place of the lost store, so the restarted node has no store to wait for.
 #[test]
-fn empty_node_waits_for_the_copy_on_another_node() -> Verdict {
+fn empty_node_waits_for_the_copy_on_another_node() -> ProcedureResult {
     let auto = Some(Policy::default());
     let layout = CacheLayout { stores_per_machine: 1, auto, ..large_cache(Acks::Primary) };
     let mut operator = Operator::install(3, layout, 3)?;
@@ -35,7 +35,7 @@ fn empty_node_waits_for_the_copy_on_another_node() -> Verdict {
 }
 
 #[test]
-fn scaling_out_and_in_loses_nothing() -> Verdict {
+fn scaling_out_and_in_loses_nothing() -> ProcedureResult {
     let layout = CacheLayout { machines: 4, ..large_cache(Acks::Primary) };
     let mut operator = Operator::install(4, layout, 3)?;
     operator.scale_out(3)?;
@@ -44,7 +44,7 @@ fn scaling_out_and_in_loses_nothing() -> Verdict {
 }
 
 #[test]
-fn dead_nodes_are_replaced_one_after_another() -> Verdict {
+fn dead_nodes_are_replaced_one_after_another() -> ProcedureResult {
     let mut operator = Operator::install(5, large_cache(Acks::Replica), 3)?;
     for machine in [1, 2] {
         operator.lose(machine);
@@ -55,7 +55,7 @@ fn dead_nodes_are_replaced_one_after_another() -> Verdict {
 }
 
 /// Two nodes are lost. They return in this order, `gap` seconds apart.
-fn recover_from_quorum_loss(seed: u64, returning: [(usize, Disk); 2], gap: u64) -> Verdict {
+fn recover_from_quorum_loss(seed: u64, returning: [(usize, Disk); 2], gap: u64) -> ProcedureResult {
     let mut operator = Operator::install(seed, large_cache(Acks::Replica), 3)?;
     operator.lose(2);
     // A replica confirms before its fsync, so a simultaneous power loss would be a second fault of that shard.
@@ -70,7 +70,7 @@ fn recover_from_quorum_loss(seed: u64, returning: [(usize, Disk); 2], gap: u64) 
 }
 
 #[test]
-fn recovery_keeps_the_keys_of_a_node_that_returns_last() -> Verdict {
+fn recovery_keeps_the_keys_of_a_node_that_returns_last() -> ProcedureResult {
     recover_from_quorum_loss(6, [(2, Disk::Empty), (1, Disk::OnlyCache)], 10)
 }
 
@@ -86,7 +86,7 @@ fn recovery_keeps_all_keys_in_any_order() {
 }
 
 #[test]
-fn tokens_increase_after_recovery_of_an_outdated_node() -> Verdict {
+fn tokens_increase_after_recovery_of_an_outdated_node() -> ProcedureResult {
     let layout = CacheLayout { clients: 0, ..layout(Acks::Primary) };
     let mut operator = Operator::install(7, layout, 3)?;
     operator.world.split(&[&[0], &[1, 2]]);
@@ -101,7 +101,7 @@ fn tokens_increase_after_recovery_of_an_outdated_node() -> Verdict {
 }
 
 #[test]
-fn restore_keeps_configs_and_increases_tokens() -> Verdict {
+fn restore_keeps_configs_and_increases_tokens() -> ProcedureResult {
     let layout = CacheLayout { clients: 0, ..layout(Acks::Primary) };
     let mut operator = Operator::install(8, layout, 3)?;
     operator.back_up_and_restore(seconds(5))?;
@@ -109,7 +109,7 @@ fn restore_keeps_configs_and_increases_tokens() -> Verdict {
 }
 
 #[test]
-fn ok_to_stop_guards_the_quorum_and_the_last_copy() -> Verdict {
+fn ok_to_stop_guards_the_quorum_and_the_last_copy() -> ProcedureResult {
     let mut operator = Operator::install(9, large_cache(Acks::Primary), 3)?;
     assert!(operator.is_ok_to_stop(&[0]));
     assert!(!operator.is_ok_to_stop(&[0, 1]));
@@ -126,7 +126,7 @@ fn ok_to_stop_guards_the_quorum_and_the_last_copy() -> Verdict {
 
 /// Shows that the audit can fail, and that the loss is reported.
 #[test]
-fn audit_finds_the_loss_of_both_copies() -> Verdict {
+fn audit_finds_the_loss_of_both_copies() -> ProcedureResult {
     let mut operator = Operator::install(10, layout(Acks::Replica), 3)?;
     for machine in [1, 2] {
         operator.lose(machine);

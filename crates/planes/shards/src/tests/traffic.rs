@@ -124,7 +124,11 @@ fn bytes_per_second(me: u64, nodes: u64, stores: u8) -> usize {
     meter.tick();
     meter.sent_bytes = 0;
     (0..2 * SECONDS).for_each(|_| meter.tick());
-    let claims = meter.plane.stores.values().filter_map(|store| store.claim(meter.now.instant));
+    let claims = meter
+        .plane
+        .stores
+        .values()
+        .filter_map(|store| store.claim(meter.now.instant, &meter.plane.view));
     assert_eq!(claims.filter(|claim| claim.has_lease).count(), usize::from(stores / 2));
     println!("node {me} of {nodes} × {stores}: {} B/s", meter.sent_bytes / SECONDS);
     meter.sent_bytes / SECONDS

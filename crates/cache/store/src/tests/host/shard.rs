@@ -119,6 +119,8 @@ impl Machine {
 /// Connects a replica to its primary. Returns the primary's end of the connection.
 fn link(primary: &mut Machine, replica: &mut Machine) -> ClientId {
     let client = primary.host.connect_store(primary.now, SECOND, "10.0.0.2:1");
+    // The replica must have dialed.
+    replica.idle(200);
     replica.step(Input::PrimaryOpened);
     exchange(primary, replica, client);
     client

@@ -17,11 +17,12 @@ use std::collections::BTreeSet;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let nodes = request.params.required("nodes", "names of nodes, separated by commas")?;
-    if request.node_only {
-        let why = "the check needs the answers of all nodes";
-        return Err(Problem::invalid("nothing was checked", why, "leave `node` out"));
-    }
+    let node_only = request.node_only;
     Ok(Plan::new(Right::To(Action::Read, Resource::Server), move |cx| {
+        if node_only {
+            let why = "the check needs the answers of all nodes";
+            return Err(Problem::invalid("nothing was checked", why, "leave `node` out"));
+        }
         let stopping = nodes.split(',').map(|name| names::member(name, cx.views));
         let stopping = stopping.collect::<Result<BTreeSet<NodeId>, Problem>>()?;
         all_nodes::read_merged(cx, "/v1/cluster/redundancy".into(), move |cx, answers| {

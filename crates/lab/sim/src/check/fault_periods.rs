@@ -122,7 +122,7 @@ impl FaultPeriods {
         faults
     }
 
-    fn set_latency(&mut self, at: Instant, from: Endpoint, to: Endpoint, max: Duration) {
+    fn set_latency(&mut self, at: Instant, from: usize, to: usize, max: Duration) {
         let spans = self.slow.entry((from, to)).or_default();
         if let Some(last) = spans.last_mut() {
             last.to = last.to.or(Some(at));

@@ -254,7 +254,7 @@ fn key_events_hold_on_the_successor() {
         primary.step(Input::Closed { client, is_too_slow: false });
         let client = link(&mut primary, &mut replica);
         assert!(replica.query("config get notify*").ends_with(" gK"), "after a partial sync");
-        primary.query("config set notify-keyspace-events Ex\r\nset b 1 px 100");
+        primary.query("config set notify-keyspace-events Ex\r\nset b 1 px 500");
         exchange(&mut primary, &mut replica, client);
         replica.promote(mode, SECOND);
         let subscriber = replica.begin("subscribe __keyevent@0__:expired");

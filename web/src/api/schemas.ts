@@ -792,11 +792,20 @@ export interface components {
             restarted?: boolean;
             version: number;
         };
+        NodeRedundancy: {
+            node: string;
+            serving: boolean;
+            shards: number[];
+        };
         NodeState: {
             cause: components["schemas"]["Cause"];
             healthy?: boolean;
             lists: boolean;
             node: string;
+        };
+        OkToStop: {
+            ok: boolean;
+            reasons: string[];
         };
         PairAgreement: {
             differed: components["schemas"]["Span"][];
@@ -872,6 +881,10 @@ export interface components {
             asked: number;
             moves: components["schemas"]["PlannedMove"][];
             nodes: components["schemas"]["NodeClients"][];
+            silent: string[];
+        };
+        Redundancy: {
+            nodes: components["schemas"]["NodeRedundancy"][];
             silent: string[];
         };
         RefusedTopic: {
@@ -985,6 +998,9 @@ export interface components {
             epoch: number;
             shard: number;
             to?: string;
+        };
+        ShardLosses: {
+            unacknowledged: number;
         };
         ShardPrimary: {
             cause: components["schemas"]["PromotionCause"];
@@ -1132,12 +1148,14 @@ export interface components {
             cluster: components["schemas"]["Cluster"];
             counts: components["schemas"]["Counts"];
             disk: components["schemas"]["Disk"];
+            health: "starting" | "serving" | "lagging" | "no-quorum" | "stopping";
             listen: {
                 [key: string]: string;
             };
             node: string;
             raft: components["schemas"]["Raft"];
             state: "starting" | "ready" | "draining";
+            unreachable: string[];
             uptime_s: number;
             version: string;
         };
@@ -1328,7 +1346,9 @@ export type NoFailover = components['schemas']['NoFailover'];
 export type NodeAgreement = components['schemas']['NodeAgreement'];
 export type NodeClients = components['schemas']['NodeClients'];
 export type NodeList = components['schemas']['NodeList'];
+export type NodeRedundancy = components['schemas']['NodeRedundancy'];
 export type NodeState = components['schemas']['NodeState'];
+export type OkToStop = components['schemas']['OkToStop'];
 export type PairAgreement = components['schemas']['PairAgreement'];
 export type Permission = components['schemas']['Permission'];
 export type Perspective = components['schemas']['Perspective'];
@@ -1340,6 +1360,7 @@ export type ProvidedInstance = components['schemas']['ProvidedInstance'];
 export type ProvidedInstances = components['schemas']['ProvidedInstances'];
 export type Raft = components['schemas']['Raft'];
 export type RebalanceResult = components['schemas']['RebalanceResult'];
+export type Redundancy = components['schemas']['Redundancy'];
 export type RefusedTopic = components['schemas']['RefusedTopic'];
 export type RegistrationResult = components['schemas']['RegistrationResult'];
 export type Reload = components['schemas']['Reload'];
@@ -1360,6 +1381,7 @@ export type ServiceSummary = components['schemas']['ServiceSummary'];
 export type ServicesVersion = components['schemas']['ServicesVersion'];
 export type Settling = components['schemas']['Settling'];
 export type ShardChange = components['schemas']['ShardChange'];
+export type ShardLosses = components['schemas']['ShardLosses'];
 export type ShardPrimary = components['schemas']['ShardPrimary'];
 export type ShardReplica = components['schemas']['ShardReplica'];
 export type ShardState = components['schemas']['ShardState'];

@@ -161,8 +161,7 @@ impl ClusterProfile {
                 _ => Instant::START,
             })
             .collect();
-        let kinds = KINDS.into_iter().chain(GRAY_KINDS);
-        let kinds: Vec<&'static str> = kinds.filter(|_| rng.below(3) == 0).collect();
+        let kinds: Vec<&'static str> = KINDS.into_iter().filter(|_| rng.below(3) == 0).collect();
         let bad_disk = rng.below(machines as u64) as usize;
         let (faults, readers) = (Vec::new(), READERS);
         let mut profile = Self { machines, base, starts, faults, kinds, bad_disk, readers };

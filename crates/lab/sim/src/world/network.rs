@@ -98,8 +98,11 @@ impl Network {
 impl World {
     /// Draws the latency of the next bytes from one endpoint to another.
     pub(crate) fn latency(&mut self, from: Endpoint, to: Endpoint) -> Duration {
-        let range = self.network.latencies.get(&(from, to)).copied();
-        self.random_duration(range.unwrap_or(self.settings.latency))
+        self.random_duration(self.latency_range(from, to))
+    }
+
+    pub(crate) fn latency_range(&self, from: Endpoint, to: Endpoint) -> (Duration, Duration) {
+        self.network.latencies.get(&(from, to)).copied().unwrap_or(self.settings.latency)
     }
 
     /// Holds an event back if its bytes cannot travel now; otherwise returns it.

@@ -292,7 +292,11 @@ impl World {
         let is_current = peer.up && peer.to_generation == self.machines[peer.to].generation;
         let inbound = peer.lanes[lane_index(Lane::Urgent)].inbound.filter(|_| is_current);
         if let Some(bytes) = inbound.and_then(|inbound| host.take_status(inbound)) {
-            self.reply_to_dialer(link, PeerLinkEvent::Status { link, bytes });
+            // A fixed latency keeps the reports of a link in order.
+            let dialer = peer.from;
+            let (_, latency) =
+                self.latency_range(Endpoint::Machine(peer.to), Endpoint::Machine(dialer));
+            self.send_peer(self.now.after(latency), dialer, PeerLinkEvent::Status { link, bytes });
         }
     }
 

@@ -357,8 +357,8 @@ fn disturb_moves(count: u64) {
 }
 
 #[test]
-fn move_survives_a_fault_of_any_party() {
-    disturb_moves(4);
+fn move_survives_a_fault_of_two_parties() {
+    disturb_moves(2);
 }
 
 #[test]

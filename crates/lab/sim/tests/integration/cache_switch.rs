@@ -167,7 +167,7 @@ fn interrupt(case: u64) {
 
 #[test]
 fn switch_survives_faults() {
-    [80, 33, 122, 43, 92, 55].into_iter().for_each(interrupt);
+    testkit::sweep([80, 33, 122, 43, 92, 55]).for_each(interrupt);
 }
 
 #[test]

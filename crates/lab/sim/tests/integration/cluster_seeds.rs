@@ -31,8 +31,10 @@ fn drill_with_gray_failures_passes() {
 }
 
 fn pass_drills(engine: Engine) {
+    let drills = [(3, Drill::CRASHES), (3, Drill::LOCKS), (5, Drill::PARTITIONS)];
+    let count = if testkit::sweeps_are_full() { drills.len() } else { 1 };
     for seed in testkit::seeds([1]) {
-        for (nodes, drill) in [(3, Drill::CRASHES), (3, Drill::LOCKS), (5, Drill::PARTITIONS)] {
+        for (nodes, drill) in drills.into_iter().take(count) {
             pass(RunSettings { engine, drill: Some(drill), ..RunSettings::new(seed, nodes) });
         }
     }

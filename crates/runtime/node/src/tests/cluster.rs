@@ -110,7 +110,7 @@ pub(super) struct Cluster {
     /// Snapshots that are ready to be sent, by sender and receiver.
     snapshots: BTreeMap<(NodeId, NodeId), Snapshot>,
     /// Messages, some of them with a snapshot.
-    links: Network<NodeId, (PeerMessage, Option<Snapshot>)>,
+    links: Network<NodeId, (Input, Option<Snapshot>)>,
     /// Pairs of nodes that cannot connect.
     cut: BTreeSet<(NodeId, NodeId)>,
     /// Nodes that neither process nor send anything, while their links stay up.
@@ -307,7 +307,7 @@ impl Cluster {
             Output::Peer { to, message } => {
                 let bytes = message.encode();
                 let message = PeerMessage::decode(&bytes).expect("it reads back");
-                self.post(id, to, (message, None));
+                self.post(id, to, (Input::Peer { from: id, message }, None));
             }
             Output::Disk(DiskJob::OpenSnapshot { to }) => {
                 let view = (disk.log.applied, disk.tables.clone());
@@ -319,13 +319,20 @@ impl Cluster {
                 let snapshot = self.snapshots.remove(&(id, to)).expect("a view was opened");
                 assert_eq!(snapshot.0, through);
                 writeln!(self.transcript, "a snapshot goes out").expect("text");
-                self.post(id, to, (message, Some(snapshot)));
+                self.post(id, to, (Input::Peer { from: id, message }, Some(snapshot)));
                 self.step(id, Input::SnapshotSent { to, ok: true });
             }
             Output::Disk(DiskJob::Restore { .. }) => {
                 let rows = disk.tables.rows();
                 self.step(id, Input::restore(rows));
                 self.step(id, Input::Restored);
+            }
+            Output::ReportHealth(report) => {
+                let peers: Vec<NodeId> =
+                    self.nodes.keys().copied().filter(|peer| *peer != id).collect();
+                for to in peers {
+                    self.post(id, to, (Input::PeerHealth { from: id, report }, None));
+                }
             }
             Output::Encode(write) => self.step(id, write.encode(&|_, _| None)),
             Output::Compute(it) => self.step(id, Input::Computed(it.into_value())),
@@ -370,7 +377,6 @@ impl Cluster {
             }
             Output::Read { .. }
             | Output::Links(_)
-            | Output::ReportHealth(_)
             | Output::Notify { .. }
             | Output::Check(_)
             | Output::Disk(DiskJob::Load { .. } | DiskJob::WarmStart(_)) => {}
@@ -378,7 +384,7 @@ impl Cluster {
         }
     }
 
-    fn post(&mut self, from: NodeId, to: NodeId, letter: (PeerMessage, Option<Snapshot>)) {
+    fn post(&mut self, from: NodeId, to: NodeId, letter: (Input, Option<Snapshot>)) {
         if !self.hung.contains(&to) {
             self.links.send(self.now.instant, &from, &to, letter);
         }
@@ -388,10 +394,10 @@ impl Cluster {
         let mut wait = Wait::new(self.now, time);
         while wait.next(self.deadline(), &mut self.now) {
             let now = self.now.instant;
-            while let Some((from, to, (message, snapshot))) = self.links.receive(now) {
+            while let Some((_, to, (input, snapshot))) = self.links.receive(now) {
                 let disk = self.disks.get_mut(&to).expect("a disk");
                 disk.staged = snapshot.or(disk.staged.take());
-                self.step(to, Input::Peer { from, message });
+                self.step(to, input);
             }
             let due = self.awake().filter(|(_, node)| node.deadline().is_some_and(|at| at <= now));
             let due: Vec<NodeId> = due.map(|(id, _)| *id).collect();

@@ -1,6 +1,7 @@
 //! `lost+found`: keeps files that a full sync would overwrite, although they may be the last copy of some writes.
 
-use crate::{Directory, Error};
+use crate::{Directory, Error, LogWriter, manifest::Manifest};
+use std::sync::Arc;
 
 const LOST_AND_FOUND: &str = "lost+found";
 
@@ -18,7 +19,16 @@ impl SetAside {
     ///
     /// # Errors
     /// If a protected copy is in the way, or the disk fails.
-    pub fn run(&self, directory: &dyn Directory) -> Result<String, Error> {
+    pub fn run(&self, directory: &Arc<dyn Directory>, salt: u32) -> Result<String, Error> {
+        let path = self.move_files(&**directory)?;
+        // Until its new base is complete, the store must restart as an empty one. Files without a manifest would stop it.
+        if Manifest::load(&**directory)?.is_none() {
+            LogWriter::after(directory.clone(), Manifest::default(), 0, 0, salt)?.close()?;
+        }
+        Ok(path)
+    }
+
+    fn move_files(&self, directory: &dyn Directory) -> Result<String, Error> {
         let path_of = |name: &str| format!("{LOST_AND_FOUND}/{name}");
         let path = path_of(&self.name);
         let copies = directory.names(LOST_AND_FOUND).map_err(Error::io(LOST_AND_FOUND))?;

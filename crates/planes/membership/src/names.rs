@@ -54,6 +54,15 @@ impl Names {
         self.get(node).map_or_else(|| node.to_string(), str::to_owned)
     }
 
+    /// The names that identify a machine. If nodes share a name, as on one host, chance decides which gets a suffix.
+    #[must_use]
+    pub fn unambiguous(&self) -> BTreeMap<NodeId, &str> {
+        let suffixed = self.0.values().filter(|name| name.granted != name.requested);
+        let shared: BTreeSet<&str> = suffixed.map(|name| &*name.requested).collect();
+        let all = self.0.iter().map(|(node, name)| (*node, &*name.requested));
+        all.filter(|(_, name)| !shared.contains(name)).collect()
+    }
+
     /// Names of several nodes, in their order.
     pub fn of_all<'a>(&self, nodes: impl IntoIterator<Item = &'a NodeId>) -> Vec<String> {
         nodes.into_iter().map(|node| self.of(*node)).collect()

@@ -113,7 +113,10 @@ impl Shards {
         let up = nodes.values().filter(|node| node.is_up).count();
         let is_complete = self.settings.expect.is_some_and(|expect| up >= expect as usize)
             || nodes.values().all(|node| node.age >= QUIET_TIME);
+        let unheard =
+            self.map.shards.iter().filter(|(id, it)| !self.voter.has_confirmed(**id, it.epoch));
         planner::plan(&Cluster {
+            unheard: unheard.map(|(id, _)| *id).collect(),
             map: &self.map,
             nodes,
             removed: &self.members.removed,

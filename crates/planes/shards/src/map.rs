@@ -259,7 +259,8 @@ pub struct Voters {
 }
 
 impl Voters {
-    pub(crate) fn lists(&self) -> impl Iterator<Item = &BTreeSet<NodeId>> {
+    /// The lists in each of which a lease needs its quorum.
+    pub fn lists(&self) -> impl Iterator<Item = &BTreeSet<NodeId>> {
         [&self.current].into_iter().chain(&self.former)
     }
 

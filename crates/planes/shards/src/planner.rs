@@ -38,6 +38,8 @@ pub(crate) struct Cluster<'a> {
     pub(crate) removed: &'a BTreeSet<NodeId>,
     /// Shards without a working primary.
     pub(crate) failed: BTreeSet<ShardId>,
+    /// Shards whose primary this node has not heard recently. After a start, the failure reports lag behind this.
+    pub(crate) unheard: BTreeSet<ShardId>,
     /// Shards without a replica that is in sync, and for how long they have had none.
     pub(crate) unreplicated: BTreeMap<ShardId, Duration>,
     /// Whether no more nodes are expected, so that a new cache can be placed.

@@ -3,7 +3,11 @@
 //! Kubernetes stops the next node as soon as this one is ready, so each answer here needs positive evidence.
 
 use crate::{Action, DiskState, KeyState, Reason, ShardId, Shards, Step, StoreName};
+use base::Duration;
 use std::collections::BTreeSet;
+
+/// Time in which the leader replaces a lost member by a new node at its address.
+const REPLACEMENT_TIME: Duration = Duration::from_secs(30);
 
 impl Shards {
     /// The shards of which this node has a complete copy, in memory and in its files.
@@ -34,17 +38,31 @@ impl Shards {
             self.peers.get(&self.me).is_some_and(|me| !me.announcement.withholds_spares);
         self.map.caches.contains_key(&own.cache)
             && offers_spares
+            && (!self.is_new || self.has_taken_its_place())
             && self.local_shards.iter().all(|(number, id)| self.is_store_ready(*number, *id))
             && self.map.shards_of(&own.cache).all(|(id, _)| !self.is_being_restored(id))
             && !self.steps().iter().any(restores_replicas)
     }
 
+    /// Whether a new node can stand in for a lost one. With a broken store it cannot, and the next node may lose its files too.
+    fn has_taken_its_place(&self) -> bool {
+        let voters = &self.map.voters;
+        // Gossip does not tell a new node the addresses of dead members, so any of them may be its former self.
+        // It gets no vote before the leader has settled that.
+        let is_settled = self.members.voters.contains(&self.me)
+            || self.peers.values().all(|peer| peer.is_up)
+            || self.members.has_all_voters
+                && self.now.instant.since(self.started) > REPLACEMENT_TIME;
+        is_settled
+            && voters.current == self.members.voters
+            && voters.former.is_none()
+            && self.unfit_stores().is_empty()
+    }
+
     fn is_store_ready(&self, number: u8, id: ShardId) -> bool {
         let is_loaded = self.report_of(number).is_some_and(|it| it.key_state != KeyState::Loading);
-        // A new node with a broken store stays unready, because the next node may lose its files as well.
-        let is_beyond_help = self.is_unfit(number) && !self.is_new;
         self.has_copy(number, id)
-            || is_beyond_help
+            || self.is_unfit(number)
             || is_loaded && self.view.waiting.contains_key(&id)
     }
 
@@ -52,9 +70,12 @@ impl Shards {
     fn is_being_restored(&self, id: ShardId) -> bool {
         let shard = &self.map.shards[&id];
         let is_copying = |store| self.view.is_fit(store) && !shard.in_sync.contains(&store);
+        // A node that restarts again meanwhile is no longer new, but its store is still a spare.
+        let may_be_own =
+            self.is_new || shard.in_sync.is_empty() && self.own_spares().next().is_some();
         let has_lost_store = shard.stores.iter().any(|store| self.is_former_member(store.node));
         !self.view.has_failed(id)
-            && (has_lost_store || self.is_new && shard.replicas().any(is_copying))
+            && (has_lost_store || may_be_own && shard.replicas().any(is_copying))
     }
 }
 

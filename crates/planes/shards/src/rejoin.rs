@@ -49,7 +49,7 @@ impl Shards {
             && announcement.unfit.is_empty()
     }
 
-    fn own_spares(&self) -> impl Iterator<Item = StoreName> {
+    pub(crate) fn own_spares(&self) -> impl Iterator<Item = StoreName> {
         let own =
             self.settings.stores.iter().filter(|own| self.map.caches.contains_key(&own.cache));
         own.flat_map(|own| own.names(self.me))

@@ -64,6 +64,11 @@ impl Voter {
         Some(Grant { epoch, is_vote })
     }
 
+    /// Whether the primary of this epoch has recently asked for its lease.
+    pub(crate) fn has_confirmed(&self, shard: ShardId, epoch: Epoch) -> bool {
+        self.confirmed.contains_key(&(shard, epoch))
+    }
+
     pub(crate) fn release(&mut self, shard: ShardId, epoch: Epoch) {
         self.confirmed.remove(&(shard, epoch));
     }

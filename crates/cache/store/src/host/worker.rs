@@ -232,7 +232,7 @@ impl DiskWorker {
                 let salt = self.setup.rng.next_u64() as u32;
                 self.base_started = Some(now.instant);
                 if let Some(aside) = aside {
-                    let path = aside.run(&*self.setup.directory)?;
+                    let path = aside.run(&self.setup.directory, salt)?;
                     self.outputs.push_back(DiskOutput::Notice(Notice::SetAside(path)));
                 }
                 let (writer, file) =

@@ -23,6 +23,8 @@ pub(super) struct Ledger {
     pub configs: Vec<String>,
     /// Whether lists must be complete at all times. After a fault, clients may need time to register again.
     pub expects_complete_lists: bool,
+    /// Whether a possible loss may be reported although nothing is lost, because the cluster cannot know.
+    pub allows_warning: bool,
     instances: usize,
     last_token: u64,
     rounds: usize,
@@ -40,6 +42,7 @@ impl Ledger {
         Self {
             configs: Vec::new(),
             expects_complete_lists: false,
+            allows_warning: false,
             instances: founders,
             last_token: 0,
             rounds: 0,
@@ -125,6 +128,7 @@ impl Operator {
         let is_reported = self.warnings().ok_or("no node answers")?.contains("data-loss");
         match (lost, is_reported) {
             (0, false) => Ok(()),
+            (0, true) if self.ledger.allows_warning => Ok(()),
             (_, false) => Err(format!("keys: {lost} writes are lost, without a warning")),
             (_, true) => Err(format!("keys: {lost} writes are lost, with a warning")),
         }

@@ -108,6 +108,7 @@ impl Operator {
         let survivor = Survivor::open(place).map_err(|error| error.to_string())?;
         let now = self.world.machines[machine].now(self.world.now);
         survivor.go_alone(now, &mut self.world.rng).map_err(|error| error.to_string())?;
+        self.ledger.allows_warning = true;
         self.members.clear();
         self.start(machine, Disk::Kept);
         Ok(())

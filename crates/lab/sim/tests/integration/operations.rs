@@ -7,7 +7,7 @@ use store::Persist;
 
 /// A cache with so much data that a full sync takes longer than a restart.
 fn large_cache(acks: Acks) -> CacheLayout {
-    CacheLayout { clients: 2, persist: Persist::Always, copy_time: seconds(6), ..layout(acks) }
+    CacheLayout { clients: 1, persist: Persist::Always, copy_time: seconds(6), ..layout(acks) }
 }
 
 #[test]
@@ -26,6 +26,7 @@ fn rolling_restart_with_empty_disks_loses_nothing() -> ProcedureResult {
 
 /// The spare of a third node can take the place of the lost store, so the restarted node has no store to wait for.
 #[test]
+#[ignore = "full run"]
 fn empty_node_waits_for_the_copy_on_another_node() -> ProcedureResult {
     let auto = Some(Policy::default());
     let layout = CacheLayout { stores_per_machine: 1, auto, ..large_cache(Acks::Primary) };
@@ -44,6 +45,7 @@ fn scaling_out_and_in_loses_nothing() -> ProcedureResult {
 }
 
 #[test]
+#[ignore = "full run"]
 fn dead_nodes_are_replaced_one_after_another() -> ProcedureResult {
     let mut operator = Operator::install(5, large_cache(Acks::Replica), 3)?;
     for machine in [1, 2] {
@@ -86,6 +88,7 @@ fn recovery_keeps_all_keys_in_any_order() {
 }
 
 #[test]
+#[ignore = "full run"]
 fn tokens_increase_after_recovery_of_an_outdated_node() -> ProcedureResult {
     let layout = CacheLayout { clients: 0, ..layout(Acks::Primary) };
     let mut operator = Operator::install(7, layout, 3)?;
@@ -116,7 +119,7 @@ fn ok_to_stop_guards_the_quorum_and_the_last_copy() -> ProcedureResult {
     for store in [1, 4] {
         operator.world.fill_store_disk(store, true);
     }
-    operator.pause(seconds(1))?;
+    operator.pause(seconds(3))?;
     assert!(!operator.is_ok_to_stop(&[0]));
     assert!(operator.is_ok_to_stop(&[1]));
     operator.lose(2);

@@ -5,12 +5,12 @@
 //! | a store certainly has every acknowledged write | promote the best eligible store |
 //! | a store is loading, or is silent and may still answer | wait |
 //! | the shard is new | promote its first store |
-//! | all listed and removed stores have answered, and the files of a listed one seem complete | promote the store that is furthest ahead |
+//! | all listed and removed stores have answered, and the primary's files seem complete | promote the store that is furthest ahead |
 //! | all stores have answered, or an operator accepts the loss | the same, and record a loss |
 //! | anything else | wait for the silent stores |
 //!
 //! A restarted store cannot know how many writes its files lack: its disk may have failed, or may still hold the keys from
-//! before a full sync. That is why the fourth row needs the answers of the others.
+//! before a full sync. That is why the fourth row needs the answers of the others, and a replica's files alone prove nothing.
 
 use crate::{Cause, KeyState, Members, Position, Run, Shard, StoreName};
 use std::{
@@ -89,11 +89,20 @@ impl Ballot<'_> {
         running.or_else(|| self.furthest(|it| self.is_eligible(it)))
     }
 
-    /// Whether a listed store has all that the map knows of: the floor, and the keys with which the last primary began.
+    /// Whether the primary has restarted with all that the map knows of: the floor, and the keys with which it began.
     fn has_complete_files(&self) -> bool {
-        let start = self.shard.primary.and_then(|primary| primary.position);
-        let known = self.shard.floor.max(start);
-        self.candidates.iter().any(|it| self.is_listed(it.store) && it.position >= known)
+        let Some(primary) = self.shard.primary else {
+            return self.candidates.iter().any(|it| self.is_eligible(it));
+        };
+        let known = self.shard.floor.max(primary.position);
+        self.candidates
+            .iter()
+            .any(|it| self.stands_for(it.store, primary.store) && it.position >= known)
+    }
+
+    /// Whether `store` is `other`, or belongs to the node that has returned for it.
+    fn stands_for(&self, store: StoreName, other: StoreName) -> bool {
+        store == other || self.members.successors.get(&other.node) == Some(&store.node)
     }
 
     fn may_lack_writes(&self) -> bool {
@@ -107,7 +116,7 @@ impl Ballot<'_> {
     /// Whether the map lists a store, or the store of its node's former self.
     fn is_listed(&self, store: StoreName) -> bool {
         let mut listed = self.shard.stores.iter().filter(|it| self.shard.is_listed(**it));
-        listed.any(|it| *it == store || self.members.successors.get(&it.node) == Some(&store.node))
+        listed.any(|it| self.stands_for(store, *it))
     }
 
     /// The map accepts only a listed store, so one that is ahead of them all is listed first.

@@ -27,7 +27,8 @@ impl Cluster<'_> {
             return Some(step([&shard.stores[..], &[spare]].concat(), Reason::TooFewReplicas));
         }
         // A store that is gone may be the only one with the keys.
-        let primary = shard.primary.filter(|_| !self.failed.contains(&id))?.store;
+        let has_primary = !self.failed.contains(&id) && !self.unheard.contains(&id);
+        let primary = shard.primary.filter(|_| has_primary)?.store;
         let synced: Vec<_> =
             self.working(shard).filter(|store| shard.in_sync.contains(store)).collect();
         if self.is_draining(primary) && !is_retiring {

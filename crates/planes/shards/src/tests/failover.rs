@@ -60,7 +60,8 @@ fn empty_primary_waits_for_its_silent_replica() {
     assert_eq!((world.lease_holder(0), world.awaited_by(N1)), (None, vec![store_of(N2)]));
     world.start(N2);
     world.settle();
-    assert_eq!(world.primary(), (N2, Cause::Failover));
+    // Nobody can tell how many writes the primary had acknowledged beyond the replica's files.
+    assert_eq!(world.primary(), (N2, Cause::Loss));
 }
 
 #[test]

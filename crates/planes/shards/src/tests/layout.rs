@@ -79,6 +79,7 @@ impl Cluster {
             removed,
             failed,
             unreplicated: Default::default(),
+            unheard: BTreeSet::new(),
             is_complete: true,
             statistics,
             unix_ms,

@@ -110,16 +110,18 @@ impl Node {
             members.nodes.insert(member.node, Member { generation, is_up, announcement });
             members.voters.extend((member.role == Role::Voter).then_some(member.node));
         }
+        members.has_all_voters = members.voters.len() >= membership::VOTERS_MAX;
         self.step_shards(Input::Members(members));
     }
 }
 
 /// A member succeeds the removed nodes that had its name. Until a lost member is removed, the node at its address does.
 fn successors(view: &membership::View) -> BTreeMap<NodeId, NodeId> {
-    let named = view.members.iter().filter_map(|it| Some((view.names.get(it.node)?, it.node)));
+    let names = view.names.unambiguous();
+    let named = view.members.iter().filter_map(|it| Some((*names.get(&it.node)?, it.node)));
     let by_name: BTreeMap<&str, NodeId> = named.collect();
     let removed =
-        view.removed.iter().filter_map(|old| Some((*old, *by_name.get(view.names.get(*old)?)?)));
+        view.removed.iter().filter_map(|old| Some((*old, *by_name.get(names.get(old)?)?)));
     let displaced = view
         .members
         .iter()

@@ -131,7 +131,7 @@ impl Cluster {
         program.push(node.program.to_str().expect("plain text"));
         let cache = |flags: &str| {
             let mode = if flags.contains("--cache-cluster") { "" } else { "--cache-cluster auto" };
-            format!("{mode} --listen-redis {ip}:0 {flags}")
+            format!("{mode} --name node{k} --listen-redis {ip}:0 {flags}")
         };
         let cache = self.cache_flags.map(cache).unwrap_or_default();
         let line = format!(

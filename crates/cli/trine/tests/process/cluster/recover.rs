@@ -162,7 +162,7 @@ fn last_node_of_three_recovers_as_new_cluster() {
 /// Acquires a free lock, and returns its fencing token.
 fn acquire(node: SocketAddr, lock: &str) -> u64 {
     let path = format!("/v1/locks/{lock}");
-    let answer = exchange(node, "POST", &path, r#"{"owner": "a"}"#).expect("it runs");
+    let answer = exchange(node, "PUT", &path, r#"{"owner": "a"}"#).expect("it runs");
     let grant: serde_json::Value = serde_json::from_str(&answer.body).expect("JSON");
     grant["token"].as_u64().expect(&answer.body)
 }

@@ -63,6 +63,12 @@ fn objections(cx: &Context<'_>, stopping: &BTreeSet<NodeId>, answers: &Redundanc
     }
 
     let shards = cx.views.shards();
+    let keeps_leases = |list: &BTreeSet<NodeId>| {
+        list.is_empty() || 2 * list.iter().filter_map(|node| remaining(*node)).count() > list.len()
+    };
+    if reasons.is_empty() && !shards.map.voters.lists().all(keeps_leases) {
+        reasons.push("the cache's leases still depend on a former voter".to_owned());
+    }
     for (id, shard) in &shards.map.shards {
         let is_affected = shard.stores.iter().any(|store| stopping.contains(&store.node));
         let listed = shard.stores.iter().filter(|store| shard.is_listed(**store));

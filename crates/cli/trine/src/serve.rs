@@ -206,7 +206,7 @@ async fn serve(settings: Settings, source: SettingsSource, rejoin: Option<JoinEp
     tokio::select! {
         biased;
         never = show_banner => match never {},
-        halt = running.halted() => match rejoin.filter(|_| halt.kind == HaltKind::Removed) {
+        (halt, rejoin) = halted(&running, rejoin) => match rejoin {
             Some(epoch) => {
                 let error = epoch.restart_as_new_node();
                 fail(NOT_STARTED, "the removed node cannot join again", &error.to_string())
@@ -219,6 +219,27 @@ async fn serve(settings: Settings, source: SettingsSource, rejoin: Option<JoinEp
             () = signals.stop(|| {}).instrument(span) => exit_at_once(),
         }
     }
+}
+
+/// Waits until the node halts. Also returns `rejoin` if the node was removed before it could catch up as a member.
+async fn halted(
+    running: &server::RunningServer,
+    rejoin: Option<JoinEpoch>,
+) -> (host::Halt, Option<JoinEpoch>) {
+    if let Some(epoch) = rejoin {
+        tokio::select! {
+            biased;
+            halt = running.halted() => {
+                let rejoin = (halt.kind == HaltKind::Removed).then_some(epoch);
+                return (halt, rejoin);
+            }
+            () = running.membership_confirmed() => {}
+        }
+        if let Err(error) = tokio::task::block_in_place(|| epoch.record()) {
+            tracing::warn!(%error, "the join epoch cannot be recorded: after a removal, this node may join again");
+        }
+    }
+    (running.halted().await, None)
 }
 
 /// Exits immediately. Acknowledged writes are durable; everything else is as after a power loss.

@@ -61,7 +61,9 @@ impl Cluster {
             self.wanted.secret = Some(Secret::random(&mut self.rng));
             self.persist();
         }
-        let expires_ms = self.time(self.now).stamp_ms.saturating_add(ttl.as_millis() as u64);
+        // Of two clocks that disagree, the stamp follows the later one. For a credential, the earlier one is safe.
+        let made_ms = self.time(self.now).stamp_ms.min(self.now.unix_ms);
+        let expires_ms = made_ms.saturating_add(ttl.as_millis() as u64);
         let (id, key) = (TokenId(self.rng.next_u64()), Secret::random(&mut self.rng));
         Ok(if reusable {
             Command::MakeToken { id, key, expires_ms }

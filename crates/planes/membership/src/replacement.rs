@@ -73,6 +73,13 @@ impl Cluster {
             .any(|node| self.address_of(node) == Some(&self.settings.advertise))
     }
 
+    /// Number of voters at other addresses. A predecessor does not count, because this node will inherit its vote.
+    #[must_use]
+    pub fn voters_elsewhere(&self) -> usize {
+        let here = Some(&self.settings.advertise);
+        self.membership.voters.iter().filter(|voter| self.address_of(**voter) != here).count()
+    }
+
     /// The node that has replaced a member: it is alive at the member's address, and is a voter or has caught up.
     pub(crate) fn replaced_by(&self, old: NodeId) -> Option<NodeId> {
         let address = self.address_of(old)?;

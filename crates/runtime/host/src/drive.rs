@@ -344,7 +344,8 @@ impl Host {
         let of_cluster =
             if let ViewUpdate::Cluster(view) = &update { Some(view.clone()) } else { None };
         let turned = matches!(&update, ViewUpdate::ReadStatus(new)
-            if new.ready != self.views.read_status().ready);
+            if new.ready != self.views.read_status().ready
+                || new.caught_up != self.views.read_status().caught_up);
         let (mut cache_moved, mut renamed) = (false, false);
         if let Some(view) = &of_cluster {
             self.notice_members(view);

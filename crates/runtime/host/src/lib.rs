@@ -284,6 +284,13 @@ impl Host {
         self.views.read_status().ready && self.halted().is_none()
     }
 
+    /// Whether the node has applied everything that was committed before its start, and has not found its own removal.
+    #[must_use]
+    pub fn is_confirmed_member(&self) -> bool {
+        self.views.read_status().caught_up
+            && self.views.cluster().is_some_and(|view| !view.removed.contains(&self.id()))
+    }
+
     /// Health of the node, as `/readyz` reports it.
     #[must_use]
     pub fn health(&self) -> Arc<edge::Health> {

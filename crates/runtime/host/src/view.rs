@@ -316,7 +316,12 @@ impl Views for ViewStore {
     }
 
     fn health(&self) -> Arc<Health> {
-        read(&self.health).clone()
+        let health = read(&self.health).clone();
+        // The health is published before the read status, and must not invite requests that would be refused.
+        if health.is_ready && !self.read_status().ready {
+            return Arc::new(Health { is_ready: false, ..Health::clone(&health) });
+        }
+        health
     }
 
     fn lock(&self, key: &str) -> Option<Arc<lock::View>> {

@@ -38,7 +38,7 @@ pub struct HealthReport {
     /// Whether the sender answers requests for service lists.
     pub(crate) serves_registry: bool,
     /// The leader, if the sender hears it.
-    pub(crate) leader: Option<NodeId>,
+    pub leader: Option<NodeId>,
     pub(crate) commit: LogIndex,
 }
 

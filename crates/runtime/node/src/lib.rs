@@ -456,8 +456,11 @@ impl Node {
         loop {
             while self.pump_planes() || self.pump_engine() {}
             self.flush_tables();
+            self.serves |= self.may_serve();
+            // The health goes first, so that whoever sees the node serve also sees the health that follows from it.
+            let has_changed = self.review_health();
             self.publish_read_status();
-            if !self.review_health() {
+            if !has_changed {
                 break;
             }
         }

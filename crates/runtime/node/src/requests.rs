@@ -159,7 +159,6 @@ impl Node {
 
     /// Publishes the read status if it changed.
     pub(crate) fn publish_read_status(&mut self) {
-        self.serves |= self.may_serve();
         let read_status = ReadStatus {
             ready: self.serves && self.phase != Phase::Halted,
             caught_up: self.phase == Phase::Ready,
@@ -182,7 +181,7 @@ impl Node {
 
     /// Whether the registry can be served. A sole voter must have caught up. In a cluster, the access tables must be
     /// initialized, and the registry must have caught up with the reachable peers.
-    fn may_serve(&self) -> bool {
+    pub(crate) fn may_serve(&self) -> bool {
         let Some(members) = self.consensus.as_ref().map(consensus::Consensus::members) else {
             return false;
         };

@@ -414,6 +414,17 @@ impl RunningServer {
         }
     }
 
+    /// Waits until the node has caught up as a member. Never returns if it was removed before its start.
+    pub async fn membership_confirmed(&self) {
+        loop {
+            let changed = self.state_changed.notified();
+            if self.host.is_confirmed_member() {
+                return;
+            }
+            changed.await;
+        }
+    }
+
     /// Name of the node, or its id if it has none yet.
     #[must_use]
     pub fn name(&self) -> String {

@@ -448,7 +448,8 @@ impl StoreState {
             // `NOPERM` is accepted, because the replication user may lack the permission for `PING`.
             Question::Ping if line.starts_with('+') || line.starts_with("-NOPERM") => {}
             // A primary with a failed disk rejects `PING`, but needs its replica to hand over.
-            Question::Ping if line.starts_with("-MISCONF") && link.upstream != Upstream::Address => {}
+            Question::Ping
+                if line.starts_with("-MISCONF") && link.upstream != Upstream::Address => {}
             Question::Ping => return Err(format!("it is not ready: {line}").into()),
         }
         let State::Greeting(questions) = &mut link.state else { return Ok(()) };

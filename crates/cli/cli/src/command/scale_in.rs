@@ -23,14 +23,17 @@ pub(crate) struct Args {
 }
 
 pub(crate) async fn run(client: &Client, args: &Args) -> Result<(), Failure> {
-    let surplus = surplus(&members(client).await?, args)?;
+    let leaving = surplus(&members(client).await?, args)?;
     // A drain can be undone and a removal cannot, so all drains come first.
-    drain_all(client, &surplus).await?;
-    for member in &surplus {
+    drain_all(client, &leaving).await?;
+    for member in &leaving {
         remove(client, member).await?;
         output::message(&format!("removed {}", member.node));
     }
-    let removed: Vec<&str> = surplus.iter().map(|member| &*member.node).collect();
+    if let Some(member) = surplus(&members(client).await?, args)?.first() {
+        return Err(incomplete(format!("{} has joined in the meantime", member.node)));
+    }
+    let removed: Vec<&str> = leaving.iter().map(|member| &*member.node).collect();
     let text = format!("{} can be scaled in to {}", args.name, args.to);
     output::result(&serde_json::json!({ "removed": removed }), &text);
     Ok(())

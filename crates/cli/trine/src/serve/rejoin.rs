@@ -2,7 +2,7 @@
 //!
 //! Kubernetes keeps the volume of a pod after a scale-in, and restarts a removed node until the pod is gone. The node must stay
 //! out then, and come back at the next scale-out. The epoch tells the two apart. The data directory records the epoch of its
-//! first start. Its files are moved aside only if the cluster has removed the node *and* the epoch has risen since.
+//! last start as a member. Its files are moved aside only if the cluster has removed the node *and* the epoch has risen since.
 
 use files::NewFile;
 use server::Settings;
@@ -31,7 +31,7 @@ impl JoinEpoch {
         Some(Self { directory: settings.data.clone()?, epoch: settings.cluster.join_epoch? })
     }
 
-    /// Prepares the directory before the node opens it. Returns whether the epoch has risen since the first start.
+    /// Prepares the directory before the node opens it. Returns whether the epoch is above the recorded one.
     pub(super) fn prepare(&self) -> io::Result<bool> {
         fs::create_dir_all(&self.directory)?;
         if self.directory.join(INCOMPLETE).try_exists()? {
@@ -41,10 +41,16 @@ impl JoinEpoch {
             return Ok(recorded < self.epoch);
         }
         // A lower epoch is recorded too, because a chart that is installed again counts from the beginning.
+        self.record()?;
+        Ok(false)
+    }
+
+    /// Records the epoch, so that only a higher one lets the node join again.
+    pub(super) fn record(&self) -> io::Result<()> {
         let mut file = NewFile::create(&self.directory.join(EPOCH_FILE))?;
         writeln!(file, "{}", self.epoch)?;
         file.publish()?;
-        Ok(false)
+        Ok(())
     }
 
     /// Replaces this process by one that starts as a new node, so that no thread still uses the files. Returns only if that fails.
@@ -111,6 +117,8 @@ mod tests {
             );
         }
         assert!(!at(1).prepare()? && at(2).prepare()?, "the count can begin again");
+        at(2).record()?;
+        assert!(!at(2).prepare()?, "a member has used up its epoch");
         Ok(())
     }
 }

@@ -111,6 +111,12 @@ impl Naming {
         }
     }
 
+    /// Whether the digests of a peer have matched those of this node on the present link.
+    #[must_use]
+    pub fn has_matched(&self, peer: NodeId) -> bool {
+        self.matched_at(peer).is_some()
+    }
+
     /// Compares this node with each of its peers.
     #[must_use]
     pub fn convergence(&self) -> Vec<Convergence> {

@@ -49,9 +49,21 @@ impl IncomingSnapshot {
     fn is_received_on(&self, inbound: InboundId) -> bool {
         self.inbound == inbound && matches!(self.progress, Progress::Receiving)
     }
+
+    fn is_silent(&self, now: Instant) -> bool {
+        matches!(self.progress, Progress::Receiving) && now.since(self.last_piece) >= SILENCE
+    }
 }
 
 impl Links {
+    /// Whether senders should wait for the staged snapshot. A silent one counts only if it is from the leader, whose link
+    /// may just be slow.
+    pub(super) fn is_receiving_snapshot(&self, now: Instant, leader: Option<NodeId>) -> bool {
+        self.incoming
+            .as_ref()
+            .is_some_and(|snapshot| leader == Some(snapshot.from) || !snapshot.is_silent(now))
+    }
+
     pub(super) fn is_disk_behind(&self, inbound: InboundId) -> bool {
         self.incoming
             .as_ref()
@@ -103,7 +115,7 @@ impl Links {
     ) -> bool {
         if let Some(snapshot) = &self.incoming {
             let own = snapshot.inbound == inbound;
-            let silent = now.instant.since(snapshot.last_piece) >= SILENCE;
+            let silent = snapshot.is_silent(now.instant);
             if !matches!(snapshot.progress, Progress::Receiving) || !(own || silent) {
                 self.inbounds.set_ignores_pieces(inbound, true);
                 self.counters.snapshot_refused();

@@ -13,7 +13,8 @@ use std::task::Waker;
 
 impl Links {
     fn send_status(&mut self, now: Now, report: &HealthReport) {
-        let status = PeerStatus { report: *report, is_receiving_snapshot: self.incoming.is_some() };
+        let is_receiving_snapshot = self.is_receiving_snapshot(now.instant, report.leader);
+        let status = PeerStatus { report: *report, is_receiving_snapshot };
         let frame = frame::of_status(&status);
         self.inbounds.set_status(&frame);
         let links: Vec<LinkId> = self.outboxes.keys().copied().collect();

@@ -45,8 +45,8 @@ pub(super) struct Evidence {
     /// Time for which no peer has been serving.
     pub(super) without_serving_peer: Duration,
     pub(super) serving_peers: BTreeSet<NodeId>,
-    /// Whether any peer has reported recently.
-    pub(super) reaches_peer: bool,
+    /// Time for which some peer has been reachable; `None` if none has reported recently.
+    pub(super) with_peer: Option<Duration>,
 }
 
 /// Computes the health of a node.
@@ -88,8 +88,10 @@ fn open_startup_checks(evidence: &Evidence) -> Option<Vec<HealthCheck>> {
 
 /// Whether the cluster cannot help a starting node to complete its checks.
 fn is_wait_futile(evidence: &Evidence, startup: &Startup) -> bool {
+    // No election can succeed while the node is isolated, so that time does not count.
+    let with_peer = evidence.with_peer.unwrap_or_default();
     match evidence.without_leader {
-        Some(time) if evidence.reaches_peer && time >= ELECTION_TIME_MAX => true,
+        Some(time) if time.min(with_peer) >= ELECTION_TIME_MAX => true,
         Some(time) if time >= ISOLATION_TIME => true,
         // Leaders exist, but they commit nothing, for example because the disks are full.
         Some(_) | None => !startup.has_log && evidence.without_serving_peer >= ISOLATION_TIME,
@@ -107,7 +109,7 @@ fn progress_check(evidence: &Evidence) -> HealthCheck {
 fn leader_check(evidence: &Evidence) -> HealthCheck {
     let problem = match evidence.without_leader {
         None => None,
-        Some(_) if evidence.reaches_peer => Some("no reachable node knows a leader"),
+        Some(_) if evidence.with_peer.is_some() => Some("no reachable node knows a leader"),
         Some(_) => Some("it knows no leader, and reaches no other node"),
     };
     check("leader", "the cluster has one", problem)

@@ -21,6 +21,8 @@ const LAG_TIME: Duration = Duration::from_secs(10);
 const RECOVERY_TIME: Duration = Duration::from_secs(5);
 /// During the recovery, trouble already counts after this time. Otherwise a very slow disk would make the node flap.
 const RELAPSE_TIME: Duration = Duration::from_secs(3);
+/// Longest wait of a starting node for a match with the registry of a peer. A lasting difference must not keep it unready.
+const REGISTRY_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// State of the node at one moment.
 #[derive(Debug, Default)]
@@ -70,6 +72,8 @@ struct Conditions {
     log_missing: Since,
     no_leader: Since,
     no_serving_peer: Since,
+    peer_reached: Since,
+    registry_awaited: Since,
     backlog: Backlog,
 }
 
@@ -141,6 +145,11 @@ impl Monitor {
         node == self.me || self.reports.contains_key(&node)
     }
 
+    /// Peers that have recently reported that they serve the registry.
+    pub(super) fn registry_sources(&self) -> impl Iterator<Item = NodeId> {
+        self.reports.iter().filter(|(_, (report, _))| report.serves_registry).map(|(peer, _)| *peer)
+    }
+
     /// Highest commit index in the recent reports. Unlike the local one, it keeps moving when the disk hangs.
     pub(crate) fn reported_commit(&self) -> LogIndex {
         self.reports.values().map(|(report, _)| report.commit).max().unwrap_or_default()
@@ -194,14 +203,17 @@ impl Monitor {
         let serving = reports().filter(|(_, report)| report.state == HealthState::Serving);
         let serving_peers: BTreeSet<NodeId> = serving.map(|(peer, _)| peer).collect();
         let no_serving_peer = self.conditions.no_serving_peer.update(now, serving_peers.is_empty());
+        let waited = self.conditions.registry_awaited.update(now, node.startup.awaits_registry);
+        let awaits_registry = waited.is_some_and(|time| time < REGISTRY_WAIT_MAX);
+        let startup = Startup { awaits_registry, ..node.startup };
         Evidence {
             is_stopping: self.is_stopping,
-            startup: (self.health.state == HealthState::Starting).then_some(node.startup),
+            startup: (self.health.state == HealthState::Starting).then_some(startup),
             lag: self.find_lag(now, node, has_leader, hears_leader),
             without_leader: self.conditions.no_leader.update(now, !has_leader),
             without_serving_peer: no_serving_peer.unwrap_or_default(),
             serving_peers,
-            reaches_peer: !self.reports.is_empty(),
+            with_peer: self.conditions.peer_reached.update(now, !self.reports.is_empty()),
         }
     }
 

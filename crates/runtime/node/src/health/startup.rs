@@ -18,6 +18,8 @@ pub(super) struct Startup {
     pub(super) obstacle: Option<&'static str>,
     /// Whether it has the replicated state of some moment, and has synchronized the registry with the peers that it reaches.
     pub(super) serves_registry: bool,
+    /// Whether it still lacks the instances of serving peers. A node that was isolated at first serves without them.
+    pub(super) awaits_registry: bool,
     /// Whether it has applied everything that was committed before its start.
     pub(super) has_log: bool,
     /// Whether it votes, or no seat is free.
@@ -36,8 +38,10 @@ impl Startup {
             is_member: node.consensus.is_some(),
             obstacle: (node.phase == Phase::Forming).then(|| obstacle(view)),
             serves_registry: node.serves,
+            awaits_registry: awaits_registry(node),
             has_log: node.phase == Phase::Ready,
-            has_vote: voters().any(|voter| voter.is_self) || voters().count() >= VOTERS_MAX,
+            has_vote: voters().any(|voter| voter.is_self)
+                || node.planes.membership.voters_elsewhere() >= VOTERS_MAX,
             has_links: is_linked || node.now.instant.since(node.started) >= LINKS_WAIT_MAX,
             has_stores: !node.planes.shards.is_starting(),
         }
@@ -51,15 +55,22 @@ impl Startup {
         let vote = "waits for its vote: until then, a restart of another node could end all writes";
         let links = "cannot connect to a running voter: until then, a restart of another node could end all writes";
         let cache = "waits for its stores to catch up: until then, a restart of another node could stop a shard";
+        let has_registry = self.serves_registry && !self.awaits_registry;
         vec![
             check("cluster", "belongs to one", unless(self.is_member, cluster)),
             check("log", "applied", unless(self.has_log, log)),
-            check("registry", "synchronized", unless(self.serves_registry, registry)),
+            check("registry", "synchronized", unless(has_registry, registry)),
             check("vote", "votes, or the cluster has enough voters", unless(self.has_vote, vote)),
             check("links", "waits for none", unless(self.has_links, links)),
             check("cache", "waits for no store", unless(self.has_stores, cache)),
         ]
     }
+}
+
+/// Whether peers serve the registry, and that of this node has matched none of them.
+fn awaits_registry(node: &Node) -> bool {
+    let mut sources = node.health.registry_sources().peekable();
+    sources.peek().is_some() && !sources.any(|peer| node.planes.naming.has_matched(peer))
 }
 
 /// Reason why a node has not formed or joined a cluster.

@@ -18,6 +18,7 @@ impl Scene {
             is_member: true,
             obstacle: None,
             serves_registry: true,
+            awaits_registry: false,
             has_log: true,
             has_vote: true,
             has_links: true,
@@ -112,6 +113,27 @@ fn each_startup_check_holds_the_node_back() {
         let found = changes(|second, scene| *check(&mut scene.node.startup) = second >= 90);
         assert_eq!(found, "0s starting 503, 90s serving 200");
     }
+}
+
+#[test]
+fn late_links_leave_limited_time_to_match_the_registry() {
+    for (matched_at, ready_at) in [(20, 20), (100, 68)] {
+        let found = changes(|second, scene| {
+            scene.peer.take_if(|_| second < 8);
+            scene.node.startup.awaits_registry = (8..matched_at).contains(&second);
+        });
+        assert_eq!(found, format!("0s starting 503, {ready_at}s serving 200"));
+    }
+}
+
+#[test]
+fn isolation_does_not_count_as_time_for_an_election() {
+    let found = changes(|second, scene| {
+        scene.node.startup.has_log = false;
+        scene.node.leader = None;
+        scene.peer = (second >= 30).then_some((HealthState::NoQuorum, None));
+    });
+    assert_eq!(found, "0s starting 503, 40s no-quorum 200");
 }
 
 #[test]

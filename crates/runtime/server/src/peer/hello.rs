@@ -6,7 +6,7 @@ use host::KeyName;
 use membership::TokenId;
 
 /// Version of the handshake. Later versions can change everything except the first five bytes.
-pub(super) const VERSION: u8 = 1;
+pub(super) const VERSION: u8 = 2;
 /// First bytes of every hello.
 const MAGIC: [u8; 4] = *b"TRNP";
 pub(super) const HELLO_BYTES: usize = 56;

@@ -139,7 +139,7 @@ settings! {
     token_file: PathBuf, flag "FILE";
     /// Form a new cluster of this many nodes
     expect: u32, flag "N";
-    /// Let a removed node join again as a new one if this number is higher than when it first started
+    /// Let a removed node join again as a new one if this number is higher than when it was last a member
     join_epoch: u64, flag "N";
     /// Replicate the log with this protocol; it is fixed when the cluster forms
     #[arg(value_parser = PossibleValuesParser::new(Engine::ALL.map(Engine::name)).try_map(|name| name.parse::<Engine>()))]

@@ -32,7 +32,7 @@ async fn closed(mut stream: TcpStream) {
 async fn junk_on_peer_port_ends_only_its_connection() {
     let (target, peer) = Box::pin(target(Limits::default())).await;
     let hello = [0x16, 3, 1, 0xff, 0xff, 1, 0, 0xff, 0xfb];
-    for junk in [&b"GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n"[..], b"TRNP\x01D", &hello, &[0; 4096]]
+    for junk in [&b"GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n"[..], b"TRNP\x02D", &hello, &[0; 4096]]
     {
         let mut stream = TcpStream::connect(peer).await.expect("it listens");
         stream.write_all(junk).await.expect("room");

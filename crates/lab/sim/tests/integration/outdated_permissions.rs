@@ -22,15 +22,15 @@ impl User {
         Self { machine, token: body["accessToken"].as_str().expect("a token").to_owned() }
     }
 
-    /// Sends a request such as `GET /v1/status`.
-    fn send(&self, world: &mut World, request: &str) -> HttpReply {
+    /// Sends a request such as `GET /v1/status`. A lagging node may close the connection instead of replying.
+    fn send(&self, world: &mut World, request: &str) -> Option<HttpReply> {
         let (method, path) = request.split_once(' ').expect("a method and a path");
         let method = method.parse().expect("a method");
-        world.request_with(self.machine, method, path, Some(&self.token), secs(6)).expect("a reply")
+        world.request_with(self.machine, method, path, Some(&self.token), secs(6))
     }
 
     fn succeed(&self, world: &mut World, request: &str) -> String {
-        let reply = self.send(world, request);
+        let reply = self.send(world, request).expect("a reply");
         assert_eq!(reply.status, StatusCode::OK, "{request}: {}", reply.text);
         reply.text
     }
@@ -78,13 +78,14 @@ fn former_administrator_changes_nothing() {
             ("POST /nacos/v1/ns/service?serviceName=evil", "GET /v1/services"),
         ] {
             let reply = eve.send(&mut world, write);
-            assert!(reply.status.is_server_error(), "the follower admits {write}: {}", reply.text);
+            assert!(reply.iter().all(|it| it.status.is_server_error()), "{write}: {reply:?}");
             assert!(!admin.succeed(&mut world, read).contains("evil"), "{revocation}, {write}");
         }
         for member in members["members"].as_array().expect("a list") {
             let node = member["node"].as_str().expect("a name");
-            let reply = eve.send(&mut world, &format!("DELETE /v1/cluster/members/{node}"));
-            assert!(reply.status.is_server_error(), "{}", reply.text);
+            let reply =
+                eve.send(&mut world, &format!("DELETE /v1/cluster/members/{node}?force=true"));
+            assert!(reply.iter().all(|it| it.status.is_server_error()), "{reply:?}");
         }
         assert_eq!(world.voters_of(admin.machine), 3);
     }
@@ -101,6 +102,7 @@ fn only_the_revoked_permission_fails_a_write() {
         slow_down_disk(&mut world, eve.machine, 1);
         admin.succeed(&mut world, &format!("DELETE {PERMISSION}=public:{revoked}:*"));
         let reply = eve.send(&mut world, "POST /nacos/v1/cs/configs?group=used&dataId=a&content=x");
+        let reply = reply.expect("a reply");
         assert_eq!(reply.status, status, "{}", reply.text);
     }
 }

@@ -52,6 +52,7 @@ bugs! {
     vote_not_written: "vote-not-written" by "the host of" in CRASHES from 1;
     tables_ahead_of_log: "tables-ahead-of-log" by "the host of" in CRASHES from 1;
     one_cluster_per_node: "one-cluster-per-node" by "formed" in NO_FAULTS from 1;
+    #[ignore = "full run"]
     follower_views_lost: "follower-views-lost" by "replicas" in NO_FAULTS from 1;
     #[ignore = "full run"]
     follower_notifications_lost: "follower-notifications-lost" by "listen" in NO_FAULTS from 1;
@@ -64,6 +65,7 @@ bugs! {
     peer_deletions_ignored: "peer-deletions-ignored" by "gone" in NO_FAULTS from 1;
     #[ignore = "full run"]
     newer_records_overwritten: "newer-records-overwritten" by "gone" in PARTITIONS from 2;
+    #[ignore = "full run"]
     unlisted_records_deleted: "unlisted-records-deleted" by "living" in PARTITIONS from 1;
     pushes_empty: "pushes-empty" by "empty-push" in NO_FAULTS from 1;
     #[ignore = "full run"]
@@ -73,6 +75,7 @@ bugs! {
 
 bugs! {
     staleness_from_heartbeat: "staleness-from-heartbeat" by "floors" in READS from 3;
+    #[ignore = "full run"]
     staleness_from_end_of_round: "staleness-from-end-of-round" by "floors" in READS from 3;
     #[ignore = "full run"]
     read_budget_ignored: "read-budget-ignored" by "floors" in READS from 1;

@@ -95,7 +95,7 @@ impl Cluster {
         self.outputs.push_back(Output::Effect(Effect::Removed(format!(
             "node {} was removed from the cluster for good: an operator removed it, or a new node took its place. To add this machine again, start it with an empty data directory and a join token (`trine cluster join-token` creates one)",
             self.me.node
-))));
+        ))));
     }
 
     pub(crate) fn leader_changed(&mut self, leader: Option<NodeId>, is_self: bool) {

@@ -73,6 +73,12 @@ impl Cluster {
             .any(|node| self.address_of(node) == Some(&self.settings.advertise))
     }
 
+    /// Whether a banned node still has its vote.
+    #[must_use]
+    pub fn is_removing_voter(&self) -> bool {
+        self.membership.voters.iter().any(|voter| self.replicated.removed.contains(voter))
+    }
+
     /// Number of voters at other addresses. A predecessor does not count, because this node will inherit its vote.
     #[must_use]
     pub fn voters_elsewhere(&self) -> usize {

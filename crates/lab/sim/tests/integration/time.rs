@@ -55,7 +55,7 @@ fn one_wrong_clock_deletes_nothing() {
         let right = leader_first(&world)[2];
         let client = world.add_manual_client(vec![right], &["web"]);
         world.register(client, "web");
-        let token = call(&mut world, right, Method::POST, "/v1/cluster/join-token", "{}");
+        call(&mut world, right, Method::POST, "/v1/cluster/join-token", "{}");
         publish(&mut world, right, "unrelated", 0..12);
         jump(&mut world, wrong, by_ms);
         publish(&mut world, wrong, "removed", 0..12);
@@ -69,9 +69,8 @@ fn one_wrong_clock_deletes_nothing() {
         for machine in 0..3 {
             assert_eq!(world.listed(machine, "web").expect("a list").len(), 1, "{case}");
         }
-        // Only a token that still exists can be revoked.
-        let path = format!("/v1/cluster/join-token/{}", token["id"].as_str().expect("an id"));
-        call(&mut world, right, Method::DELETE, &path, "");
+        let members = call(&mut world, right, Method::GET, "/v1/cluster/members", "");
+        assert_eq!(members["tokens"].as_array().map(Vec::len), Some(1), "{case}");
     }
 }
 
@@ -92,7 +91,7 @@ fn lease_ends_on_time_although_leader_changes() {
         world.request(machine, Method::GET, "/v1/locks/job", secs(5)).expect("a reply").status
     };
     let [leader, follower, _] = leader_first(&world);
-    call(&mut world, follower, Method::POST, "/v1/locks/job", r#"{"owner": "a", "ttl_ms": 20000}"#);
+    call(&mut world, follower, Method::PUT, "/v1/locks/job", r#"{"owner": "a", "ttl_ms": 20000}"#);
     world.run(secs(12));
     world.stay_down(leader);
     world.plan_on(leader, world.now(), Fault::Kill);

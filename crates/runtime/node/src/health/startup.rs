@@ -34,13 +34,16 @@ impl Startup {
         let view = node.planes.membership.view();
         let voters = || view.members.iter().filter(|member| member.role == Role::Voter);
         let is_linked = voters().all(|voter| voter.is_linked || !voter.state.is_present());
+        // Until a replacement is complete, the lost node still counts towards the quorum.
+        let is_replacing = node.planes.membership.is_removing_voter()
+            || node.consensus.as_ref().is_some_and(|engine| engine.members().is_joint());
         Self {
             is_member: node.consensus.is_some(),
             obstacle: (node.phase == Phase::Forming).then(|| obstacle(view)),
             serves_registry: node.serves,
             awaits_registry: awaits_registry(node),
             has_log: node.phase == Phase::Ready,
-            has_vote: voters().any(|voter| voter.is_self)
+            has_vote: voters().any(|voter| voter.is_self) && !is_replacing
                 || node.planes.membership.voters_elsewhere() >= VOTERS_MAX,
             has_links: is_linked || node.now.instant.since(node.started) >= LINKS_WAIT_MAX,
             has_stores: !node.planes.shards.is_starting(),

@@ -13,7 +13,7 @@ const RISKS = ['two-voters', 'join-missing', ...CACHE_RISKS]
 
 const first = (warnings: Warning[], kinds: string[]) => kinds.map((kind) => warnings.find((one) => one.kind === kind)).find(Boolean)
 
-export const isOfCache = ({ kind }: Warning) => kind === 'data-loss' || CACHE_OUTAGES.includes(kind) || CACHE_RISKS.includes(kind)
+export const isOfCache = ({ kind }: Warning) => CACHE_OUTAGES.includes(kind) || CACHE_RISKS.includes(kind)
 export const isRisk = ({ kind }: Warning) => RISKS.includes(kind)
 export const cacheOutage = (warnings: Warning[]) => first(warnings, CACHE_OUTAGES)
 export const worstRisk = (warnings: Warning[]) => first(warnings, RISKS)

@@ -37,14 +37,14 @@ fn read(stream: &mut Connection, key: u64) -> u64 {
     parts[0].parse().expect("a number")
 }
 
-/// After each of a hundred kills, every acknowledged publish exists, and no content is incomplete.
+/// After each kill, every acknowledged publish exists, and no content is incomplete.
 #[test]
-fn acknowledged_publishes_survive_a_hundred_kills() {
+fn acknowledged_publishes_survive_many_kills() {
     let home = Home::new();
     // By key: the last acknowledged value, and the greatest value that was sent.
     let mut published: BTreeMap<u64, (u64, u64)> = BTreeMap::new();
     let mut value = 0;
-    for round in 0..KILLS {
+    for round in testkit::sweep(0..KILLS) {
         let mut server =
             Server::start(&home, "server --listen-api 127.0.0.1:0 --auth off --data data");
         let mut stream = server.connect();
@@ -90,5 +90,6 @@ fn acknowledged_publishes_survive_a_hundred_kills() {
     }
     let acknowledged: u64 =
         published.values().map(|(acknowledged, _)| *acknowledged).max().unwrap_or(0);
-    assert!(acknowledged > u64::from(KILLS), "too few publishes to show anything: {acknowledged}");
+    let kills = testkit::sweep(0..KILLS).count() as u64;
+    assert!(acknowledged > kills, "too few publishes to show anything: {acknowledged}");
 }

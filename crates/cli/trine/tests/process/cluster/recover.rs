@@ -194,7 +194,8 @@ fn fencing_tokens_increase_across_recoveries() {
 #[test]
 #[ignore = "a replacement takes 10 s"]
 fn replacement_gets_the_name_of_its_former_self() {
-    let mut cluster = Cluster::on_loopback(3).started();
+    // Nodes with a cache have distinct names.
+    let mut cluster = Cluster::on_loopback(3).with_cache("").started();
     let name = |node| {
         let listed = cluster_of(node);
         let mut members = listed["members"].as_array().expect("a list").iter();
@@ -205,8 +206,5 @@ fn replacement_gets_the_name_of_its_former_self() {
     std::fs::remove_dir_all(&cluster.nodes[1].data).expect("a directory");
     cluster.start(1);
     cluster.wait_ready(1);
-    let began = Instant::now();
-    while name(cluster.api(1)) != former {
-        assert!(began.elapsed() < PATIENCE, "{} was {former}", name(cluster.api(1)));
-    }
+    crate::harness::wait_until("it has its name", || name(cluster.api(1)) == former);
 }

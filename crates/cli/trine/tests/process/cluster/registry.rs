@@ -115,7 +115,9 @@ impl RegistryClients {
 fn wait_until_listed(nodes: &[SocketAddr], ports: &[u16]) {
     let began = Instant::now();
     while nodes.iter().any(|node| missing(*node, ports) != Some(Vec::new())) {
-        assert!(began.elapsed() < PATIENCE, "they are not listed everywhere");
+        // The Rust SDK can take two minutes to register again.
+        assert!(began.elapsed() < 2 * PATIENCE, "they are not listed everywhere");
+        std::thread::park_timeout(PACE);
     }
 }
 

@@ -138,7 +138,7 @@ fn lost_node_is_replaced_at_another_address() {
         let (token, address) = cluster.create_token(third);
         let new = cluster.start_with_token(&token, &address);
         cluster.wait_ready(new);
-        json(&cluster, third, &format!("cluster remove {lost_name} --yes"));
+        json(&cluster, third, &format!("cluster remove {lost_name}"));
         assert_repaired(&cluster, &[replica, third, new]);
     }
 }

@@ -37,6 +37,7 @@ pub fn assert_complete(cluster: &Cluster, nodes: &[usize]) {
         // Followers learn of a write a moment after its acknowledgement.
         let mut last = None;
         wait_for("all configs and instances", || {
+            send_heartbeats(api);
             let counts = [
                 count_configs(api),
                 count_instances(api, "persistent"),
@@ -54,6 +55,19 @@ pub fn assert_complete(cluster: &Cluster, nodes: &[usize]) {
 /// Repeats a request until it succeeds. Returns the response body.
 pub fn request(api: SocketAddr, verb: &str, target: &str, form: &str) -> String {
     wait_for(target, || exchange(api, verb, target, form).filter(|it| it.status == 200)).body
+}
+
+/// The instances of a lost node stay only if their clients turn to another node.
+fn send_heartbeats(api: SocketAddr) {
+    for port in 1..=INSTANCES {
+        let beat = format!(r#"{{"ip":"127.0.0.9","port":{port},"metadata":{LONG_LIVED}}}"#);
+        exchange(
+            api,
+            "PUT",
+            "/nacos/v1/ns/instance/beat",
+            &format!("serviceName=ephemeral&beat={beat}"),
+        );
+    }
 }
 
 fn count_configs(api: SocketAddr) -> usize {

@@ -133,66 +133,99 @@ pub enum ShardChange {
     Freeze(Position),
 }
 
+/// Why an entry leaves the map unchanged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Rejection {
+    /// The map has changed since the entry was proposed.
+    Outdated,
+    /// The result would break a rule of the map.
+    Invalid,
+}
+
+pub(crate) fn check_version(present: LogIndex, expected: LogIndex) -> Result<(), Rejection> {
+    if present == expected { Ok(()) } else { Err(Rejection::Outdated) }
+}
+
 impl Map {
     /// Applies the entry at `index`. Returns whether the map has changed.
     pub(crate) fn apply(&mut self, index: LogIndex, command: Command) -> bool {
-        let result = match command {
+        if self.try_apply(index, command).is_err() {
+            return false;
+        }
+        self.version = index;
+        self.switches.end(index, Err(Veto::MapChanged.into()));
+        true
+    }
+
+    fn try_apply(&mut self, index: LogIndex, command: Command) -> Result<(), Rejection> {
+        match command {
             Command::Create { cache, policy, shards } => {
                 let shard = |NewShard { lineage, slots, stores }| {
                     Shard::new(index, cache.clone(), lineage, vec![slots], stores)
                 };
-                self.create(&cache, policy, shards.into_iter().map(shard))
+                self.create(&cache, policy, shards.into_iter().map(shard))?;
             }
             Command::SetPolicy { cache, expected, policy } => {
-                let fits = expected == self.version && self.caches.contains_key(&cache);
-                fits.then(|| self.set_policy(index, cache, policy))
+                check_version(self.version, expected)?;
+                self.check_cache(&cache)?;
+                self.set_policy(index, cache, policy);
             }
-            Command::SetVoters { expected, voters } => self.voters.set(index, expected, voters),
-            Command::DropFormerVoters { expected } => {
-                let former = self.voters.former.take_if(|_| expected == self.voters.version);
-                former.map(|_| self.voters.version = index)
-            }
+            Command::SetVoters { expected, voters } => self.voters.set(index, expected, voters)?,
+            Command::DropFormerVoters { expected } => self.voters.drop_former(index, expected)?,
             Command::Change { shard, expected, change } => {
-                self.change(index, shard, expected, change)
+                self.change(index, shard, expected, change)?;
             }
             Command::AddShard { cache, expected, lineage, stores } => {
-                let fits = expected == self.version && self.caches.contains_key(&cache);
-                let shard = Shard::new(index, cache.clone(), lineage, Vec::new(), stores);
-                fits.then(|| self.add(shard)).flatten().map(|()| {
-                    self.goals.resizing.insert(cache);
-                    self.goals.version = index;
-                })
+                check_version(self.version, expected)?;
+                self.check_cache(&cache)?;
+                self.add(Shard::new(index, cache.clone(), lineage, Vec::new(), stores))?;
+                self.goals.resizing.insert(cache);
+                self.goals.version = index;
             }
-            Command::RemoveShard { shard, expected } => self.remove(index, shard, expected),
-            Command::SetGoals(goals) => (goals.version == self.goals.version)
-                .then(|| self.goals = Goals { version: index, ..goals }),
-            Command::BeginMove { expected, moved } => self.begin_move(index, expected, moved),
-            Command::EndMove { report, unix_ms } => self.end_move(index, report, unix_ms),
+            Command::RemoveShard { shard, expected } => self.remove(index, shard, expected)?,
+            Command::SetGoals(goals) => {
+                check_version(self.goals.version, goals.version)?;
+                self.goals = Goals { version: index, ..goals };
+            }
+            Command::BeginMove { expected, moved } => self.begin_move(index, expected, moved)?,
+            Command::EndMove { report, unix_ms } => self.end_move(index, report, unix_ms)?,
             Command::BeginSwitch { cache, expected, stores } => {
-                (expected == self.version).then(|| self.begin_switch(index, cache, stores))
+                check_version(self.version, expected)?;
+                self.begin_switch(index, cache, stores);
             }
-            Command::EndSwitch { id, decision } => self.end_switch(index, id, decision),
+            Command::EndSwitch { id, decision } => self.end_switch(index, id, decision)?,
             Command::AcknowledgeLoss { shard, seen } => {
-                self.acknowledge_losses(shard, seen).then_some(())
+                let was_open = self.acknowledge_losses(shard, seen);
+                if !was_open {
+                    return Err(Rejection::Outdated);
+                }
             }
-        };
-        if result.is_some() {
-            self.version = index;
-            self.switches.end(index, Err(Veto::MapChanged.into()));
         }
-        result.is_some()
+        Ok(())
+    }
+
+    fn check_cache(&self, cache: &str) -> Result<(), Rejection> {
+        if self.caches.contains_key(cache) { Ok(()) } else { Err(Rejection::Invalid) }
     }
 
     pub(crate) fn create(
         &mut self,
         cache: &Arc<str>,
         policy: Policy,
-        mut shards: impl Iterator<Item = Shard>,
-    ) -> Option<()> {
+        shards: impl Iterator<Item = Shard>,
+    ) -> Result<(), Rejection> {
+        if self.caches.contains_key(cache) {
+            return Err(Rejection::Outdated);
+        }
+        // A copy, so that one invalid shard leaves no others behind.
         let mut next = self.clone();
-        shards.try_for_each(|shard| next.add(shard))?;
+        for shard in shards {
+            next.add(shard)?;
+        }
         next.switches.released.remove(cache);
-        next.caches.insert(cache.clone(), policy).is_none().then(|| *self = next)
+        next.caches.insert(cache.clone(), policy);
+        *self = next;
+        Ok(())
     }
 
     fn set_policy(&mut self, index: LogIndex, cache: Arc<str>, policy: Policy) {
@@ -207,17 +240,26 @@ impl Map {
         self.caches.insert(cache, policy);
     }
 
-    fn add(&mut self, shard: Shard) -> Option<()> {
-        self.put((0..SHARDS_MAX).find(|id| !self.shards.contains_key(id))?, shard)
+    fn add(&mut self, shard: Shard) -> Result<(), Rejection> {
+        let free = (0..SHARDS_MAX).find(|id| !self.shards.contains_key(id));
+        self.put(free.ok_or(Rejection::Invalid)?, shard)
     }
 
-    fn remove(&mut self, index: LogIndex, id: ShardId, expected: LogIndex) -> Option<()> {
-        let is_idle = |it: &&Arc<Shard>| it.slots.is_empty() && self.moves.of(id).is_none();
-        self.shards.get(&id).filter(|shard| shard.version == expected).filter(is_idle)?;
+    fn remove(
+        &mut self,
+        index: LogIndex,
+        id: ShardId,
+        expected: LogIndex,
+    ) -> Result<(), Rejection> {
+        let shard = self.shards.get(&id).ok_or(Rejection::Outdated)?;
+        check_version(shard.version, expected)?;
+        if !shard.slots.is_empty() || self.moves.of(id).is_some() {
+            return Err(Rejection::Invalid);
+        }
         self.shards.remove(&id);
         self.goals.retiring.remove(&id);
         self.goals.version = index;
-        Some(())
+        Ok(())
     }
 
     fn change(
@@ -226,8 +268,9 @@ impl Map {
         id: ShardId,
         expected: LogIndex,
         change: ShardChange,
-    ) -> Option<()> {
-        let present = self.shards.get(&id).filter(|shard| shard.version == expected)?;
+    ) -> Result<(), Rejection> {
+        let present = self.shards.get(&id).ok_or(Rejection::Outdated)?;
+        check_version(present.version, expected)?;
         let mut shard = Shard { version: index, ..Shard::clone(present) };
         match change {
             ShardChange::Place(stores) => {
@@ -238,7 +281,9 @@ impl Map {
                 shard.is_frozen &= in_sync.is_empty();
                 shard.in_sync = in_sync;
             }
-            ShardChange::Freeze(position) if position.lineage != shard.lineage => return None,
+            ShardChange::Freeze(position) if position.lineage != shard.lineage => {
+                return Err(Rejection::Invalid);
+            }
             ShardChange::Freeze(position) => {
                 shard.in_sync.clear();
                 shard.floor = shard.floor.max(Some(position));
@@ -263,26 +308,45 @@ impl Map {
         if let Some((primary, (open, _))) = promoted.zip(self.moves.of(id)) {
             self.moves.end(open, (index, primary.unix_ms), Some(Obstacle::Promotion));
         }
-        Some(())
+        Ok(())
     }
 
     /// Stores a shard, unless it is malformed or takes a store of another shard.
-    fn put(&mut self, id: ShardId, shard: Shard) -> Option<()> {
+    fn put(&mut self, id: ShardId, shard: Shard) -> Result<(), Rejection> {
         let is_free =
             |store: &StoreName| self.shard_of(*store).is_none_or(|(other, _)| other == id);
-        let fits = shard.is_valid() && shard.stores.iter().all(is_free);
-        fits.then(|| drop(self.shards.insert(id, Arc::new(shard))))
+        if !shard.is_valid() || !shard.stores.iter().all(is_free) {
+            return Err(Rejection::Invalid);
+        }
+        self.shards.insert(id, Arc::new(shard));
+        Ok(())
     }
 }
 
 impl Voters {
-    fn set(&mut self, index: LogIndex, expected: LogIndex, voters: BTreeSet<NodeId>) -> Option<()> {
-        if expected != self.version || self.former.is_some() || voters.is_empty() {
-            return None;
+    fn set(
+        &mut self,
+        index: LogIndex,
+        expected: LogIndex,
+        voters: BTreeSet<NodeId>,
+    ) -> Result<(), Rejection> {
+        check_version(self.version, expected)?;
+        if self.former.is_some() || voters.is_empty() {
+            return Err(Rejection::Invalid);
         }
         self.former = Some(mem::replace(&mut self.current, voters)).filter(|it| !it.is_empty());
         self.version = index;
-        Some(())
+        Ok(())
+    }
+
+    fn drop_former(&mut self, index: LogIndex, expected: LogIndex) -> Result<(), Rejection> {
+        check_version(self.version, expected)?;
+        if self.former.is_none() {
+            return Err(Rejection::Invalid);
+        }
+        self.former = None;
+        self.version = index;
+        Ok(())
     }
 }
 
@@ -294,25 +358,24 @@ impl Shard {
         slots: Ranges,
         stores: Vec<StoreName>,
     ) -> Self {
-        let (epoch, primary, former_primary, in_sync, floor) = Default::default();
         Self {
             cache,
             lineage,
             version,
             slots,
             stores,
-            epoch,
-            primary,
-            former_primary,
-            in_sync,
-            floor,
+            epoch: LogIndex(0),
+            primary: None,
+            former_primary: None,
+            in_sync: BTreeSet::new(),
+            floor: None,
             is_frozen: false,
         }
     }
 
-    fn promote(&mut self, epoch: LogIndex, primary: Primary) -> Option<()> {
+    fn promote(&mut self, epoch: LogIndex, primary: Primary) -> Result<(), Rejection> {
         if primary.cause != Cause::Loss && !self.is_eligible(primary.store, primary.position) {
-            return None;
+            return Err(Rejection::Invalid);
         }
         self.former_primary = self.primary.replace(primary).map(|former| former.store);
         if !self.is_frozen {
@@ -330,6 +393,6 @@ impl Shard {
                 self.is_frozen = false;
             }
         }
-        Some(())
+        Ok(())
     }
 }

@@ -26,7 +26,8 @@ pub(crate) struct Leader {
 
 impl Shards {
     pub(crate) fn plan(&mut self) {
-        let (now, version) = (self.now.instant, self.map.version);
+        let now = self.now.instant;
+        let version = self.map.version;
         // Any entry would cancel a switch.
         if self.map.switches.open().is_some() {
             return;
@@ -79,7 +80,9 @@ impl Shards {
     /// A voter that knows the first entry no longer counts for a primary that does not. So [`SILENCE`] after a majority
     /// knows it, no lease rests on the former list alone.
     fn change_voters(&self, leader: &mut Leader) -> Option<Command> {
-        let (now, voters, expected) = (self.now.instant, &self.map.voters, self.map.voters.version);
+        let now = self.now.instant;
+        let voters = &self.map.voters;
+        let expected = self.map.voters.version;
         let Some(former) = &voters.former else {
             let differs = !self.members.voters.is_empty() && voters.current != self.members.voters;
             return differs

@@ -131,8 +131,13 @@ impl Policy {
 
 impl Default for Policy {
     fn default() -> Self {
-        let (acks, balance, is_single) = Default::default();
-        Self { replicas: 1, acks, replace_after: Duration::from_secs(600), balance, is_single }
+        Self {
+            replicas: 1,
+            acks: Acks::default(),
+            replace_after: Duration::from_secs(600),
+            balance: Balance::default(),
+            is_single: false,
+        }
     }
 }
 

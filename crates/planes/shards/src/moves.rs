@@ -5,6 +5,7 @@
 
 use crate::{
     Map, Position, Shard, ShardId,
+    command::{Rejection, check_version},
     map::{Ranges, are_ranges, slot_set},
 };
 use base::LogIndex;
@@ -156,11 +157,10 @@ impl Moves {
         id: MoveId,
         (index, unix_ms): (LogIndex, u64),
         obstacle: Option<Obstacle>,
-    ) -> Option<()> {
-        let moved = self.open.remove(&id)?;
+    ) {
+        let moved = self.open.remove(&id).expect("only an open move ends");
         self.ended.push_back(EndedMove { index, moved, obstacle, unix_ms });
         self.ended.drain(..self.ended.len().saturating_sub(ENDED_MAX));
-        Some(())
     }
 }
 
@@ -189,14 +189,15 @@ impl Map {
         index: LogIndex,
         expected: LogIndex,
         new: Move,
-    ) -> Option<()> {
+    ) -> Result<(), Rejection> {
         let is_free = [new.from, new.to].iter().all(|shard| self.moves.of(*shard).is_none());
-        if !is_free || !self.is_possible(&new) || self.shards[&new.from].version != expected {
-            return None;
+        if !is_free || !self.is_possible(&new) {
+            return Err(Rejection::Invalid);
         }
+        check_version(self.shards[&new.from].version, expected)?;
         self.edit(index, new.from);
         self.moves.open.insert(index, new);
-        Some(())
+        Ok(())
     }
 
     pub(crate) fn end_move(
@@ -204,21 +205,24 @@ impl Map {
         index: LogIndex,
         MoveReport { id, result }: MoveReport,
         unix_ms: u64,
-    ) -> Option<()> {
-        let open = self.moves.open.get(&id)?.clone();
+    ) -> Result<(), Rejection> {
+        let open = self.moves.open.get(&id).ok_or(Rejection::Outdated)?.clone();
         if let Ok(position) = result {
-            let (source, target) = (&self.shards[&open.from], &self.shards[&open.to]);
+            let source = &self.shards[&open.from];
+            let target = &self.shards[&open.to];
             if !target.may_receive_from(source) || position.lineage != target.lineage {
-                return None;
+                return Err(Rejection::Invalid);
             }
-            let (moved, source) = (open.slot_set(), self.edit(index, open.from));
+            let moved = open.slot_set();
+            let source = self.edit(index, open.from);
             source.slots = (&source.slot_set() - &moved).ranges().collect();
             let target = self.edit(index, open.to);
             target.slots = (&target.slot_set() | &moved).ranges().collect();
             // A store below this position lacks keys that no other shard has any more.
             target.floor = target.floor.max(Some(position));
         }
-        self.moves.end(id, (index, unix_ms), result.err())
+        self.moves.end(id, (index, unix_ms), result.err());
+        Ok(())
     }
 
     /// A shard that the entry at `index` changes.

@@ -65,7 +65,8 @@ impl Shards {
             }
             Body::HandOver { shard, epoch, to } => self.hand_over(shard, epoch, to),
             Body::Load { shard, load } => {
-                let (now, capacity) = (self.now.instant, |it: &_| self.view.capacity(it));
+                let now = self.now.instant;
+                let capacity = |it: &_| self.view.capacity(it);
                 self.statistics.record(now, &self.map, (shard, load), capacity);
                 self.view_is_old = true;
             }
@@ -148,7 +149,8 @@ impl Shards {
         if self.members.removed.contains(&self.me) {
             return;
         }
-        let (now, is_alone) = (self.now.instant, self.is_alone());
+        let now = self.now.instant;
+        let is_alone = self.is_alone();
         let confirm = |claim| self.voter.confirm(now, &self.map, claim, is_alone);
         let grants = claims.into_iter().filter_map(confirm).collect();
         self.send(from, Body::Confirm { sent, voters: self.map.voters.version, grants });
@@ -165,7 +167,8 @@ impl Shards {
 
     /// Runs an election for each failed shard that has a store on this node.
     pub(crate) fn run_elections(&mut self) {
-        let (map, now) = (self.map.clone(), self.now);
+        let map = self.map.clone();
+        let now = self.now;
         let failed = self.failed_local_shards();
         self.elections.retain(|id, election| {
             map.shards.get(id).is_some_and(|shard| shard.version == election.version)

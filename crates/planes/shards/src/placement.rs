@@ -78,7 +78,8 @@ impl Spares {
 
     /// Forms at most `count_max` groups of `size` stores, or of one store on each node if there are fewer nodes.
     pub(crate) fn form_groups(mut self, size: usize, count_max: usize) -> Vec<Vec<StoreName>> {
-        let (size, mut groups) = (size.min(self.free.len()).max(1), Vec::new());
+        let size = size.min(self.free.len()).max(1);
+        let mut groups = Vec::new();
         let counts = (1..=count_max).take_while(|count| self.usable(*count) >= count * size);
         for left in (1..=counts.count()).rev() {
             let mut group = Vec::new();

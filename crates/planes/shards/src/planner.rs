@@ -174,7 +174,8 @@ impl Cluster<'_> {
 
     /// A handover would cancel a move, so the shards of a move keep their primaries.
     fn even_out(&self, cache: &str) -> Option<Step> {
-        let (mut ids, mut groups) = (Vec::new(), Vec::new());
+        let mut ids = Vec::new();
+        let mut groups = Vec::new();
         for (id, shard) in self.map.shards_of(cache) {
             let primary = shard.primary.filter(|_| !self.failed.contains(&id))?.store;
             let is_free = self.map.moves.of(id).is_none() && !self.map.goals.retiring.contains(&id);

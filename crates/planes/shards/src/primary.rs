@@ -147,10 +147,12 @@ impl Leadership {
         shard: &Shard,
         last: Option<&Report>,
     ) -> Option<Primary> {
-        let (handover, last) = (self.handover.as_ref()?, last?);
+        let handover = self.handover.as_ref()?;
+        let last = last?;
         let mut complete = complete_replicas(shard, last).filter(|store| view.is_fit(*store));
         let store = complete.find(|store| handover.to.is_none_or(|to| to == *store))?;
-        let (run, position) = (last.replicas[&store].run, last.key_state.position());
+        let run = last.replicas[&store].run;
+        let position = last.key_state.position();
         Some(Primary { store, run, position, cause: Cause::Handover, unix_ms: now.unix_ms })
     }
 

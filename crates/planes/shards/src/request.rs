@@ -175,11 +175,9 @@ impl Shards {
         let slots = vec![(first, last.min(first + MOVE_SLOTS_MAX as u16 - 1))];
         let action = Action::Move(Move { from, to, slots, purpose: Purpose::Operator });
         let is_free = map.moves.of(from).or(map.moves.of(to)).is_none();
-        action
-            .command(&map, || 0)
-            .filter(|_| is_free)
-            .into_iter()
-            .for_each(|command| self.propose(command));
+        if is_free && let Some(command) = action.command(&map, || 0) {
+            self.propose(command);
+        }
         Ok(map.version)
     }
 

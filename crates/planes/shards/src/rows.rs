@@ -49,8 +49,13 @@ impl Map {
     pub(crate) fn restore(&mut self, row: &Row) -> Result<(), String> {
         match row.table {
             HEAD => {
-                (self.version, self.voters, self.caches, self.moves, self.goals, self.losses) =
-                    decode(row)?
+                let (version, voters, caches, moves, goals, losses) = decode(row)?;
+                self.version = version;
+                self.voters = voters;
+                self.caches = caches;
+                self.moves = moves;
+                self.goals = goals;
+                self.losses = losses;
             }
             SHARDS => {
                 let (id, shard): (ShardId, Arc<Shard>) = decode(row)?;

@@ -222,7 +222,8 @@ impl Shards {
     /// Time at which [`Input::Wake`] is due.
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
-        let (now, tick) = (self.settled, self.next_tick?);
+        let now = self.settled;
+        let tick = self.next_tick?;
         let leaderships = self.stores.values().filter_map(|store| store.leadership.as_ref());
         let handovers = leaderships.map(|leadership| leadership.deadline(now));
         let elections = self.elections.values().map(|election| election.deadline(now));
@@ -307,7 +308,8 @@ impl Shards {
         let promotion = |id: &ShardId| {
             let shard = local(id)
                 .filter(|it| before.shards.get(id).is_some_and(|old| old.epoch != it.epoch))?;
-            let (epoch, former) = (shard.epoch, shard.former_primary);
+            let epoch = shard.epoch;
+            let former = shard.former_primary;
             // The view is still that of the map before.
             let reported_by = self.view.reports.get(id).cloned().unwrap_or_default();
             Some(Notice::Promoted {
@@ -331,7 +333,8 @@ impl Shards {
     fn set_members(&mut self, members: Members) {
         let mut before = mem::take(&mut self.peers);
         for (node, member) in &members.nodes {
-            let (generation, is_up) = (member.generation, member.is_up);
+            let generation = member.generation;
+            let is_up = member.is_up;
             let announcement = Announcement::decode(&member.announcement);
             let peer = match before.remove(node) {
                 Some(peer) if (peer.generation, peer.is_up) == (generation, is_up) => {
@@ -356,7 +359,8 @@ impl Shards {
             };
             self.peers.insert(*node, peer);
         }
-        (self.members, self.view_is_old) = (members, true);
+        self.members = members;
+        self.view_is_old = true;
     }
 
     /// Does everything that the present state asks for.

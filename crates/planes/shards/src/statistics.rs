@@ -157,8 +157,8 @@ impl Statistics {
         let Some(shard) = map.shards.get(&id).filter(is_current) else { return };
         let reported = self.shards.entry(id).or_default();
         let period = load.period.min(AVERAGE_TIME);
-        (reported.observed, reported.evicts) =
-            (AVERAGE_TIME.min(reported.observed + period), load.evicts);
+        reported.observed = AVERAGE_TIME.min(reported.observed + period);
+        reported.evicts = load.evicts;
         let slots = self
             .slots
             .entry(shard.cache.clone())
@@ -170,7 +170,8 @@ impl Statistics {
         let fullness = |id, shard| self.fullness(id, shard, (capacity(shard), all));
         let mean_fullness =
             others.iter().map(|(id, it)| fullness(*id, it)).sum::<u64>() / others.len() as u64;
-        let (fullness, cpu_ns) = (fullness(id, shard), self.total(shard).cpu_ns);
+        let fullness = fullness(id, shard);
+        let cpu_ns = self.total(shard).cpu_ns;
         let slots = self.slots(&shard.cache);
         let mean_cpu_ns = slots.iter().map(|it| it.cpu_ns).sum::<u64>() / others.len() as u64;
         let is_hot = |slot: &u16| slots[usize::from(*slot)].cpu_ns > mean_cpu_ns.max(BUSY_CPU_NS);
@@ -202,15 +203,17 @@ fn spread(
     let own = shard.slot_set();
     let listed: BTreeMap<u16, SlotLoad> =
         load.slots.iter().copied().filter(|it| own.contains(it.0)).collect();
-    let (sum, others) =
-        (listed.values().copied().sum::<SlotLoad>(), (own.len() - listed.len()).max(1) as u64);
+    let sum = listed.values().copied().sum::<SlotLoad>();
+    let others = (own.len() - listed.len()).max(1) as u64;
     let rest = SlotLoad {
         bytes: load.total.bytes.saturating_sub(sum.bytes) / others,
         cpu_ns: load.total.cpu_ns.saturating_sub(sum.cpu_ns) / others,
     };
-    let (new, all) = (period.as_millis() as u64, (observed.as_millis() as u64).max(1));
+    let new = period.as_millis() as u64;
+    let all = (observed.as_millis() as u64).max(1);
     for slot in own.iter() {
-        let (average, now) = (&mut slots[usize::from(slot)], listed.get(&slot).unwrap_or(&rest));
+        let average = &mut slots[usize::from(slot)];
+        let now = listed.get(&slot).unwrap_or(&rest);
         let cpu_ns = (average.cpu_ns * (all - new) + now.cpu_ns * new) / all;
         *average = SlotLoad { bytes: now.bytes, cpu_ns };
     }

@@ -71,7 +71,8 @@ impl LocalStore {
         let epoch = led.map(|(_, shard)| shard.epoch);
         if let Some(ended) = self.leadership.take_if(|it| Some(it.epoch) != epoch) {
             self.ended.push((ended.shard, ended.epoch, self.next_order()));
-            (self.needs_report, self.held_from) = (true, None);
+            self.needs_report = true;
+            self.held_from = None;
         }
         if let Some((id, shard)) = led {
             self.leadership.get_or_insert_with(|| Leadership::new(now, id, shard.epoch));
@@ -98,7 +99,8 @@ impl Shards {
     }
 
     pub(crate) fn take_report(&mut self, number: u8, report: Report) {
-        let (now, name) = (self.now.instant, self.name(number));
+        let now = self.now.instant;
+        let name = self.name(number);
         if let Some((leader, (id, answer))) = self.leader.zip(report.switch.as_deref().cloned()) {
             self.send(leader, Body::Switch { id, store: number, answer: Box::new(answer) });
         }
@@ -124,8 +126,9 @@ impl Shards {
         store.silence = Duration::ZERO;
         let released: Vec<_> = store.ended.extract_if(.., |(.., order)| *order <= obeyed).collect();
         let questions = std::mem::take(&mut store.questions).into_iter();
-        let answered: BTreeMap<_, _>;
-        (answered, store.questions) = questions.partition(|(_, (.., order))| *order <= obeyed);
+        let (answered, open): (BTreeMap<_, _>, _) =
+            questions.partition(|(_, (.., order))| *order <= obeyed);
+        store.questions = open;
         for (node, (shard, round, _)) in answered {
             self.send(node, Body::Answer { shard, round, store: number, run, key_state });
         }
@@ -186,7 +189,8 @@ impl Shards {
     }
 
     pub(crate) fn direct_stores(&mut self) {
-        let (mut stores, mode) = (std::mem::take(&mut self.stores), self.mode());
+        let mut stores = std::mem::take(&mut self.stores);
+        let mode = self.mode();
         for (number, store) in &mut stores {
             let duty = self.duty(self.name(*number), store);
             let is_known = |order: &Order| {
@@ -201,13 +205,15 @@ impl Shards {
             let order =
                 Order { number: next, run: store.report.run, view: self.view.clone(), duty, mode };
             self.effect(Effect::Order(*number, Box::new(order.clone())));
-            (store.order, store.needs_report) = (Some(order), false);
+            store.order = Some(order);
+            store.needs_report = false;
         }
         self.stores = stores;
     }
 
     fn duty(&mut self, name: StoreName, store: &mut LocalStore) -> Duty {
-        let (map, now) = (self.map.clone(), self.now);
+        let map = self.map.clone();
+        let now = self.now;
         // With an old map, the store could follow a replaced primary, whose keys would then replace newer ones.
         let id = self.local_shards.get(&name.number).filter(|_| self.is_caught_up);
         let shard = id.map(|id| (*id, &*map.shards[id]));

@@ -13,7 +13,10 @@ mod coordinator;
 
 pub(crate) use coordinator::Poll;
 
-use crate::{Map, Policy, Position, Ranges, Shard, StoreName, map::are_ranges, map::slot_set};
+use crate::{
+    Map, Policy, Position, Ranges, Shard, StoreName, command::Rejection, map::are_ranges,
+    map::slot_set,
+};
 use base::LogIndex;
 use serde::{Deserialize, Serialize};
 use slots::{NodeAddress, NodeDescription, NodeFlags, NodesFile, SlotSet, StoreId};
@@ -161,7 +164,8 @@ impl Released {
     pub fn nodes_file(&self, me: StoreId) -> Option<NodesFile> {
         let describe = |(member, config_epoch): (&BusMember, u64)| {
             let BusMember { id, ip, ports: (port, bus_port), primary, .. } = *member;
-            let (id, primary) = (StoreId::from_bytes(id), primary.map(StoreId::from_bytes));
+            let id = StoreId::from_bytes(id);
+            let primary = primary.map(StoreId::from_bytes);
             let mut flags = primary.map_or(NodeFlags::PRIMARY, |_| NodeFlags::REPLICA);
             flags.set(NodeFlags::MYSELF, id == me);
             NodeDescription {
@@ -249,8 +253,9 @@ impl Map {
         index: LogIndex,
         id: LogIndex,
         decision: Decision,
-    ) -> Option<()> {
-        let cache = self.switches.open().filter(|switch| switch.id == id)?.cache.clone();
+    ) -> Result<(), Rejection> {
+        let open = self.switches.open().filter(|switch| switch.id == id);
+        let cache = open.ok_or(Rejection::Outdated)?.cache.clone();
         let outcome = match decision {
             Decision::Adopt(policy, shards) => {
                 self.adopt(index, cache, policy, shards).map_err(Into::into)
@@ -261,7 +266,7 @@ impl Map {
             Decision::Cancel(cancellation) => Err(cancellation),
         };
         self.switches.end(index, outcome);
-        Some(())
+        Ok(())
     }
 
     fn adopt(
@@ -279,7 +284,7 @@ impl Map {
             floor: Some(floor),
             ..Shard::new(index, cache.clone(), floor.lineage, slots, stores)
         };
-        self.create(&cache, policy, shards.into_iter().map(shard)).ok_or(Veto::MapChanged)
+        self.create(&cache, policy, shards.into_iter().map(shard)).map_err(|_| Veto::MapChanged)
     }
 
     fn release(&mut self, cache: Arc<str>, released: Released) -> Result<(), Veto> {

@@ -95,18 +95,20 @@ impl Cluster<'_> {
         let all: u64 = self.map.shards_of(cache).map(|(id, shard)| weight(id, shard)).sum();
         let slots_up_to =
             |weight| (u128::from(weight) * u128::from(SLOTS) / u128::from(all.max(1))) as usize;
-        let (mut shards, mut before) = (Vec::new(), 0);
+        let mut shards = Vec::new();
+        let mut before = 0;
         let evicts = self.statistics.evicts(self.map, cache);
         for (id, shard) in self.map.shards_of(cache) {
             let reported =
                 self.statistics.shards.get(&id).filter(|_| !self.failed.contains(&id))?;
-            let (load, capacity) = (self.statistics.total(shard), self.capacity(shard));
+            let load = self.statistics.total(shard);
+            let capacity = self.capacity(shard);
             let share = slots_up_to(before + weight(id, shard)) - slots_up_to(before);
             before += weight(id, shard);
             let usable = self.usable_bytes(shard);
             let room = usable.saturating_sub(load.bytes).max(if evicts { usable / 2 } else { 0 });
-            let (slots, fullness) =
-                (shard.slots_len(), self.statistics.fullness(id, shard, (capacity, all)));
+            let slots = shard.slots_len();
+            let fullness = self.statistics.fullness(id, shard, (capacity, all));
             shards.push(Weighed {
                 id,
                 shard,
@@ -213,8 +215,8 @@ impl Balancer<'_> {
 
     fn even_memory(&self, source: &Weighed<'_>, target: &Weighed<'_>) -> Option<Move> {
         let mean = self.shards.iter().map(|it| it.fullness).sum::<u64>() / self.shards.len() as u64;
-        let (excess, lack) =
-            (source.fullness.checked_sub(mean)?, mean.checked_sub(target.fullness)?);
+        let excess = source.fullness.checked_sub(mean)?;
+        let lack = mean.checked_sub(target.fullness)?;
         if source.fullness * 10 <= mean * 11 {
             return None;
         }
@@ -241,7 +243,8 @@ impl Balancer<'_> {
     /// The busiest slot stays, because it would only overload another shard. The target stays below `ceiling`, and
     /// exceeds the mean notably only if it stays far below the source.
     fn even_load(&self, source: &Weighed<'_>, target: &Weighed<'_>, ceiling: u64) -> Option<Move> {
-        let (mean, own) = (self.mean_cpu_ns, source.shard.slot_set());
+        let mean = self.mean_cpu_ns;
+        let own = source.shard.slot_set();
         if source.load.cpu_ns * 10 <= mean * 11 {
             return None;
         }
@@ -308,7 +311,9 @@ impl Balancer<'_> {
         slots: &[u16],
         purpose: Purpose,
     ) -> Option<Move> {
-        let (mut taken, mut bytes, mut ranges) = (SlotSet::default(), 0, 0);
+        let mut taken = SlotSet::default();
+        let mut bytes = 0;
+        let mut ranges = 0;
         for slot in slots.iter().copied().take(MOVE_SLOTS_MAX) {
             bytes += self.slots[usize::from(slot)].bytes;
             ranges += usize::from(slot + 1 == SLOTS || !taken.contains(slot + 1));

@@ -16,8 +16,8 @@ impl Cluster<'_> {
         spares: &mut Spares,
     ) -> Option<Step> {
         let step = |stores, reason| Step { action: Action::Place { shard: id, stores }, reason };
-        let (replicas, working) =
-            (usize::from(self.map.policy(shard).replicas), self.working(shard).count());
+        let replicas = usize::from(self.map.policy(shard).replicas);
+        let working = self.working(shard).count();
         let is_retiring = self.map.goals.retiring.contains(&id);
         let wanted = replicas + 1 + usize::from(self.needs_substitute(id, shard));
         if working < wanted

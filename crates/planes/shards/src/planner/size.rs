@@ -78,7 +78,8 @@ impl Cluster<'_> {
 
     /// Empties a shard, if the others have the memory for its keys.
     fn retire(&self, id: ShardId, kept: &[(ShardId, &Shard)]) -> Option<Step> {
-        let (mut bytes, mut room) = (0, 0);
+        let mut bytes = 0;
+        let mut room = 0;
         for (other, shard) in kept {
             self.statistics.shards.get(other)?;
             bytes += self.statistics.total(shard).bytes;

@@ -145,7 +145,8 @@ impl Action {
         map: &Map,
         mut new_lineage: impl FnMut() -> Lineage,
     ) -> Option<Command> {
-        let (version, mut goals) = (|shard: ShardId| map.shards[&shard].version, map.goals.clone());
+        let version = |shard: ShardId| map.shards[&shard].version;
+        let mut goals = map.goals.clone();
         match self {
             Self::Create { cache, policy, groups } => {
                 let count = groups.len();
@@ -165,7 +166,8 @@ impl Action {
                 return Some(Command::Change { shard, expected: version(shard), change });
             }
             Self::AddShard { cache, stores } => {
-                let (expected, lineage) = (map.version, new_lineage());
+                let expected = map.version;
+                let lineage = new_lineage();
                 return Some(Command::AddShard { cache, expected, lineage, stores });
             }
             Self::RemoveShard(shard) => {

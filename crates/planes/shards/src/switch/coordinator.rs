@@ -70,8 +70,10 @@ impl Shards {
     pub(crate) fn coordinate_switch(&mut self) {
         let open = self.map.switches.open().filter(|_| self.leading.is_some());
         self.poll.take_if(|poll| open.is_none_or(|switch| switch.id != poll.id));
-        let (now, Some(switch)) = (self.now.instant, open) else { return };
-        let (id, answers) = (switch.id, BTreeMap::new());
+        let Some(switch) = open else { return };
+        let now = self.now.instant;
+        let id = switch.id;
+        let answers = BTreeMap::new();
         let poll = self.poll.get_or_insert(Poll { id, since: now, answers, proposed: None });
         if poll.proposed.is_some_and(|at| now.since(at) < PROPOSE_AGAIN) {
             return;

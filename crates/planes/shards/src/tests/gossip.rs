@@ -32,7 +32,8 @@ fn node_without_the_log_learns_each_map() {
 fn writes_go_on_for_a_minute_without_consensus() {
     for leader in [Some(N3), None] {
         let mut world = World::with_one_shard(3, 2, Acks::Replica);
-        (world.leader, world.proposal_faults.lost_per_mille) = (leader, 1000);
+        world.leader = leader;
+        world.proposal_faults.lost_per_mille = 1000;
         for _ in 0..60 {
             let before = world.laws.epochs.clone();
             for _ in 0..100 {

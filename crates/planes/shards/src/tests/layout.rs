@@ -113,7 +113,9 @@ impl Cluster {
         if let Action::HandOver { shard, to } = action {
             return self.promote(shard, to, Cause::Handover);
         }
-        action.command(&self.map.clone(), || 0).into_iter().for_each(|command| self.apply(command));
+        if let Some(command) = action.command(&self.map, || 0) {
+            self.apply(command);
+        }
         for (id, open) in self.map.moves.open.clone() {
             let result = Ok(self.map.shards[&open.to].floor.unwrap());
             self.apply(Command::EndMove {

@@ -104,7 +104,8 @@ fn former_voters_count_until_their_leases_have_ended() {
 #[test]
 fn answer_for_a_newer_list_does_not_count() {
     let mut world = cluster_with_voter(N3);
-    (world.node(N1).is_log_blocked, world.drops_maps) = (true, true);
+    world.node(N1).is_log_blocked = true;
+    world.drops_maps = true;
     world.voters = [N2].into();
     while world.laws.map.voters.all() != world.voters {
         world.run(ms(10));
@@ -117,7 +118,8 @@ fn answer_for_a_newer_list_does_not_count() {
 fn last_survivor_leads_once_the_others_are_removed() {
     let mut world = cluster(3);
     [N1, N3].into_iter().for_each(|id| world.crash(id, 0));
-    (world.leader, world.voters) = (Some(N2), [N2].into());
+    world.leader = Some(N2);
+    world.voters = [N2].into();
     world.run(secs(20));
     assert_eq!(world.lease_holder(0), None);
     world.removed = [N1, N3].into();
@@ -130,7 +132,9 @@ fn last_survivor_leads_once_the_others_are_removed() {
 fn removed_voter_of_two_confirms_nothing() {
     let mut world = cluster(2);
     world.isolate(N1);
-    (world.leader, world.voters, world.removed) = (Some(N2), [N2].into(), [N1].into());
+    world.leader = Some(N2);
+    world.voters = [N2].into();
+    world.removed = [N1].into();
     world.run(secs(30));
     assert_eq!(world.lease_holder(0), Some(store_of(N2)));
 }

@@ -73,8 +73,10 @@ impl World {
         let absent = self.nodes.keys().map(|id| (*id, Member::default())).collect();
         let node = self.node(id);
         node.plane = Some(Shards::new(id, node.settings.clone(), Now::START, rng));
-        (node.generation, node.clock.started) = (node.generation + 1, now);
-        (node.catches_up_at, node.leader) = (Some(log_len), None);
+        node.generation += 1;
+        node.clock.started = now;
+        node.catches_up_at = Some(log_len);
+        node.leader = None;
         node.members = Members { nodes: absent, ..Members::default() };
         let (rows, clock) = (tables(&node.rows), node.clock);
         self.step(id, Input::Restore(rows));
@@ -88,7 +90,9 @@ impl World {
     /// Kills a node. Each of its stores loses its last `lost` writes.
     pub fn crash(&mut self, id: NodeId, lost: usize) {
         let node = self.node(id);
-        (node.plane, node.wake, node.paused_until) = (None, None, Instant::START);
+        node.plane = None;
+        node.wake = None;
+        node.paused_until = Instant::START;
         node.announcement.clear();
         self.stores_of(id).into_iter().for_each(|name| self.store(name).crash(lost));
     }
@@ -184,7 +188,8 @@ impl World {
     /// Learns the records of the nodes that reach this one, directly or through another node.
     pub fn gossip(&mut self, id: NodeId) {
         let (now, mut members) = (self.now, self.nodes[&id].members.clone());
-        (members.voters, members.removed) = (self.voters.clone(), self.removed.clone());
+        members.voters = self.voters.clone();
+        members.removed = self.removed.clone();
         members.nodes.retain(|id, _| !self.removed.contains(id));
         for (other, member) in &mut members.nodes {
             let relays = |via: &NodeId| {

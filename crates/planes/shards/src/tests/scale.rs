@@ -10,7 +10,9 @@ const FAILOVER_TIME_MAX: Duration = ms(4500);
 /// Runs for a time. Returns the bytes per second of the busiest voter, and of the busiest other node.
 fn measure(world: &mut World, phase: &str, time: Duration) -> [usize; 2] {
     for node in world.nodes.values_mut() {
-        (node.sent_bytes, node.sent_messages, node.busy) = Default::default();
+        node.sent_bytes = 0;
+        node.sent_messages = 0;
+        node.busy = Duration::ZERO;
     }
     world.run(time);
     [("voter", true), ("other", false)].map(|(role, votes)| {

@@ -123,13 +123,15 @@ impl World {
     }
 
     fn heal_links(&mut self) {
-        (self.message_faults, self.drops_maps) = (Faults::none(ms(1)), false);
+        self.message_faults = Faults::none(ms(1));
+        self.drops_maps = false;
         self.cuts.clear();
         self.delays.clear();
     }
 
     fn heal_log(&mut self) {
-        (self.leader, self.proposal_faults) = (Some(self.any_node()), Faults::none(ms(5)));
+        self.leader = Some(self.any_node());
+        self.proposal_faults = Faults::none(ms(5));
         self.nodes.values_mut().for_each(|node| node.is_log_blocked = false);
     }
 

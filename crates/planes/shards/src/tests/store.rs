@@ -59,7 +59,9 @@ pub struct Store {
 
 impl Store {
     pub fn start(&mut self, run: Run, clock: Clock) {
-        (self.run, self.clock, self.wants_report) = (run, clock, true);
+        self.run = run;
+        self.clock = clock;
+        self.wants_report = true;
     }
 
     /// Ends the run. The files lack the last `lost` writes; with `usize::MAX` they are deleted.
@@ -97,7 +99,9 @@ impl Store {
         if let Some(Order { number, view, duty, .. }) = self.inbox.take_if(|it| it.run == self.run)
         {
             self.is_online &= duty == self.order.1;
-            (self.order, self.view, self.wants_report) = ((number, duty), view, true);
+            self.order = (number, duty);
+            self.view = view;
+            self.wants_report = true;
         }
         let led = self.leading.take().map(|leading| leading.epoch);
         let Duty::Lead(leading) = self.order.1.clone() else {
@@ -121,7 +125,9 @@ impl Store {
             self.keys.lost.extend(self.keys.writes.drain(..));
         }
         self.replicas.clear();
-        (self.leading, self.has_run, self.replied) = (Some(leading), true, self.end());
+        self.leading = Some(leading);
+        self.has_run = true;
+        self.replied = self.end();
         self.keys.stream = Some((lineage, epoch));
         self.acknowledged = position.or(self.position());
         self.keys.stream
@@ -168,7 +174,9 @@ impl Store {
             return;
         }
         self.keys.writes.clone_from(&primary.keys.writes);
-        (self.keys.stream, self.is_online, self.has_run) = (primary.keys.stream, true, true);
+        self.keys.stream = primary.keys.stream;
+        self.is_online = true;
+        self.has_run = true;
     }
 
     fn take_report(&mut self) -> Option<Report> {
@@ -218,7 +226,8 @@ impl World {
         }
         let (now, store) = (self.now, self.stores.get_mut(&name)?);
         if !store.is_loaded && store.loads_until <= now {
-            (store.is_loaded, store.wants_report) = (true, true);
+            store.is_loaded = true;
+            store.wants_report = true;
         }
         let before = store.leading.clone();
         if let Some((lineage, epoch)) = store.obey() {

@@ -17,7 +17,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "switch-consent-before-fsync",
         edits: &[Edit {
             file: "crates/cache/store/src/cluster/switch.rs",
-            text: "|end| *end <= durable",
+            text: "|end| end <= durable",
             replacement: "|_| durable < u64::MAX",
         }],
         test: Sim("cache_switch", "adopted_keys_survive_a_power_loss"),

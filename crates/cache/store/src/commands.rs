@@ -105,7 +105,8 @@ pub(crate) fn resolve(args: Arguments<'_>) -> Result<&'static Command, CommandEr
     let Some(sub) = args.get(1).filter(|_| command.is_container) else { return Ok(command) };
     let full = [command.name.as_bytes(), sub].join(&b'|');
     table::find(&full).ok_or_else(|| {
-        let (sub, name) = (shown(sub), command.name.to_uppercase());
+        let sub = shown(sub);
+        let name = command.name.to_uppercase();
         CommandError::Other(format!("ERR unknown subcommand '{sub}'. Try {name} HELP.").into())
     })
 }

@@ -336,7 +336,8 @@ impl StoreHost {
             self.forget(client);
             return Some(Output::Abort(client));
         }
-        let (store, holds_replies) = (&mut self.store, self.replies.holds_any());
+        let store = &mut self.store;
+        let holds_replies = self.replies.holds_any();
         let disk_wait = self.replies.disk_wait(store.state.now.instant);
         let disk = self.files.disk_state(store);
         None.or_else(|| store.state.account_requests.pop_front().map(Output::Account))

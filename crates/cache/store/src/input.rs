@@ -199,7 +199,9 @@ impl Session {
     ) -> usize {
         let output_bytes =
             if state.output_budget.is_full() { TURN_BYTES_SCARCE } else { TURN_BYTES };
-        let (mut rest, output_max, mut started) = (input, output.len() + output_bytes, None);
+        let mut rest = input;
+        let output_max = output.len() + output_bytes;
+        let mut started = None;
         let measured_max = state.timing.measured + TURN_TIME;
         while !rest.is_empty() && !self.is_closing() {
             let handled = input.len() - rest.len();
@@ -235,7 +237,8 @@ impl Session {
                 }
                 End::Incomplete(_) if rest.is_empty() => {}
                 End::Incomplete(progress) => {
-                    let (bytes, spans) = (rest.to_vec(), scratch.spans[spans..].to_vec());
+                    let bytes = rest.to_vec();
+                    let spans = scratch.spans[spans..].to_vec();
                     self.unhandled = Some(Box::new(Unhandled::Partial { bytes, spans, progress }));
                     break;
                 }
@@ -260,14 +263,16 @@ impl Session {
             scratch.locations.extend(scratch.pending.iter().map(|pending| pending.at));
             state.keyspace.touch(&scratch.locations);
         }
-        let (mut first, mut handled) = (0, 0);
+        let mut first = 0;
+        let mut handled = 0;
         for &Pending { command, end, bytes, at } in &scratch.pending {
             let args = Arguments::new(input, &scratch.spans[first..end]);
             if self.begins_pause(args, state) {
                 break;
             }
             self.run(args, command, at, state, output);
-            (first, handled) = (end, bytes);
+            first = end;
+            handled = bytes;
             let is_full = output.len() > output_max
                 || state.timing.measured > measured_max
                 || is_crowded(&state.keyspace);

@@ -121,7 +121,8 @@ impl Store {
             return Err("the slot is moving to another shard".to_owned());
         }
         let keyspace = &mut self.state.keyspace;
-        let (rights, at) = (Rights::all(), keyspace.locate(&args[1]));
+        let rights = Rights::all();
+        let at = keyspace.locate(&args[1]);
         let caller = Caller::new(OPERATOR, rights);
         let mut output = Vec::new();
         keyspace.run(command, args, at, &caller, &mut output);
@@ -152,7 +153,8 @@ mod tests {
         store.receive(client, format!("rpush long {}\r\n", "x".repeat(999)).as_bytes());
         let mut read =
             |key: &str| {
-                let (mut all, mut next) = (Vec::new(), Some(0));
+                let mut all = Vec::new();
+                let mut next = Some(0);
                 while let Some(cursor) = next {
                     let reply = store.answer(CacheRequest::Key { key: key.into(), cursor });
                     let CacheReply::Key(Some(page)) = reply else { panic!("{reply:?}") };

@@ -101,7 +101,8 @@ impl<'a> Arguments<'a> {
 pub(crate) fn migrate(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let Arguments { mut keys, keeps_keys, replaces, login } = Arguments::parse(context)?;
     let port = u16::try_from(context.integer(2)?).map_err(|_| "ERR Invalid TCP port specified")?;
-    let (database, timeout) = (context.integer(4)?, context.integer(5)?);
+    let database = context.integer(4)?;
+    let timeout = context.integer(5)?;
     if !context.session.caller.may_wait {
         return Err("ERR MIGRATE is not available in transactions and scripts".into());
     }

@@ -44,7 +44,8 @@ impl StoreState {
         if *has_gap {
             return;
         }
-        let (ms, database) = (self.now.unix_ms, session.caller.database);
+        let ms = self.now.unix_ms;
+        let database = session.caller.database;
         let client = if session.caller.is_script { "lua" } else { &session.address };
         let _ = write!(lines, "+{}.{:03}000 [{database} {client}]", ms / 1000, ms % 1000);
         let public = count_public_arguments(args);

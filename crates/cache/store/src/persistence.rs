@@ -200,7 +200,8 @@ impl crate::Store {
                 &mut persistence.base
             }
         };
-        let (number, started) = (task.number + 1, keyspace.now().instant);
+        let number = task.number + 1;
+        let started = keyspace.now().instant;
         *task = SaveTask { number, started, changes: keyspace.changes() };
         let mut snapshot = self.state.snapshot(Dialect::default(), &about);
         // The log that follows a base still changes the keys of an import, so only a dump can do without them.

@@ -44,7 +44,8 @@ impl Store {
 
     fn push_monitor_lines(&mut self, turn: &mut PushTurn) {
         let monitors = &mut self.state.monitors;
-        let (lines, has_gap) = (mem::take(&mut monitors.lines), mem::take(&mut monitors.has_gap));
+        let lines = mem::take(&mut monitors.lines);
+        let has_gap = mem::take(&mut monitors.has_gap);
         for client in monitors.clients.clone() {
             if has_gap {
                 self.drop_receiver(client);

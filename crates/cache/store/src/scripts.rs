@@ -141,7 +141,9 @@ impl Scripts {
 
     /// Counts memory that a command of the running script has left behind.
     pub fn count_effects(&self, bytes: usize) {
-        self.interpreter.iter().for_each(|interpreter| interpreter.count_effects(bytes));
+        if let Some(interpreter) = &self.interpreter {
+            interpreter.count_effects(bytes);
+        }
     }
 
     /// # Errors
@@ -182,7 +184,8 @@ impl Scripts {
 
     fn compile(&mut self, id: ScriptId, text: &[u8]) -> Result<Compiled, CommandError> {
         let (flags, code) = split_shebang(text)?;
-        let (started, mut input) = ((self.clock)(), Input::Define(id, code.to_vec()));
+        let started = (self.clock)();
+        let mut input = Input::Define(id, code.to_vec());
         loop {
             input = match self.resume(input) {
                 Output::Defined(bytes) => return Ok(Compiled { flags, bytes }),

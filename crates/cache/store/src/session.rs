@@ -144,7 +144,8 @@ pub(crate) struct Session {
 
 impl Session {
     pub fn new(client: ClientId, address: &str, local_address: &str, state: &StoreState) -> Self {
-        let (facts, now) = (&state.facts, state.now);
+        let facts = &state.facts;
+        let now = state.now;
         Self {
             caller: first_caller(client, state),
             user: (!facts.login).then(|| DEFAULT_USER.into()),
@@ -247,7 +248,9 @@ impl Session {
             return state.keyspace.serve_waiting();
         }
         if let Err(error) = self.dispatch(args, at, state, output) {
-            commands::resolve(args).into_iter().for_each(|it| state.timing.count_rejection(it));
+            if let Ok(command) = commands::resolve(args) {
+                state.timing.count_rejection(command);
+            }
             Reply::new(output, self.protocol()).error(&error);
         }
         state.errors.observe(&output[start..]);
@@ -363,7 +366,8 @@ impl Session {
         state: &mut StoreState,
         output: &mut Vec<u8>,
     ) {
-        let (start, started) = (output.len(), state.timing.begin(command, args.len()));
+        let start = output.len();
+        let started = state.timing.begin(command, args.len());
         if command.is_write
             && !self.caller.may_wait
             && let Some(member) = &state.cluster

@@ -100,7 +100,8 @@ impl Store {
     pub fn connect_store(&mut self, store: shards::StoreName, remote: &str) -> ClientId {
         let client = self.connect(remote, "");
         if let Some(Some(session)) = self.state.sessions.get_mut(&client) {
-            (session.store, session.user) = (Some(store), Some(DEFAULT_USER.into()));
+            session.store = Some(store);
+            session.user = Some(DEFAULT_USER.into());
             session.caller.rights = Rights::all();
         }
         client
@@ -123,7 +124,8 @@ impl Store {
     #[must_use]
     pub fn status(&self) -> CacheStatus {
         let keyspace = &self.state.keyspace;
-        let (lookups, (limit, eviction)) = (keyspace.lookups(), keyspace.memory_limit());
+        let lookups = keyspace.lookups();
+        let (limit, eviction) = keyspace.memory_limit();
         let view = self.state.cluster.as_ref().map(|member| &member.view);
         let replication = &self.state.replication;
         CacheStatus {
@@ -258,7 +260,8 @@ impl Store {
         self.state.is_busy |= becomes_busy;
         if !self.is_running_script() {
             self.state.is_busy = false;
-            (self.state.scripts.gives_way, self.state.scripts.last_slow_client) = (true, client);
+            self.state.scripts.gives_way = true;
+            self.state.scripts.last_slow_client = client;
             self.state.keyspace.serve_waiting();
             self.state.advance_role();
             // Advances the store's clock before `end_migration`, because that call runs the

@@ -198,7 +198,8 @@ impl Timing {
         if self.latency_after == Duration::ZERO || duration < self.latency_after {
             return;
         }
-        let (second, millis) = (now.unix_ms / 1000, duration.as_millis() as u64);
+        let second = now.unix_ms / 1000;
+        let millis = duration.as_millis() as u64;
         let event = self.events.entry(event).or_default();
         event.longest = event.longest.max(millis);
         match event.samples.back_mut() {

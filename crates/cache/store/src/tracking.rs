@@ -141,7 +141,9 @@ impl Tracking {
         if self.clients.is_empty() {
             // Clears `readers`, because the store records no key changes while no client uses
             // tracking. The entries would therefore become stale.
-            (self.readers, self.items, self.key_bytes) = (BTreeMap::new(), 0, 0);
+            self.readers = BTreeMap::new();
+            self.items = 0;
+            self.key_bytes = 0;
         }
         for prefix in &options.prefixes {
             if let Some(clients) = self.prefixes.get_mut(prefix) {
@@ -190,7 +192,9 @@ impl Tracking {
 
     /// Tells every client to empty its cache.
     pub fn forget_all(&mut self) {
-        (self.readers, self.items, self.key_bytes) = (BTreeMap::new(), 0, 0);
+        self.readers = BTreeMap::new();
+        self.items = 0;
+        self.key_bytes = 0;
         let message = |client: &ClientId| Invalidation { client: *client, keys: None };
         self.messages.extend(self.clients.keys().map(message));
     }
@@ -252,7 +256,8 @@ impl Tracking {
 
     /// The tracked prefixes with which `key` begins. The search does not visit the other prefixes.
     fn prefixes_of(&self, key: &[u8]) -> Vec<&[u8]> {
-        let (mut found, mut rest) = (Vec::new(), Some(key));
+        let mut found = Vec::new();
+        let mut rest = Some(key);
         while let Some(start) = rest
             && let Some((prefix, _)) = self
                 .prefixes

@@ -26,7 +26,8 @@ impl StoreState {
     pub fn follow_trends(&mut self) {
         let Self { trends, traffic, now, .. } = self;
         trends.peak_bytes = trends.peak_bytes.max(self.keyspace.heap_size());
-        let (time, before) = (now.instant.since(trends.begin.0), trends.begin.1);
+        let time = now.instant.since(trends.begin.0);
+        let before = trends.begin.1;
         if time >= INTERVAL_MIN {
             let counts = [traffic.commands, traffic.input_bytes, traffic.output_bytes];
             trends.rates = [0, 1, 2]

@@ -166,7 +166,8 @@ impl UserChange {
             (stored, Some(hash)) if stored == &**hash => {}
             _ => {
                 self.compared_hash = Some(user.password_hash.clone());
-                let (user, hash) = (name.clone(), self.compared_hash.clone());
+                let user = name.clone();
+                let hash = self.compared_hash.clone();
                 return Some(HostRequest::Verify { user, password, hash });
             }
         }

@@ -26,7 +26,8 @@ pub(super) struct Measured {
 impl StoreState {
     /// The load of a primary, if a report is due: regularly, and after each change of its shard.
     pub(super) fn take_load(&mut self) -> Option<Load> {
-        let (member, at) = (self.shard()?, self.now.instant);
+        let member = self.shard()?;
+        let at = self.now.instant;
         let shard = member.leading().and(member.shard())?.1.clone();
         let before = member.measured;
         if before.is_some_and(|it| it.version == shard.version && at.since(it.at) < INTERVAL) {
@@ -36,13 +37,15 @@ impl StoreState {
         let now = Measured { at, cpu: usage.system_time + usage.user_time, version: shard.version };
         self.shard_mut()?.measured = Some(now);
         let before = before.unwrap_or(now);
-        let (period, used) = (at.since(before.at), now.cpu.saturating_sub(before.cpu));
+        let period = at.since(before.at);
+        let used = now.cpu.saturating_sub(before.cpu);
         let cpu_ns = (used.as_nanos() * 1_000_000_000).checked_div(period.as_nanos()).unwrap_or(0);
         Some(self.load(&shard, period, cpu_ns as u64))
     }
 
     fn load(&self, shard: &shards::Shard, period: Duration, cpu_ns: u64) -> Load {
-        let (keyspace, own) = (&self.keyspace, shard.slot_set());
+        let keyspace = &self.keyspace;
+        let own = shard.slot_set();
         let bytes = |slot| keyspace.slot_bytes(slot) as u64;
         let total = SlotLoad { bytes: own.iter().map(bytes).sum(), cpu_ns };
         let (all_samples, mut keys) = keyspace.hot_keys(usize::MAX);

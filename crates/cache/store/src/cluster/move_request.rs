@@ -62,7 +62,8 @@ impl ShardMember {
         if !leading.has_leader {
             return Err("TRYAGAIN the cluster has no leader".into());
         }
-        let (version, active_at) = (self.map_version(), now);
+        let version = self.map_version();
+        let active_at = now;
         self.move_request =
             Some(MoveRequest { slots, from, to, version, active_at, failure: None });
         self.continue_move_request(now);
@@ -71,11 +72,13 @@ impl ShardMember {
 
     /// Asks for the next move, if that is due. Runs after each order, so at least with each renewal of the lease.
     pub(super) fn continue_move_request(&mut self, now: Instant) {
-        let (map, is_leading) = (self.topology.view.map.clone(), self.leading().is_some());
+        let map = self.topology.view.map.clone();
+        let is_leading = self.leading().is_some();
         let Some(request) = self.move_request.as_mut().filter(|it| it.failure.is_none()) else {
             return;
         };
-        let (from, to) = (request.from, request.to);
+        let from = request.from;
+        let to = request.to;
         request.slots =
             &request.slots & &map.shards.get(&from).map(|it| it.slot_set()).unwrap_or_default();
         let Some(slots) = request.slots.ranges().next() else { return self.move_request = None };
@@ -97,7 +100,8 @@ impl ShardMember {
 
     /// The moves of this store's shard, newest first, preceded by the requested slots that are in none yet.
     pub fn migrations(&self) -> Vec<SlotMigration> {
-        let (map, own) = (&self.topology.view.map, self.shard().map(|(id, _)| id));
+        let map = &self.topology.view.map;
+        let own = self.shard().map(|(id, _)| id);
         let primary = |id| Some(store_id(map.shards.get(&id)?.primary?.store));
         let entry = |index, (from, to), slots, running, failure: Option<String>| SlotMigration {
             index,

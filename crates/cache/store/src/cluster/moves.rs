@@ -100,7 +100,8 @@ impl StoreState {
         if member.transfer.as_ref().map(|transfer| transfer.id) != open.map(|(id, _)| id) {
             self.close_transfer();
             self.pause_slots(None);
-            let (now, flushes) = (self.now.instant, self.keyspace.flushes());
+            let now = self.now.instant;
+            let flushes = self.keyspace.flushes();
             let begin = |(id, it): (_, &shards::Move)| {
                 let side = match map.shards[&it.from].primary {
                     Some(source) if own == Some(it.to) => {
@@ -110,7 +111,9 @@ impl StoreState {
                 };
                 Transfer { id, slots: it.slot_set(), side, active_at: now, flushes, failure: None }
             };
-            self.shard_mut().into_iter().for_each(|member| member.transfer = open.map(begin));
+            if let Some(member) = self.shard_mut() {
+                member.transfer = open.map(begin);
+            }
         }
         if self.may_change_keys() && self.scripts.running.is_none() {
             let arriving = open.map(|(_, it)| it.slot_set()).unwrap_or_default();
@@ -137,7 +140,9 @@ impl StoreState {
             Some(Side::Source(export)) => {
                 let client = export.client();
                 self.keyspace.end_export();
-                client.into_iter().for_each(|client| self.replication.abort(client));
+                if let Some(client) = client {
+                    self.replication.abort(client);
+                }
             }
             Some(Side::Target(_)) => self.replication.close_import(),
             None => {}
@@ -149,7 +154,7 @@ impl StoreState {
         self.close_transfer();
         if let Some(transfer) = self.transfer() {
             transfer.failure = Some(obstacle);
-            self.shard_mut().into_iter().for_each(|member| member.wants_report = true);
+            self.request_report();
         }
     }
 
@@ -165,7 +170,10 @@ impl StoreState {
     pub fn check_move(&mut self) {
         let now = self.now.instant;
         let pause = self.cluster.as_mut().and_then(|member| member.paused.as_mut());
-        if pause.and_then(|pause| pause.holds_until.take_if(|until| *until <= now)).is_some() {
+        if let Some(pause) = pause
+            && pause.holds_until.is_some_and(|until| until <= now)
+        {
+            pause.holds_until = None;
             self.has_pause_ended = true;
             self.fail_transfer(Obstacle::Pause);
         }

@@ -56,7 +56,7 @@ impl Store {
     /// Carries out an order.
     pub fn obey(&mut self, order: Order) {
         match order {
-            Order::Reopened(view) => drop(self.return_to_bus(view)),
+            Order::Reopened(view) => self.return_to_bus(view),
             _ if self.state.shard().is_some() => {}
             Order::Sealed => self.state.note_seal(),
             Order::Map(view) => self.follow_slot_map(view),

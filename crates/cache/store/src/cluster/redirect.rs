@@ -70,7 +70,8 @@ struct Request<'a> {
 
 impl<'a> Request<'a> {
     fn add(&mut self, command: &Command, args: Arguments<'a>) {
-        let (keys, earlier) = (command.keys_in(args).into_iter(), self.keys.len());
+        let keys = command.keys_in(args).into_iter();
+        let earlier = self.keys.len();
         self.keys.extend(keys.filter_map(|(number, _)| args.get(number)));
         self.access.writes |= command.is_write;
         self.access.asking |= command.has(Flag::Asking);

@@ -9,9 +9,12 @@ use std::collections::BTreeMap;
 pub(crate) struct ClusterRow {
     name: &'static str,
     get: fn(&Settings) -> String,
-    /// Parses a value and stores it in the settings. Returns `None` if the value is invalid.
-    pub set: fn(&mut Settings, &str) -> Option<()>,
+    /// Parses a value and stores it in the settings.
+    pub set: fn(&mut Settings, &str) -> Result<(), InvalidValue>,
 }
+
+/// The text is not a value of the setting.
+pub(crate) struct InvalidValue;
 
 pub(crate) fn yes_no(value: bool) -> String {
     if value { "yes" } else { "no" }.to_owned()
@@ -30,49 +33,49 @@ static ROWS: [ClusterRow; 6] = [
         name: "cluster-node-timeout",
         get: |settings| settings.node_timeout.as_millis().to_string(),
         set: |settings, text| {
-            let timeout = text.parse().ok().filter(|ms| (100..=3_600_000).contains(ms))?;
-            settings.node_timeout = Duration::from_millis(timeout);
-            Some(())
+            let timeout = text.parse().ok().filter(|ms| (100..=3_600_000).contains(ms));
+            settings.node_timeout = Duration::from_millis(timeout.ok_or(InvalidValue)?);
+            Ok(())
         },
     },
     ClusterRow {
         name: "cluster-replica-validity-factor",
         get: |settings| settings.replica_validity_factor.to_string(),
         set: |settings, text| {
-            settings.replica_validity_factor = text.parse().ok()?;
-            Some(())
+            settings.replica_validity_factor = text.parse().map_err(|_| InvalidValue)?;
+            Ok(())
         },
     },
     ClusterRow {
         name: "cluster-migration-barrier",
         get: |settings| settings.migration_barrier.to_string(),
         set: |settings, text| {
-            settings.migration_barrier = text.parse().ok()?;
-            Some(())
+            settings.migration_barrier = text.parse().map_err(|_| InvalidValue)?;
+            Ok(())
         },
     },
     ClusterRow {
         name: "cluster-allow-replica-migration",
         get: |settings| yes_no(settings.allow_replica_migration),
         set: |settings, text| {
-            settings.allow_replica_migration = parse_yes_no(text)?;
-            Some(())
+            settings.allow_replica_migration = parse_yes_no(text).ok_or(InvalidValue)?;
+            Ok(())
         },
     },
     ClusterRow {
         name: "cluster-require-full-coverage",
         get: |settings| yes_no(settings.require_full_coverage),
         set: |settings, text| {
-            settings.require_full_coverage = parse_yes_no(text)?;
-            Some(())
+            settings.require_full_coverage = parse_yes_no(text).ok_or(InvalidValue)?;
+            Ok(())
         },
     },
     ClusterRow {
         name: "cluster-replica-no-failover",
         get: |settings| yes_no(settings.replica_no_failover),
         set: |settings, text| {
-            settings.replica_no_failover = parse_yes_no(text)?;
-            Some(())
+            settings.replica_no_failover = parse_yes_no(text).ok_or(InvalidValue)?;
+            Ok(())
         },
     },
 ];

@@ -247,6 +247,13 @@ impl StoreState {
         self.cluster.as_mut()?.shard_mut()
     }
 
+    /// Sends a report to the node at the end of this turn, if the store obeys its node.
+    pub(super) fn request_report(&mut self) {
+        if let Some(shard) = self.shard_mut() {
+            shard.wants_report = true;
+        }
+    }
+
     pub fn position(&self) -> Option<Position> {
         let replication = &self.replication;
         let (lineage, epoch) = parse_stream_id(&replication.id)?;
@@ -274,14 +281,18 @@ impl StoreState {
     }
 
     /// Reports a store whose offset lies beyond the end of the former stream.
-    pub fn note_divergence(&mut self, store: StoreName, id: &[u8], offset: u64) -> Option<()> {
-        let (former, end) = self.replication.former.as_ref()?;
-        let bytes =
-            offset.checked_sub(*end).filter(|bytes| *bytes > 0 && id == former.as_bytes())?;
-        let discarded = Succession::Discarded { store, offset: *end, bytes };
-        let shard = self.shard_mut()?;
-        let is_new = shard.last_discarded.replace(discarded) != Some(discarded);
-        is_new.then(|| shard.successions.push_back(discarded))
+    pub fn note_divergence(&mut self, store: StoreName, id: &[u8], offset: u64) {
+        let Some((former, end)) = &self.replication.former else { return };
+        if id != former.as_bytes() || offset <= *end {
+            return;
+        }
+        let discarded = Succession::Discarded { store, offset: *end, bytes: offset - end };
+        if let Some(shard) = self.shard_mut()
+            && shard.last_discarded != Some(discarded)
+        {
+            shard.last_discarded = Some(discarded);
+            shard.successions.push_back(discarded);
+        }
     }
 
     /// Begins to wait for orders, with the keys of this position.
@@ -388,7 +399,8 @@ impl StoreState {
         let Some(member) = &mut self.cluster else { return };
         let Authority::Node(shard) = &mut member.authority else { return };
         let holds = |terms: &Option<Leading>| terms.as_ref().is_some_and(|it| it.holds_writes);
-        let (held, holds) = (holds(&shard.leading), holds(&leading));
+        let held = holds(&shard.leading);
+        let holds = holds(&leading);
         member.view.set_lease(leading.as_ref().map_or(Instant::START, |it| it.lease_end));
         shard.awaits_successor = leading.is_none() && (shard.awaits_successor || held);
         shard.has_run |= leading.is_some();
@@ -414,7 +426,8 @@ impl Store {
         let now = self.state.now.instant;
         let applies = self.state.switcher_mut().is_none_or(|it| it.take_order(&order, now));
         let Order { number, view, duty, .. } = order;
-        let (position, primary) = (self.state.position(), self.state.single_primary());
+        let position = self.state.position();
+        let primary = self.state.single_primary();
         let Some(member) = &mut self.state.cluster else { return };
         let Authority::Node(shard) = &mut member.authority else { return };
         shard.order = number;
@@ -484,7 +497,8 @@ impl Store {
     }
 
     fn report(&self, is_final: bool, delay: Duration, disk: DiskState) -> Option<Report> {
-        let (shard, replication) = (self.state.shard()?, &self.state.replication);
+        let shard = self.state.shard()?;
+        let replication = &self.state.replication;
         let key_state = match self.state.position() {
             _ if !shard.is_loaded => KeyState::Loading,
             Some(position) if shard.has_run => KeyState::Running(position),

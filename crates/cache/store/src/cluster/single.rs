@@ -72,7 +72,8 @@ impl StoreState {
         let present = self.single_primary();
         let Some(member) = &mut self.cluster else { return };
         let Some(topology) = member.shard().map(|shard| &shard.topology) else { return };
-        let (me, view) = (topology.me, topology.view.clone());
+        let me = topology.me;
+        let view = topology.view.clone();
         let address = |store| {
             let node = topology.node(store);
             format!("{} {}", member.sentinel_host(&node), node.address.port)

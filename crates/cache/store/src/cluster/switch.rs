@@ -20,7 +20,7 @@ use crate::{
     role::Role,
     state::StoreState,
 };
-use base::{Instant, LogIndex};
+use base::{Instant, LogIndex, Now};
 use shards::{BusMember, Consent, Mode, Order, Position, Report, StoreName, Switch, Veto};
 use slots::{Bus, NodeDescription, NodeFlags, SlotSet};
 use std::{mem, sync::Arc};
@@ -95,7 +95,8 @@ impl Switcher {
     pub fn take_order(&mut self, order: &Order, now: Instant) -> bool {
         let map = &order.view.map;
         self.answer.take_if(|it| map.switches.open().is_none_or(|open| open.id != it.switch));
-        (self.order, self.wants_report) = (Some(order.clone()), true);
+        self.order = Some(order.clone());
+        self.wants_report = true;
         let SwitchState::Map(since) = self.state else { return false };
         // The slot map of the bus is better than one that lacks the owners of some slots.
         let is_early = order.mode == Some(Mode::Auto)
@@ -119,7 +120,8 @@ impl Switcher {
     /// Checked before the bus is sealed, so that a hopeless adoption disturbs no client.
     fn check_bus(&self, switch: &Switch) -> Result<(), Veto> {
         let (nodes, info) = self.bus.read(|bus| (bus.nodes(), bus.info()));
-        let (members, stores) = (nodes.len() as u32, switch.stores.len() as u32);
+        let members = nodes.len() as u32;
+        let stores = switch.stores.len() as u32;
         if members != stores {
             return Err(Veto::OtherMembers { members, stores });
         }
@@ -130,6 +132,22 @@ impl Switcher {
         }
         let is_moving = nodes.iter().any(|it| !it.migrating.is_empty() || !it.importing.is_empty());
         if is_moving { Err(Veto::Migrating) } else { Ok(()) }
+    }
+
+    /// Begins to seal the bus for the open adoption, or vetoes it.
+    fn prepare_adoption(&mut self, now: Now, version: LogIndex) {
+        let Some(switch) = self.question() else { return };
+        match self.check_bus(switch) {
+            Ok(()) => self.seal(now, version),
+            Err(veto) => {
+                self.answer = Some(Answer { switch: version, result: Err(veto), awaited: Some(0) });
+            }
+        }
+    }
+
+    fn seal(&mut self, now: Now, version: LogIndex) {
+        self.state = SwitchState::Sealing;
+        self.bus.change(|bus| bus.seal(now, version.0));
     }
 
     /// The nodes file of a release that has followed the seal.
@@ -150,18 +168,20 @@ impl StoreState {
     }
 
     /// Called when the files are read. Keys with a position belong to the map, so a new bus must not claim their slots.
-    pub fn choose_authority(&mut self, position: Option<Position>) -> Option<()> {
-        let (now, switcher) = (self.now, self.switcher_mut()?);
+    pub fn choose_authority(&mut self, position: Option<Position>) {
+        let now = self.now;
+        let Some(switcher) = self.switcher_mut() else { return };
         switcher.is_loaded = true;
-        position.filter(|_| switcher.state == SwitchState::Bus && switcher.is_unused())?;
-        switcher.bus.change(|bus| bus.seal(now, 0));
-        self.follow_map(None)
+        if position.is_some() && switcher.state == SwitchState::Bus && switcher.is_unused() {
+            switcher.bus.change(|bus| bus.seal(now, 0));
+            self.follow_map(None);
+        }
     }
 
     /// Keeps the slot map of the bus for redirects, but without its lease.
-    fn follow_map(&mut self, since: Option<Instant>) -> Option<()> {
-        let member = self.cluster.as_mut()?;
-        let switcher = member.switcher.as_mut()?;
+    fn follow_map(&mut self, since: Option<Instant>) {
+        let member = self.cluster.as_mut().expect("only a cluster member switches");
+        let switcher = member.switcher.as_mut().expect("only a store with a bus switches");
         switcher.state = SwitchState::Map(since);
         member.authority =
             Authority::Node(Box::new(ShardMember::new(switcher.name, &self.facts.run_id)));
@@ -169,7 +189,6 @@ impl StoreState {
         member.primary = None;
         member.lost_slots = SlotSet::default();
         self.role.cancel_pending();
-        Some(())
     }
 
     pub(super) fn note_seal(&mut self) {
@@ -205,7 +224,9 @@ impl StoreState {
             }
             let ip = |store: &StoreName| shard.topology.node(*store).address.ip;
             let refused = switch.stores.iter().filter_map(ip).find(|ip| !switcher.bus.allows(*ip));
-            refused.map_or(Ok(()), |ip| Err(Veto::NotAllowed(ip)))?;
+            if let Some(ip) = refused {
+                return Err(Veto::NotAllowed(ip));
+            }
             address.ip = ip(&switcher.name);
             slots =
                 shard.leading().and(shard.shard()).map(|(_, it)| it.slot_set()).unwrap_or_default();
@@ -238,50 +259,51 @@ impl Store {
     }
 
     /// Takes the next step towards the mode of the last order. Called before the log of a turn is written.
-    pub(crate) fn advance_switch(&mut self, holds_replies: bool) -> Option<()> {
-        let (now, is_empty) = (self.state.now, self.state.keyspace.is_empty());
+    pub(crate) fn advance_switch(&mut self, holds_replies: bool) {
+        let now = self.state.now;
+        let is_empty = self.state.keyspace.is_empty();
         let is_quiet = !holds_replies && self.awaits_quiet();
-        let switcher = self.state.switcher_mut().filter(|switcher| switcher.is_loaded)?;
-        let (mode, version) = switcher.order.as_ref().map(|it| (it.mode, it.view.map.version))?;
-        match (switcher.state, mode?) {
-            (SwitchState::Bus, Mode::Adopting) => {
-                if let Err(veto) = switcher.check_bus(switcher.question()?) {
-                    switcher.answer =
-                        Some(Answer { switch: version, result: Err(veto), awaited: Some(0) });
-                    return None;
-                }
-            }
+        let Some(switcher) = self.state.switcher_mut().filter(|it| it.is_loaded) else { return };
+        let Some(order) = &switcher.order else { return };
+        let Some(mode) = order.mode else { return };
+        let version = order.view.map.version;
+        match (switcher.state, mode) {
+            (SwitchState::Bus, Mode::Adopting) => switcher.prepare_adoption(now, version),
             // A new store joins a cache that is adopted already.
             (SwitchState::Bus, Mode::Auto | Mode::Releasing)
-                if is_empty && switcher.is_unused() => {}
-            (SwitchState::Sealed, _) if is_quiet => return self.leave_bus(),
-            (SwitchState::Map(_), mode @ (Mode::Manual | Mode::Adopting)) => {
+                if is_empty && switcher.is_unused() =>
+            {
+                switcher.seal(now, version);
+            }
+            (SwitchState::Sealed, _) if is_quiet => {
+                let order = order.clone();
+                self.leave_bus(order);
+            }
+            (SwitchState::Map(_), Mode::Manual | Mode::Adopting) => {
                 let file = switcher.released_file();
-                return (mode == Mode::Manual || file.is_some()).then(|| {
+                if mode == Mode::Manual || file.is_some() {
                     switcher.state = SwitchState::Reopening { is_released: file.is_some() };
                     switcher.bus.change(|bus| bus.reopen(now, file));
-                });
+                }
             }
-            _ => return None,
+            _ => {}
         }
-        switcher.state = SwitchState::Sealing;
-        switcher.bus.change(|bus| bus.seal(now, version.0));
-        Some(())
     }
 
-    fn leave_bus(&mut self) -> Option<()> {
-        self.state.follow_map(Some(self.state.now.instant))?;
+    fn leave_bus(&mut self, order: Order) {
+        self.state.follow_map(Some(self.state.now.instant));
         self.state.continue_bus_stream();
-        self.obey_node(self.state.switcher()?.order.clone()?);
-        self.advance_switch(false)
+        self.obey_node(order);
+        self.advance_switch(false);
     }
 
-    pub(super) fn return_to_bus(&mut self, view: Arc<ClusterView>) -> Option<()> {
-        let member = self.state.cluster.as_mut()?;
-        let switcher = member.switcher.as_mut()?;
-        let SwitchState::Reopening { is_released } = switcher.state else { return None };
+    pub(super) fn return_to_bus(&mut self, view: Arc<ClusterView>) {
+        let Some(member) = &mut self.state.cluster else { return };
+        let Some(switcher) = &mut member.switcher else { return };
+        let SwitchState::Reopening { is_released } = switcher.state else { return };
         switcher.state = SwitchState::Bus;
-        (member.authority, member.view) = (Authority::Bus(switcher.bus.clone()), view.clone());
+        member.authority = Authority::Bus(switcher.bus.clone());
+        member.view = view.clone();
         if is_released && view.map.primary.is_none() {
             member.lose_slots(&self.state.keyspace.foreign_slots());
         }
@@ -292,34 +314,36 @@ impl Store {
         self.state.set_pause(PauseSource::Failover, view.map.has_slots().then_some(pause));
         let role = if view.map.primary.is_some() { Role::Waiting } else { Role::Primary };
         self.state.assign_role(role);
-        if !is_released && self.state.switcher()?.is_unused() {
+        if !is_released && self.state.switcher().is_some_and(Switcher::is_unused) {
             self.state.adopt_slots();
         }
         self.follow_slot_map(view);
-        Some(())
     }
 
     /// Answers the open switch. Called after the log of a turn is written. `sync` makes it durable, and returns its end.
-    pub(crate) fn answer_switch(
-        &mut self,
-        holds_replies: bool,
-        sync: impl FnOnce() -> u64,
-    ) -> Option<()> {
-        let switcher = self.state.switcher().filter(|_| !holds_replies && self.awaits_quiet())?;
-        let switch = switcher.question()?;
+    pub(crate) fn answer_switch(&mut self, holds_replies: bool, sync: impl FnOnce() -> u64) {
+        let Some(switcher) = self.state.switcher() else { return };
+        let Some(switch) = switcher.question() else { return };
+        if holds_replies || !self.awaits_quiet() {
+            return;
+        }
         let result = self.state.consent(switcher, switch);
-        let end = if result.as_ref().is_ok_and(|it| it.position.is_some()) { sync() } else { 0 };
+        let has_keys = result.as_ref().is_ok_and(|consent| consent.position.is_some());
+        let end = if has_keys { sync() } else { 0 };
         let answer = Answer { switch: switch.id, result, awaited: Some(end) };
-        self.state.switcher_mut()?.answer = Some(answer);
-        Some(())
+        if let Some(switcher) = self.state.switcher_mut() {
+            switcher.answer = Some(answer);
+        }
     }
 
     /// Reports the answer if the log is durable far enough.
-    pub(crate) fn confirm_switch(&mut self, durable: u64) -> Option<()> {
-        let switcher = self.state.switcher_mut()?;
-        switcher.answer.as_mut()?.awaited.take_if(|end| *end <= durable)?;
-        switcher.wants_report = true;
-        self.state.shard_mut()?.wants_report = true;
-        Some(())
+    pub(crate) fn confirm_switch(&mut self, durable: u64) {
+        let Some(switcher) = self.state.switcher_mut() else { return };
+        let Some(answer) = &mut switcher.answer else { return };
+        if answer.awaited.is_some_and(|end| end <= durable) {
+            answer.awaited = None;
+            switcher.wants_report = true;
+            self.state.request_report();
+        }
     }
 }

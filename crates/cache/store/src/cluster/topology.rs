@@ -27,7 +27,8 @@ impl Topology {
     }
 
     pub fn node(&self, store: StoreName) -> ShardNode {
-        let (node, shard) = (self.view.nodes.get(&store.node), self.view.map.shard_of(store));
+        let node = self.view.nodes.get(&store.node);
+        let shard = self.view.map.shard_of(store);
         let port = node.and_then(|node| node.stores.port(store.number)).unwrap_or(0);
         let is_replica = shard.is_some_and(|(_, shard)| !shard.is_primary(store));
         let is_reported = shard.is_some_and(|(id, _)| !is_replica && self.view.has_failed(id));
@@ -72,7 +73,8 @@ impl Topology {
     pub fn nodes(&self) -> Vec<NodeDescription> {
         let mut nodes = Vec::new();
         for ((_, shard, _), described) in self.led_shards().zip(self.shards()) {
-            let (primary, mut slots) = (described.nodes[0].id, described.slots);
+            let primary = described.nodes[0].id;
+            let mut slots = described.slots;
             for node in described.nodes.into_iter().filter(|node| node.address.port != 0) {
                 let primary = node.is_replica.then_some(primary);
                 let slots =
@@ -99,7 +101,8 @@ impl Topology {
         flags.set(NodeFlags::FAIL, node.failed);
         let (ping_sent, pong_received, migrating, importing) = Default::default();
         let ShardNode { id, address, hostname, failed, .. } = node;
-        let (config_epoch, connected) = (epoch.0, !failed);
+        let config_epoch = epoch.0;
+        let connected = !failed;
         NodeDescription {
             id,
             address,

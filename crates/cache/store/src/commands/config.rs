@@ -60,7 +60,8 @@ impl Number {
         let value = keyspace::parse_integer(text.as_bytes());
         let value = value.ok_or("argument couldn't be parsed into an integer")?;
         if !self.range.contains(&value) {
-            let (min, max) = (self.range.start(), self.range.end());
+            let min = self.range.start();
+            let max = self.range.end();
             return Err(format!("argument must be between {min} and {max} inclusive"));
         }
         Ok(value)
@@ -239,7 +240,7 @@ pub(crate) fn configure(
         } else if let Some(settings) = &mut cluster
             && let Some(row) = ClusterRow::find(&name)
         {
-            (row.set)(settings, &value).ok_or_else(|| failed("argument is invalid"))?;
+            (row.set)(settings, &value).map_err(|_| failed("argument is invalid"))?;
         } else if let Some((name, _)) = WITHOUT_EFFECT.iter().find(|(known, _)| *known == name) {
             overrides.insert(name, value.clone());
         } else if PRIMARY_LOGIN.contains(&name.as_str()) {

@@ -27,7 +27,8 @@ fn failover(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn parse(context: &Context<'_, '_>) -> Result<Handover, CommandError> {
-    let (mut handover, mut number) = (Handover::default(), 1);
+    let mut handover = Handover::default();
+    let mut number = 1;
     while number < context.args.len() {
         number += if context.is_word(number, "to") && handover.target.is_none() {
             let port = context.integer(number + 2)?.try_into().or(Err(CommandError::NotInteger))?;
@@ -80,7 +81,8 @@ pub(super) fn promote(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     if !context.session.caller.rights.is_administrator {
         return Err("NOPERM only a user with the role ROLE_ADMIN may run 'failover'".into());
     }
-    let (state, client) = (&mut *context.state, context.session.caller.client);
+    let state = &mut *context.state;
+    let client = context.session.caller.client;
     if !state.role.is_replica() || state.replication.handover.is_some() {
         return Err("ERR PSYNC FAILOVER can't be sent to a master.".into());
     }

@@ -19,7 +19,9 @@ fn hello(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         }
         Some(_) => return Err(CommandError::from("NOPROTO unsupported protocol version")),
     };
-    let (mut login, mut name, mut next) = (None, None, 2);
+    let mut login = None;
+    let mut name = None;
+    let mut next = 2;
     while next < context.args.len() {
         if context.is_word(next, "auth") && next + 2 < context.args.len() {
             login = Some((context.text(next + 1), context.text(next + 2)));

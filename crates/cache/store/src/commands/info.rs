@@ -65,7 +65,8 @@ fn lines(fields: impl IntoIterator<Item = (impl Display, String)>) -> String {
 }
 
 fn server(context: &Context<'_, '_>) -> Fields {
-    let (state, now) = (&context.state, context.state.now);
+    let state = &context.state;
+    let now = context.state.now;
     let uptime = now.instant.since(state.started.instant).as_secs();
     vec![
         ("redis_version", state.facts.redis_version.to_owned()),
@@ -107,8 +108,8 @@ fn clients(context: &Context<'_, '_>) -> Fields {
 fn memory(context: &Context<'_, '_>) -> Fields {
     let used = context.state.keyspace.heap_size();
     let (limit, policy) = context.state.keyspace.memory_limit();
-    let (peak, resident) =
-        (used.max(context.state.trends.peak_bytes), context.state.usage().resident_bytes as usize);
+    let peak = used.max(context.state.trends.peak_bytes);
+    let resident = context.state.usage().resident_bytes as usize;
     let backlog = &context.state.replication.backlog;
     vec![
         ("used_memory", used.to_string()),
@@ -147,7 +148,8 @@ fn human(bytes: usize) -> String {
 }
 
 fn persistence(context: &Context<'_, '_>) -> Fields {
-    let (state, now) = (&context.state, context.state.now.instant);
+    let state = &context.state;
+    let now = context.state.now.instant;
     let Persistence { sync, status, loading, changes_saved, .. } = &state.persistence;
     let flag = |is_set: bool| u8::from(is_set).to_string();
     let outcome = |has_failed| if has_failed { "err" } else { "ok" }.to_owned();
@@ -158,7 +160,8 @@ fn persistence(context: &Context<'_, '_>) -> Fields {
     };
     let last =
         |save: &SaveStatus| save.last_seconds.map_or("-1".to_owned(), |last| last.to_string());
-    let (dump, base) = (&status.dump, &status.base);
+    let dump = &status.dump;
+    let base = &status.base;
     let saved_ms = if dump.completed > 0 { dump.completed_ms } else { state.started.unix_ms };
     let mut fields = vec![
         ("loading", flag(loading.is_some())),
@@ -203,7 +206,8 @@ fn statistics(context: &Context<'_, '_>) -> Fields {
     let lookups = context.state.keyspace.lookups();
     let [commands, input, output] = context.state.trends.rates;
     let syncs = context.state.replication.counts;
-    let (traffic, pubsub) = (&context.state.traffic, &context.state.keyspace.pubsub);
+    let traffic = &context.state.traffic;
+    let pubsub = &context.state.keyspace.pubsub;
     vec![
         ("total_connections_received", traffic.connections_accepted.to_string()),
         ("rejected_connections", traffic.connections_rejected.to_string()),

@@ -43,7 +43,8 @@ pub(super) fn send_to_node(
     if !context.session.caller.may_wait {
         return Err("ERR logins and changes of users are not available in transactions".into());
     }
-    let (client, address) = (context.session.caller.client, context.session.address.clone());
+    let client = context.session.caller.client;
+    let address = context.session.address.clone();
     // Without authentication, the default user has all permissions and no account.
     let has_account = |user: &str| context.state.facts.login || user != DEFAULT_USER;
     let user = context.session.user.clone().filter(|user| has_account(user));

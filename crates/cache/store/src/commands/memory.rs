@@ -41,7 +41,8 @@ fn usage(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn statistics(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let (keys, dataset) = (context.state.keyspace.len(), context.state.keyspace.heap_size());
+    let keys = context.state.keyspace.len();
+    let dataset = context.state.keyspace.heap_size();
     let numbers = [
         ("dataset.bytes", dataset),
         ("keys.count", keys),

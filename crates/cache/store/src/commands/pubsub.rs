@@ -64,7 +64,8 @@ fn subscribe(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), Co
 /// Checks the length of the patterns of a `PSUBSCRIBE`, and that the store has room for them.
 fn check_patterns(context: &Context<'_, '_>) -> Result<(), CommandError> {
     context.args.iter_from(1).try_for_each(keyspace::check_pattern)?;
-    let (pubsub, kind) = (&context.state.keyspace.pubsub, Subscription::Pattern);
+    let pubsub = &context.state.keyspace.pubsub;
+    let kind = Subscription::Pattern;
     let new = context.args.iter_from(1).filter(|name| pubsub.subscribers(kind, name) == 0).count();
     let is_usual = context.session.subscriptions.of(kind).len() + new <= USUAL_PATTERNS_MAX;
     let room = if is_usual { PATTERNS_MAX } else { PATTERNS_MAX / 2 };
@@ -101,7 +102,8 @@ fn unsubscribe(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), 
 
 /// `PUBLISH CHANNEL MESSAGE` returns the number of this store's clients that receive the message.
 fn publish(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), CommandError> {
-    let (channel, message) = (&context.args[1], &context.args[2]);
+    let channel = &context.args[1];
+    let message = &context.args[2];
     let is_member = context.state.cluster.is_some();
     if is_member && channel.len() + message.len() > MESSAGE_BYTES_MAX {
         return Err(

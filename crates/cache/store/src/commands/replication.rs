@@ -35,7 +35,8 @@ fn check_rights(context: &Context<'_, '_>) -> Result<(), CommandError> {
 
 /// Returns the state of the replica on this connection. Creates the state on first use.
 fn replica<'c>(context: &'c mut Context<'_, '_>) -> &'c mut Replica {
-    let (session, now) = (&context.session, context.state.now.instant);
+    let session = &context.session;
+    let now = context.state.now.instant;
     let replicas = &mut context.state.replication.replicas;
     replicas.entry(session.caller.client).or_insert_with(|| Replica::new(&session.address, now))
 }
@@ -47,7 +48,8 @@ fn configure(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         return Err(CommandError::Syntax);
     }
     for number in (1..context.args.len()).step_by(2) {
-        let (name, value) = (context.text(number).to_lowercase(), context.text(number + 1));
+        let name = context.text(number).to_lowercase();
+        let value = context.text(number + 1);
         match name.as_str() {
             "ack" => return accept_offset(context, number + 1),
             "listening-port" => {
@@ -119,7 +121,8 @@ fn accept_offset(context: &mut Context<'_, '_>, number: usize) -> Result<(), Com
     let now = context.state.now.instant;
     let replication = &mut context.state.replication;
     if let Some(replica) = replication.replicas.get_mut(&context.session.caller.client) {
-        (replica.offset, replica.last_message) = (offset, now);
+        replica.offset = offset;
+        replica.last_message = now;
         replica.durable_offset = durable.and_then(|offset| u64::try_from(offset).ok());
         if replica.state == ReplicaState::Loading {
             replica.state = ReplicaState::Loaded;
@@ -151,7 +154,8 @@ fn begin_sync(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 fn copy(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     begin_sync(context)?;
     let replica = replica(context);
-    (replica.is_tool, replica.state) = (true, ReplicaState::Requested);
+    replica.is_tool = true;
+    replica.state = ReplicaState::Requested;
     Ok(())
 }
 
@@ -200,7 +204,8 @@ fn report_login(context: &mut Context<'_, '_>) {
     let host = address.rsplit_once(':').map_or("", |(host, _)| host.trim_matches(['[', ']']));
     let ip = host.parse().ok().map(|ip: IpAddr| ip.to_canonical());
     if let Some(bus) = context.state.bus() {
-        let (now, login) = (context.state.now, slots::ReplicaLogin { id, ip, port });
+        let now = context.state.now;
+        let login = slots::ReplicaLogin { id, ip, port };
         bus.change(|bus| bus.replica_logged_in(now, login));
     }
 }
@@ -239,7 +244,8 @@ fn follow(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// `ROLE`
 fn role(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let (replication, reply) = (&context.state.replication, &mut context.reply);
+    let replication = &context.state.replication;
+    let reply = &mut context.reply;
     if let Some(link) = &replication.link {
         reply.array(5);
         reply.bulk(b"slave");
@@ -306,7 +312,8 @@ fn begin_wait(
         return Err(CommandError::Other(text.into()));
     }
     context.state.flush_log();
-    let (client, offset) = (context.session.caller.client, context.state.replication.backlog.end);
+    let client = context.session.caller.client;
+    let offset = context.state.replication.backlog.end;
     let until =
         (timeout > 0).then(|| context.state.now.instant.after(Duration::from_millis(timeout)));
     let wait = ReplicaWait { client, replicas, offset, until, log_end: None, stage, counts_disks };
@@ -321,7 +328,8 @@ fn begin_wait(
 
 /// The section `Replication` of `INFO`.
 pub(super) fn info(context: &Context<'_, '_>) -> Vec<(&'static str, String)> {
-    let (replication, now) = (&context.state.replication, context.state.now.instant);
+    let replication = &context.state.replication;
+    let now = context.state.now.instant;
     let flag = |is_set: bool| u8::from(is_set).to_string();
     let offset = replication.backlog.end.to_string();
     let mut fields = Vec::new();
@@ -356,7 +364,8 @@ pub(super) fn info(context: &Context<'_, '_>) -> Vec<(&'static str, String)> {
         let (host, port) = replica.endpoint();
         let is_online = replica.state == ReplicaState::Online;
         let state = if is_online { "online" } else { "send_bulk" };
-        let (offset, lag) = (replica.offset, now.since(replica.last_message).as_secs());
+        let offset = replica.offset;
+        let lag = now.since(replica.last_message).as_secs();
         let text = format!("ip={host},port={port},state={state},offset={offset},lag={lag}");
         fields.push((name, text));
     }

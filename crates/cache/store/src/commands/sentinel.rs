@@ -37,7 +37,8 @@ struct Group {
 fn group(context: &Context<'_, '_>) -> Result<Option<Group>, CommandError> {
     let member = context.state.cluster.as_ref().filter(|it| it.is_standalone);
     let (member, own) = member.zip(context.state.shard()).ok_or(CommandError::from(NO_SENTINEL))?;
-    let (topology, view) = (&own.topology, &own.topology.view);
+    let topology = &own.topology;
+    let view = &own.topology.view;
     let Some((_, shard)) = view.single_shard(topology.me.node) else { return Ok(None) };
     let Some(primary) = shard.primary.map(|it| it.store) else { return Ok(None) };
     // A store that is cut off receives neither failure reports nor the map with the next primary.
@@ -50,12 +51,14 @@ fn group(context: &Context<'_, '_>) -> Result<Option<Group>, CommandError> {
     let address = |node: &ShardNode| [member.sentinel_host(node), node.address.port.to_string()];
     let describe = |name: String, node: &ShardNode, flags: &str, more: Fields| {
         let [ip, port] = address(node);
-        let (id, flags) = (node.id.to_string(), flags.to_owned());
+        let id = node.id.to_string();
+        let flags = flags.to_owned();
         let common = [("name", name), ("ip", ip), ("port", port), ("runid", id), ("flags", flags)];
         common.into_iter().chain(more).collect::<Fields>()
     };
     let replica = |store: StoreName| {
-        let (node, [host, port]) = (topology.node(store), address(&primary));
+        let node = topology.node(store);
+        let [host, port] = address(&primary);
         let is_down = node.failed || node.is_loading;
         let status = ("master-link-status", if is_down { "err" } else { "ok" }.to_owned());
         let more = vec![("master-host", host), ("master-port", port), status];

@@ -40,7 +40,8 @@ fn get(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         },
         _ => return Err(CommandError::Syntax),
     };
-    let (reply, entries) = (&mut context.reply, &context.state.timing.slow_commands);
+    let reply = &mut context.reply;
+    let entries = &context.state.timing.slow_commands;
     reply.array(count.min(entries.len()));
     for entry in entries.iter().take(count) {
         reply.array(6);
@@ -56,7 +57,8 @@ fn get(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn latest(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let (reply, events) = (&mut context.reply, &context.state.timing.events);
+    let reply = &mut context.reply;
+    let events = &context.state.timing.events;
     reply.array(events.len());
     for (name, event) in events {
         let (second, millis) = event.samples.back().copied().unwrap_or_default();
@@ -104,7 +106,8 @@ fn graph(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         ));
     };
     let millis = || event.samples.iter().map(|(_, millis)| *millis);
-    let (high, low) = (millis().max().unwrap_or(0), millis().min().unwrap_or(0));
+    let high = millis().max().unwrap_or(0);
+    let low = millis().min().unwrap_or(0);
     let longest = event.longest;
     let mut text = format!("{name} - high {high} ms, low {low} ms (all time high {longest} ms)\n");
     let now = context.state.now.unix_ms / 1000;
@@ -125,7 +128,8 @@ fn doctor(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         text += "No event was longer than the threshold.\n";
     }
     for (name, event) in &timing.events {
-        let (seconds, longest) = (event.samples.len(), event.longest);
+        let seconds = event.samples.len();
+        let longest = event.longest;
         text += &format!(
             "{name}: longer than the threshold in {seconds} seconds, at most {longest} ms. SLOWLOG GET shows slow commands.\n"
         );

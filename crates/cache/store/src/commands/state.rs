@@ -67,7 +67,8 @@ fn reset(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     session.subscriptions = Default::default();
     session.replies = Replies::On;
     session.name = Box::default();
-    (session.asking, session.reads_replica) = (Asking::No, false);
+    session.asking = Asking::No;
+    session.reads_replica = false;
     session.caller = first_caller(session.caller.client, context.state);
     session.user = (!login).then(|| DEFAULT_USER.into());
     if login {

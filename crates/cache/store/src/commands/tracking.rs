@@ -42,7 +42,8 @@ fn tracking(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// Reads the options. Returns the modes separately, so that the caller can refuse modes that exclude each other.
 fn parse(context: &Context<'_, '_>) -> Result<(Vec<Mode>, TrackingOptions), CommandError> {
-    let (mut modes, mut options) = (Vec::new(), TrackingOptions::default());
+    let mut modes = Vec::new();
+    let mut options = TrackingOptions::default();
     let mut next = 3;
     while next < context.args.len() {
         let has_value = next + 1 < context.args.len();
@@ -65,7 +66,8 @@ fn parse(context: &Context<'_, '_>) -> Result<(Vec<Mode>, TrackingOptions), Comm
             let prefix = &context.args[next];
             check_prefixes(options.prefixes.len() + 1, prefix)?;
             if let Some(other) = overlapping(&options.prefixes, prefix) {
-                let (first, second) = (String::from_utf8_lossy(other), context.text(next));
+                let first = String::from_utf8_lossy(other);
+                let second = context.text(next);
                 return Err(CommandError::Other(format!("ERR Prefix '{first}' overlaps with another provided prefix '{second}'. Prefixes for a single client must not overlap.").into()));
             }
             options.prefixes.insert(prefix.into());
@@ -140,7 +142,8 @@ fn add_prefixes(
 ) -> Result<(), CommandError> {
     for prefix in before.iter().flat_map(|before| &before.prefixes) {
         if let Some(other) = overlapping(&options.prefixes, prefix) {
-            let (new, old) = (String::from_utf8_lossy(other), String::from_utf8_lossy(prefix));
+            let new = String::from_utf8_lossy(other);
+            let old = String::from_utf8_lossy(prefix);
             return Err(CommandError::Other(format!("ERR Prefix '{new}' overlaps with an existing prefix '{old}'. Prefixes for a single client must not overlap.").into()));
         }
     }
@@ -153,7 +156,8 @@ fn add_prefixes(
 
 /// `CLIENT CACHING YES|NO` turns tracking on (in `OPTIN` mode) or off (in `OPTOUT` mode) for the next command only.
 fn caching(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let (is_yes, is_no) = (context.is_word(2, "yes"), context.is_word(2, "no"));
+    let is_yes = context.is_word(2, "yes");
+    let is_no = context.is_word(2, "no");
     let Some(options) = &mut context.session.tracking else {
         return Err("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled".into());
     };

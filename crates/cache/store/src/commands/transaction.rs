@@ -72,7 +72,8 @@ pub(crate) fn resume_exec(session: &mut Session, state: &mut StoreState, output:
 /// remaining commands still run, but an error replaces each reply that does not fit.
 fn continue_exec(session: &mut Session, state: &mut StoreState, output: &mut Vec<u8>) {
     session.caller.may_wait = false;
-    let (first, mut room) = (output.len(), state.output_budget.count(0));
+    let first = output.len();
+    let mut room = state.output_budget.count(0);
     let started = state.timing.time();
     while !session.is_waiting()
         && let Some((command, args)) = session.executing.pop_front()

@@ -91,7 +91,8 @@ impl Files {
             *self = Self::Loading(Box::new((setup, Some(recovery))), parts + 1);
             return Ok(());
         }
-        let (read_bytes, cut_bytes) = (recovery.progress().total, recovery.cut_bytes());
+        let read_bytes = recovery.progress().total;
+        let cut_bytes = recovery.cut_bytes();
         let mark = recovery.mark().and_then(Mark::parse);
         // A store that has crashed right after sealing its bus has not consented, and returns to the bus.
         let needs_mark = store.state.shard().is_some() && store.state.switcher().is_none();
@@ -153,7 +154,8 @@ impl Files {
         let must_wait = log.has_appended && log.is_behind(now);
         log.delays += u64::from(must_wait && !log.is_stalled);
         store.state.persistence.status.delays = log.delays;
-        (log.is_stalled, log.has_appended) = (must_wait, must_wait);
+        log.is_stalled = must_wait;
+        log.has_appended = must_wait;
         must_wait
     }
 
@@ -246,11 +248,13 @@ pub(super) struct Log {
 impl Log {
     fn take_report(&mut self, store: &mut Store, report: DiskReport) {
         let DiskReport { mut status, written, durable, wants_base } = report;
-        (self.written, self.durable) = (self.written.max(written), durable);
+        self.written = self.written.max(written);
+        self.durable = durable;
         self.has_failed = status.error.is_some();
         self.wants_base |= wants_base;
         self.unsynced.retain(|(end, _)| *end > durable && !self.has_failed);
-        (status.pending_bytes, status.delays) = (self.end - self.written, self.delays);
+        status.pending_bytes = self.end - self.written;
+        status.delays = self.delays;
         store.set_files_status(status);
         self.is_replacing &= store.is_saving(SaveRequest::Base);
         self.waits_since = (self.durable < self.end).then_some(store.state.now.instant);
@@ -266,7 +270,8 @@ impl Log {
     }
 
     fn append(&mut self, store: &Store, bytes: Vec<u8>, now: Instant, outputs: &mut Outputs) {
-        let (changes, is_replica) = (store.changes(), store.replication().is_replica);
+        let changes = store.changes();
+        let is_replica = store.replication().is_replica;
         // Added up until the turn is confirmed, because a stalled turn comes here again.
         let is_again = self.is_stalled;
         self.has_changed =

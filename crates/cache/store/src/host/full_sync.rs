@@ -68,7 +68,8 @@ impl FullSyncs {
     pub fn begin(&mut self, store: &mut Store, outputs: &mut Outputs) {
         let mut begin = |client, parts: Parts, mark| {
             self.0.insert(client, Transfer { mark, encoded: None, due: Instant::START });
-            let (snapshot, piece) = (Some(parts), Vec::new());
+            let snapshot = Some(parts);
+            let piece = Vec::new();
             let encoding = Encoding { client, snapshot, piece, is_cancelled: false };
             outputs.push_back(Output::Encode(Box::new(encoding)));
         };
@@ -115,8 +116,8 @@ impl FullSyncs {
             let encoded =
                 transfer.encoded.take_if(|_| transfer.due <= now && !replies.has_backlog(*client));
             let Some(mut encoding) = encoded else { return true };
-            let (mut piece, has_more) =
-                (mem::take(&mut encoding.piece), encoding.snapshot.is_some());
+            let mut piece = mem::take(&mut encoding.piece);
+            let has_more = encoding.snapshot.is_some();
             if has_more {
                 transfer.due = now.after(store.state.export_delay(*client, piece.len()));
                 store.continue_full_sync(*client);

@@ -34,7 +34,9 @@ impl Part {
     /// Appends a copy of another part.
     pub fn append(&mut self, other: &Self) {
         self.bytes.extend_from_slice(&other.bytes);
-        self.room.iter_mut().for_each(|room| room.resize(self.bytes.len()));
+        if let Some(room) = &mut self.room {
+            room.resize(self.bytes.len());
+        }
     }
 }
 
@@ -211,7 +213,8 @@ impl Replies {
         let barred = store.take_barred(&writers);
         self.barred.extend(barred.into_iter().filter(|_| needed > reached));
         // While older replies wait, newer ones must not overtake them.
-        let (holds, end) = (!self.log.is_empty() || disk.awaited > 0, disk.awaited);
+        let holds = !self.log.is_empty() || disk.awaited > 0;
+        let end = disk.awaited;
         for (id, reply) in mem::take(&mut self.answers) {
             let confirms_write =
                 matches!(reply, CacheReply::Set(Ok(())) | CacheReply::Import(Ok(_)));
@@ -238,8 +241,8 @@ impl Replies {
             let part = Reply::of(store, client, range, &mut self.copies).keep();
             let (queue, barrier) =
                 if is_barred { (&mut self.behind_barrier, needed) } else { (&mut self.log, 0) };
-            let (receiver, confirms_write) =
-                (Receiver::Client(client, part), writers.binary_search(&client).is_ok());
+            let receiver = Receiver::Client(client, part);
+            let confirms_write = writers.binary_search(&client).is_ok();
             queue.push_back(Held { receiver, since: now, end, barrier, confirms_write });
         }
         self.close_ended(store);

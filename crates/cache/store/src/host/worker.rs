@@ -95,7 +95,8 @@ impl Save {
     /// The job that reports that the caller could not write the file.
     #[must_use]
     pub fn failure(&self, reason: &str) -> DiskJob {
-        let (file, source) = ("a file with all keys".to_owned(), io::Error::other(reason));
+        let file = "a file with all keys".to_owned();
+        let source = io::Error::other(reason);
         Box::new(Self { file: Err(Error::Io { file, source }), ..*self }).finish()
     }
 }
@@ -164,7 +165,8 @@ impl DiskWorker {
                     jobs.next_if(|next| matches!(next.job, Job::Log(_)))
             {
                 log.extend_from_slice(&more);
-                (end, mark) = (later, newer);
+                end = later;
+                mark = newer;
             }
             self.end = self.end.max(end);
             self.handle(now, job, mark).unwrap_or_else(|error| self.fail(now, error));
@@ -198,7 +200,8 @@ impl DiskWorker {
     pub(super) fn report(&self, now: Instant) -> DiskReport {
         let mut status = self.status.clone();
         if let Some(writer) = &self.writer {
-            (status.log_bytes, status.base_bytes) = (writer.length(), writer.base_length());
+            status.log_bytes = writer.length();
+            status.base_bytes = writer.base_length();
         }
         let wants_base = self.writer.as_ref().is_some_and(LogWriter::needs_base)
             && self.base_started.is_none()
@@ -341,7 +344,8 @@ impl DiskWorker {
             self.outputs.push_back(DiskOutput::Notice(Notice::DiskFailed(error)));
         }
         self.status = self.report(now.instant).status;
-        (self.writer, self.written_at) = (None, None);
+        self.writer = None;
+        self.written_at = None;
         self.end_base(now, true);
         // Frees space, because the disk may be full. If the removal fails, the next attempt to write reports the disk error.
         let _ = aof::remove_incomplete_base(&*self.setup.directory);
@@ -353,6 +357,7 @@ fn end_task(status: &mut SaveStatus, now: Now, started: Instant, has_failed: boo
     status.last_seconds = Some(now.instant.since(started).as_secs());
     status.has_failed = has_failed;
     if !has_failed {
-        (status.completed, status.completed_ms) = (status.completed + 1, now.unix_ms);
+        status.completed += 1;
+        status.completed_ms = now.unix_ms;
     }
 }

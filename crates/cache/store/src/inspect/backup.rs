@@ -141,7 +141,8 @@ impl StoreState {
             return Err(not_serving("the slots are moving, or belong to another store"));
         }
         let keys = slots.iter().map(|slot| self.keyspace.slot_len(slot) as u64).sum();
-        let (writer, ends_at) = (self.keyspace.copy_slots(&slots), self.now.instant);
+        let writer = self.keyspace.copy_slots(&slots);
+        let ends_at = self.now.instant;
         Ok(Export { slots, keys, writer, unsent: BytesMut::new(), next_part: 0, ends_at })
     }
 

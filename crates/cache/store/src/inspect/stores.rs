@@ -13,7 +13,8 @@ use slots::{Bus, KeyAccess, KeysPresent, NodeDescription, NodeFlags, Route, SLOT
 
 impl Store {
     pub(super) fn store_state(&self) -> StoreOverview {
-        let (status, progress) = (self.status(), self.state.shard_progress());
+        let status = self.status();
+        let progress = self.state.shard_progress();
         let Some(member) = &self.state.cluster else {
             return StoreOverview {
                 status,
@@ -22,7 +23,8 @@ impl Store {
                 progress,
             };
         };
-        let (me, nodes) = (member.view.map.me, member.nodes());
+        let me = member.view.map.me;
+        let nodes = member.nodes();
         let others =
             nodes.iter().filter(|node| node.id != me && !node.flags.any(NodeFlags::HANDSHAKE));
         StoreOverview {
@@ -68,7 +70,8 @@ impl Store {
     /// Reasons why this store refuses writes to its slots. Only problems of this store are listed; `slot_in_cluster` reports a
     /// failure of the whole cluster.
     fn write_obstacles(&self) -> impl Iterator<Item = WriteObstacle> {
-        let (state, status) = (&self.state, self.status());
+        let state = &self.state;
+        let status = self.status();
         let link = state.replication.link.as_ref();
         let obstacles = [
             (!status.has_lease(state.now.instant)).then_some(WriteObstacle::NoLease),
@@ -94,7 +97,8 @@ impl StoreState {
             CacheRequest::Set { key, .. } => (key.as_bytes(), true),
             _ => return None,
         };
-        let (slot, is_here) = (slots::slot(key), self.keyspace.contains(key));
+        let slot = slots::slot(key);
+        let is_here = self.keyspace.contains(key);
         // An operator's request is sent to all stores. A store that is importing the key's slot
         // answers only if the request is a read and the key has already arrived.
         let access = KeyAccess { slot, writes, asking: is_here && !writes, ..KeyAccess::default() };
@@ -114,13 +118,15 @@ impl StoreState {
     }
 
     fn describe_single(&self) -> StoreDescription {
-        let (address, slots) = (format!(":{}", self.facts.port), vec![(0, SLOTS as u16 - 1)]);
+        let address = format!(":{}", self.facts.port);
+        let slots = vec![(0, SLOTS as u16 - 1)];
         StoreDescription { address, slots, ..StoreDescription::default() }
     }
 }
 
 fn slot_in_cluster(bus: &Bus, slot: u16) -> SlotState {
-    let (nodes, info) = (bus.nodes(), bus.info());
+    let nodes = bus.nodes();
+    let info = bus.info();
     let owner = nodes.iter().find(|node| node.slots.contains(slot));
     let cluster_down = (!info.cluster_ok).then(|| WriteObstacle::ClusterDown {
         unassigned: SLOTS - info.slots_assigned,
@@ -153,7 +159,8 @@ fn find(nodes: &[NodeDescription], id: StoreId) -> StoreDescription {
 }
 
 fn describe(node: &NodeDescription) -> StoreDescription {
-    let (ip, port) = (node.address.ip, node.address.port);
+    let ip = node.address.ip;
+    let port = node.address.port;
     let address = match ip {
         Some(ip) => std::net::SocketAddr::new(ip, port).to_string(),
         None if node.flags.any(NodeFlags::MYSELF) => format!(":{port}"),

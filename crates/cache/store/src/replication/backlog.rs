@@ -38,7 +38,8 @@ impl Backlog {
     /// Discards the backlog, and starts recording a new stream at `offset`.
     pub fn restart(&mut self, offset: u64) {
         self.bytes.clear();
-        (self.end, self.is_active) = (offset, true);
+        self.end = offset;
+        self.is_active = true;
     }
 
     /// Appends all bytes from `offset` onward to `output`. Returns false if `offset` is outside the backlog.

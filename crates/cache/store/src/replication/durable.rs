@@ -75,7 +75,8 @@ impl Store {
         }
         let mut wanted = None;
         for wait in replication.waits.iter_mut().filter(|wait| wait.log_end.is_none()) {
-            (wait.log_end, replication.has_offsets) = (Some(end), true);
+            wait.log_end = Some(end);
+            replication.has_offsets = true;
             wanted = wanted.max(Some(wait.stage));
         }
         wanted

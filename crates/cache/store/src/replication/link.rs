@@ -345,7 +345,8 @@ impl Store {
     }
 
     fn fail_link(&mut self, failure: Failure) {
-        let (now, is_loading) = (self.state.now.instant, self.state.keyspace.is_loading);
+        let now = self.state.now.instant;
+        let is_loading = self.state.keyspace.is_loading;
         let replication = &mut self.state.replication;
         let Some(link) = &mut replication.link else { return };
         if link.is_online() {
@@ -363,7 +364,8 @@ impl Store {
         replication.link_requests.push_back(LinkRequest::Close);
         if link.last_failure != failure.reason {
             link.last_failure.clone_from(&failure.reason);
-            let (primary, reason) = (link.endpoint(), failure.reason);
+            let primary = link.endpoint();
+            let reason = failure.reason;
             replication.events.push_back(if failure.is_refusal {
                 ReplicationEvent::Stopped { primary, reason }
             } else {
@@ -523,12 +525,15 @@ impl StoreState {
             persistence.requests.retain(|request| *request != SaveRequest::Base);
             // Marks the store as not synchronised, because a failover must not promote it while it
             // has only a part of the keys.
-            (link.has_synced, link.contact, link.durable) = Default::default();
+            link.has_synced = false;
+            link.contact = None;
+            link.durable = DurableOffset::default();
         }
         let is_complete = transfer.receive(keyspace, &mut link.input)?;
         persistence.loading = Some(transfer.progress());
         if is_complete {
-            let (id, offset) = (mem::take(&mut transfer.id), transfer.offset);
+            let id = mem::take(&mut transfer.id);
+            let offset = transfer.offset;
             replication.database = transfer.database()?;
             scripts.of_primary = Default::default();
             transfer.scripts().for_each(|text| scripts.of_primary.add(text.as_bytes()));
@@ -542,14 +547,17 @@ impl StoreState {
         self.keyspace.is_loading = false;
         self.persistence.loading = None;
         let replication = &mut self.replication;
-        (replication.id, replication.former) = (id, None);
+        replication.id = id;
+        replication.former = None;
         replication.backlog.restart(offset);
         if let Some(link) = &mut replication.link {
-            (link.has_synced, link.can_continue) = (true, true);
+            link.has_synced = true;
+            link.can_continue = true;
             link.last_failure.clear();
             link.state = State::Streaming(Box::new(Stream::new(replication.database)));
             link.send_offset(offset, now);
-            let (primary, keys) = (link.endpoint(), self.keyspace.len());
+            let primary = link.endpoint();
+            let keys = self.keyspace.len();
             replication.events.push_back(ReplicationEvent::Synced { primary, keys });
         }
         self.update_recording();
@@ -570,7 +578,8 @@ impl StoreState {
             stream.read += read;
             stream.read -= applied;
         }
-        (stream.applied, replication.database) = (stream.reader.offset(), stream.reader.database());
+        stream.applied = stream.reader.offset();
+        replication.database = stream.reader.database();
         let wants_offset = stream.reader.take_offset_request();
         let note = stream.reader.take_note();
         let rest = stream.read;

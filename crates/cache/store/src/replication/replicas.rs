@@ -213,7 +213,8 @@ impl Store {
             return;
         }
         let stream = mem::take(&mut replication.unsent);
-        let (mut online, mut slow) = (Vec::new(), Vec::new());
+        let mut online = Vec::new();
+        let mut slow = Vec::new();
         for (client, replica) in &mut replication.replicas {
             match replica.state {
                 ReplicaState::Greeting | ReplicaState::Requested => {}
@@ -252,7 +253,8 @@ impl Store {
         let mut snapshot = state.snapshot(dialect, fact.as_slice());
         state.replication.needs_select = true;
         state.replication.counts.full += 1;
-        let (id, offset) = (&state.replication.id, state.replication.backlog.end);
+        let id = &state.replication.id;
+        let offset = state.replication.backlog.end;
         let mut header =
             if is_tool { String::new() } else { format!("+FULLRESYNC {id} {offset}\r\n") };
         let mut mark = String::new();

@@ -39,7 +39,8 @@ impl fmt::Debug for Transfer {
 
 impl Transfer {
     pub fn new(id: &str, offset: u64) -> Self {
-        let (end, loader) = (None, Loader::default());
+        let end = None;
+        let loader = Loader::default();
         Self { id: id.to_owned(), offset, end, loader, received: 0, total: 0 }
     }
 

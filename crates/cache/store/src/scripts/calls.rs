@@ -77,9 +77,10 @@ fn call(
     let args = command.borrow();
     let caller = session.caller.clone();
     let selected = state.scripts.running.as_ref().and_then(|running| running.database);
-    (session.caller.protocol, session.caller.database) =
-        (protocol, selected.unwrap_or(caller.database));
-    (session.caller.may_wait, session.caller.is_script) = (false, true);
+    session.caller.protocol = protocol;
+    session.caller.database = selected.unwrap_or(caller.database);
+    session.caller.may_wait = false;
+    session.caller.is_script = true;
     match admit(session, state, args) {
         Ok(command) => {
             let at = state.keyspace.locate_first(command, args);
@@ -88,7 +89,9 @@ fn call(
             count_effects(state, command, args, before);
         }
         Err(error) => {
-            commands::resolve(args).into_iter().for_each(|it| state.timing.count_rejection(it));
+            if let Ok(command) = commands::resolve(args) {
+                state.timing.count_rejection(command);
+            }
             Reply::new(&mut output, protocol).error(&error);
         }
     }

@@ -68,7 +68,8 @@ impl Scripts {
     ) -> Result<(), String> {
         let keys = keyspace::parse_integer(&args[2]).and_then(|it| usize::try_from(it).ok());
         let keys = keys.filter(|keys| *keys <= args.len() - 3).ok_or("it is malformed")?;
-        let (started, text) = ((self.clock)(), [b"math.randomseed(0); ", text].concat());
+        let started = (self.clock)();
+        let text = [b"math.randomseed(0); ", text].concat();
         let script = self.admit(started).and_then(|()| self.define(&USER.into(), &text, false));
         let mut input = Input::Run(Invocation {
             script: script.map_err(|error| error.to_string())?,
@@ -133,7 +134,8 @@ fn call(
         && reply.starts_with(b"*")
         && let Ok(Some((elements, _))) = read_command(&reply, &mut Vec::new())
     {
-        let (mut elements, mut sorted) = (elements.iter_from(0).collect::<Vec<_>>(), Vec::new());
+        let mut elements = elements.iter_from(0).collect::<Vec<_>>();
+        let mut sorted = Vec::new();
         elements.sort_unstable();
         write_command(&mut sorted, elements.into_iter());
         return Ok(sorted);

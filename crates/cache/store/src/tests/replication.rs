@@ -140,7 +140,9 @@ impl Pair {
 
     /// Ends the connection.
     fn cut(&mut self) {
-        self.link.take().into_iter().for_each(|link| self.primary.clients.disconnect(link));
+        if let Some(link) = self.link.take() {
+            self.primary.clients.disconnect(link);
+        }
         self.pipe.clear();
         self.file = None;
     }

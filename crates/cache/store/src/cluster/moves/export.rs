@@ -1,6 +1,6 @@
 //! The source of a move.
 
-use super::{Side, Transfer};
+use super::Side;
 use crate::{Store, state::StoreState};
 use base::Duration;
 use keyspace::{ClientId, CommandError, SlotWriter};
@@ -55,7 +55,9 @@ impl Export {
         let is_close = self.unconfirmed <= UNCONFIRMED_BYTES_MAX || self.checks >= CHECKS_MAX;
         match self.phase {
             Phase::Confirmed if !is_close => {
-                (self.phase, self.unconfirmed, self.checks) = (Phase::Checking, 0, self.checks + 1);
+                self.phase = Phase::Checking;
+                self.unconfirmed = 0;
+                self.checks += 1;
                 CHECK
             }
             Phase::Confirmed if may_pause => {
@@ -163,42 +165,39 @@ impl Store {
     }
 
     /// Sends the effects of this turn, and begins the pause when the target has almost caught up.
-    pub fn send_export(&mut self) -> Option<()> {
+    pub fn send_export(&mut self) {
         let state = &mut self.state;
-        let waiting = state.keyspace.exported()?.len();
-        let (flushes, may_pause) = (state.keyspace.flushes(), state.may_pause());
-        let Transfer { side: Side::Source(export), flushes: before, slots, .. } =
-            state.transfer()?
-        else {
-            return None;
-        };
-        let client = export.client?;
-        if flushes != *before || waiting > WAITING_BYTES_MAX {
-            let obstacle = if flushes == *before { Obstacle::Writes } else { Obstacle::Flush };
-            state.fail_transfer(obstacle);
-            return None;
+        let Some(waiting) = state.keyspace.exported().map(|effects| effects.len()) else { return };
+        let flushes = state.keyspace.flushes();
+        let may_pause = state.may_pause();
+        let Some(transfer) = state.transfer() else { return };
+        let Side::Source(export) = &mut transfer.side else { return };
+        let Some(client) = export.client else { return };
+        if flushes != transfer.flushes {
+            return state.fail_transfer(Obstacle::Flush);
+        }
+        if waiting > WAITING_BYTES_MAX {
+            return state.fail_transfer(Obstacle::Writes);
         }
         if export.phase == Phase::Snapshot {
-            return None;
+            return;
         }
         export.unconfirmed += waiting;
         let marker = export.next_marker(may_pause);
-        let paused = (marker == END).then(|| slots.clone());
-        let mut bytes = mem::take(state.keyspace.exported()?);
+        let paused = (marker == END).then(|| transfer.slots.clone());
+        let mut bytes = mem::take(state.keyspace.exported().expect("the export is still open"));
         bytes.extend_from_slice(marker.as_bytes());
         if paused.is_some() {
             state.keyspace.end_export();
             state.pause_slots(paused);
             // The end leaves like the reply to a write, behind all earlier ones. So the two stores never acknowledge
             // writes of a slot at the same time. Without the replica that writes need, none is acknowledged anyway.
-            state
-                .cluster
-                .as_mut()
-                .filter(|it| !it.lacks_replica())
-                .into_iter()
-                .for_each(|it| it.add_writer(client));
+            if let Some(member) = &mut state.cluster
+                && !member.lacks_replica()
+            {
+                member.add_writer(client);
+            }
         }
         self.broadcast(&[client], &bytes);
-        Some(())
     }
 }

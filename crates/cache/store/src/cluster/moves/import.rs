@@ -49,8 +49,14 @@ enum Check {
 
 impl Import {
     pub(super) fn new(source: StoreName, now: Instant) -> Self {
-        let (input, output, check, last_failure) = Default::default();
-        Self { source, phase: Phase::Waiting(now), input, output, check, last_failure }
+        Self {
+            source,
+            phase: Phase::Waiting(now),
+            input: Vec::new(),
+            output: Vec::new(),
+            check: None,
+            last_failure: None,
+        }
     }
 
     /// Whether the source has accepted. Until then, the slots can have keys of an earlier move.
@@ -105,7 +111,8 @@ impl StoreState {
 
     /// Connects when that is due, and applies the input that has waited for a script.
     pub(super) fn continue_import(&mut self) {
-        let (now, is_leading) = (self.now.instant, !self.role.is_replica());
+        let now = self.now.instant;
+        let is_leading = !self.role.is_replica();
         let Some(import) = self.import() else { return };
         match import.phase {
             Phase::Waiting(until) if now < until => {}
@@ -156,7 +163,8 @@ impl StoreState {
 
     /// Handles bytes from the source.
     pub fn receive_import(&mut self, bytes: &[u8]) {
-        let (now, is_idle) = (self.now.instant, self.scripts.running.is_none());
+        let now = self.now.instant;
+        let is_idle = self.scripts.running.is_none();
         let Some(import) = self.import() else { return };
         import.input.extend_from_slice(bytes);
         // Imported changes must not fall between the commands of a script.
@@ -171,7 +179,11 @@ impl StoreState {
                 return self.fail_transfer(Obstacle::Memory);
             }
         }
-        self.transfer().filter(|_| !bytes.is_empty()).into_iter().for_each(|it| it.active_at = now);
+        if !bytes.is_empty()
+            && let Some(transfer) = self.transfer()
+        {
+            transfer.active_at = now;
+        }
         if let Err(obstacle) = self.apply_import() {
             self.fail_transfer(obstacle);
         }
@@ -185,7 +197,9 @@ impl StoreState {
         let Some(transfer) = self.transfer() else { return };
         transfer.flushes = flushes;
         let slots = transfer.slots.clone();
-        self.import().into_iter().for_each(|it| it.phase = Phase::Receiving(Box::default()));
+        if let Some(import) = self.import() {
+            import.phase = Phase::Receiving(Box::default());
+        }
         if self.may_change_keys() {
             self.drop_foreign(&slots);
         }
@@ -238,31 +252,35 @@ impl StoreState {
 
 impl Store {
     /// If a marker has arrived in this turn, calls `sync`, which must make the log durable and return its end.
-    pub fn sync_import(&mut self, sync: impl FnOnce() -> u64) -> Option<()> {
-        self.state.import().filter(|import| matches!(import.check, Some(Check::New)))?;
-        let position = self.state.position()?;
-        self.state.import()?.check = Some(Check::Awaiting(sync(), position));
-        Some(())
+    pub fn sync_import(&mut self, sync: impl FnOnce() -> u64) {
+        let has_new_marker =
+            self.state.import().is_some_and(|import| matches!(import.check, Some(Check::New)));
+        if has_new_marker
+            && let Some(position) = self.state.position()
+            && let Some(import) = self.state.import()
+        {
+            import.check = Some(Check::Awaiting(sync(), position));
+        }
     }
 
     /// Answers a marker once the disk and the replicas have everything before it. The log is durable up to `durable`, which
     /// is `None` if the disk has failed.
-    pub fn confirm_import(&mut self, durable: Option<u64>) -> Option<()> {
+    pub fn confirm_import(&mut self, durable: Option<u64>) {
         let state = &mut self.state;
-        let Check::Awaiting(end, position) = state.import()?.check? else { return None };
-        let Some(durable) = durable else {
-            state.fail_transfer(Obstacle::Disk);
-            return None;
-        };
-        let replicated = state.shard()?.replicated(&state.replication).unwrap_or(u64::MAX);
-        let import = state.import().filter(|_| durable >= end && replicated >= position.offset)?;
+        let check = state.import().and_then(|import| import.check);
+        let Some(Check::Awaiting(end, position)) = check else { return };
+        let Some(durable) = durable else { return state.fail_transfer(Obstacle::Disk) };
+        let replicated = state.shard().and_then(|shard| shard.replicated(&state.replication));
+        if durable < end || replicated.is_some_and(|offset| offset < position.offset) {
+            return;
+        }
+        let import = state.import().expect("a check belongs to an import");
         import.check = None;
         if matches!(import.phase, Phase::Ended) {
             import.phase = Phase::Complete(position);
-            state.shard_mut()?.wants_report = true;
+            state.request_report();
         } else {
             write_command(&mut import.output, [&b"REPLCONF"[..], b"imported", b"*"].into_iter());
         }
-        Some(())
     }
 }

@@ -21,7 +21,9 @@ pub(super) fn set_user(context: &mut Context<'_, '_>) -> Result<(), CommandError
     if *name == DEFAULT_USER && !context.state.facts.login {
         return Err("ERR the user `default` has no effect while logins are off: start the server with `--auth on`".into());
     }
-    let (mut rules, mut password, mut acl) = (Vec::new(), None, UserAcl::default());
+    let mut rules = Vec::new();
+    let mut password = None;
+    let mut acl = UserAcl::default();
     for rule in arguments {
         if let Some(new) = rule.strip_prefix('>') {
             if password.replace(Password(new.to_owned())).is_some_and(|first| first.0 != new) {

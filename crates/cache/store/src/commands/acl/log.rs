@@ -57,7 +57,8 @@ impl StoreState {
     }
 
     pub fn record_failed_login(&mut self, session: &Session) {
-        let (object, user) = (session.last_command.to_uppercase(), session.login_name.to_string());
+        let object = session.last_command.to_uppercase();
+        let user = session.login_name.to_string();
         self.record_denial(
             session,
             Denial { reason: "auth", origin: Origin::Client, object, user },
@@ -66,7 +67,8 @@ impl StoreState {
 
     #[cold]
     fn record_denial(&mut self, session: &Session, denial: Denial) {
-        let (Denials { entries, next_id }, updated_ms) = (&mut self.denials, self.now.unix_ms);
+        let Denials { entries, next_id } = &mut self.denials;
+        let updated_ms = self.now.unix_ms;
         let client = client::describe(session, self.now).trim_end().to_owned();
         let is_equal =
             |it: &Entry| it.denial == denial && updated_ms <= it.updated_ms + GROUPING_MS;
@@ -101,7 +103,8 @@ pub(super) fn show(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         3 => usize::try_from(context.integer(2)?).unwrap_or(0),
         _ => return Err(CommandError::Arity("acl|log")),
     };
-    let (entries, reply) = (context.state.denials.entries.iter().take(count), &mut context.reply);
+    let entries = context.state.denials.entries.iter().take(count);
+    let reply = &mut context.reply;
     reply.array(entries.len());
     for Entry { denial, id, count, client, created_ms, updated_ms } in entries {
         let origin = match denial.origin {

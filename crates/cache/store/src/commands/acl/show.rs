@@ -75,7 +75,8 @@ pub(super) fn list(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// `ACL GETUSER NAME`. The field `passwords` contains a fingerprint, which changes with the password but does not help to guess it.
 pub(super) fn user(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let (view, name) = (read_accounts(context)?, context.text(2));
+    let view = read_accounts(context)?;
+    let name = context.text(2);
     let reply = &mut context.reply;
     let Some(hash) = view.password_hash(&name) else {
         reply.null();
@@ -89,7 +90,9 @@ pub(super) fn user(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     reply.bulk(b"passwords");
     let fingerprint = (hash != access::NO_PASSWORD).then(|| access::password_fingerprint(hash));
     reply.array(fingerprint.iter().len());
-    fingerprint.iter().for_each(|fingerprint| reply.bulk(fingerprint.as_bytes()));
+    if let Some(fingerprint) = &fingerprint {
+        reply.bulk(fingerprint.as_bytes());
+    }
     write_rules(&acl.selector, reply);
     reply.bulk(b"selectors");
     reply.array(further.len());
@@ -102,7 +105,8 @@ pub(super) fn user(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// `ACL DRYRUN NAME COMMAND [ARGUMENT...]` returns `OK`, or the reason why the user may not run the command.
 pub(super) fn dry_run(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let (view, name) = (read_accounts(context)?, context.text(2));
+    let view = read_accounts(context)?;
+    let name = context.text(2);
     let not_found = |kind: &str, number: usize| {
         CommandError::Other(
             format!("ERR {kind} '{}' not found", shown(&context.args[number])).into(),

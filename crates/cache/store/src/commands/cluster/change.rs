@@ -14,7 +14,8 @@ fn run(context: &mut Context<'_, '_>, command: Command) -> Result<bool, CommandE
     let keyspace = &context.state.keyspace;
     let in_slot = if let Command::SetSlot(slot, _) = command { keyspace.slot_len(slot) } else { 0 };
     let keys = Keys { total: keyspace.len() as u64, in_slot: in_slot as u64 };
-    let (now, client) = (context.state.now, context.session.caller.client);
+    let now = context.state.now;
+    let client = context.session.caller.client;
     let is_reset = matches!(command, Command::Reset { .. });
     let member = member(context)?;
     // An import brings the present keys of a slot. Those that the store has kept after a refused claim are outdated.
@@ -67,7 +68,8 @@ pub(super) fn parse_ranges(
 ) -> Result<SlotSet, CommandError> {
     let mut slots = SlotSet::default();
     for number in positions.step_by(2) {
-        let (first, last) = (parse_slot(&args[number])?, parse_slot(&args[number + 1])?);
+        let first = parse_slot(&args[number])?;
+        let last = parse_slot(&args[number + 1])?;
         if first > last {
             return Err(CommandError::Other(
                 format!("ERR start slot number {first} is greater than end slot number {last}")
@@ -139,17 +141,16 @@ pub(super) fn meet(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         return Err(CommandError::Arity("cluster|meet"));
     }
     let port = |number: usize| context.integer(number).ok().and_then(|port| port.try_into().ok());
-    let (ip, port, bus_port) = (
-        context.text(2).parse::<IpAddr>().ok(),
-        port(3),
-        if context.args.len() == 5 {
-            port(4)
-        } else {
-            port(3).and_then(|port: u16| port.checked_add(BUS_PORT_OFFSET))
-        },
-    );
+    let bus_port = if context.args.len() == 5 {
+        port(4)
+    } else {
+        port(3).and_then(|port: u16| port.checked_add(BUS_PORT_OFFSET))
+    };
+    let port = port(3);
+    let ip = context.text(2).parse::<IpAddr>().ok();
     let (Some(ip), Some(port), Some(bus_port)) = (ip, port, bus_port) else {
-        let (ip, port) = (context.text(2), context.text(3));
+        let ip = context.text(2);
+        let port = context.text(3);
         return Err(CommandError::Other(
             format!("ERR Invalid node address specified: {ip}:{port}").into(),
         ));

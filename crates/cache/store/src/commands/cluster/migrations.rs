@@ -10,7 +10,8 @@ const NOT_AUTO: &str =
 /// `CLUSTER MIGRATESLOTS SLOTSRANGE FIRST LAST... NODE ID`
 pub(super) fn begin(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     member(context)?.shard().ok_or(NOT_AUTO)?;
-    let (args, now) = (context.args, context.state.now.instant);
+    let args = context.args;
+    let now = context.state.now.instant;
     let node = (5..args.len() - 1).step_by(2).find(|number| context.is_word(*number, "node"));
     let node = node.filter(|_| context.is_word(2, "slotsrange")).ok_or(CommandError::Syntax)?;
     if context.is_word(node + 2, "slotsrange") {
@@ -21,7 +22,8 @@ pub(super) fn begin(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     if args.len() > node + 2 {
         return Err(CommandError::Syntax);
     }
-    let (slots, target) = (parse_ranges(args, 3..node)?, parse_id(&args[node + 1])?);
+    let slots = parse_ranges(args, 3..node)?;
+    let target = parse_id(&args[node + 1])?;
     member(context)?.shard_mut().ok_or(NOT_AUTO)?.request_move(slots, target, now)?;
     context.reply.ok();
     Ok(())

@@ -21,7 +21,8 @@ pub(super) fn run(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let words: Vec<&[u8]> = (2..args.len()).map(|number| &args[number]).collect();
     match words[..] {
         [form, first, last] if form.eq_ignore_ascii_case(b"slotsrange") => {
-            let (first, last) = (parse_slot(first)?, parse_slot(last)?);
+            let first = parse_slot(first)?;
+            let last = parse_slot(last)?;
             if first > last {
                 let text =
                     format!("ERR Start slot number {first} is greater than end slot number {last}");
@@ -50,7 +51,8 @@ pub(super) fn run(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// Applies the options of `ORDERBY`. Slots with the same number of keys stay in ascending order.
 fn order(counts: &mut Vec<(u16, usize)>, options: &[&[u8]]) -> Result<(), CommandError> {
-    let (mut limit, mut is_ascending) = (None, None);
+    let mut limit = None;
+    let mut is_ascending = None;
     let mut options = options.iter();
     while let Some(option) = options.next() {
         let is_repeated = match &option.to_ascii_lowercase()[..] {

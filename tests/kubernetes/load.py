@@ -105,6 +105,11 @@ class Load:
         await self.verify()
         await self.providers[0].subscribe(SubscribeServiceParam(service_name=SERVICE, subscribe_callback=self.pushed))
 
+    async def aclose(self):
+        for task in self.tasks:
+            task.cancel()
+        await self.http.close()
+
     async def verify(self):
         """Waits until all clients are served, and returns the problems since the last call."""
         self.complete_lists = 0

@@ -1,6 +1,7 @@
 """Operates the Helm chart under load, in the cluster that kubectl points to: `scenarios.py [SCENARIO…]`."""
 
 import asyncio
+import contextlib
 import json
 import secrets
 import sys
@@ -193,7 +194,7 @@ async def play_all(names):
         await load.start()
         cluster = await cluster_id(3)
     failed = 0
-    async with load.http:
+    async with contextlib.aclosing(load):
         for name in names:
             print(f"--- {name}, at {time.strftime('%T')}")
             if not await asyncio.wait_for(play(name, load, cluster), SCENARIO_S_MAX):

@@ -8,11 +8,19 @@
 //!
 //! The stores of a Redis Cluster need no claim. Their nodes are recorded all the same, so that the others know that there
 //! is a cache while all of these nodes are down. No node claims the cache while another one runs such stores: a former
-//! replica would accept writes beside its primary.
+//! replica would accept writes beside its primary. When a cache gives up its replicas, the node of the last primary keeps
+//! its record until it has the claim. Otherwise an empty spare could win.
 
 use crate::{Cluster, Command, Output};
 
 impl Cluster {
+    pub(crate) fn yield_cache(&mut self) {
+        self.membership.yields_cache = true;
+        if self.settings.cache && self.replicated.with_stores.contains(&self.me.node) {
+            self.reconcile_cache();
+        }
+    }
+
     /// Proposes to claim the cache for this node, or to release it. A lost proposal is repeated at the next
     /// reconciliation.
     pub(crate) fn reconcile_cache(&mut self) {
@@ -31,6 +39,7 @@ impl Cluster {
         let is_only_cache = self.replicated.with_stores.iter().all(|node| *node == me);
         match self.replicated.cache {
             None if self.settings.cache && is_only_cache => Some(Command::ClaimCache(me)),
+            None if self.settings.cache && !self.membership.yields_cache => None,
             Some(owner) if owner == me && !self.settings.cache => Some(Command::ReleaseCache(me)),
             Some(_) | None => {
                 let runs = self.settings.stores;

@@ -185,6 +185,7 @@ impl Cluster {
             Input::Restore(rows) => self.restore(&rows),
             Input::Reset => self.replicated = ReplicatedState::default(),
             Input::ServingPeers(peers) => self.membership.serving = peers,
+            Input::YieldCache => self.yield_cache(),
             Input::DiskDegraded(why) => self.hand_over(why),
             Input::Announce(bytes) => self.announce(bytes),
             Input::Leave => self.leave(),

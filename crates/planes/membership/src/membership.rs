@@ -36,6 +36,8 @@ pub(crate) struct Membership {
     pub(crate) applied: LogIndex,
     /// Peers that report good health.
     pub(crate) serving: BTreeSet<NodeId>,
+    /// See [`crate::Input::YieldCache`].
+    pub(crate) yields_cache: bool,
     /// Pending join requests: time of arrival and applied index.
     joins: BTreeMap<NodeId, (Instant, LogIndex)>,
     /// Deadline of the membership change in progress.
@@ -55,9 +57,15 @@ impl Membership {
 }
 
 impl Cluster {
+    /// Whether the removal of a node is committed. It can still be a Raft member.
+    #[must_use]
+    pub fn is_banned(&self, node: NodeId) -> bool {
+        self.replicated.removed.contains(&node)
+    }
+
     /// Whether a node was removed for good and is no longer a Raft member.
     pub(crate) fn is_removed(&self, node: NodeId) -> bool {
-        self.replicated.removed.contains(&node) && !self.membership.is_member(node)
+        self.is_banned(node) && !self.membership.is_member(node)
     }
 
     pub(crate) fn members_changed(&mut self, voters: Vec<NodeId>, learners: Vec<NodeId>) {

@@ -106,14 +106,19 @@ impl Cluster {
         }
     }
 
-    /// Command that this node must propose to get the name of its settings.
+    /// Command that this node must propose to record the name and the address of its settings.
     pub(crate) fn name_change(&self) -> Option<Command> {
         let (node, name) = (self.me.node, self.settings.name.as_ref()?);
-        let has_name = self.replicated.names.is_settled(node, name, &self.replicated.removed);
+        let address = &self.settings.advertise;
+        let is_recorded = self.replicated.names.is_settled(node, name, &self.replicated.removed)
+            && self.replicated.addresses.get(&node) == Some(address);
         let can_propose = self.membership.leader.is_some() && self.membership.is_member(node);
         // A node that replaces a lost member waits for the removal of that member, which frees its name.
-        (!has_name && can_propose && !self.has_predecessor())
-            .then(|| Command::Name { node, name: Arc::clone(name) })
+        (!is_recorded && can_propose && !self.has_predecessor()).then(|| Command::Introduce {
+            node,
+            name: Arc::clone(name),
+            address: address.clone(),
+        })
     }
 }
 

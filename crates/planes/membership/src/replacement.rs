@@ -27,7 +27,7 @@
 //!   nodes of that majority still have it.
 //! * The new node has caught up first, so the number of complete copies never falls.
 //!
-//! The last known address comes from gossip, or from the list of founders if gossip has no record of the node.
+//! The last known address comes from gossip, or else from the log, or else from the list of founders.
 
 use crate::{Address, Cluster, Command, Formation, Output};
 use base::{Duration, NodeId};
@@ -117,6 +117,9 @@ impl Cluster {
         let known = self.gossip.as_ref().and_then(|gossip| gossip.member(node));
         if let Some(member) = known {
             return Some(member.record.address());
+        }
+        if let Some(address) = self.replicated.addresses.get(&node) {
+            return Some(address);
         }
         match &self.identity.formation {
             Formation::Formed { founders, .. } => {

@@ -1,13 +1,16 @@
 //! Replicated state of the plane: join tokens, removed node ids, the protocol version in use, the nodes that run the
-//! cache, and the names of the nodes.
+//! cache, and the names and addresses of the nodes.
 
 use crate::{
-    Admission, Applied, Command, Error, JoinToken, Names, Outcome, Secret, TokenId, names::Name,
+    Address, Admission, Applied, Command, Error, JoinToken, Names, Outcome, Secret, TokenId,
     view::Token,
 };
 use base::{NodeId, Row};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 /// Maximum number of open join tokens.
 pub const TOKENS_MAX: usize = 64;
@@ -20,6 +23,7 @@ const PROTOCOLS_USED: u8 = 2;
 const CACHE: u8 = 3;
 const NAMES: u8 = 4;
 const STORES: u8 = 5;
+const ADDRESSES: u8 = 6;
 /// Format version, the first byte of a row's value. Version 1 has no `admits`; its tokens admit any number of nodes.
 const VERSION: u8 = 2;
 
@@ -33,6 +37,8 @@ pub(crate) struct ReplicatedState {
     /// Node that runs the cache.
     pub(crate) cache: Option<NodeId>,
     pub(crate) names: Names,
+    /// Peer addresses. Gossip forgets those of dead nodes when the others restart.
+    pub(crate) addresses: BTreeMap<NodeId, Address>,
     /// Nodes that run stores of a Redis Cluster.
     pub(crate) with_stores: BTreeSet<NodeId>,
 }
@@ -91,10 +97,19 @@ impl ReplicatedState {
                 Applied { outcome: Outcome::Done, rows: row.into_iter().collect() }
             }
             Command::Name { node, name } => {
-                self.names.grant(*node, name, &self.removed);
-                Applied { outcome: Outcome::Done, rows: vec![name_row(*node, &self.names.0[node])] }
+                Applied { outcome: Outcome::Done, rows: vec![self.grant_name(*node, name)] }
+            }
+            Command::Introduce { node, name, address } => {
+                self.addresses.insert(*node, address.clone());
+                let rows = vec![self.grant_name(*node, name), node_row(ADDRESSES, *node, address)];
+                Applied { outcome: Outcome::Done, rows }
             }
         }
+    }
+
+    fn grant_name(&mut self, node: NodeId, name: &Arc<str>) -> Row {
+        self.names.grant(node, name, &self.removed);
+        node_row(NAMES, node, &self.names.0[&node])
     }
 
     /// Ends the claim of a node to the cache, if it has one. Returns the deleted row.
@@ -187,6 +202,11 @@ impl ReplicatedState {
                 let name = postcard::from_bytes(rest).map_err(|why| Error::malformed(what, why))?;
                 self.names.insert(NodeId(number), name);
             }
+            ADDRESSES => {
+                let address =
+                    postcard::from_bytes(rest).map_err(|why| Error::malformed(what, why))?;
+                self.addresses.insert(NodeId(number), address);
+            }
             table => return Err(Error::malformed(what, format!("there is no table {table}"))),
         }
         Ok(())
@@ -198,9 +218,9 @@ fn plain_row(table: u8, key: u64) -> Row {
     Row { table, key: key.to_be_bytes().to_vec(), value: Some(vec![VERSION]) }
 }
 
-fn name_row(node: NodeId, name: &Name) -> Row {
-    let value = postcard::to_extend(name, vec![VERSION]).expect("a name is plain data");
-    Row { value: Some(value), ..plain_row(NAMES, node.0) }
+fn node_row(table: u8, node: NodeId, value: &impl Serialize) -> Row {
+    let value = postcard::to_extend(value, vec![VERSION]).expect("the value is plain data");
+    Row { value: Some(value), ..plain_row(table, node.0) }
 }
 
 fn token_row(id: TokenId, token: Option<&Token>) -> Row {
@@ -215,6 +235,7 @@ fn token_row(id: TokenId, token: Option<&Token>) -> Row {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::names::Name;
     use base::Rng;
     use testkit::{Format, decode_row, encode_row, samples};
 
@@ -286,7 +307,8 @@ mod tests {
         }
         assert_eq!(replicated.with_stores, [NodeId(8)].into(), "7 is removed");
         for node in [7, 8, 9].map(NodeId) {
-            command(&mut replicated, Command::Name { node, name: "web".into() });
+            let address = Address::new("web:7848").expect("plain text");
+            command(&mut replicated, Command::Introduce { node, name: "web".into(), address });
         }
         assert_eq!(replicated.names.of_all(&[NodeId(8), NodeId(9)]), ["web", "web-2"]);
     }
@@ -303,8 +325,11 @@ mod tests {
                 let removed = state.removed.first().map(|node| plain_row(REMOVED, node.0));
                 let cache = state.cache.map(|node| plain_row(CACHE, node.0));
                 let protocol = || plain_row(PROTOCOLS_USED, u64::from(state.protocol));
-                let name =
-                    state.names.0.first_key_value().map(|(node, name)| name_row(*node, name));
+                let name = state
+                    .names
+                    .0
+                    .first_key_value()
+                    .map(|(node, name)| node_row(NAMES, *node, name));
                 encode_row(token.or(removed).or(cache).or(name).unwrap_or_else(protocol))
             },
             decode: |bytes| {

@@ -1,6 +1,6 @@
 //! Requests, replicated commands and their outcomes.
 
-use crate::{JoinToken, Secret, TokenId, View};
+use crate::{Address, JoinToken, Secret, TokenId, View};
 use base::NodeId;
 use serde::{Deserialize, Serialize};
 use std::{sync::Arc, time::Duration};
@@ -90,10 +90,12 @@ pub enum Command {
     ClaimCache(NodeId),
     /// End the claim of a node.
     ReleaseCache(NodeId),
-    /// Give a node a name; with a suffix if another node has it.
+    /// Give a node a name; with a suffix if another node has it. Only logs of earlier builds contain this.
     Name { node: NodeId, name: Arc<str> },
     /// Record whether a node runs stores of a Redis Cluster.
     RunStores { node: NodeId, runs: bool },
+    /// Give a node a name, like `Name`, and record its peer address.
+    Introduce { node: NodeId, name: Arc<str>, address: Address },
 }
 
 /// Result of a command, the same on every node.

@@ -63,6 +63,8 @@ pub enum Input {
     Reset,
     /// The peers that report good health have changed. They are preferred as leaders.
     ServingPeers(BTreeSet<NodeId>),
+    /// This node is not the last primary of a replicated `single` cache, so another node may claim the cache.
+    YieldCache,
     /// The disk is full or slow, so a serving peer should lead. The text is the reason, for operators.
     DiskDegraded(&'static str),
     /// Put these bytes of another plane into the gossip record of this node: at most [`crate::ANNOUNCEMENT_BYTES_MAX`].

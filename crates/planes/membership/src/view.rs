@@ -240,7 +240,9 @@ impl Cluster {
         };
         Member {
             node,
-            peer: peer.or_else(|| is_self.then(|| self.settings.advertise.clone())),
+            peer: peer
+                .or_else(|| is_self.then(|| self.settings.advertise.clone()))
+                .or_else(|| self.replicated.addresses.get(&node).cloned()),
             api: api.or_else(|| self.settings.api.clone().filter(|_| is_self)),
             generation: if is_self {
                 Some(self.me.generation)

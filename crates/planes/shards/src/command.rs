@@ -107,6 +107,8 @@ pub enum Command {
         /// Version of the map that the operator has seen. A later loss stays open.
         seen: LogIndex,
     },
+    /// Records that the log continues without the majority that these nodes formed. See [`Shard::lost_nodes`].
+    Recover(BTreeSet<NodeId>),
 }
 
 /// A shard of a new cache.
@@ -194,6 +196,8 @@ impl Map {
                 self.begin_switch(index, cache, stores);
             }
             Command::EndSwitch { id, decision } => self.end_switch(index, id, decision)?,
+            Command::Recover(_) if self.shards.is_empty() => return Err(Rejection::Invalid),
+            Command::Recover(lost) => self.recover(index, &lost),
             Command::AcknowledgeLoss { shard, seen } => {
                 let was_open = self.acknowledge_losses(shard, seen);
                 if !was_open {
@@ -370,6 +374,7 @@ impl Shard {
             in_sync: BTreeSet::new(),
             floor: None,
             is_frozen: false,
+            lost_nodes: BTreeSet::new(),
         }
     }
 
@@ -382,6 +387,7 @@ impl Shard {
             self.in_sync.extend(self.former_primary);
         }
         self.in_sync.remove(&primary.store);
+        self.lost_nodes.clear();
         self.epoch = epoch;
         match primary.cause {
             Cause::Failover => {}

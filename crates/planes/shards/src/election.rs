@@ -62,18 +62,18 @@ impl Election {
         }
     }
 
-    /// The change to propose, once in a round. The stores in `gone` are known to have no keys any more.
+    /// The change to propose, once in a round. `holders` are the stores that may have keys of the shard.
     pub(crate) fn decide(
         &mut self,
         now: Now,
         shard: &Shard,
         members: &Members,
-        gone: &[StoreName],
+        holders: &[StoreName],
     ) -> Option<ShardChange> {
         let round = self.round.as_mut().filter(|round| !round.is_decided)?;
-        let stores = || shard.stores.iter().copied();
+        let stores = || holders.iter().copied();
         let key_state = |store| round.answers.get(&store).map(|(_, key_state)| *key_state);
-        let is_silent = |store: &StoreName| key_state(*store).is_none() && !gone.contains(store);
+        let is_silent = |store: &StoreName| key_state(*store).is_none();
         let is_loading = |store: &StoreName| key_state(*store) == Some(KeyState::Loading);
         let has_silent = stores().any(|store| is_silent(&store));
         if has_silent && now.instant.since(round.asked) < ANSWER_TIME {

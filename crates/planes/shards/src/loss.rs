@@ -1,8 +1,9 @@
 //! Promotions that may have lost acknowledged writes. Each stays visible until an operator acknowledges it.
 
 use crate::{Epoch, Lineage, Map, Position, ShardId};
-use base::LogIndex;
+use base::{LogIndex, NodeId};
 use serde::{Deserialize, Serialize};
+use std::{collections::BTreeSet, sync::Arc};
 
 /// Maximum number of losses in the map. Beyond it, the oldest is forgotten, an acknowledged one first.
 const LOSSES_MAX: usize = 512;
@@ -38,6 +39,14 @@ impl Map {
     /// The losses that no operator has acknowledged, oldest first.
     pub fn open_losses(&self) -> impl Iterator<Item = &Loss> {
         self.losses.iter().filter(|loss| !loss.is_acknowledged)
+    }
+
+    /// Applies [`crate::Command::Recover`].
+    pub(crate) fn recover(&mut self, index: LogIndex, lost: &BTreeSet<NodeId>) {
+        for shard in self.shards.values_mut().map(Arc::make_mut) {
+            shard.lost_nodes.extend(lost);
+            shard.version = index;
+        }
     }
 
     pub(crate) fn record_loss(&mut self, loss: Loss) {

@@ -150,7 +150,7 @@ pub enum Cause {
     Failover,
     /// The former primary has handed over, and the store has all its writes.
     Handover,
-    /// No store was in sync and at the floor, so acknowledged writes may be missing.
+    /// No store was in sync and at the floor, or the map was recovered, so acknowledged writes may be missing.
     Loss,
 }
 
@@ -195,6 +195,9 @@ pub struct Shard {
     /// Whether no write beyond the floor is acknowledged, because [`Acks::Replica`] lacks a replica. Any store that reaches
     /// the floor may then take over, like Kafka's eligible leader replicas (KIP-966).
     pub is_frozen: bool,
+    /// The nodes that `trine cluster recover` has removed since the last promotion. They may have changed the shard in any
+    /// way that this map has missed, so each of them may have its newest keys.
+    pub lost_nodes: BTreeSet<NodeId>,
 }
 
 impl Shard {

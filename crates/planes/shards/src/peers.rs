@@ -181,10 +181,9 @@ impl Shards {
         }
         for id in self.elections.keys().copied().collect::<Vec<ShardId>>() {
             let shard = &map.shards[&id];
-            let mut gone = shard.stores.clone();
-            gone.retain(|store| self.is_answered_for(store.node));
+            let holders = self.possible_holders(shard);
             let election = self.elections.get_mut(&id).expect("listed");
-            let change = election.decide(now, shard, &self.members, &gone);
+            let change = election.decide(now, shard, &self.members, &holders);
             if let Some(round) = election.ask(now.instant, || self.rng.next_u64()) {
                 for store in &shard.stores {
                     self.send(store.node, Body::Ask { shard: id, round, store: store.number });

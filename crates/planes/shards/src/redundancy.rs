@@ -2,7 +2,7 @@
 //!
 //! Kubernetes stops the next node as soon as this one is ready, so each answer here needs positive evidence.
 
-use crate::{Action, DiskState, KeyState, Reason, ShardId, Shards, Step, StoreName};
+use crate::{Action, DiskState, Effect, KeyState, Reason, ShardId, Shards, Step, StoreName};
 use base::Duration;
 use std::collections::BTreeSet;
 
@@ -15,6 +15,18 @@ impl Shards {
         let complete =
             self.local_shards.iter().filter(|(number, id)| self.has_copy(**number, **id));
         complete.map(|(_, id)| *id).collect()
+    }
+
+    /// Lets other nodes claim an unreplicated cache, unless its newest keys are in the files of this node.
+    pub(crate) fn yield_cache(&mut self) {
+        if self.has_yielded_cache || !self.is_caught_up || self.settings.stores.is_some() {
+            return;
+        }
+        let single = self.map.shards.values().filter(|shard| self.map.policy(shard).is_single);
+        if single.filter_map(|shard| shard.primary).all(|primary| primary.store.node != self.me) {
+            self.has_yielded_cache = true;
+            self.effect(Effect::YieldCache);
+        }
     }
 
     fn has_copy(&self, number: u8, id: ShardId) -> bool {

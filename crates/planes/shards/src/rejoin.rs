@@ -4,7 +4,9 @@
 //! So the node withholds its spares from the planner until each has read its files, and those with such keys have joined
 //! their shards. From then on, it answers for its former self: whatever it has not brought does not exist any more.
 
-use crate::{Command, KeyState, Shard, ShardChange, ShardId, Shards, StoreName};
+use crate::{
+    Command, KeyState, Shard, ShardChange, ShardId, Shards, StoreName, announcement::Announcement,
+};
 use base::NodeId;
 
 impl Shards {
@@ -39,14 +41,30 @@ impl Shards {
         self.members.removed.contains(&node) || self.members.successors.contains_key(&node)
     }
 
-    /// Whether the successor of a removed node has shown all keys that are left of it.
-    pub(crate) fn is_answered_for(&self, node: NodeId) -> bool {
-        let successor = self.members.successors.get(&node).and_then(|new| self.peers.get(new));
-        let Some(announcement) = successor.map(|peer| &peer.announcement) else { return false };
-        self.members.removed.contains(&node)
-            && announcement.stores.is_some()
+    /// The stores that may have keys of a shard, so that an election must hear them. If the map names no store of a lost
+    /// node, its first one stands for them all.
+    pub(crate) fn possible_holders(&self, shard: &Shard) -> Vec<StoreName> {
+        let mut holders = shard.stores.clone();
+        // A successor that runs without stores has not looked at their files.
+        holders.retain(|store| self.answer_for(store.node).is_none_or(|it| it.stores.is_none()));
+        for &node in &shard.lost_nodes {
+            let is_named = shard.stores.iter().any(|store| store.node == node);
+            if !is_named && self.answer_for(node).is_none() {
+                holders.push(StoreName { node, number: 1 });
+            }
+        }
+        holders
+    }
+
+    /// The announcement of a removed node's successor, once that has shown all keys that are left of the node.
+    fn answer_for(&self, node: NodeId) -> Option<&Announcement> {
+        let successor = self.peers.get(self.members.successors.get(&node)?)?;
+        let announcement = &successor.announcement;
+        let has_answered = self.members.removed.contains(&node)
+            && successor.generation.is_some()
             && !announcement.withholds_spares
-            && announcement.unfit.is_empty()
+            && announcement.unfit.is_empty();
+        has_answered.then_some(announcement)
     }
 
     pub(crate) fn own_spares(&self) -> impl Iterator<Item = StoreName> {
@@ -56,13 +74,14 @@ impl Shards {
             .filter(|store| !self.local_shards.contains_key(&store.number))
     }
 
-    /// The shard whose keys a spare has, if that shard has lost a store with a former member.
+    /// The shard whose keys a spare has, if that shard may have lost a store with a former member.
     fn home_of(&self, spare: StoreName) -> Option<(ShardId, &Shard)> {
         let position = self.report_of(spare.number)?.key_state.position()?;
         let mut shards = self.map.shards_of(&self.settings.stores.as_ref()?.cache);
         shards.find(|(_, shard)| {
             shard.lineage == position.lineage
-                && shard.stores.iter().any(|store| self.is_former_member(store.node))
+                && (!shard.lost_nodes.is_empty()
+                    || shard.stores.iter().any(|store| self.is_former_member(store.node)))
                 && shard.stores.iter().all(|store| store.node != self.me)
         })
     }

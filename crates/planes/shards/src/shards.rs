@@ -74,6 +74,7 @@ pub struct Shards {
     /// Whether the node has started without a map. It may then replace a node that has lost its disk.
     pub(crate) is_new: bool,
     has_read_disk: bool,
+    pub(crate) has_yielded_cache: bool,
     /// Time of the last `settle`. Deadlines after it are still open, even if a later input has arrived.
     settled: Instant,
     pub(crate) phase: Phase,
@@ -131,6 +132,7 @@ impl Shards {
             settled: now.instant,
             is_new: true,
             has_read_disk: false,
+            has_yielded_cache: false,
             is_caught_up: false,
             applied: Map::default(),
             map: Arc::default(),
@@ -382,6 +384,7 @@ impl Shards {
                 self.handle(self.me, self.map.version, body);
             }
         }
+        self.yield_cache();
         self.advance_phase();
         self.view_is_old |= !self.elections.is_empty() || !self.view.waiting.is_empty();
         self.refresh_view();

@@ -90,6 +90,8 @@ pub type Output = plane::Output<Command, Reply, Arc<View>, Effect>;
 /// Output that only this plane has.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
+    /// This node runs no stores of this mode, and did not run the last primary of a `single` cache. Sent once.
+    YieldCache,
     /// Send a message to another node.
     Peer(NodeId, Message),
     /// Put these bytes into the gossip record of this node.

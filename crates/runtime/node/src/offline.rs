@@ -2,6 +2,7 @@
 
 use crate::{Input, Node, Output, Recovered, Settings, command::Entry, planes::Command};
 use base::{Deferred, LogIndex, NodeId, Now, Rng, Row};
+use std::collections::BTreeSet;
 
 /// The planes of a node without a disk, peers or clients. It receives all rows first, and then log entries.
 pub struct OfflineState {
@@ -57,9 +58,16 @@ impl OfflineState {
         Ok(rows)
     }
 
-    /// Removes a node from the cluster permanently, and returns the changed rows.
-    pub fn remove_node(&mut self, index: LogIndex, node: NodeId) -> Vec<Row> {
-        Command::Cluster(membership::Command::Remove(node)).apply(&mut self.node, index);
+    /// Permanently removes the nodes of a lost majority, and returns the changed rows.
+    pub fn continue_without(&mut self, index: LogIndex, nodes: &[NodeId]) -> Vec<Row> {
+        let mut lost = BTreeSet::new();
+        for &node in nodes {
+            if !self.node.planes.membership.is_banned(node) {
+                Command::Cluster(membership::Command::Remove(node)).apply(&mut self.node, index);
+                lost.insert(node);
+            }
+        }
+        Command::Shards(shards::Command::Recover(lost)).apply(&mut self.node, index);
         self.take_rows()
     }
 

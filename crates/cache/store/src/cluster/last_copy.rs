@@ -1,26 +1,35 @@
 //! Decides whether the files of a store may be overwritten, or must move to `lost+found` first.
 
 use aof::SetAside;
-use shards::{Loss, Map, Position, Shard};
+use shards::{Loss, Map, Position};
+use slots::SlotSet;
 
 /// `None` if files at this position have nothing that the cache lacks, beyond the unreplicated tail of a failover.
 pub(crate) fn set_aside(map: &Map, files: Position) -> Option<SetAside> {
     let prefix = match map.losses.iter().find(|loss| loss.concerns(files)) {
         Some(loss) => prefix_of(loss),
-        None if map.shards.values().any(|shard| continues(shard, files)) => return None,
+        None if map.shards.values().any(|shard| shard.lineage == files.lineage) => return None,
         // For example, all nodes have lost their logs and formed a new cluster.
         None => format!("{}of-{:016x}-", SetAside::PREFIX, files.lineage),
     };
-    let name = format!("{prefix}{}-{}", files.epoch.0, files.offset);
-    Some(SetAside { name, protected: map.open_losses().map(prefix_of).collect() })
+    Some(copy_named(&prefix, map, files))
 }
 
-/// Whether the shard's history includes the epoch of these files. After `trine cluster recover`, the map can lack some.
-fn continues(shard: &Shard, files: Position) -> bool {
-    let start = shard.primary.and_then(|primary| primary.position);
-    let is_skipped =
-        start.is_some_and(|start| start.epoch < files.epoch && files.epoch < shard.epoch);
-    shard.lineage == files.lineage && !is_skipped
+/// `None` if a primary may delete its keys in these slots of other shards.
+///
+/// A recovered map can lack the move that has brought the keys here. Their former shard has deleted them by now.
+pub(super) fn set_aside_slots(map: &Map, files: Position, slots: &SlotSet) -> Option<SetAside> {
+    let loss = map.open_losses().filter(|loss| loss.lineage == files.lineage).last()?;
+    let mut unexplained = slots.clone();
+    for ended in map.moves.ended.iter().filter(|ended| ended.index > loss.epoch) {
+        unexplained = &unexplained - &ended.moved.slot_set();
+    }
+    (!unexplained.is_empty()).then(|| copy_named(&prefix_of(loss), map, files))
+}
+
+fn copy_named(prefix: &str, map: &Map, files: Position) -> SetAside {
+    let name = format!("{prefix}{}-{}", files.epoch.0, files.offset);
+    SetAside { name, protected: map.open_losses().map(prefix_of).collect() }
 }
 
 fn prefix_of(loss: &Loss) -> String {

@@ -16,12 +16,14 @@
 //! * **Only a map without the move ends the pause of its slots.** A timeout would not do: the change of the owner could
 //!   still be applied, and the writes since would be lost. A side that gives up asks its node to cancel the move.
 //! * Only a store that leads drops foreign keys. Its map includes its own promotion, so it is not older than its keys.
+//!   The exception is a recovered map, for which the store first sets its files aside (`last_copy.rs`).
 
 mod export;
 mod import;
 
 pub(crate) use export::CHECK;
 
+use super::last_copy::set_aside_slots;
 use crate::{session::Session, state::StoreState};
 use base::{Duration, Instant};
 use edge::MovingKeys;
@@ -129,9 +131,15 @@ impl StoreState {
     /// Drops those of the slots that are foreign.
     fn drop_foreign(&mut self, slots: &SlotSet) {
         let dropped = &self.keyspace.foreign_slots() & slots;
-        if let Some(member) = self.shard().filter(|_| !dropped.is_empty()) {
-            self.keyspace.drop_slots(&dropped, member.topology.view.map.version.0);
+        let position = self.position();
+        let Some(member) = self.shard_mut().filter(|_| !dropped.is_empty()) else { return };
+        let map = member.topology.view.map.clone();
+        if let Some(aside) = position.and_then(|files| set_aside_slots(&map, files, &dropped)) {
+            // The deletion must not be appended to the files that are kept.
+            member.aside = Some(aside);
+            self.replication.replaces_files = true;
         }
+        self.keyspace.drop_slots(&dropped, map.version.0);
     }
 
     /// Closes the connection of the transfer.

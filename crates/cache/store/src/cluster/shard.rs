@@ -108,6 +108,8 @@ pub(crate) struct ShardMember {
     pub(super) move_request: Option<MoveRequest>,
     pub(super) transfer: Option<Transfer>,
     pub(super) measured: Option<Measured>,
+    /// Where the files go when they are replaced next, because they have the last copy of dropped slots.
+    pub aside: Option<aof::SetAside>,
 }
 
 impl ShardMember {
@@ -133,6 +135,7 @@ impl ShardMember {
             move_request: None,
             transfer: None,
             measured: None,
+            aside: None,
         }
     }
 

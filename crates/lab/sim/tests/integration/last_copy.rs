@@ -21,7 +21,7 @@ fn one_shard(acks: Acks, replicas: u8) -> CacheLayout {
 }
 
 /// The primary, a replica, and the third store.
-fn roles(world: &World) -> [usize; 3] {
+pub fn roles(world: &World) -> [usize; 3] {
     let replica = (0..3).find(|store| world.primary_of(*store).is_some()).expect("a replica");
     let primary = world.primary_of(replica).expect("just found");
     [primary, replica, 3 - primary - replica]

@@ -1,7 +1,8 @@
 //! The procedures of the manual, carried out by `sim::Operator` while clients work.
 
 use crate::auto::{layout, seconds};
-use shards::{Acks, Policy};
+use aof::Directory;
+use shards::{Acks, Policy, Request};
 use sim::{CacheLayout, Disk, Gate, Operator, ProcedureResult};
 use store::Persist;
 
@@ -85,6 +86,77 @@ fn recovery_keeps_all_keys_in_any_order() {
         returning.rotate_left(seed as usize / 2 % 2);
         recover_from_quorum_loss(seed, returning, [0, 2, 30][seed as usize % 3]).unwrap();
     }
+}
+
+/// The survivor's map does not name the store that has the newest keys.
+#[test]
+fn recovery_finds_a_store_that_was_placed_later() -> ProcedureResult {
+    let auto = Some(Policy { acks: Acks::Replica, ..Policy::default() });
+    let layout = CacheLayout { stores_per_machine: 1, auto, ..large_cache(Acks::Replica) };
+    let mut operator = Operator::install(11, layout, 3)?;
+    let [survivor, replica, spare] = crate::last_copy::roles(&operator.world);
+    operator.lose(survivor);
+    operator.pause(seconds(30))?;
+    assert_eq!(operator.world.primary_of(spare), Some(replica));
+    operator.lose(replica);
+    operator.world.run(seconds(1));
+    operator.lose(spare);
+    operator.start(survivor, Disk::Kept);
+    operator.world.run(seconds(8));
+    operator.recover(survivor)?;
+    operator.start(replica, Disk::Empty);
+    operator.pause(seconds(20))?;
+    operator.start(spare, Disk::OnlyCache);
+    operator.audit()
+}
+
+#[test]
+fn recovery_sets_the_keys_of_a_missed_move_aside() -> ProcedureResult {
+    let mut operator = Operator::install(12, large_cache(Acks::Primary), 3)?;
+    operator.lose(0);
+    operator.pause(seconds(10))?;
+    let map = operator.world.shards().expect("two nodes run").map.clone();
+    let (&to, target) =
+        map.shards.iter().find(|(_, it)| !it.in_sync.is_empty()).expect("one is intact");
+    let mut slots = (0..16).map(|key| (key, slots::slot(format!("key{key}").as_bytes())));
+    let (key, slot) =
+        slots.find(|(_, slot)| !target.slot_set().contains(*slot)).expect("keys are spread");
+    operator.world.request_shards(1, Request::Move { slots: (slot, slot), to });
+    operator.pause(seconds(10))?;
+    operator.lose(1);
+    operator.lose(2);
+    operator.start(0, Disk::Kept);
+    operator.world.run(seconds(8));
+    operator.recover(0)?;
+    operator.start(1, Disk::OnlyCache);
+    operator.start(2, Disk::OnlyCache);
+    operator.pause(seconds(20))?;
+    assert!(operator.warnings().expect("all nodes run").contains("data-loss"));
+
+    let mut kept = String::new();
+    for directory in (0..6).map(|store| operator.world.store_directory(store)) {
+        for copy in directory.names("lost+found").unwrap() {
+            for file in directory.names(&format!("lost+found/{copy}")).unwrap() {
+                kept +=
+                    &String::from_utf8_lossy(&directory.read(&format!("lost+found/{copy}/{file}")));
+            }
+        }
+    }
+    assert!(kept.contains(&format!("key{key}\r\n")) && !kept.contains("DROPSLOTS"));
+    Ok(())
+}
+
+/// Gossip has forgotten the node, and it is no founder.
+#[test]
+fn empty_node_replaces_itself_after_a_power_loss_of_all() -> ProcedureResult {
+    let layout = CacheLayout { machines: 4, clients: 0, ..layout(Acks::Primary) };
+    let mut operator = Operator::install(13, layout, 3)?;
+    operator.scale_out(3)?;
+    (0..4).for_each(|machine| operator.lose(machine));
+    (0..3).for_each(|machine| operator.start(machine, Disk::Kept));
+    operator.scale_out(3)?;
+    assert_eq!(operator.world.voters_of(3), 4);
+    Ok(())
 }
 
 #[test]

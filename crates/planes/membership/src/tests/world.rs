@@ -219,7 +219,9 @@ impl World {
                 crate::Command::ReleaseCache(_) => {
                     self.print(&format!("{name}: releases the cache"));
                 }
-                crate::Command::Name { .. } => self.print(&format!("{name}: requests its name")),
+                crate::Command::Name { .. } | crate::Command::Introduce { .. } => {
+                    self.print(&format!("{name}: requests its name"))
+                }
                 crate::Command::MakeToken { .. }
                 | crate::Command::MakeSingleToken { .. }
                 | crate::Command::UseToken { .. } => panic!("tokens are created only on request"),

@@ -2,6 +2,7 @@
 //!
 //! | answers | decision |
 //! |---|---|
+//! | the map was recovered, and so proves nothing | as in the last two rows |
 //! | a store certainly has every acknowledged write | promote the best eligible store |
 //! | a store is loading, or is silent and may still answer | wait |
 //! | the shard is new | promote its first store |
@@ -10,7 +11,7 @@
 //! | anything else | wait for the silent stores |
 //!
 //! A restarted store cannot know how many writes its files lack: its disk may have failed, or may still hold the keys from
-//! before a full sync. That is why the fourth row needs the answers of the others, and a replica's files alone prove nothing.
+//! before a full sync. That is why the fifth row needs the answers of the others, and a replica's files alone prove nothing.
 
 use crate::{Cause, KeyState, Members, Position, Run, Shard, StoreName};
 use std::{
@@ -52,7 +53,11 @@ pub(super) struct Candidate {
 impl Ballot<'_> {
     pub fn decide(&self) -> Decision {
         let Some(furthest) = self.furthest(|_| true) else { return Decision::Wait };
-        if let Some(best) = self.best_with_all_writes() {
+        let may_accept_loss =
+            !self.expects_answer && (self.awaited.is_empty() || self.accepts_loss);
+        if !self.shard.lost_nodes.is_empty() {
+            if may_accept_loss { Decision::Promote(furthest, Cause::Loss) } else { Decision::Wait }
+        } else if let Some(best) = self.best_with_all_writes() {
             self.promote(best)
         } else if self.expects_answer {
             Decision::Wait
@@ -60,7 +65,7 @@ impl Ballot<'_> {
             Decision::Promote(furthest, Cause::First)
         } else if self.has_complete_files() && !self.may_lack_writes() {
             self.promote(furthest)
-        } else if self.awaited.is_empty() || self.accepts_loss {
+        } else if may_accept_loss {
             Decision::Promote(furthest, Cause::Loss)
         } else {
             self.unlist_outdated()
@@ -78,10 +83,7 @@ impl Ballot<'_> {
 
     fn best_with_all_writes(&self) -> Option<Candidate> {
         let eligible = || self.candidates.iter().copied().filter(|it| self.is_eligible(it));
-        // After `trine cluster recover`, the map may be older than the files of the removed nodes.
-        let floor_suffices =
-            self.shard.is_frozen && !self.awaited.iter().any(|store| self.is_removed(*store));
-        if !floor_suffices && !eligible().any(|it| it.has_stream) {
+        if !self.shard.is_frozen && !eligible().any(|it| it.has_stream) {
             return None;
         }
         // Even the run that has failed is better than a restarted store that lacks some of its writes.

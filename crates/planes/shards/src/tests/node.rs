@@ -140,6 +140,7 @@ impl World {
                     self.events.schedule(self.now.after(delay), Event::Order(name));
                 }
             }
+            Output::Effect(Effect::YieldCache) => {}
             Output::Effect(Effect::Left) => self.crash(id, 0),
             Output::Halt(reason) => panic!("{id} halts: {reason}"),
             Output::Propose { .. }

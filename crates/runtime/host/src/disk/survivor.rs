@@ -142,9 +142,7 @@ impl Survivor {
                 rows.extend(state.apply(index, &entry).map_err(RecoverError::State)?);
             }
         }
-        for node in self.forgotten() {
-            rows.extend(state.remove_node(index, node));
-        }
+        rows.extend(state.continue_without(index, &self.forgotten()));
         Ok(rows)
     }
 

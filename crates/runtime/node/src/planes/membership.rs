@@ -25,6 +25,7 @@ impl Plane for Cluster {
             | Command::ReleaseCache(_)
             | Command::Name { .. }
             | Command::RunStores { .. } => 2,
+            Command::Introduce { .. } => 3,
         }
     }
 

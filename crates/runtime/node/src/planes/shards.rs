@@ -40,6 +40,7 @@ impl Plane for Shards {
             | Command::EndMove { .. }
             | Command::BeginSwitch { .. }
             | Command::EndSwitch { .. }
+            | Command::Recover(_)
             | Command::AcknowledgeLoss { .. } => PROTOCOL,
         }
     }
@@ -61,6 +62,7 @@ impl Plane for Shards {
         match effect {
             Effect::Peer(to, message) => node.send(to, PeerPayload::Shards(message)),
             Effect::Announce(bytes) => node.step_membership(membership::Input::Announce(bytes)),
+            Effect::YieldCache => node.step_membership(membership::Input::YieldCache),
             Effect::Order(store, order) => node.outputs.push_back(Output::Order(store, order)),
             Effect::Deliver { except, publications } => {
                 node.outputs.push_back(Output::Published { except, publications });

@@ -62,6 +62,7 @@ fn shard(slots: (u16, u16), stores: Vec<StoreName>, store: StoreName) -> Arc<Sha
         epoch: LogIndex(2),
         primary: Some(Primary { store, run: 0, position: None, cause: Cause::First, unix_ms: 0 }),
         is_frozen: false,
+        lost_nodes: [].into(),
         former_primary: None,
         in_sync: Default::default(),
         floor: None,

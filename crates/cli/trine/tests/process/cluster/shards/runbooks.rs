@@ -182,10 +182,10 @@ fn recover_from_quorum_loss(flags: &'static str, order: Return) {
     }
     await_sync(&mut cluster);
     assert_complete(&cluster, ALL);
-    // A shard whose primary has lost its disk cannot know that its replica had everything.
+    // No shard can know whether the recovered map was current.
     let shards =
         json(&cluster, survivor, "cache shards")["shards"].as_array().expect("a list").len();
-    for shard in 1..shards {
+    for shard in 0..shards {
         json(&cluster, survivor, &format!("cache acknowledge-loss {shard}"));
     }
     assert_repaired(&cluster, ALL);

@@ -134,3 +134,21 @@ fn rolling_restart_without_replicas_keeps_keys_on_last_node() {
         run(&cluster, last, "cache get a").1.contains("value\t3")
     });
 }
+
+#[test]
+fn full_restart_without_replicas_keeps_keys_on_the_primary() {
+    let mut cluster = started("--cache-cluster single --cache-replicas 1 --cache-persist always");
+    let (address, mut client) = primary(cluster.stores()[0]);
+    assert_eq!(client.ask("incr a").as_deref(), Some(":1"));
+    let holder = node_at(&cluster, address);
+    (0..3).for_each(|node| cluster.kill(node));
+    cluster = cluster.with_cache("--cache-cluster single");
+    cluster.start(holder);
+    cluster.start((holder + 1) % 3);
+    cluster.wait_ready(holder);
+    cluster.start((holder + 2) % 3);
+    wait_until("the cache has the key", || {
+        run(&cluster, holder, "cache get a").1.contains("value\t1")
+    });
+    assert_eq!(Connection::open(address).ask("incr a").as_deref(), Some(":2"));
+}

@@ -2,12 +2,10 @@
 
 use crate::QueuedJob;
 use base::Instant;
-use std::collections::LinkedList;
 
 #[derive(Default)]
 pub(crate) struct DiskQueue {
-    /// A linked list, because a growing array would copy the backlog of a slow disk within a step.
-    jobs: LinkedList<QueuedJob>,
+    jobs: Vec<QueuedJob>,
     /// Whether the disk thread has taken jobs, and not completed them.
     is_running: bool,
     pending_since: Option<Instant>,
@@ -15,10 +13,10 @@ pub(crate) struct DiskQueue {
 
 impl DiskQueue {
     pub(crate) fn push(&mut self, job: QueuedJob) {
-        self.jobs.push_back(job);
+        self.jobs.push(job);
     }
 
-    pub(crate) fn take(&mut self) -> LinkedList<QueuedJob> {
+    pub(crate) fn take(&mut self) -> Vec<QueuedJob> {
         self.is_running |= !self.jobs.is_empty();
         std::mem::take(&mut self.jobs)
     }

@@ -24,37 +24,61 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 const DRIVE_TIME_MAX: Duration = Duration::from_millis(10);
 
 impl Host {
-    /// Processes all due timers.
+    /// Processes all due timers, for a caller with only one thread.
     pub fn wake(&self, now: Now) {
-        let mut due = Vec::new();
-        let (links, moves, shedding, slow_clients);
-        {
-            let mut timers = lock(&self.timers);
-            while let Some(&(at, session)) = timers.sessions.first()
-                && at <= now.instant
-            {
-                timers.sessions.pop_first();
-                due.push(session);
-            }
-            if timers.udp.is_some_and(|at| at <= now.instant) {
-                self.udp.post(nacos::UdpInput::Wake);
-            }
-            if timers.node.is_some_and(|at| at <= now.instant) {
-                timers.node = None;
-                self.push_input(Input::Wake);
-            }
-            links = timers.links.is_some_and(|at| at <= now.instant);
-            moves = timers.moves.is_some_and(|at| at <= now.instant);
-            shedding = timers.shedding.take_if(|at| *at <= now.instant).is_some();
-            slow_clients = timers.slow_clients.take_if(|at| *at <= now.instant).is_some();
-            if timers.probe.is_some_and(|at| at <= now.instant) {
-                timers.probe = Some(now.instant.after(PROBE_INTERVAL));
-                self.push_disk_job(QueuedJob::Probe);
-            }
+        self.wake_node(now);
+        self.wake_sessions(now);
+    }
+
+    /// Processes the due timers of the node, its links and its disk. It touches no session, so that consensus never waits for
+    /// a response to be rendered. If sessions have work, it raises `session_signal`, and `wake_sessions` must follow.
+    pub fn wake_node(&self, now: Now) {
+        let is_due = |timer: Option<Instant>| timer.is_some_and(|at| at <= now.instant);
+        let mut timers = lock(&self.timers);
+        if is_due(timers.node) {
+            timers.node = None;
+            self.push_input(Input::Wake);
         }
+        if is_due(timers.probe) {
+            timers.probe = Some(now.instant.after(PROBE_INTERVAL));
+            self.push_disk_job(QueuedJob::Probe);
+        }
+        let links = is_due(timers.links);
+        let sessions = is_due(timers.first_of_sessions());
+        timers.is_waking_sessions |= sessions;
+        drop(timers);
         if links {
             self.wake_links(now);
         }
+        let mut ready = Ready::new();
+        let has_inputs = || !lock(&self.lanes).is_empty();
+        if has_inputs() && self.try_drive(now, &mut ready) && has_inputs() {
+            self.set_deadline(|timers| &mut timers.node, Some(now.instant));
+        }
+        if sessions || !ready.is_empty() || self.udp.has_input() || self.has_clients_task() {
+            lock(&self.timers).ready.extend(ready);
+            self.session_signal.raise();
+        }
+    }
+
+    /// Processes the due timers of sessions, and the outputs that `wake_node` has left for them.
+    pub fn wake_sessions(&self, now: Now) {
+        let mut timers = lock(&self.timers);
+        let mut due = Vec::new();
+        while let Some(&(at, session)) = timers.sessions.first()
+            && at <= now.instant
+        {
+            timers.sessions.pop_first();
+            due.push(session);
+        }
+        if timers.udp.is_some_and(|at| at <= now.instant) {
+            self.udp.post(nacos::UdpInput::Wake);
+        }
+        let moves = timers.moves.is_some_and(|at| at <= now.instant);
+        let shedding = timers.shedding.take_if(|at| *at <= now.instant).is_some();
+        let slow_clients = timers.slow_clients.take_if(|at| *at <= now.instant).is_some();
+        let ready = std::mem::take(&mut timers.ready);
+        drop(timers);
         if shedding {
             self.shed_clients(now);
         }
@@ -67,7 +91,9 @@ impl Host {
         if moves {
             slots.extend(self.move_some(now));
         }
+        slots.extend(ready.into_values());
         self.run(now, &slots);
+        self.change_timers(|timers| timers.is_waking_sessions = false);
     }
 
     /// Processes completions of disk jobs.
@@ -167,31 +193,42 @@ impl Host {
                 }
                 continue;
             }
-            let mut cell = match self.node.try_lock() {
-                Ok(cell) => cell,
-                // Another thread holds the node's lock. That thread processes the queued inputs, because it checks the
-                // lanes again after releasing the lock.
-                Err(TryLockError::WouldBlock) if ready.is_empty() => break,
-                // It does not know the sessions in `ready`.
-                Err(TryLockError::WouldBlock) => continue,
-                Err(TryLockError::Poisoned(poisoned)) => poisoned.into_inner(),
-            };
-            if self.halted().is_some() {
-                lock(&self.lanes).clear();
+            if self.try_drive(now, &mut ready) {
+                has_driven = true;
+            } else if ready.is_empty() {
                 break;
             }
-            let stepped = catch_unwind(AssertUnwindSafe(|| self.drive(now, &mut cell, &mut ready)));
-            drop(cell);
-            has_driven = true;
-            match stepped {
-                Ok(large_writes) => large_writes.into_iter().for_each(|write| {
+        }
+    }
+
+    /// Steps the node with one batch, after which the caller must check the lanes again. Returns `false` if the node has
+    /// halted, or if another thread holds its lock and so will process the queued inputs.
+    fn try_drive(&self, now: Now, ready: &mut Ready) -> bool {
+        let mut cell = match self.node.try_lock() {
+            Ok(cell) => cell,
+            Err(TryLockError::WouldBlock) => return false,
+            Err(TryLockError::Poisoned(poisoned)) => poisoned.into_inner(),
+        };
+        if self.halted().is_some() {
+            lock(&self.lanes).clear();
+            return false;
+        }
+        let stepped = catch_unwind(AssertUnwindSafe(|| self.drive(now, &mut cell, ready)));
+        drop(cell);
+        match stepped {
+            Ok(large_writes) => {
+                for write in large_writes {
                     self.push_input(write.encode(&|key, md5| self.published_content(key, md5)));
-                }),
-                Err(panic) => {
-                    return self.halt(Halt::transient(panic_text(panic.as_ref())));
                 }
+                self.views.trim_past_lists();
+                true
             }
-            self.views.trim_past_lists();
+            Err(panic) => {
+                // The replies of a broken step must not leave.
+                ready.clear();
+                self.halt(Halt::transient(panic_text(panic.as_ref())));
+                false
+            }
         }
     }
 

@@ -16,9 +16,6 @@ pub const PEERS_LEN_MAX: usize = 4_096;
 pub const PEERS_BYTES_MAX: usize = 64 << 20;
 /// Maximum number of inputs that are stepped before their outputs are processed.
 const BATCH_LEN: usize = 64;
-/// Maximum number of acknowledged pushes in a batch. All subscribers of a service answer at about the same time, and unlike
-/// writes, their answers gain nothing from sharing a batch.
-const BATCH_ACKNOWLEDGEMENTS_MAX: usize = 4;
 
 /// The lanes, most urgent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -116,7 +113,7 @@ impl Lanes {
 
     /// Takes the next batch, most urgent inputs first.
     pub(crate) fn batch(&mut self) -> Vec<Input> {
-        let len = self.batch_len();
+        let len = self.queues.iter().map(VecDeque::len).sum::<usize>().min(BATCH_LEN);
         let mut batch = Vec::with_capacity(len);
         for queue in &mut self.queues {
             let room = len - batch.len();
@@ -127,15 +124,6 @@ impl Lanes {
         }
         self.published_bytes -= batch.iter().map(published_bytes).sum::<usize>();
         batch
-    }
-
-    fn batch_len(&self) -> usize {
-        let mut acknowledgements = 0;
-        let fits = |input: &&Input| {
-            acknowledgements += usize::from(matches!(input, Input::Acknowledged { .. }));
-            acknowledgements <= BATCH_ACKNOWLEDGEMENTS_MAX
-        };
-        self.queues.iter().flatten().take(BATCH_LEN).take_while(fits).count()
     }
 }
 
@@ -222,26 +210,6 @@ mod tests {
         lanes.push(Input::Wake).expect("no limit");
         assert_eq!(lanes.batch()[0], Input::Wake);
         assert!(!lanes.is_empty());
-    }
-
-    #[test]
-    fn acknowledgements_of_many_subscribers_take_several_batches() {
-        let connection = ConnectionId { node: NodeId(1), boot: HybridTime(1), counter: 1 };
-        let service =
-            naming::ServiceKey { namespace: "public".into(), group: "g".into(), name: "s".into() };
-        let mut lanes = Lanes::new(LANE_LEN_MAX);
-        for version in 0..=BATCH_ACKNOWLEDGEMENTS_MAX as u64 {
-            lanes
-                .push(Input::Acknowledged { connection, service: service.clone(), version })
-                .expect("no limit");
-        }
-        for _ in 0..BATCH_LEN {
-            lanes.push(Input::SlowClient(connection)).expect("no limit");
-        }
-        assert_eq!(
-            [(); 3].map(|()| lanes.batch().len()),
-            [BATCH_ACKNOWLEDGEMENTS_MAX, BATCH_LEN, 1]
-        );
     }
 
     #[test]

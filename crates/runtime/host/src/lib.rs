@@ -20,6 +20,8 @@
 //! also processes it. If another thread holds the node's lock, that thread processes the input, because it checks the lanes
 //! again after it has released the lock. So an input never stays queued until a later input arrives.
 //!
+//! The timer is the exception: it steps only the node, and leaves the sessions to another thread ([`Host::wake_node`]).
+//!
 //! # Lock order
 //!
 //! ```text
@@ -180,6 +182,8 @@ pub struct Host {
     pub work_signal: Signal,
     /// Raised when `deadline` becomes earlier than the last `alarm`.
     pub timer_signal: Signal,
+    /// Raised when `wake_sessions` has work.
+    pub session_signal: Signal,
     /// Raised when there is an instance to health-check.
     pub check_signal: Signal,
     /// Raised when there is a datagram to send.
@@ -234,15 +238,26 @@ struct Timers {
     shedding: Option<Instant>,
     /// Next search for clients that read too slowly.
     slow_clients: Option<Instant>,
+    /// Sessions that have received outputs in `Host::wake_node`, and wait for `Host::wake_sessions`.
+    ready: session::Ready,
+    /// Whether `Host::wake_sessions` was requested and has not ended. Meanwhile its timers are no deadlines.
+    is_waking_sessions: bool,
     /// The last result of `Host::alarm`.
     alarm: Option<Instant>,
 }
 
 impl Timers {
     fn first(&self) -> Option<Instant> {
+        let of_sessions = self.first_of_sessions().filter(|_| !self.is_waking_sessions);
+        [self.node, self.probe, self.links, of_sessions].into_iter().flatten().min()
+    }
+
+    fn first_of_sessions(&self) -> Option<Instant> {
         let session = self.sessions.first().map(|(at, _)| *at);
-        let of_clients = [session, self.moves, self.shedding, self.slow_clients];
-        [self.node, self.probe, self.udp, self.links].into_iter().chain(of_clients).flatten().min()
+        [session, self.udp, self.moves, self.shedding, self.slow_clients]
+            .into_iter()
+            .flatten()
+            .min()
     }
 }
 
@@ -345,8 +360,7 @@ impl Host {
     /// Takes the queued disk jobs, in order, for `DiskWorker::run`. Unless there are none, `disk_done` must follow.
     #[must_use]
     pub fn take_disk_jobs(&self) -> Vec<QueuedJob> {
-        let jobs = lock(&self.disk_jobs).take();
-        jobs.into_iter().collect()
+        lock(&self.disk_jobs).take()
     }
 
     /// Takes the next job for a worker thread. Skips jobs of connections that are closed.

@@ -150,8 +150,7 @@ impl Host {
         let node = make_node(&settings, now, &mut rng, identity, recovered.log, boot)?;
         let connections_open: Arc<AtomicUsize> = Arc::default();
         let server = ServerFacts::new(&settings, Arc::clone(&connections_open), clock_high_water);
-        let views = make_views(&settings, &mut rng, id, boot, server);
-        views.update(now, node::ViewUpdate::Health(Arc::clone(node.health())));
+        let views = make_views(&settings, now, &mut rng, &node, id, boot, server);
         let (salts, counters) = (rng.fork().into(), HostCounters::new(settings.counted_limits));
         let links = Links::new(rng.fork(), &settings.limits, counters.links.clone(), secret);
         let host = Arc::new(Self {
@@ -194,6 +193,7 @@ impl Host {
             counters,
             disk_signal: crate::Signal::default(),
             work_signal: crate::Signal::default(),
+            session_signal: crate::Signal::default(),
             timer_signal: crate::Signal::default(),
             udp_signal: crate::Signal::default(),
             link_signal: crate::Signal::default(),
@@ -277,14 +277,18 @@ fn make_node(
 
 fn make_views(
     settings: &Settings,
+    now: Now,
     rng: &mut Rng,
+    node: &Node,
     id: NodeId,
     boot: HybridTime,
     server: ServerFacts,
 ) -> ViewStore {
     let mut key = [0; 32];
     rng.fill(&mut key);
-    ViewStore::new(id, boot, Credentials::new(key), &settings.limits, server)
+    let views = ViewStore::new(id, boot, Credentials::new(key), &settings.limits, server);
+    views.update(now, node::ViewUpdate::Health(Arc::clone(node.health())));
+    views
 }
 
 /// Returns two hybrid times: the start time of this run of the node, and the ceiling, which is an upper bound for the times

@@ -483,7 +483,7 @@ impl RunningServer {
 /// Time after which the timer lets the other tasks of its thread run.
 const TIMER_TURN: Duration = Duration::from_millis(1);
 
-/// Wakes `Host` at its deadline.
+/// Wakes the node at its deadline. The resulting responses and pushes are rendered on the session thread.
 async fn run_timer(host: Arc<Host>, clock: Clock, mut phase: watch::Receiver<Phase>) {
     let (deadline_changed, waker) = waker::notify_one();
     host.timer_signal.listen(waker);
@@ -509,7 +509,7 @@ async fn run_timer(host: Arc<Host>, clock: Clock, mut phase: watch::Receiver<Pha
             && now.instant.since(began) < TIMER_TURN
             && host.deadline().is_some_and(|at| at <= now.instant)
         {
-            host.wake(now);
+            host.wake_node(now);
         }
         tokio::task::yield_now().await;
     }

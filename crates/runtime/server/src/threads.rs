@@ -1,7 +1,7 @@
-//! Threads for blocking work: one for the disk, several for bcrypt.
+//! Threads for blocking work: one for the disk, one for sessions that the timer has woken, several for bcrypt.
 
 use crate::clock::Clock;
-use host::{DiskWorker, Host, QueuedJob};
+use host::{DiskWorker, Host, QueuedJob, Signal};
 use std::{
     sync::{
         Arc,
@@ -12,15 +12,6 @@ use std::{
 };
 use tokio::runtime::{Handle, RuntimeFlavor};
 
-/// Wakes a parked thread.
-struct Unpark(Thread);
-
-impl Wake for Unpark {
-    fn wake(self: Arc<Self>) {
-        self.0.unpark();
-    }
-}
-
 /// Worker threads. When they are stopped, they finish the queued work first.
 #[derive(Default)]
 pub(crate) struct Threads {
@@ -29,7 +20,7 @@ pub(crate) struct Threads {
 }
 
 impl Threads {
-    /// Starts the disk thread, and one bcrypt thread per two cores.
+    /// Starts the disk thread, the session thread, and one bcrypt thread per two cores.
     ///
     /// # Errors
     /// If the operating system cannot create a thread.
@@ -39,27 +30,37 @@ impl Threads {
         worker: DiskWorker,
     ) -> std::io::Result<Self> {
         let mut threads = Self::default();
-        let (disk_host, stop) = (host.clone(), threads.stop.clone());
-        let disk = std::thread::Builder::new().name("disk".to_owned()).spawn(move || {
-            disk_host.halt_on_panic(|| run_disk(&disk_host, clock, worker, &stop))
-        })?;
-        host.disk_signal.listen(Waker::from(Arc::new(Unpark(disk.thread().clone()))));
-        disk.thread().unpark();
-        threads.handles.push(disk);
+        let disk =
+            threads.spawn("disk", host, move |host, stop| run_disk(host, clock, worker, stop))?;
+        unpark_on(&host.disk_signal, vec![disk]);
+        let sessions =
+            threads.spawn("sessions", host, move |host, stop| run_sessions(host, clock, stop))?;
+        unpark_on(&host.session_signal, vec![sessions]);
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let mut bcrypt_threads = Vec::new();
         for number in 0..(cores / 2).max(1) {
-            let (host, stop) = (host.clone(), threads.stop.clone());
-            let thread = std::thread::Builder::new()
-                .name(format!("bcrypt-{number}"))
-                .spawn(move || host.halt_on_panic(|| run_bcrypt(&host, clock, &stop)))?;
-            bcrypt_threads.push(thread.thread().clone());
-            threads.handles.push(thread);
+            let name = format!("bcrypt-{number}");
+            let thread =
+                threads.spawn(&name, host, move |host, stop| run_bcrypt(host, clock, stop))?;
+            bcrypt_threads.push(thread);
         }
-        host.work_signal.listen(Waker::from(Arc::new(UnparkAll(bcrypt_threads))));
-        // The disk thread is already running, and may have queued work before the waker was registered.
-        host.work_signal.raise();
+        unpark_on(&host.work_signal, bcrypt_threads);
         Ok(threads)
+    }
+
+    fn spawn(
+        &mut self,
+        name: &str,
+        host: &Arc<Host>,
+        run: impl FnOnce(&Host, &AtomicBool) + Send + 'static,
+    ) -> std::io::Result<Thread> {
+        let host = host.clone();
+        let stop = self.stop.clone();
+        let builder = std::thread::Builder::new().name(name.to_owned());
+        let handle = builder.spawn(move || host.halt_on_panic(|| run(&host, &stop)))?;
+        let thread = handle.thread().clone();
+        self.handles.push(handle);
+        Ok(thread)
     }
 
     /// Lets the threads finish the queued work, and waits for them.
@@ -73,7 +74,13 @@ impl Threads {
     }
 }
 
-/// Wakes all bcrypt threads. The first thread that runs takes the work.
+fn unpark_on(signal: &Signal, threads: Vec<Thread>) {
+    signal.listen(Waker::from(Arc::new(UnparkAll(threads))));
+    // Work may have been queued before the waker was registered.
+    signal.raise();
+}
+
+/// Wakes parked threads. The first thread that runs takes the work.
 struct UnparkAll(Vec<Thread>);
 
 impl Wake for UnparkAll {
@@ -101,6 +108,13 @@ fn run_disk(host: &Host, clock: Clock, mut worker: DiskWorker, stop: &AtomicBool
             host.counters.fsync.observe(start.elapsed());
         }
         host.disk_done(clock.now(), done);
+    }
+}
+
+fn run_sessions(host: &Host, clock: Clock, stop: &AtomicBool) {
+    while !stop.load(Ordering::Acquire) {
+        host.wake_sessions(clock.now());
+        std::thread::park();
     }
 }
 

@@ -66,6 +66,10 @@ impl Host {
         lock(&self.clients.tasks).push_back(task);
     }
 
+    pub(crate) fn has_clients_task(&self) -> bool {
+        !lock(&self.clients.tasks).is_empty()
+    }
+
     /// Runs the queued tasks. No session may be locked.
     pub(crate) fn run_clients_tasks(&self, now: Now, ready: &mut Ready) {
         loop {

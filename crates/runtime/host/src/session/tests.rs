@@ -213,3 +213,22 @@ fn host_replies_while_another_thread_holds_the_node() {
     let sent = scene.host.take_sending(scene.transport);
     assert!(matches!(sent, Some(Sending::Http { call: CallId(4), .. })));
 }
+
+/// The timer finds a request in the lanes, and a long poll whose time is over.
+#[test]
+fn timer_of_the_node_renders_no_response() {
+    let scene = Scene::new();
+    scene.received();
+    let host = &scene.host;
+    let held = lock(&host.node);
+    scene.request(CallId(3), "GET", "/v1/status", "");
+    drop(held);
+    let later = scene.net.now.after(Duration::from_secs(30));
+    (0..10).for_each(|_| host.wake_node(later));
+    assert!(lock(&host.lanes).is_empty());
+    assert!(host.deadline().is_none_or(|due| due > later.instant), "the timer may sleep");
+    let responses = || std::iter::from_fn(|| host.take_sending(scene.transport)).count();
+    assert_eq!(responses(), 0);
+    host.wake_sessions(later);
+    assert_eq!(responses(), 2);
+}

@@ -64,6 +64,10 @@ impl Udp {
         lock(&self.inbox).push_back(input);
     }
 
+    pub(crate) fn has_input(&self) -> bool {
+        !lock(&self.inbox).is_empty()
+    }
+
     /// Takes the next input. Uses its own lock, so that inputs can be queued while the session is locked.
     fn take_input(&self) -> Option<UdpInput> {
         lock(&self.inbox).pop_front()
@@ -91,7 +95,7 @@ impl Host {
 
     /// Steps the session with its queued inputs.
     pub(crate) fn step_udp(&self, now: Now) {
-        if lock(&self.udp.inbox).is_empty() {
+        if !self.udp.has_input() {
             return;
         }
         let mut cell = lock(&self.udp.session);

@@ -51,7 +51,7 @@ pub(crate) enum Workload {
     Stall,
     /// Instructions for each operation; needs valgrind
     Instructions,
-    /// Fails if the longest step of a node grows with the data; needs valgrind
+    /// Instructions of the longest steps of a node, against the aim of 10 million; needs valgrind
     Steps,
     /// Three nodes with 100 000 configs and 10 000 connections; one is restarted, and another one killed
     Scale,

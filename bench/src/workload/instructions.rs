@@ -25,8 +25,14 @@ const PUSH_TIMEOUT: Duration = Duration::from_secs(120);
 const PUBLISH_TRIES_MAX: u32 = 3;
 /// The largest config in a cluster. Valgrind is so slow that a larger one would run into the timeouts between the nodes.
 const REPLICATED_BYTES_MAX: usize = 500_000;
-/// The longest step at the largest size, relative to that at the smallest.
-const STEP_RATIO_MAX: f64 = 2.0;
+/// Number of instances or listeners with which steps are counted.
+const LARGE: usize = 10_000;
+/// Number of subscribers. It exceeds the work budget, so more would not make a push step longer.
+const SUBSCRIBERS: usize = 1_000;
+/// Instructions that a step should not exceed by much.
+const STEP_AIM: u64 = 10_000_000;
+/// Instructions of a step above which the run fails.
+const STEP_MAX: u64 = 5 * STEP_AIM;
 
 /// Instructions of all threads outside of the kernel, for each operation.
 pub(crate) async fn of_operations(source: &ServerSource) -> Result<Vec<Row>, Problem> {
@@ -60,73 +66,38 @@ pub(crate) async fn of_operations(source: &ServerSource) -> Result<Vec<Row>, Pro
     Ok(rows)
 }
 
-/// Fails if the longest step grows with a service, a config, or the number of their subscribers and listeners.
+/// Reports the longest steps with large services, configs and audiences, and compares them with the aim.
 pub(crate) async fn of_steps(source: &ServerSource) -> Result<Vec<Row>, Problem> {
     let counter = &Callgrind::new(source, true)?;
-    let pairs = [
-        compare(counter, "instances", [10, 20_000], async |size| {
-            service(counter, size as u16, 0).await
-        })
-        .await?,
-        compare(counter, "subscribers", [10, 1_000], async |size| service(counter, 10, size).await)
-            .await?,
-        compare(counter, "queried instances", [10, 20_000], async |size| {
-            registry::queries(counter, size).await
-        })
-        .await?,
-        compare(counter, "checked instances", [10, 20_000], async |size| {
-            registry::checker(counter, size).await
-        })
-        .await?,
-        compare(counter, "guarded instances", [10, 20_000], async |size| {
-            rollout(counter, size).await
-        })
-        .await?,
-        compare(counter, "listeners", [10, 1_000], async |size| listeners(counter, size).await)
-            .await?,
-        compare(counter, "bytes of a config", [1_000, config::LARGEST_BYTES], async |size| {
-            content(counter, &[counter.source.server().await?], size).await
-        })
-        .await?,
-        compare(counter, "bytes of a gray version", [1_000, 1_000_000], async |size| {
-            gray(counter, size).await
-        })
-        .await?,
-        compare(
-            counter,
-            "bytes of a config, three nodes",
-            [1_000, REPLICATED_BYTES_MAX],
-            async |size| content(counter, &counter.source.cluster().await?.nodes, size).await,
-        )
-        .await?,
+    let source = &counter.source;
+    let row = |size, what, steps: Vec<u64>| longest(counter, &format!("{size} {what}"), &steps);
+    let mut rows = vec![
+        row(LARGE, "instances", service(counter, LARGE as u16, 0).await?)?,
+        row(SUBSCRIBERS, "subscribers", service(counter, 10, SUBSCRIBERS).await?)?,
+        row(LARGE, "queried instances", registry::queries(counter, LARGE).await?)?,
+        row(LARGE, "checked instances", registry::checker(counter, LARGE).await?)?,
+        row(LARGE, "guarded instances", rollout(counter, LARGE).await?)?,
+        row(1_000_000, "bytes of a gray version", gray(counter, 1_000_000).await?)?,
     ];
-    Ok(pairs.concat())
+    let steps = content(counter, &[source.server().await?], config::LARGEST_BYTES).await?;
+    rows.push(row(config::LARGEST_BYTES, "bytes of a config", steps)?);
+    let steps = content(counter, &source.cluster().await?.nodes, REPLICATED_BYTES_MAX).await?;
+    rows.push(row(REPLICATED_BYTES_MAX, "bytes of a config, three nodes", steps)?);
+    rows.push(row(LARGE, "listeners", listeners(counter, LARGE).await?)?);
+    Ok(rows)
 }
 
-async fn compare(
-    counter: &Callgrind,
-    what: &str,
-    [small, large]: [usize; 2],
-    steps: impl AsyncFn(usize) -> Result<Vec<u64>, Problem>,
-) -> Result<[Row; 2], Problem> {
-    let longest = async |size| {
-        let longest = steps(size).await?.into_iter().max().unwrap_or(0);
-        eprintln!("  {size} {what}: {longest}");
-        Ok::<_, Problem>(Row::of(
-            &format!("longest step with {size} {what}"),
-            longest as f64,
-            "instructions",
-        ))
-    };
-    let (small, mut large) = (longest(small).await?, longest(large).await?);
-    large.check_ratio(&small, STEP_RATIO_MAX);
-    if large.wrong > 0 {
-        eprintln!(
-            "  too long; see callgrind_annotate --inclusive=yes {}",
-            counter.keep_longest()?.display()
-        );
+fn longest(counter: &Callgrind, what: &str, steps: &[u64]) -> Result<Row, Problem> {
+    let longest = steps.iter().copied().max().unwrap_or(0);
+    eprintln!("  {what}: {longest}, {} % of the aim", longest * 100 / STEP_AIM);
+    if longest > STEP_AIM {
+        eprintln!("  see callgrind_annotate --inclusive=yes {}", counter.keep_longest()?.display());
     }
-    Ok([small, large])
+    let mut row = Row::of(&format!("longest step with {what}"), longest as f64, "instructions");
+    if !(1..=STEP_MAX).contains(&longest) {
+        row.check(Err(WrongReply(format!("expected 1 to {STEP_MAX} instructions"))));
+    }
+    Ok(row)
 }
 
 /// An instance is registered, pushed, lost with its connection, and the service is written to the warm-start snapshot.
@@ -149,7 +120,7 @@ async fn service(counter: &Callgrind, hosts: u16, subscribers: usize) -> Result<
     counter.count(&[server.pid], work).await
 }
 
-/// A config is published, fetched by its listeners, and inspected.
+/// A config is published, fetched by every hundredth listener, and inspected.
 async fn listeners(counter: &Callgrind, count: usize) -> Result<Vec<u64>, Problem> {
     let (server, mut listeners) = (counter.source.server().await?, Vec::new());
     for _ in 0..count {
@@ -157,7 +128,7 @@ async fn listeners(counter: &Callgrind, count: usize) -> Result<Vec<u64>, Proble
     }
     let work = async {
         config::publish_http(&mut Http::open(server.api).await?, "listened", "a").await?;
-        for listener in &mut listeners {
+        for listener in listeners.iter_mut().step_by(100) {
             listen::fetch(listener, "a").await?;
         }
         config::inspect(&mut Http::open(server.api).await?, "listened").await
@@ -165,12 +136,12 @@ async fn listeners(counter: &Callgrind, count: usize) -> Result<Vec<u64>, Proble
     counter.count(&[server.pid], work).await
 }
 
-/// A content is rolled out to 10 to 1 000 listeners, while a guard watches a service.
+/// A content is rolled out to one listener for every 20 instances, while a guard watches a service.
 async fn rollout(counter: &Callgrind, hosts: usize) -> Result<Vec<u64>, Problem> {
     let (server, mut listeners) = (counter.source.server().await?, Vec::new());
     let _owners = naming::fill(server.grpc, "guarded", hosts as u16).await?;
     config::publish_http(&mut Http::open(server.api).await?, "listened", "a").await?;
-    for _ in 0..(hosts / 20).max(10) {
+    for _ in 0..hosts / 20 {
         listeners.push(listen::listen(&server).await?);
     }
     tokio::time::sleep(SETTLE).await;

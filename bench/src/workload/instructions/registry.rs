@@ -1,6 +1,6 @@
 //! Steps for the requests of operators that concern a whole service.
 
-use super::{PUSH_TIMEOUT, SETTLE};
+use super::{PUSH_TIMEOUT, SETTLE, SUBSCRIBERS};
 use crate::{
     callgrind::Callgrind,
     http::{Http, form},
@@ -11,7 +11,6 @@ use http::Method;
 use serde_json::Value;
 use std::time::{Duration, Instant};
 
-const SUBSCRIBERS_MAX: usize = 1_000;
 /// Number of publishers that a node lists for one service.
 const PUBLISHERS_MAX: usize = 10_000;
 /// Time within which the checks of all instances have failed.
@@ -22,7 +21,7 @@ pub(super) async fn queries(counter: &Callgrind, hosts: usize) -> Result<Vec<u64
     let server = counter.source.server().await?;
     let _owners = naming::fill(server.grpc, "large", hosts as u16).await?;
     let (_pushed, mut subscribers) = (naming::fill(server.grpc, "pushed", 10).await?, Vec::new());
-    for _ in 0..hosts.min(SUBSCRIBERS_MAX) {
+    for _ in 0..SUBSCRIBERS {
         subscribers.push(push::subscribe(server.grpc).await?);
     }
     tokio::time::sleep(SETTLE).await;
@@ -55,7 +54,7 @@ pub(super) async fn checker(counter: &Callgrind, hosts: usize) -> Result<Vec<u64
         change(http, Method::POST, "instance", &instance).await?;
     }
     wait_until_unhealthy(http).await?;
-    // Results of checks arrive in batches, which are no part of this comparison.
+    // Results of checks arrive in batches, which are no part of this count.
     let switch = [("entry", "healthCheckEnabled"), ("value", "false")];
     change(http, Method::PUT, "operator/switches", &switch).await?;
     tokio::time::sleep(SETTLE).await;

@@ -181,9 +181,6 @@ fn config_refusal(refusal: &config::Refusal) -> Problem {
         config::Refusal::ListenersFull { .. } => {
             Problem::limit("nothing is watched", refusal.to_string(), "try again later")
         }
-        config::Refusal::TooManyScans { .. } => {
-            Problem::limit("no listeners are listed", refusal.to_string(), "try again later")
-        }
         config::Refusal::Unreadable(_) => Problem::new(
             500,
             "unreadable",

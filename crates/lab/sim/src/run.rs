@@ -125,7 +125,15 @@ impl RunSettings {
     }
 
     fn world_settings(&self, profile: &Profile) -> WorldSettings {
-        WorldSettings { engine: self.engine, planted: self.bug, ..profile.settings.clone() }
+        // Small budgets split the work of even a small world. The draw has its own generator, so it shifts no other one.
+        let budgets = [1, 2, 5, profile.settings.work_per_wake];
+        let work_per_wake = budgets[seeded(!self.seed).below(budgets.len() as u64) as usize];
+        WorldSettings {
+            engine: self.engine,
+            planted: self.bug,
+            work_per_wake,
+            ..profile.settings.clone()
+        }
     }
 
     /// Command line that repeats the run. `cargo sim` is an alias of this repository.

@@ -5,18 +5,16 @@ use crate::{
     Input, LoadedRows, Output, Refusal, Reply, Request, Rollout, StampedChange, StampedContent,
     ViewUpdate,
     check::{self, CONTENT_BYTES_MAX},
-    fan_out::FanOut,
     history::{HISTORY_REPLY_BYTES_MAX, HISTORY_ROWS_MAX, History, Retention},
-    listeners::{LISTENERS_MAX, Listeners},
+    listeners::{LISTENERS_MAX, Listener, Listeners},
     many,
     model::Pattern,
     rollout::Driver,
     rows::{self, DecodedRow, DecodedRows},
-    scans::Scan,
 };
 use base::{ConnectionId, Instant, Now, RequestId, Revision};
 use md5::{Digest, Md5};
-use plane::{Notices, Usage, Watchers};
+use plane::{Outbox, Usage, Watchers, WorkBudget};
 use std::{
     collections::{BTreeMap, VecDeque},
     sync::Arc,
@@ -35,11 +33,17 @@ pub struct Settings {
     pub listeners_max: usize,
     /// Defaults to [`CONTENT_BYTES_MAX`].
     pub content_bytes_max: usize,
+    /// Size of the [`WorkBudget`] for notifications; at least 1.
+    pub work_per_wake: usize,
 }
 
 impl Default for Settings {
     fn default() -> Self {
-        Self { listeners_max: LISTENERS_MAX, content_bytes_max: CONTENT_BYTES_MAX }
+        Self {
+            listeners_max: LISTENERS_MAX,
+            content_bytes_max: CONTENT_BYTES_MAX,
+            work_per_wake: plane::WORK_PER_WAKE,
+        }
     }
 }
 
@@ -67,14 +71,11 @@ pub struct Config {
     pub(crate) driver: Driver,
     pub(crate) restoring: bool,
     pub(crate) listeners: Listeners,
-    pub(crate) fan_out: FanOut,
-    /// Unfinished queries about listeners. They take turns.
-    pub(crate) scans: VecDeque<Scan>,
-    /// Whether the last `Wake` has continued a scan.
-    has_scanned: bool,
+    pub(crate) outbox: Outbox<ConfigKey, Listener>,
+    pub(crate) budget: WorkBudget,
     /// Time of the latest step.
     now: Instant,
-    watchers: Watchers<Pattern>,
+    pub(crate) watchers: Watchers<Pattern>,
     loads: BTreeMap<u64, HistoryReader>,
     load_last: u64,
     pub(crate) outputs: VecDeque<Output>,
@@ -118,9 +119,8 @@ impl Config {
             driver: Driver::default(),
             restoring: false,
             listeners: Listeners::default(),
-            fan_out: FanOut::default(),
-            scans: VecDeque::new(),
-            has_scanned: false,
+            outbox: Outbox::default(),
+            budget: WorkBudget::new(settings.work_per_wake),
             now: Instant::START,
             watchers: Watchers::default(),
             loads: BTreeMap::new(),
@@ -141,7 +141,6 @@ impl Config {
             Input::Closed(connection) => {
                 self.listeners.close(connection);
                 self.watchers.close(connection);
-                self.cancel_scans(connection);
             }
             Input::Request { from, id, request } => self.request(now, from, id, request),
             Input::Restore(piece) => self.restore(piece),
@@ -154,21 +153,13 @@ impl Config {
                 self.continue_rollout(now, (rollout, started), instances, listeners);
             }
             Input::Decided(decision) => self.rollout_decided(decision),
-            Input::Buckets { from, id, key } => self.scan_buckets(from, id, key),
             Input::ExpireHistory { reached_ms } => self.propose_expiry(now.instant, reached_ms),
             Input::Wake => {
-                self.visit_listeners();
-                let notices = self.watchers.continue_announcing();
-                self.notify_existence(notices);
+                self.budget.refill();
+                self.deliver();
                 self.observe_rollouts(now);
             }
         }
-    }
-
-    /// Continues a scan or a fan-out. They take turns, so that their times do not add up in one step.
-    fn visit_listeners(&mut self) {
-        self.has_scanned = self.fan_out.is_idle() || !(self.scans.is_empty() || self.has_scanned);
-        if self.has_scanned { self.continue_scan() } else { self.continue_fan_out() }
     }
 
     /// Next output to carry out, if any.
@@ -179,8 +170,7 @@ impl Config {
     /// Time at which `Input::Wake` is due.
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
-        let is_idle =
-            self.fan_out.is_idle() && !self.watchers.is_announcing() && self.scans.is_empty();
+        let is_idle = self.outbox.is_empty() && !self.watchers.is_announcing();
         if is_idle { self.driver.deadline() } else { Some(self.now) }
     }
 
@@ -268,8 +258,8 @@ impl Config {
             }
             Request::Watch { pattern } => self.watch(to, pattern).map(reply),
             Request::Unwatch { pattern } => Ok(reply(self.unwatch(to, &pattern))),
-            Request::ListenersAt { address } => return self.scan_address(to, id, address),
-            Request::Listeners { key } => return self.scan_listeners(to, id, key),
+            Request::ListenersAt { address } => Ok(reply(self.listeners.at(&address))),
+            Request::Listeners { key } => Ok(reply(self.listeners.list(&key))),
         };
         self.outputs.push_back(answer.unwrap_or_else(|refusal| reply(Reply::Refused(refusal))));
     }
@@ -324,7 +314,7 @@ impl Config {
         let mut differing = Vec::new();
         for (key, held) in items {
             check::key(&key)?;
-            let md5 = self.visible_md5(&key)(&audience);
+            let md5 = self.visible_md5(&key, &audience);
             let differs = md5 != held;
             if current.insert(key.clone(), (held, md5)).is_none() && differs {
                 differing.push(key);
@@ -435,20 +425,6 @@ impl Config {
         self.notify(key);
         self.announce(key);
         Some(entry)
-    }
-
-    /// Begins to notify the watchers of matching patterns that a config was created or removed.
-    pub(crate) fn announce(&mut self, key: &ConfigKey) {
-        let notices = self.watchers.announce(key);
-        self.notify_existence(notices);
-    }
-
-    fn notify_existence(&mut self, notices: Notices<ConfigKey>) {
-        for (to, key) in notices {
-            // The config may have changed again. A watch that began since then must not receive the earlier state.
-            let exists = self.published_entry(&key).is_some();
-            self.outputs.push_back(Output::Effect(Effect::Existence { to, key, exists }));
-        }
     }
 
     /// The formal version that readers see, also during a restore.

@@ -1,9 +1,8 @@
 //! Gray versions: contents that only some clients see, until they are published to all or withdrawn.
 //!
 //! Gray versions are stored separately from the formal version, which need not exist. `Grays::of`
-//! decides which version a client sees. This crate uses that function for notifications, and the
-//! edges use it for reads. So a client is never notified of a version that a read would not return
-//! to it.
+//! decides which version a client sees. The edges use it for reads, and notifications use the equivalent
+//! `Grays::selector`. So a client is never notified of a version that a read would not return to it.
 
 use crate::{
     Applied, Audience, Author, Command, Config, ConfigKey, Content, Details, Entry, Gray, GrayName,
@@ -154,9 +153,9 @@ impl Config {
     }
 
     /// Md5 of the version that the client described by `audience` sees. Empty if the client sees no version.
-    pub(crate) fn visible_md5(&self, key: &ConfigKey) -> impl Fn(&Audience) -> Arc<str> + use<> {
-        let versions = self.versions(key);
-        move |audience| Arc::clone(versions.md5_for(audience))
+    pub(crate) fn visible_md5(&self, key: &ConfigKey, audience: &Audience) -> Arc<str> {
+        let gray = self.published_grays.get(key).and_then(|grays| grays.of(audience));
+        gray.map_or_else(|| self.formal_md5(key), |gray| Arc::clone(&gray.entry.md5))
     }
 
     /// Md5 of the formal version. Empty if there is none.

@@ -69,10 +69,16 @@ impl LabelRule {
         Ok(())
     }
 
-    pub(crate) fn takes(&self, audience: &Audience) -> bool {
-        let holds =
-            |text| Condition::parse(text).is_some_and(|condition| condition.holds(audience));
-        self.expression.split("||").any(|alternative| alternative.split("&&").all(holds))
+    /// Parses the expression, and returns a function that tells whether it selects a client.
+    pub(crate) fn matcher(&self) -> impl Fn(&Audience) -> bool {
+        let alternatives: Vec<Vec<Condition<'_>>> = self
+            .expression
+            .split("||")
+            .filter_map(|alternative| alternative.split("&&").map(Condition::parse).collect())
+            .collect();
+        move |audience| {
+            alternatives.iter().any(|all| all.iter().all(|condition| condition.holds(audience)))
+        }
     }
 }
 
@@ -93,25 +99,21 @@ pub(crate) fn is_word(text: &str) -> bool {
 /// One `key=value,value` of an expression.
 struct Condition<'a> {
     key: &'a str,
-    values: &'a str,
+    values: BTreeSet<&'a str>,
 }
 
 impl<'a> Condition<'a> {
     fn parse(text: &'a str) -> Option<Self> {
         let (key, values) = text.split_once('=')?;
-        Some(Self { key: key.trim(), values })
-    }
-
-    fn values(&self) -> impl Iterator<Item = &'a str> {
-        self.values.split(',').map(str::trim)
+        Some(Self { key: key.trim(), values: values.split(',').map(str::trim).collect() })
     }
 
     fn is_valid(&self) -> bool {
-        is_word(self.key) && self.values().all(is_word)
+        is_word(self.key) && self.values.iter().copied().all(is_word)
     }
 
     fn holds(&self, audience: &Audience) -> bool {
-        let is_listed = |own: &Arc<str>| self.values().any(|value| *value == **own);
+        let is_listed = |own: &Arc<str>| self.values.contains(&**own);
         match self.key {
             "ClientIp" => audience.addresses.iter().any(is_listed),
             "Vipserver-Tag" => audience.tag.iter().any(is_listed),
@@ -158,7 +160,11 @@ mod tests {
             ("Vipserver-Tag=blue", true),
         ] {
             let rule = rule("canary", "1.1.0", expression);
-            assert_eq!((rule.check(), rule.takes(&audience)), (Ok(()), matches), "{expression}");
+            assert_eq!(
+                (rule.check(), rule.matcher()(&audience)),
+                (Ok(()), matches),
+                "{expression}"
+            );
         }
     }
 

@@ -65,11 +65,6 @@
 //! notification that tells whether the config exists now. A client that first starts the watch and then reads the existing
 //! names from the views misses nothing. Duplicate notifications are harmless.
 //!
-//! # Work in several steps
-//!
-//! Notifications of listeners (`fan_out.rs`), those of watchers (`plane::Watchers`) and queries about listeners
-//! (`scans.rs`) each visit a fixed number of clients in one step. They keep a cursor, and `Input::Wake` continues there.
-//!
 //! # Invariants
 //!
 //! * `contents_bytes` is the total size of all entries and gray versions, as `weight` computes it.
@@ -80,7 +75,7 @@
 //! * Only `Command::ExpireHistory` drops rows by age (`history/expiry.rs`). The leader proposes it by the time that the
 //!   members agree on, so one wrong clock deletes nothing.
 //! * Unless a restore is in progress, `published_grays = grays`, and every listener has been notified of the md5 of the
-//!   version that its client sees.
+//!   version that its client sees, or waits in the outbox (`notify.rs`).
 //!
 //! # Restore
 //!
@@ -102,7 +97,6 @@ mod apply;
 mod check;
 mod config;
 mod content;
-mod fan_out;
 mod gray;
 mod history;
 mod labels;
@@ -110,12 +104,12 @@ pub mod limits;
 mod listeners;
 mod many;
 mod model;
+mod notify;
 mod past;
 mod patch;
 mod request;
 mod rollout;
 mod rows;
-mod scans;
 mod surface;
 #[cfg(test)]
 mod tests;

@@ -10,5 +10,5 @@ pub const CONFIG_CONTENT: Limit = Limit::new("config_content");
 pub const CONFIG_QUOTA: Limit = Limit::new("config_quota");
 /// Limit on the length of a config's description or another attribute.
 pub const CONFIG_DETAILS: Limit = Limit::new("config_details");
-/// Limit on the number of configs that one connection or long poll listens to, and on unfinished queries about listeners.
+/// Limit on the number of configs that one connection or long poll listens to.
 pub const LISTENERS: Limit = Limit::new("listeners");

@@ -1,11 +1,10 @@
 //! Index of listeners. For each key that a client listens to, it stores the md5 of the content that the client has, and the
 //! md5 of the version that the client should have.
 
-use crate::{Audience, ConfigKey, Refusal};
+use crate::{Audience, ConfigKey, KeyListener, Refusal, Reply};
 use base::ConnectionId;
 use std::{
     collections::{BTreeMap, BTreeSet},
-    ops::Bound,
     sync::Arc,
 };
 
@@ -26,27 +25,13 @@ pub(crate) type Listener = (ConnectionId, u64);
 
 /// State of one key that a client listens to.
 #[derive(Debug)]
-struct ListenedKey {
+pub(crate) struct ListenedKey {
     /// Md5 of the content that the client has: sent with its latest `Listen` for this key, or received since then.
     held_md5: Arc<str>,
     /// Md5 of the version that the client should have. Each change of this md5 causes a notification to the client.
-    md5: Arc<str>,
+    pub md5: Arc<str>,
     /// Properties of the client, from the latest `Listen` for this key.
-    audience: Arc<Audience>,
-}
-
-/// A listener with one of its keys.
-pub(crate) struct Listening<'a> {
-    pub listener: Listener,
-    pub key: &'a ConfigKey,
-    pub held_md5: &'a Arc<str>,
-    pub audience: &'a Arc<Audience>,
-}
-
-impl<'a> Listening<'a> {
-    fn new(listener: Listener, (key, held): (&'a ConfigKey, &'a ListenedKey)) -> Self {
-        Self { listener, key, held_md5: &held.held_md5, audience: &held.audience }
-    }
+    pub audience: Arc<Audience>,
 }
 
 /// Invariant: `by_key` is the inverse of `by_listener`, and neither contains empty sets.
@@ -136,68 +121,61 @@ impl Listeners {
         }
     }
 
-    /// The listeners of a key after this one, in order.
-    pub fn after(
-        &self,
-        key: &ConfigKey,
-        after: Option<Listener>,
-    ) -> impl Iterator<Item = Listener> {
-        let range = (after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
-        self.by_key.get(key).into_iter().flat_map(move |all| all.range(range).copied())
-    }
-
-    /// Updates the md5 of the version that a listener of `key` should have. Returns it, whether it has changed, and
-    /// the properties of the listener.
-    pub fn update_md5(
+    /// Updates the md5 of the version that each listener of `key` should have. Returns those for which it has changed.
+    pub fn update_md5s(
         &mut self,
-        listener: Listener,
         key: &ConfigKey,
         seen_by: impl Fn(&Audience) -> Arc<str>,
-    ) -> (Arc<str>, bool, &Audience) {
-        let held = self.by_listener.get_mut(&listener).and_then(|own| own.get_mut(key));
-        let held = held.expect("the inverse of by_key");
-        let md5 = seen_by(&held.audience);
-        let is_new = std::mem::replace(&mut held.md5, Arc::clone(&md5)) != md5;
-        (md5, is_new, &held.audience)
+    ) -> BTreeSet<Listener> {
+        let mut changed = Vec::new();
+        for listener in self.by_key.get(key).into_iter().flatten() {
+            let listened = self.by_listener.get_mut(listener).and_then(|own| own.get_mut(key));
+            let listened = listened.expect("the inverse of by_key");
+            let md5 = seen_by(&listened.audience);
+            if listened.md5 != md5 {
+                listened.md5 = md5;
+                changed.push(*listener);
+            }
+        }
+        // Building a set from sorted items is much cheaper than inserting each.
+        BTreeSet::from_iter(changed)
     }
 
-    /// Number of listeners of a key.
-    pub fn count(&self, key: &ConfigKey) -> usize {
-        self.by_key.get(key).map_or(0, BTreeSet::len)
+    pub fn get(&self, listener: Listener, key: &ConfigKey) -> Option<&ListenedKey> {
+        self.by_listener.get(&listener)?.get(key)
     }
 
-    pub fn last(&self) -> Option<Listener> {
-        self.by_listener.keys().next_back().copied()
+    /// The listeners of a key, in order.
+    pub fn to(&self, key: &ConfigKey) -> impl Iterator<Item = (Listener, &ListenedKey)> {
+        let all = self.by_key.get(key).into_iter().flatten();
+        all.map(|&listener| (listener, self.get(listener, key).expect("the inverse of by_key")))
     }
 
-    /// Like `after`, with the state of each listener.
-    pub fn to(
-        &self,
-        key: &ConfigKey,
-        after: Option<Listener>,
-    ) -> impl Iterator<Item = Listening<'_>> {
-        self.after(key, after).map(|listener| {
-            let held = self.by_listener[&listener].get_key_value(key);
-            Listening::new(listener, held.expect("the inverse of by_key"))
-        })
+    /// Answers `Request::Listeners`.
+    pub fn list(&self, key: &ConfigKey) -> Reply {
+        let all = self.to(key).map(|((connection, _), listened)| KeyListener {
+            connection,
+            audience: Arc::clone(&listened.audience),
+            md5: Arc::clone(&listened.held_md5),
+            is_current: listened.held_md5 == listened.md5,
+        });
+        Reply::Listeners(all.collect())
     }
 
-    /// The listeners and their keys after this pair, in order. A listener that is not at `address` appears with one key
-    /// only, so the work for each item is constant. All keys of a listener have the same address.
-    pub fn at(
-        &self,
-        address: &Arc<str>,
-        after: Option<(Listener, ConfigKey)>,
-    ) -> impl Iterator<Item = Listening<'_>> {
-        let first = after.as_ref().map_or(Bound::Unbounded, |(it, _)| Bound::Included(it));
-        self.by_listener.range((first, Bound::Unbounded)).flat_map(move |(&listener, keys)| {
-            let visited = after.as_ref().filter(|(it, _)| *it == listener);
-            let first = visited.map_or(Bound::Unbounded, |(_, key)| Bound::Excluded(key));
-            let any = keys.values().next().expect("no listener has an empty set");
-            let count = if any.audience.addresses.contains(address) { usize::MAX } else { 1 };
-            let rest = keys.range((first, Bound::Unbounded)).take(count);
-            rest.map(move |held| Listening::new(listener, held))
-        })
+    /// Answers `Request::ListenersAt`.
+    pub fn at(&self, address: &Arc<str>) -> Reply {
+        // All keys of a listener have the same address, so the first key rules out a listener at another one.
+        let at_address = self.by_listener.values().flat_map(|keys| {
+            keys.iter().take_while(|(_, listened)| listened.audience.addresses.contains(address))
+        });
+        let mut found = BTreeMap::new();
+        for (key, listened) in at_address {
+            found.entry(key.clone()).or_insert_with(|| Arc::clone(&listened.held_md5));
+            if found.len() == LISTENERS_SHOWN_MAX {
+                break;
+            }
+        }
+        Reply::ListenersAt(found)
     }
 
     fn of(

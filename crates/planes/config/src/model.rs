@@ -3,7 +3,13 @@
 use crate::{LabelRule, Labels, rollout::bucket_of};
 use base::{Revision, matches_pattern};
 use serde::{Deserialize, Serialize};
-use std::{borrow::Cow, cmp::Reverse, collections::BTreeMap, fmt, sync::Arc};
+use std::{
+    borrow::Cow,
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+    sync::Arc,
+};
 
 /// Full name of a config. The namespace is normalized: for example, an empty namespace is stored as `public`. In replies,
 /// the edges use the spelling that the client sent.
@@ -232,10 +238,24 @@ impl GrayRule {
                 .split(',')
                 .any(|listed| audience.addresses.iter().any(|own| **own == *listed.trim())),
             Self::Tag(tag) => audience.tag.as_ref() == Some(tag),
-            Self::Labels(rule) => rule.takes(audience),
+            Self::Labels(rule) => rule.matcher()(audience),
             Self::Rollout { below, .. } => {
                 audience.bucket(key).is_some_and(|bucket| bucket < *below)
             }
+        }
+    }
+
+    /// Like [`Self::takes`], for many clients: a rule with a long list is parsed only once.
+    pub(crate) fn matcher<'a>(&'a self, key: &'a ConfigKey) -> Box<dyn Fn(&Audience) -> bool + 'a> {
+        match self {
+            Self::Beta(addresses) => {
+                let listed: BTreeSet<&str> = addresses.split(',').map(str::trim).collect();
+                Box::new(move |audience| {
+                    audience.addresses.iter().any(|own| listed.contains(&**own))
+                })
+            }
+            Self::Labels(rule) => Box::new(rule.matcher()),
+            Self::Tag(_) | Self::Rollout { .. } => Box::new(|audience| self.takes(key, audience)),
         }
     }
 }
@@ -290,6 +310,14 @@ impl Grays {
         let matching = self.versions.values().filter(|gray| gray.rule.takes(&self.key, audience));
         // If priorities are equal, `min_by_key` returns the first version, which is the version whose name sorts first.
         matching.min_by_key(|gray| Reverse(gray.rule.priority()))
+    }
+
+    /// Like [`Self::of`], for many clients.
+    pub(crate) fn selector<'a>(&'a self) -> impl Fn(&Audience) -> Option<&'a Arc<Gray>> {
+        let mut rules: Vec<_> =
+            self.versions.values().map(|gray| (gray, gray.rule.matcher(&self.key))).collect();
+        rules.sort_by_key(|(gray, _)| Reverse(gray.rule.priority()));
+        move |audience| rules.iter().find(|(_, takes)| takes(audience)).map(|(gray, _)| *gray)
     }
 }
 

@@ -345,8 +345,6 @@ pub enum Refusal {
     ListenersFull { limit: usize },
     #[error("{limit} patterns are watched already: watch fewer")]
     TooManyPatterns { limit: usize },
-    #[error("{limit} queries about listeners are running on this node already")]
-    TooManyScans { limit: usize },
     #[error("history is unreadable: {0}")]
     Unreadable(String),
 }
@@ -390,9 +388,7 @@ impl Refusal {
             | Self::ChangesTooLarge { .. }
             | Self::TooManyChanges { .. } => Some(limits::CONFIG_CONTENT),
             Self::DetailTooLong { .. } | Self::TooManyTags { .. } => Some(limits::CONFIG_DETAILS),
-            Self::TooManyListeners { .. }
-            | Self::ListenersFull { .. }
-            | Self::TooManyScans { .. } => Some(limits::LISTENERS),
+            Self::TooManyListeners { .. } | Self::ListenersFull { .. } => Some(limits::LISTENERS),
             Self::TooManyPatterns { .. } => Some(plane::limits::PATTERNS),
             Self::NoChanges
             | Self::ChangedTwice { .. }

@@ -48,9 +48,7 @@ pub use baseline::Baseline;
 pub(crate) use driver::Driver;
 pub use driver::RolloutDecision;
 
-use crate::{
-    Audience, Author, Command, Config, ConfigKey, Content, GrayRule, Output, Refusal, Reply, check,
-};
+use crate::{Author, Command, Config, ConfigKey, Content, GrayRule, Output, Refusal, Reply, check};
 use base::{ConnectionId, Deferred, Duration, Now, RequestId, Revision};
 use md5::{Digest, Md5};
 use serde::{Deserialize, Serialize};
@@ -263,12 +261,17 @@ impl Rollout {
 }
 
 impl Config {
-    /// Bucket of a client. `None` if it sees another gray version (beta, tag or labels), because the rollout then does
-    /// not affect it.
-    pub(crate) fn rollout_bucket(&self, key: &ConfigKey, audience: &Audience) -> Option<u64> {
-        let gray = self.published_grays.get(key).and_then(|grays| grays.of(audience));
-        let is_affected = gray.is_none_or(|gray| matches!(gray.rule, GrayRule::Rollout { .. }));
-        is_affected.then(|| audience.bucket(key))?
+    /// Buckets of this node's listeners of a key. Those that see another gray version (beta, tag or labels) are left out,
+    /// because a rollout does not affect them.
+    #[must_use]
+    pub fn listener_buckets(&self, key: &ConfigKey) -> Vec<u64> {
+        let grays =
+            self.published_grays.get(key).into_iter().flat_map(|grays| grays.versions.values());
+        let others = grays.filter(|gray| !matches!(gray.rule, GrayRule::Rollout { .. }));
+        let others: Vec<_> = others.map(|gray| gray.rule.matcher(key)).collect();
+        let audiences = self.listeners.to(key).map(|(_, listened)| &listened.audience);
+        let affected = audiences.filter(|audience| !others.iter().any(|takes| takes(audience)));
+        affected.filter_map(|audience| audience.bucket(key)).collect()
     }
 
     pub(crate) fn rollout_request(

@@ -4,7 +4,7 @@ use crate::{
     Command, ConfigKey, DecodedRows, Entry, Grays, GuardedInstances, GuardedService, Outcome,
     Reply, Request, RolloutDecision,
 };
-use base::{ConnectionId, Deferred, NodeId, RequestId, Revision, Row};
+use base::{ConnectionId, Deferred, RequestId, Revision, Row};
 use std::sync::Arc;
 
 /// History rows from [`crate::decode_history`], newest first, or the reason why they are unreadable.
@@ -48,14 +48,11 @@ pub enum Input {
         /// Log index at which the rollout started, copied from the `Observe`.
         started: Revision,
         instances: GuardedInstances,
-        /// Buckets of the listeners of each node (`Effect::Buckets`), if requested.
+        /// Buckets of the listeners of each node (`Config::listener_buckets`), if requested.
         listeners: Option<Vec<Vec<u64>>>,
     },
     /// Answer to an `Effect::Decide`.
     Decided(RolloutDecision),
-    /// The leader requests the buckets of the clients on this node that a rollout of `key` affects. `Effect::Buckets`
-    /// follows, unless too many requests are unfinished.
-    Buckets { from: NodeId, id: u64, key: ConfigKey },
     /// This node leads, and the clocks of the cluster have reached this time, in milliseconds since 1970.
     ExpireHistory { reached_ms: u64 },
     /// The deadline has passed.
@@ -91,8 +88,6 @@ pub enum Effect {
     },
     /// A config that matches a watched pattern was created or removed.
     Existence { to: ConnectionId, key: ConfigKey, exists: bool },
-    /// Answer to an `Input::Buckets`, with its sender and id.
-    Buckets { to: NodeId, id: u64, buckets: Vec<u64> },
     /// Read at most `limit` rows of a table in descending order, from key `from` down to key `until`, both inclusive.
     /// Answer with `Input::Loaded`.
     Load {

@@ -6,10 +6,9 @@ use crate::{
     ClientId, InstanceAddress, Naming, Refusal, Reply, ServiceKey, Subscriber,
     ephemeral::key::{ClientOrderedKey, RegistrationKey},
     limits::{CLIENTS_OF_SERVICE_MAX, CLIENTS_PER_PAGE},
-    scan::{Cursor, Scan},
 };
 use base::ConnectionId;
-use std::{mem::take, ops::Bound, sync::Arc};
+use std::{ops::Bound, sync::Arc};
 
 /// Identifies a client of any kind. Connections come first, then HTTP clients, then the clients of persistent
 /// instances.
@@ -166,22 +165,13 @@ impl Naming {
     }
 
     /// Returns the clients with instances in a service, and their addresses.
-    pub(crate) fn publishers_of(&self, service: &ServiceKey) -> impl Scan + use<> {
-        let mut found = self.room_for_instances(service, CLIENTS_OF_SERVICE_MAX);
-        let service = self.views.shared_key(service);
-        let mut ephemeral = Cursor::at(RegistrationKey::first_of(service.clone()));
-        let mut persistent = Cursor::at(InstanceAddress::clone(&InstanceAddress::first()));
-        move |naming: &Self| {
-            let is_complete = ephemeral.read(&mut found, CLIENTS_OF_SERVICE_MAX, |next| {
-                let registrations = naming.ephemeral.in_service_from(next);
-                registrations
-                    .map(|(key, entry)| (key.clone(), entry.listed().then(|| publisher(key))))
-            }) && persistent.read(&mut found, CLIENTS_OF_SERVICE_MAX, |next| {
-                let addresses = naming.replicated.state().addresses_from(&service, &next);
-                addresses.map(|address| (address.clone(), Some(persistent_publisher(address))))
-            });
-            is_complete.then(|| Reply::Publishers(take(&mut found)))
-        }
+    pub(crate) fn publishers_of(&self, service: &ServiceKey) -> Reply {
+        let first = RegistrationKey::first_of(self.views.shared_key(service));
+        let listed = self.ephemeral.in_service_from(first).filter(|(_, entry)| entry.listed());
+        let ephemeral = listed.map(|(key, _)| publisher(key));
+        let state = self.replicated.state().get(service).into_iter();
+        let persistent = state.flat_map(|state| state.instances.keys()).map(persistent_publisher);
+        Reply::Publishers(ephemeral.chain(persistent).take(CLIENTS_OF_SERVICE_MAX).collect())
     }
 
     pub(crate) fn responsible_for(&self, client: &ClientId) -> Reply {

@@ -7,6 +7,7 @@ use crate::{
 };
 use base::{NodeId, Now};
 use journal::{Kind, Subject};
+use plane::WorkBudget;
 use std::{
     collections::{BTreeMap, VecDeque},
     fmt,
@@ -22,6 +23,7 @@ pub(crate) struct Context {
     pub(crate) time: Time,
     pub(crate) nodes: Nodes,
     pub(crate) pool: MetadataPool,
+    pub(crate) budget: WorkBudget,
     /// Services that changed since they were last published.
     changes: BTreeMap<ServiceRef, ServiceChanges>,
     outputs: VecDeque<Output>,
@@ -42,6 +44,7 @@ pub(crate) struct ServiceChanges {
 impl Context {
     pub(crate) fn new(settings: Settings, now: Now, node: NodeId) -> Self {
         Self {
+            budget: WorkBudget::new(settings.work_per_wake),
             settings,
             switches: Switches::default(),
             time: Time::new(now),

@@ -1,16 +1,13 @@
 //! Checksums of service lists, which show whether nodes list the same instances.
 
 use crate::{
-    Instance, InstanceAddress, InstanceList, Naming, Reply, ServiceKey,
-    ephemeral::Ephemeral,
-    scan::{Cursor, Scan},
-    service_ref::ServiceRef,
-    view::Views,
+    Instance, InstanceAddress, InstanceList, Naming, Reply, ServiceKey, ephemeral::Ephemeral,
+    service_ref::ServiceRef, view::Views,
 };
 use base::NodeId;
 use distro::RecordState;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeSet, hash::Hasher, mem::take, sync::Arc};
+use std::{collections::BTreeSet, hash::Hasher, sync::Arc};
 
 /// Number of instances at which a page of checksums ends. The service that reaches this total is still included.
 pub(crate) const DIGESTED_INSTANCES_PER_PAGE: usize = 20_000;
@@ -96,20 +93,11 @@ fn instance_digest(
 }
 
 impl Naming {
-    /// Like [`instance_digests`], but with the owners, and in several steps.
-    pub(crate) fn digest(&self, service: &ServiceKey) -> impl Scan + use<> {
-        let mut found = self.room_for_instances(service, usize::MAX);
+    /// Like [`instance_digests`], but with the owners.
+    pub(crate) fn digest(&self, service: &ServiceKey) -> Reply {
         let service = self.views.shared_key(service);
-        let mut cursor = Cursor::at(InstanceAddress::clone(&InstanceAddress::first()));
-        move |naming: &Self| {
-            let instances = instances_of(&naming.views, &service);
-            let is_complete = cursor.read(&mut found, usize::MAX, |next| {
-                let digests = instances
-                    .iter_from(next)
-                    .map(|it| instance_digest(&naming.ephemeral, &service, it));
-                digests.map(|digest| (digest.address.clone(), Some(digest)))
-            });
-            is_complete.then(|| Reply::Digest(take(&mut found)))
-        }
+        let instances = instances_of(&self.views, &service);
+        let digests = instances.iter().map(|it| instance_digest(&self.ephemeral, &service, it));
+        Reply::Digest(digests.collect())
     }
 }

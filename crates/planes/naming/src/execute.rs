@@ -5,7 +5,6 @@ use crate::{
     Pattern, Refusal, Reply, Request, ServiceKey, ServiceKind, Subscriber,
     ephemeral::{beat_interval, default_beat_interval, key::RegistrationKey},
     replicated::propose,
-    scan::Scan,
 };
 use base::{ConnectionId, RequestId};
 use journal::Kind;
@@ -21,7 +20,7 @@ pub(crate) enum Response {
     Reply(Reply),
     /// The request must go through the Raft log.
     Propose(Command),
-    /// The reply follows when other nodes have replied, or when a scan has ended.
+    /// The reply follows when other nodes have replied, or when a list is rebuilt.
     Later,
 }
 
@@ -55,14 +54,6 @@ fn registered_instances(
     let (first, others) = instances.split_first()?;
     let others = others.iter().take(REFUSED_PER_BATCH - 1).map(InstanceAddress::of);
     Some((service.clone(), InstanceAddress::of(first), others.collect()))
-}
-
-/// Returns the settings of a service's cluster names, as soon as its list is built with them.
-fn clusters(service: ServiceKey) -> impl Scan {
-    move |naming: &Naming| {
-        let is_built = !naming.rebuild.is_unfinished(&service);
-        is_built.then(|| Reply::Clusters(naming.replicated.state().clusters_of(&service)))
-    }
 }
 
 impl Naming {
@@ -174,22 +165,18 @@ impl Naming {
                 propose::set_health(service, address, healthy)?.into()
             }
             Request::Switch(switch) => propose::set_switch(switch)?.into(),
-            Request::Clusters { service } => self.scan(from, id, clusters(service))?,
+            Request::Clusters { service } => self.clusters(from, id, service)?,
             Request::Clients { after } => self.clients(after).into(),
             Request::PublishedBy { client, after } => self.published_by(&client, after)?.into(),
             Request::SubscribedBy { client } => self.subscribed_by(&client)?.into(),
-            Request::PublishersOf { service } => {
-                self.scan(from, id, self.publishers_of(&service))?
-            }
-            Request::SubscribingClients { service } => {
-                self.scan(from, id, self.subscribing_clients(service))?
-            }
+            Request::PublishersOf { service } => self.publishers_of(&service).into(),
+            Request::SubscribingClients { service } => self.subscribing_clients(&service).into(),
             Request::ResponsibleFor { client } => self.responsible_for(&client).into(),
             Request::CountSubscribers { services } => self.count_subscribers(&services).into(),
-            Request::Providers { service } => self.scan(from, id, self.providers(&service))?,
-            Request::Subscribers { service } => self.scan(from, id, self.subscribers(service))?,
+            Request::Providers { service } => self.providers(&service).into(),
+            Request::Subscribers { service } => self.subscribers(&service).into(),
             Request::Digests { after } => self.digests(after.as_ref()).into(),
-            Request::Digest { service } => self.scan(from, id, self.digest(&service))?,
+            Request::Digest { service } => self.digest(&service).into(),
             Request::Verify { after } => self.verify(from, id, after.as_ref())?,
             Request::Repair { peer } => self.repair(peer)?.into(),
             Request::Count => Reply::Counts(self.counts()).into(),

@@ -193,13 +193,15 @@ impl HealthChecks {
         }
     }
 
-    /// Starts the next due check, and reschedules lost ones.
+    /// Starts the due checks as far as the budget allows, and reschedules lost ones.
     pub(crate) fn start_due(&mut self, context: &mut Context, state: &ReplicatedState) {
         let now = context.time.instant();
         self.schedule.reschedule_lost(now, now.after(REVIEW_INTERVAL));
-        if self.schedule.running_count() < context.settings.checks_at_once_max
+        while context.budget.has_room()
+            && self.schedule.running_count() < context.settings.checks_at_once_max
             && let Some(key) = self.schedule.take_due(now)
         {
+            context.budget.spend(1);
             self.start(context, state, key);
         }
     }

@@ -77,7 +77,7 @@
 //! health_check   checks of persistent instances                       reads `replicated`
 //! view           service lists, subscriptions, watches, pushes
 //! peers          forwarding, comparison, readiness, handoff           uses `ephemeral` and `view`
-//! scan           queries of operators that take several steps         reads all parts
+//! background     shares the work budget among the parts
 //! warm_start     writes and restores the snapshot on disk             uses `ephemeral` and `view`
 //! ```
 //!
@@ -116,20 +116,21 @@
 //!   a connection, and watches over `plane::PATTERNS_PER_CONNECTION_MAX` or `plane::PATTERNS_MAX`.
 //! * Refused by `apply`: more than `PERSISTENT_INSTANCES_MAX`, `SERVICES_WITH_METADATA_MAX`, `OVERRIDES_MAX` or
 //!   `CLUSTERS_WITH_SETTINGS_MAX`.
-//! * Refused: more than `SCANS_MAX` unfinished scans, or `VERIFICATIONS_MAX` comparisons.
+//! * Refused: more than `REBUILD_WAITERS_MAX` requests that wait for a rebuilt list, or `VERIFICATIONS_MAX` comparisons.
 //! * Executed by this node instead of forwarded: requests while `FORWARDS_PENDING_MAX` others wait for a reply.
 //! * Delayed: health checks over `Settings::checks_at_once_max`.
 //! * Truncated: a warm-start snapshot over `WARM_START_BYTES_MAX`.
 //!
 //! Long work (a closed connection, expired beats, a warm-start snapshot, pushes to many subscribers or watchers, idle
-//! services, scans, rebuilt lists, the switch to a Raft snapshot) is split into pieces of a fixed size. `Input::Wake`
-//! continues it.
+//! services, rebuilt lists, the switch to a Raft snapshot) uses one budget, `Settings::work_per_wake`. `Input::Wake` refills it
+//! and continues the work. A query reads its answer in one step.
 //!
 //! # What is left out
 //!
 //! Selectors are stored but select nothing. The number of services per node is not limited.
 #![forbid(unsafe_code)]
 
+mod background;
 mod clients;
 mod content;
 mod context;
@@ -152,7 +153,6 @@ mod registry;
 mod replicated;
 mod reply;
 mod request;
-mod scan;
 mod service_ref;
 mod settings;
 mod subscribers;

@@ -1,10 +1,10 @@
-//! Limits of the registry: what clients and operators can create, and how much one step processes.
+//! Limits of the registry: what clients and operators can create, and the sizes of replies.
 
 use base::Limit;
 
 // Label values of `trine_rejected_total`.
 
-/// Requests that wait for replies of other nodes, or take several steps.
+/// Requests that wait for replies of other nodes, or for a rebuilt list.
 pub const QUERIES: Limit = Limit::new("queries");
 /// Characters of an instance's metadata.
 pub const INSTANCE_METADATA: Limit = Limit::new("instance_metadata");
@@ -52,10 +52,12 @@ pub const INSTANCES_EDITED_MAX: usize = 10_000;
 
 /// Maximum number of running health checks on a node. At the limit further checks wait.
 pub const CHECKS_AT_ONCE_MAX: usize = 256;
+/// Maximum number of records that a stopping node examines for the handoff before it pauses for other messages.
+pub const HANDOFF_BURST_MAX: usize = 1_000;
 /// Maximum number of verifications (`trine cluster verify`) that one node runs at once. Further ones are refused.
 pub const VERIFICATIONS_MAX: usize = 16;
-/// Maximum number of unfinished queries that read a large service in several steps. Further ones are refused.
-pub const SCANS_MAX: usize = 128;
+/// Maximum number of requests that wait until a list shows a changed health checker. Further ones are refused.
+pub const REBUILD_WAITERS_MAX: usize = 128;
 /// Maximum total size of the pieces that hold the full list of a warm-start snapshot. At the limit, writing stops. The
 /// remaining services are missing from the snapshot until they change.
 pub const WARM_START_BYTES_MAX: usize = 64 << 20;
@@ -65,33 +67,10 @@ pub const WARM_START_BYTES_MAX: usize = 64 << 20;
 /// Maximum number of services in one page of checksums.
 pub const DIGESTS_PER_PAGE: usize = 1_000;
 /// Maximum number of clients, or of services, in one page. One step reads a page.
-pub const CLIENTS_PER_PAGE: usize = 16;
+pub const CLIENTS_PER_PAGE: usize = 1_000;
 /// Maximum number of publishers or subscribers that are listed for one service.
 pub const CLIENTS_OF_SERVICE_MAX: usize = 10_000;
 /// Maximum number of differing services that one peer reports.
 pub const DIFFERENCES_PER_PEER_MAX: usize = 100;
 /// Maximum number of differing addresses that are reported per service.
 pub const ADDRESSES_PER_DIFFERENCE_MAX: usize = 100;
-
-// Limits for the work of one step. `Input::Wake` continues the rest.
-
-/// Maximum number of registrations, and of subscriptions, of a closed connection that one step removes.
-pub const CLOSED_PER_WAKE: usize = 1000;
-/// Maximum number of instances whose beats one `Wake` checks.
-pub const BEATS_CHECKED_PER_WAKE: usize = 1000;
-/// Maximum number of timed-out forwarded requests that one `Wake` executes.
-pub const FORWARDS_EXPIRED_PER_WAKE: usize = 1000;
-/// Maximum number of records that one step examines for the handoff.
-pub const HANDOFF_RECORDS_PER_WAKE: usize = 1000;
-/// Maximum number of overrides that one `Wake` proposes to delete.
-pub const OVERRIDES_DELETED_PER_WAKE: usize = 1000;
-/// Maximum number of subscribers that one `Wake` processes.
-pub const PUSHES_PER_WAKE: usize = 4;
-/// Maximum number of addresses that one step builds anew in a list.
-pub const REBUILT_PER_WAKE: usize = 2;
-/// Maximum number of idle services that one `Wake` removes from the lists.
-pub const RETIRED_PER_WAKE: usize = 1000;
-/// Maximum number of entries of a table that one step reads for a query.
-pub const SCANNED_PER_WAKE: usize = 8;
-/// Maximum number of registrations that one `Wake` writes to a warm-start snapshot or restores from it.
-pub const WARM_START_REGISTRATIONS_PER_WAKE: usize = 16;

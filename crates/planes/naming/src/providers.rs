@@ -1,13 +1,11 @@
 //! Clients that provide the instances of a service, for operators.
 
 use crate::{
-    ClientId, ClientName, InstanceAddress, Naming, Reply, ServiceKey,
-    ephemeral::KeyedEntry,
+    ClientId, ClientName, InstanceAddress, Naming, Reply, ServiceKey, ephemeral::KeyedEntry,
     limits::CLIENTS_OF_SERVICE_MAX,
-    scan::{Cursor, Scan},
 };
 use base::NodeId;
-use std::{mem::take, time::Duration};
+use std::time::Duration;
 
 /// Client that provides an instance.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,17 +25,11 @@ pub struct Provider {
 impl Naming {
     /// Returns the client of each listed ephemeral instance. If several clients registered the same instance, returns
     /// the client whose registration is shown.
-    pub(crate) fn providers(&self, service: &ServiceKey) -> impl Scan + use<> {
-        let mut found = self.room_for_instances(service, CLIENTS_OF_SERVICE_MAX);
+    pub(crate) fn providers(&self, service: &ServiceKey) -> Reply {
         let service = self.views.shared_key(service);
-        let mut cursor = Cursor::at(InstanceAddress::first());
-        move |naming: &Self| {
-            let is_complete = cursor.read(&mut found, CLIENTS_OF_SERVICE_MAX, |next| {
-                let addresses = naming.ephemeral.shown_from(&service, next);
-                addresses.map(|(address, shown)| (address, shown.map(|it| naming.provider(it))))
-            });
-            is_complete.then(|| Reply::Providers(take(&mut found)))
-        }
+        let addresses = self.ephemeral.shown_from(&service, InstanceAddress::first());
+        let shown = addresses.filter_map(|(_, shown)| shown).take(CLIENTS_OF_SERVICE_MAX);
+        Reply::Providers(shown.map(|it| self.provider(it)).collect())
     }
 
     fn provider(&self, (key, entry): KeyedEntry<'_>) -> Provider {

@@ -3,9 +3,10 @@
 //! Both ways must give the same list. The simulator checks that, and an operator's repair enforces it.
 
 use crate::{
-    InstanceAddress, InstanceList, Naming, ServiceKey, ServiceView, ViewUpdate,
-    limits::REBUILT_PER_WAKE, service_ref::ServiceRef,
+    InstanceAddress, InstanceList, Naming, Refusal, Reply, Request, ServiceKey, ServiceView,
+    ViewUpdate, execute::Response, limits::REBUILD_WAITERS_MAX, service_ref::ServiceRef,
 };
+use base::{ConnectionId, RequestId};
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Bound::{Excluded, Unbounded},
@@ -23,11 +24,13 @@ pub(crate) struct Rebuild {
     is_repairing: bool,
     /// Last service that the repair has begun.
     after: Option<ServiceRef>,
+    /// Each `Request::Clusters` that waits for an unfinished list.
+    waiters: Vec<(ConnectionId, RequestId, ServiceKey)>,
 }
 
 impl Rebuild {
     pub(crate) fn is_running(&self) -> bool {
-        self.is_repairing || !self.unfinished.is_empty()
+        self.is_repairing || !self.unfinished.is_empty() || !self.waiters.is_empty()
     }
 
     pub(crate) fn is_unfinished(&self, service: &ServiceKey) -> bool {
@@ -38,14 +41,31 @@ impl Rebuild {
 impl Naming {
     /// Starts to build all lists anew.
     pub(crate) fn begin_rebuild(&mut self) {
-        (self.rebuild.is_repairing, self.rebuild.after) = (true, None);
+        self.rebuild.is_repairing = true;
+        self.rebuild.after = None;
     }
 
-    /// Marks one service, so that `publish_changed` builds the next piece of its list. A step that has other changes to
-    /// publish builds no piece, so that their times do not add up.
+    /// Returns the settings of a service's cluster names, as soon as its list is built with them.
+    pub(crate) fn clusters(
+        &mut self,
+        from: ConnectionId,
+        id: RequestId,
+        service: ServiceKey,
+    ) -> Result<Response, Refusal> {
+        if !self.rebuild.is_unfinished(&service) {
+            return Ok(Reply::Clusters(self.replicated.state().clusters_of(&service)).into());
+        }
+        if self.rebuild.waiters.len() >= REBUILD_WAITERS_MAX {
+            return Err(Refusal::Busy { limit: REBUILD_WAITERS_MAX });
+        }
+        self.rebuild.waiters.push((from, id, service));
+        Ok(Response::Later)
+    }
+
+    /// Retries the waiting requests, and marks one service, so that `publish_changed` builds the next piece of its list.
     pub(crate) fn continue_rebuild(&mut self) {
-        if self.context.next_changed().is_some() {
-            return;
+        for (from, id, service) in std::mem::take(&mut self.rebuild.waiters) {
+            self.execute(from, id, Request::Clusters { service });
         }
         let Rebuild { unfinished, last, .. } = &self.rebuild;
         let later = unfinished
@@ -65,7 +85,8 @@ impl Naming {
             return None;
         }
         let next = self.views.after(rebuild.after.as_deref()).next().map(|(key, _)| key.clone());
-        (rebuild.is_repairing, rebuild.after) = (next.is_some(), next.clone());
+        rebuild.is_repairing = next.is_some();
+        rebuild.after.clone_from(&next);
         Some((next?, InstanceAddress::first()))
     }
 
@@ -76,14 +97,15 @@ impl Naming {
         list: &InstanceList,
         first: &Arc<InstanceAddress>,
     ) -> Vec<Arc<InstanceAddress>> {
-        let count = REBUILT_PER_WAKE + 1;
+        let count = self.context.budget.left() + 1;
         let listed = list.iter_from(InstanceAddress::clone(first)).take(count);
         let persistent = self.replicated.state().addresses_from(service, first).take(count);
         let registered = self.ephemeral.shown_from(service, first.clone()).take(count);
         let owned = listed.map(|it| InstanceAddress::of(it)).chain(persistent.cloned());
         let all: BTreeSet<_> = owned.map(Arc::new).chain(registered.map(|(at, _)| at)).collect();
         let mut addresses = all.into_iter();
-        let piece = addresses.by_ref().take(REBUILT_PER_WAKE).collect();
+        let piece: Vec<_> = addresses.by_ref().take(self.context.budget.left()).collect();
+        self.context.budget.spend(piece.len());
         match addresses.next() {
             Some(next) => self.rebuild.unfinished.insert(service.clone(), next),
             None => self.rebuild.unfinished.remove(service),

@@ -54,7 +54,7 @@ pub enum Refusal {
     /// The request edits instances of a service that does not exist.
     #[error("there is no service {0}")]
     NoSuchService(ServiceKey),
-    /// Too many comparisons of nodes, or queries of large services, are running.
+    /// Too many comparisons of nodes, or requests that wait for a rebuilt list, are under way.
     #[error("{limit} queries of this kind are under way already")]
     Busy {
         /// Maximum number of running queries.

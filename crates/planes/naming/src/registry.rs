@@ -10,7 +10,6 @@ use crate::{
     peers::Peers,
     rebuild::Rebuild,
     replicated::Replicated,
-    scan::Scans,
     view::Views,
     warm_start::{WarmStart, warm_start_high_water},
 };
@@ -36,8 +35,8 @@ pub struct Naming {
     pub(crate) warm_start: WarmStart,
     /// Progress of building lists anew.
     pub(crate) rebuild: Rebuild,
-    /// Unfinished queries of operators.
-    pub(crate) scans: Scans,
+    /// Index of the background job with which the next wake-up begins.
+    pub(crate) next_job: usize,
     /// Unpublished lists during the switch to a Raft snapshot.
     pub(crate) drafts: BTreeMap<ServiceKey, InstanceList>,
 }
@@ -56,7 +55,7 @@ impl Naming {
             peers: Peers::new(now.instant),
             warm_start: WarmStart::default(),
             rebuild: Rebuild::default(),
-            scans: Scans::default(),
+            next_job: 0,
             drafts: BTreeMap::new(),
         }
     }
@@ -109,7 +108,7 @@ impl Naming {
         let context = &self.context;
         // During a restore, pushes wait for the complete lists.
         let push = if self.is_restoring() { None } else { self.views.push_deadline(context) };
-        let is_busy = self.rebuild.is_running() || !self.scans.is_empty() || self.is_switching();
+        let is_busy = self.rebuild.is_running() || self.is_switching();
         let deadlines = [
             self.ephemeral.deadline(context),
             // Timers that have waited for a switch are due now. Their old times would look like a pause of the node.
@@ -232,7 +231,6 @@ impl Naming {
     }
 
     fn close(&mut self, id: ConnectionId) {
-        self.scans.close(id);
         self.views.close(&mut self.context, id);
         let persistent = PersistentContent::new(self.replicated.state(), &self.health_checks);
         self.ephemeral.close(&mut self.context, persistent, id);
@@ -250,30 +248,11 @@ impl Naming {
     }
 
     fn wake(&mut self) {
-        self.warm_start.restore_piece(&mut self.context, &mut self.views, &mut self.ephemeral);
-        self.views.remove_closed(&mut self.context);
-        let persistent = PersistentContent::new(self.replicated.state(), &self.health_checks);
-        self.ephemeral.expire_closed(&mut self.context, persistent);
         self.ephemeral.step(&mut self.context, distro::Input::Wake);
         self.health_checks.step(&mut self.context, distro::Input::Wake);
-        self.execute_expired_forwards();
-        self.expire_verifications();
-        self.ephemeral.check_beats(&mut self.context);
-        self.health_checks.start_due(&mut self.context, self.replicated.state());
-        self.continue_switch();
-        self.continue_rebuild();
         self.publish_changed();
-        self.continue_scan();
-        self.views.continue_notifying(&mut self.context);
-        self.views.retire_idle(&mut self.context);
-        self.replicated.delete_unused_overrides(&mut self.context);
-        if !self.is_restoring() {
-            // Pushes wait for the end of a restore, because an incomplete list would make callers drop live instances.
-            self.views.push_due(&mut self.context);
-        }
-        let high_water = self.clock_high_water();
-        let (context, views) = (&mut self.context, &mut self.views);
-        self.warm_start.write(context, views, &self.ephemeral, high_water);
+        self.expire_verifications();
+        self.run_jobs();
         self.continue_leaving();
     }
 }

@@ -42,8 +42,8 @@ pub struct Settings {
     /// Maximum number of instances in one reply to a peer that compares service lists. For a service with more
     /// instances, the reply contains only their number.
     pub instances_per_verify_reply_max: usize,
-    /// Number of rows for which one step updates the lists after a Raft snapshot; at least 1.
-    pub rows_switched_per_wake: usize,
+    /// Size of the [`plane::WorkBudget`]; at least 1.
+    pub work_per_wake: usize,
 }
 
 impl Default for Settings {
@@ -63,7 +63,7 @@ impl Default for Settings {
             subscriptions_max: SUBSCRIPTIONS_MAX,
             metadata_chars_max: 1_024,
             instances_per_verify_reply_max: 20_000,
-            rows_switched_per_wake: 128,
+            work_per_wake: plane::WORK_PER_WAKE,
         }
     }
 }

@@ -1,13 +1,8 @@
 //! Subscribers of a service, with the views that they have confirmed.
 
-use crate::{
-    Naming, Reply, ServiceKey, ServiceView, Subscriber,
-    limits::CLIENTS_OF_SERVICE_MAX,
-    scan::{Cursor, Scan},
-    view::Subscription,
-};
+use crate::{Naming, Reply, ServiceKey, ServiceView, Subscriber, limits::CLIENTS_OF_SERVICE_MAX};
 use base::ConnectionId;
-use std::{mem::take, ops::Bound, sync::Arc};
+use std::sync::Arc;
 
 /// Subscribers of a service on one node.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -36,57 +31,33 @@ pub struct SubscribingClient {
 
 impl Naming {
     /// Returns the subscribers of a service on this node, with the views that they have confirmed.
-    pub(crate) fn subscribing_clients(&self, key: ServiceKey) -> impl Scan + use<> {
-        let item = |connection, subscription: &Subscription| SubscribingClient {
-            connection,
+    pub(crate) fn subscribing_clients(&self, key: &ServiceKey) -> Reply {
+        let Some(service) = self.views.get(key) else {
+            return Reply::SubscribingClients(SubscribingClients::default());
+        };
+        let subscribers = service.subscribers.iter().take(CLIENTS_OF_SERVICE_MAX);
+        let clients = subscribers.map(|(connection, subscription)| SubscribingClient {
+            connection: *connection,
             subscriber: Subscriber::clone(&subscription.subscriber),
             acknowledged: subscription.acknowledged,
-        };
-        let mut read = self.subscription_reader(key.clone(), CLIENTS_OF_SERVICE_MAX, item);
-        move |naming: &Self| {
-            let clients = read(naming)?;
-            // The view is read last. So no subscriber looks up to date if the service has changed during the scan.
-            let found = naming.views.get(&key).map(|service| SubscribingClients {
-                view: Some(service.view.clone()),
-                changed_at: service.changed_at,
-                count: service.subscribers.len().max(clients.len()),
-                clients,
-            });
-            Some(Reply::SubscribingClients(found.unwrap_or_default()))
-        }
+        });
+        Reply::SubscribingClients(SubscribingClients {
+            view: Some(service.view.clone()),
+            changed_at: service.changed_at,
+            count: service.subscribers.len(),
+            clients: clients.collect(),
+        })
     }
 
     /// Returns the descriptions of the subscribers of a service on this node.
-    pub(crate) fn subscribers(&self, key: ServiceKey) -> impl Scan + use<> {
-        let item = |_, subscription: &Subscription| Subscriber::clone(&subscription.subscriber);
-        let mut read = self.subscription_reader(key, usize::MAX, item);
-        move |naming: &Self| read(naming).map(Reply::Subscribers)
-    }
-
-    /// Returns a function that reads a piece of the subscriptions of a service. Its last call returns all items.
-    fn subscription_reader<T>(
-        &self,
-        key: ServiceKey,
-        len_max: usize,
-        item: fn(ConnectionId, &Subscription) -> T,
-    ) -> impl FnMut(&Self) -> Option<Vec<T>> + use<T> {
-        let mut found = Vec::with_capacity(self.subscribers_count(&key).min(len_max));
-        let mut cursor = Cursor::at(Bound::Unbounded);
-        move |naming| {
-            let is_complete = cursor.read(&mut found, len_max, |next| {
-                let subscriptions = naming.views.subscriptions_from(&key, next);
-                subscriptions.map(|(id, it)| (Bound::Included(*id), Some(item(*id, it))))
-            });
-            is_complete.then(|| take(&mut found))
-        }
+    pub(crate) fn subscribers(&self, key: &ServiceKey) -> Reply {
+        let all = self.views.get(key).into_iter().flat_map(|service| service.subscribers.values());
+        Reply::Subscribers(all.map(|it| Subscriber::clone(&it.subscriber)).collect())
     }
 
     /// Returns the number of subscribers that each service has on this node.
     pub(crate) fn count_subscribers(&self, services: &[ServiceKey]) -> Reply {
-        Reply::SubscriberCounts(services.iter().map(|key| self.subscribers_count(key)).collect())
-    }
-
-    fn subscribers_count(&self, key: &ServiceKey) -> usize {
-        self.views.get(key).map_or(0, |service| service.subscribers.len())
+        let count = |key| self.views.get(key).map_or(0, |service| service.subscribers.len());
+        Reply::SubscriberCounts(services.iter().map(count).collect())
     }
 }

@@ -20,7 +20,7 @@ impl Naming {
     }
 
     pub(crate) fn continue_switch(&mut self) {
-        for _ in 0..self.context.settings.rows_switched_per_wake {
+        while self.context.budget.has_room() {
             if let Some((service, address)) = self.replicated.next_outdated() {
                 self.update_draft(service, address);
             } else if let Some((service, draft)) = self.drafts.pop_first() {
@@ -28,6 +28,7 @@ impl Naming {
             } else {
                 return;
             }
+            self.context.budget.spend(1);
         }
     }
 

@@ -9,7 +9,6 @@ mod subscription;
 mod watch;
 
 pub(crate) use service::Service;
-pub(crate) use subscription::Subscription;
 
 pub use watch::Pattern;
 

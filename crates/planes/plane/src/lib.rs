@@ -5,13 +5,15 @@
 #![forbid(unsafe_code)]
 
 pub mod limits;
+mod outbox;
 mod quota;
 mod watchers;
+mod work_budget;
 
+pub use outbox::Outbox;
 pub use quota::Usage;
-pub use watchers::{
-    NamePattern, Notices, PATTERNS_MAX, PATTERNS_PER_CONNECTION_MAX, WATCHES_PER_STEP, Watchers,
-};
+pub use watchers::{NamePattern, PATTERNS_MAX, PATTERNS_PER_CONNECTION_MAX, Watchers};
+pub use work_budget::{WORK_PER_WAKE, WorkBudget};
 
 use base::{ConnectionId, RequestId, Row};
 use journal::{Kind, Subject};

@@ -1,10 +1,10 @@
 //! Subscriptions to names by pattern, for Nacos's fuzzy watches.
 
+use crate::{Outbox, WorkBudget};
 use base::ConnectionId;
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     fmt::Debug,
-    ops::Bound,
 };
 
 /// Maximum number of patterns per connection, as in Nacos. Further ones are rejected.
@@ -13,30 +13,17 @@ pub const PATTERNS_PER_CONNECTION_MAX: usize = 20;
 /// them. Further ones are rejected.
 pub const PATTERNS_MAX: usize = 1_024;
 
-/// Maximum number of watches that one step visits.
-pub const WATCHES_PER_STEP: usize = 16;
-/// Maximum number of unfinished announcements. Above it, the oldest one is finished in one step, because a change of the
-/// names cannot be refused, and its watchers must not miss it.
+/// Maximum number of announced names that wait. Above it, the oldest ones are delivered regardless of the budget, because a
+/// change of the names cannot be refused, and its watchers must not miss it.
 const ANNOUNCEMENTS_MAX: usize = 65_536;
 
 /// Selects names, such as those of configs or services.
 pub trait NamePattern: Ord + Clone {
     /// Type of the names.
-    type Name: Clone + Debug;
+    type Name: Ord + Clone + Debug;
 
     /// Whether the pattern matches a name.
     fn selects(&self, name: &Self::Name) -> bool;
-}
-
-/// Connections to notify, each with the name that was added or removed.
-pub type Notices<N> = Vec<(ConnectionId, N)>;
-
-/// A name that was added or removed, with watches that were not visited yet.
-#[derive(Debug)]
-struct Announcement<P: NamePattern> {
-    name: P::Name,
-    /// The last visited watch.
-    after: Option<(P, ConnectionId)>,
 }
 
 /// Patterns by connection, and connections by pattern. The maps mirror each other and contain no
@@ -45,14 +32,20 @@ struct Announcement<P: NamePattern> {
 pub struct Watchers<P: NamePattern> {
     by_connection: BTreeMap<ConnectionId, BTreeSet<P>>,
     by_pattern: BTreeMap<P, BTreeSet<ConnectionId>>,
-    /// Oldest first.
-    announcements: VecDeque<Announcement<P>>,
+    /// Names whose watchers are not selected yet, oldest first. They enter the outbox one at a time, because a snapshot can
+    /// announce all names at once, and each can have every connection as a watcher.
+    announcements: VecDeque<P::Name>,
+    outbox: Outbox<P::Name, ConnectionId>,
 }
 
 impl<P: NamePattern> Default for Watchers<P> {
     fn default() -> Self {
-        let (by_connection, by_pattern, announcements) = Default::default();
-        Self { by_connection, by_pattern, announcements }
+        Self {
+            by_connection: BTreeMap::new(),
+            by_pattern: BTreeMap::new(),
+            announcements: VecDeque::new(),
+            outbox: Outbox::default(),
+        }
     }
 }
 
@@ -96,58 +89,39 @@ impl<P: NamePattern> Watchers<P> {
         }
     }
 
-    /// Begins to notify the watchers of a name that was added or removed. A connection with several matching patterns can be
-    /// notified more than once.
-    #[must_use]
-    pub fn announce(&mut self, name: &P::Name) -> Notices<P::Name> {
-        self.announcements.push_back(Announcement { name: name.clone(), after: None });
-        let mut notices =
-            if self.announcements.len() == 1 { self.continue_announcing() } else { Vec::new() };
-        while self.announcements.len() > ANNOUNCEMENTS_MAX {
-            notices.extend(self.continue_announcing());
+    /// Notes that a name was added or removed. [`Self::next_notification`] returns its watchers.
+    pub fn announce(&mut self, name: &P::Name) {
+        if !self.by_pattern.is_empty() {
+            self.announcements.push_back(name.clone());
         }
-        notices
     }
 
-    /// Whether [`Self::continue_announcing`] has work.
+    /// Whether [`Self::next_notification`] has work.
     #[must_use]
     pub fn is_announcing(&self) -> bool {
-        !self.announcements.is_empty()
+        !self.announcements.is_empty() || !self.outbox.is_empty()
     }
 
-    /// Visits the next [`WATCHES_PER_STEP`] watches for the oldest announcement.
-    #[must_use]
-    pub fn continue_announcing(&mut self) -> Notices<P::Name> {
-        let Some(Announcement { name, after }) = self.announcements.pop_front() else {
-            return Vec::new();
-        };
-        let next: Vec<_> = self.after(after, &name).take(WATCHES_PER_STEP).collect();
-        let matching = next.iter().filter(|(_, _, matches)| *matches);
-        let connections: BTreeSet<_> = matching.map(|(_, to, _)| *to).collect();
-        let notices = connections.into_iter().map(|to| (to, name.clone())).collect();
-        if let Some(&(pattern, to, _)) = next.get(WATCHES_PER_STEP - 1) {
-            let after = Some((pattern.clone(), to));
-            self.announcements.push_front(Announcement { name, after });
+    /// Takes the next announced name with one of its watchers, if the budget allows it.
+    pub fn next_notification(
+        &mut self,
+        budget: &mut WorkBudget,
+    ) -> Option<(P::Name, ConnectionId)> {
+        while budget.has_room() || self.announcements.len() > ANNOUNCEMENTS_MAX {
+            if let Some((name, to)) = self.outbox.pop() {
+                budget.spend(1);
+                let mut patterns = self.by_connection.get(&to).into_iter().flatten();
+                if patterns.any(|pattern| pattern.selects(&name)) {
+                    return Some((name, to));
+                }
+            } else {
+                let name = self.announcements.pop_front()?;
+                budget.spend(self.by_pattern.len());
+                let matching = self.by_pattern.iter().filter(|(pattern, _)| pattern.selects(&name));
+                self.outbox.push(&name, matching.flat_map(|(_, all)| all).copied().collect());
+            }
         }
-        notices
-    }
-
-    /// The watches after this one, in order, and whether each matches the name. A pattern that does not match appears
-    /// with one connection only, so the work for each item is constant.
-    fn after(
-        &self,
-        after: Option<(P, ConnectionId)>,
-        name: &P::Name,
-    ) -> impl Iterator<Item = (&P, ConnectionId, bool)> {
-        let first = after.as_ref().map_or(Bound::Unbounded, |(it, _)| Bound::Included(it));
-        self.by_pattern.range((first, Bound::Unbounded)).flat_map(move |(pattern, connections)| {
-            let visited = after.as_ref().filter(|(it, _)| it == pattern);
-            let first = visited.map_or(Bound::Unbounded, |(_, it)| Bound::Excluded(it));
-            let matches = pattern.selects(name);
-            let count = if matches { usize::MAX } else { 1 };
-            let rest = connections.range((first, Bound::Unbounded)).take(count);
-            rest.map(move |connection| (pattern, *connection, matches))
-        })
+        None
     }
 
     fn remove(&mut self, connection: ConnectionId, pattern: &P) {
@@ -176,15 +150,22 @@ mod tests {
         ConnectionId { node: NodeId(1), boot: HybridTime(0), counter }
     }
 
+    fn notified(watchers: &mut Watchers<usize>, budget: &mut WorkBudget) -> Vec<u64> {
+        std::iter::from_fn(|| watchers.next_notification(budget))
+            .map(|(_, to)| to.counter)
+            .collect()
+    }
+
     #[test]
     fn full_queue_of_announcements_loses_none() {
         let mut watchers = Watchers::default();
         (0..40).for_each(|counter| watchers.watch(connection(counter), 1).unwrap());
-        let mut notices = watchers.announce(&1);
-        assert_eq!(notices.len(), WATCHES_PER_STEP);
-        notices.extend((0..ANNOUNCEMENTS_MAX).flat_map(|_| watchers.announce(&2)));
+        let budget = &mut WorkBudget::new(2);
+        watchers.announce(&1);
+        assert_eq!(notified(&mut watchers, budget), [0]);
+        (0..=ANNOUNCEMENTS_MAX).for_each(|_| watchers.announce(&2));
+        assert_eq!(notified(&mut watchers, budget), Vec::from_iter(1..40));
         assert_eq!(watchers.announcements.len(), ANNOUNCEMENTS_MAX);
-        assert_eq!(notices, Vec::from_iter((0..40).map(|counter| (connection(counter), 1))));
     }
 
     #[test]
@@ -202,7 +183,8 @@ mod tests {
             Ok(()),
             "already watched by another connection"
         );
-        assert_eq!(watchers.announce(&0), [(connection(0), 0), (connection(99), 0)]);
+        watchers.announce(&0);
+        assert_eq!(notified(&mut watchers, &mut WorkBudget::new(usize::MAX)), [0, 99]);
         watchers.unwatch(connection(0), &1);
         assert_eq!(watchers.watch(connection(0), 2_000), Ok(()), "room after `unwatch`");
         for counter in 0..100 {

@@ -260,15 +260,11 @@ impl Node {
                 self.outputs.push_back(Output::Read { from, id, read });
             }
             NodeQuery::Listeners(key) => {
-                self.planes.config.step(self.now, config::Input::Buckets { from, id: id.0, key });
+                let mut buckets = self.planes.config.listener_buckets(&key);
+                buckets.truncate(LISTENERS_MAX);
+                self.send_query_reply(from, id, QueryReply::Buckets(buckets));
             }
         }
-    }
-
-    /// Sends the config plane's reply to `NodeQuery::Listeners`.
-    pub(crate) fn buckets_reply(&mut self, to: NodeId, id: QueryId, mut buckets: Vec<u64>) {
-        buckets.truncate(LISTENERS_MAX);
-        self.send_query_reply(to, id, QueryReply::Buckets(buckets));
     }
 
     /// Sends a reply of the `host` crate. Adds the number of subscriptions, which only the registry knows.

@@ -166,9 +166,7 @@ pub(crate) fn config_error(refusal: &Refusal) -> ApiError {
         | Refusal::InvalidRollout(_)
         | Refusal::TooManyPatterns { .. }
         | Refusal::TooManyListeners { .. } => (StatusCode::BAD_REQUEST, 400),
-        Refusal::ListenersFull { .. } | Refusal::TooManyScans { .. } => {
-            (StatusCode::SERVICE_UNAVAILABLE, 503)
-        }
+        Refusal::ListenersFull { .. } => (StatusCode::SERVICE_UNAVAILABLE, 503),
         Refusal::Unreadable(_) => (StatusCode::INTERNAL_SERVER_ERROR, 500),
     };
     ApiError::new(ErrorFormat::Caused, status, code, refusal.to_string())

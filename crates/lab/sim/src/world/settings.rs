@@ -20,6 +20,8 @@ pub struct WorldSettings {
     pub work: (Duration, Duration),
     /// Time from a crash to the next start, minimum and maximum.
     pub restart: (Duration, Duration),
+    /// Number of items of background work, such as notifications, that a plane processes for each wake-up.
+    pub work_per_wake: usize,
     pub planted: Option<PlantedBug>,
     /// Whether `World::request` and its variants need a login. Simulated clients and `World::scan` never need a login.
     pub login: bool,
@@ -34,6 +36,7 @@ impl Default for WorldSettings {
             disk: (micros(100), micros(8_000)),
             work: (micros(10_000), micros(60_000)),
             restart: (micros(200_000), micros(3_000_000)),
+            work_per_wake: naming::Settings::default().work_per_wake,
             planted: None,
             login: false,
         }
@@ -43,7 +46,10 @@ impl Default for WorldSettings {
 impl WorldSettings {
     /// Settings of a host of this world.
     pub(super) fn host(&self, cluster: host::ClusterSettings) -> Settings {
-        Settings { engine: Some(self.engine), auth: self.login, cluster, ..host_settings() }
+        let mut settings = host_settings();
+        settings.naming.work_per_wake = self.work_per_wake;
+        settings.limits.config.work_per_wake = self.work_per_wake;
+        Settings { engine: Some(self.engine), auth: self.login, cluster, ..settings }
     }
 }
 
@@ -62,8 +68,6 @@ pub fn host_settings() -> Settings {
         cluster: host::ClusterSettings::alone(),
         naming: naming::Settings {
             checks_at_once_max: naming::CHECKS_AT_ONCE_MAX,
-            // So that even a small snapshot takes several steps.
-            rows_switched_per_wake: 1,
             ..naming::Settings::default()
         },
         // Small enough for several checkpoints in a run with large configs.

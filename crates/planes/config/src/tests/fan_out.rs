@@ -1,10 +1,12 @@
 //! Changes that overtake the notifications of earlier ones.
 
 use super::scripts::key;
-use crate::{Config, Effect, Input, Output, Request, Settings, fan_out::LISTENERS_PER_STEP};
+use crate::{Config, Effect, Input, Output, Request, Settings};
 use base::{ConnectionId, HybridTime, LogIndex, NodeId, Now, RequestId};
 use proptest::{collection::vec, prelude::*};
 use std::collections::BTreeSet;
+
+const BUDGET: usize = 8;
 
 fn ask(config: &mut Config, request: Request) -> Option<Output> {
     let from = ConnectionId { node: NodeId(1), boot: HybridTime(0), counter: 1 };
@@ -27,30 +29,27 @@ fn notified(config: &mut Config) -> Vec<u64> {
         _ => None,
     };
     let all: Vec<u64> = std::iter::from_fn(|| config.poll()).filter_map(listener).collect();
-    assert!(all.len() <= LISTENERS_PER_STEP);
+    assert!(all.len() <= BUDGET);
     all
 }
 
 #[test]
 fn overlapping_changes_spare_listeners_that_see_none_of_them() {
-    let config = &mut Config::new(Settings::default());
+    let config = &mut Config::new(Settings { work_per_wake: BUDGET, ..Settings::default() });
     for listener in 0..70 {
         let (items, audience) = (vec![(key("k"), "".into())], crate::Audience::default());
         ask(config, Request::Listen { listener, items, audience });
     }
     // As after gray versions for other clients.
-    (0..3).for_each(|_| config.notify(&key("k")));
-    assert!(config.deadline().is_some());
-    while config.deadline().is_some() {
-        config.step(Now::START, Input::Wake);
-        assert!(notified(config).is_empty());
-    }
+    (0..20).for_each(|_| config.notify(&key("k")));
+    assert!(notified(config).is_empty());
+    assert_eq!(config.deadline(), None);
 }
 
 proptest! {
     #[test]
     fn each_listener_is_notified_once_after_the_last_change(count in 0..70_u64, wakes in vec(0..4_usize, 1..12)) {
-        let config = &mut Config::new(Settings::default());
+        let config = &mut Config::new(Settings { work_per_wake: BUDGET, ..Settings::default() });
         for listener in 0..count {
             let (items, audience) = (vec![(key("k"), "".into())], crate::Audience::default());
             ask(config, Request::Listen { listener, items, audience });
@@ -65,7 +64,7 @@ proptest! {
             }
             ever.extend(latest.clone());
         }
-        let room = (1 + wakes.iter().sum::<usize>()) * LISTENERS_PER_STEP;
+        let room = (1 + wakes.iter().sum::<usize>()) * BUDGET;
         prop_assert_eq!(ever.len(), room.min(count as usize), "none starves");
         while config.deadline().is_some() {
             config.step(Now::START, Input::Wake);

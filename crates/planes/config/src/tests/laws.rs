@@ -384,7 +384,7 @@ proptest! {
                 }
             }
             for (client, id) in (0..6).flat_map(|client| (0..4).map(move |id| (client, id))) {
-                let seen = config.visible_md5(&key(&id.to_string()))(&audience(client));
+                let seen = config.visible_md5(&key(&id.to_string()), &audience(client));
                 let known = held.get(&(client, id)).cloned().unwrap_or_default();
                 prop_assert_eq!(known, seen, "client {} and config {} after {}", client, id, index);
             }

@@ -1,6 +1,6 @@
 //! Property tests of rollouts: the choice of clients is stable, and the rows restore the same state.
 
-use super::scripts::{buckets, connection, key, publish, publish_gray, start_rollout};
+use super::scripts::{connection, key, publish, publish_gray, start_rollout};
 use crate::{
     Audience, Author, Command, Config, Effect, GrayName, GrayRule, GuardedInstances, Input, Output,
     Request, RolloutRequest, Settings, md5_hex,
@@ -113,7 +113,8 @@ impl Simulation {
                     assert_ne!(before, Some(md5), "a redundant notification");
                 }
                 Output::Effect(Effect::Observe { rollout, started, needs_listeners, .. }) => {
-                    let listeners = needs_listeners.then(|| vec![buckets(&self.config, &rollout)]);
+                    let listeners =
+                        needs_listeners.then(|| vec![self.config.listener_buckets(&rollout)]);
                     let instances = healthy.iter().enumerate();
                     let instances = instances.map(|(n, healthy)| (n.to_string().into(), *healthy));
                     let (version, instances) = (self.index, BTreeMap::from_iter(instances).into());
@@ -198,7 +199,7 @@ proptest! {
             let config = &simulation.config;
             for client in 1..9 {
                 let known = simulation.held.get(&client).cloned().unwrap_or_default();
-                let seen = config.visible_md5(&key("a"))(&audience(client));
+                let seen = config.visible_md5(&key("a"), &audience(client));
                 prop_assert_eq!(known, seen, "client {} after {:?}", client, step);
             }
             let runs = config.rollouts.get(&key("a")).is_some_and(|rollout| rollout.is_running());

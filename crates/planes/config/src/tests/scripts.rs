@@ -85,15 +85,6 @@ pub(super) fn start_rollout(
     })
 }
 
-/// The answer to `Input::Buckets`, without its steps.
-pub(super) fn buckets(config: &Config, key: &ConfigKey) -> Vec<u64> {
-    config
-        .listeners
-        .to(key, None)
-        .filter_map(|it| config.rollout_bucket(key, it.audience))
-        .collect()
-}
-
 fn gray_rule(text: &str) -> GrayRule {
     match text.split_once(':').expect("beta:ADDRESSES or tag:TAG") {
         ("beta", addresses) => GrayRule::Beta(addresses.into()),
@@ -371,7 +362,7 @@ impl Conversation {
                     instances: addresses.iter().map(instance).collect::<BTreeMap<_, _>>().into(),
                 },
             };
-            let listeners = needs_listeners.then(|| vec![buckets(&self.config, &rollout)]);
+            let listeners = needs_listeners.then(|| vec![self.config.listener_buckets(&rollout)]);
             let observed = Input::Observed { rollout, started, instances, listeners };
             self.config.step(self.now, observed);
             self.drain();
@@ -481,7 +472,6 @@ impl Conversation {
                 String::new()
             }
             Output::Halt(why) => format!("HALT {why}"),
-            Output::Effect(Effect::Buckets { .. }) => unreachable!("no script requests them"),
             Output::Event(..) => String::new(),
         }
     }

@@ -7,7 +7,7 @@
 //! to register; if it ignores the reply, a later full beat registers the instance.
 
 use super::{Ephemeral, key::RegistrationKey};
-use crate::{ClientId, Instance, context::Context, limits::BEATS_CHECKED_PER_WAKE};
+use crate::{ClientId, Instance, context::Context};
 use base::{Duration, Instant};
 use distro::{Input, RecordState};
 use journal::Kind;
@@ -105,14 +105,15 @@ impl Ephemeral {
         }
     }
 
-    /// Checks the beats of the instances that are due, up to a fixed number.
+    /// Checks the beats of the instances that are due, as far as the budget allows.
     pub(crate) fn check_beats(&mut self, context: &mut Context) {
-        for _ in 0..BEATS_CHECKED_PER_WAKE {
+        while context.budget.has_room() {
             match self.beat_checks.first() {
                 Some((at, _)) if *at <= context.time.activity().instant => {}
                 Some(_) | None => return,
             }
             let (_, key) = self.beat_checks.pop_first().expect("looked at above");
+            context.budget.spend(1);
             self.check_beats_of(context, key);
         }
     }

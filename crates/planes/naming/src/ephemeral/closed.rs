@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     ClientId, InstanceAddress, Registration, content::PersistentContent, context::Context,
-    limits::CLOSED_PER_WAKE, peers::PeerBody, service_ref::ServiceRef,
+    peers::PeerBody, service_ref::ServiceRef,
 };
 use base::{ConnectionId, Duration, Instant, NodeId};
 use distro::{Entry, Input};
@@ -28,6 +28,10 @@ use std::{
 /// Maximum time that instances stay listed after their connection closed. Most clients reconnect within this time, and
 /// callers without any usable instance stop calling.
 const RECONNECT_TIME: Duration = Duration::from_millis(500);
+
+/// Maximum number of registrations that are examined, or listed again, to keep a list usable. That cannot wait for a later
+/// step, so it does not use the work budget.
+const EXAMINED_MAX: usize = 1_000;
 
 /// A service and one of its cluster names.
 type ClusterKey = (ServiceRef, Arc<str>);
@@ -157,7 +161,7 @@ impl ClosedConnections {
     /// Removes and returns the ended instances of a list, up to a fixed number.
     fn take_ended(&mut self, cluster: &ClusterKey) -> Vec<(RegistrationKey, EndedInstance)> {
         let Some(list) = self.ended.get_mut(cluster) else { return Vec::new() };
-        std::iter::from_fn(|| list.pop_first()).take(CLOSED_PER_WAKE).collect()
+        std::iter::from_fn(|| list.pop_first()).take(EXAMINED_MAX).collect()
     }
 }
 
@@ -172,21 +176,34 @@ impl Ephemeral {
         self.remove_closed(context, persistent);
     }
 
-    /// Removes registrations of the connection that closed first, up to a fixed number.
+    /// Removes registrations of closed connections, as far as the budget allows.
     pub(super) fn remove_closed(
         &mut self,
         context: &mut Context,
         persistent: PersistentContent<'_>,
     ) {
-        let Some(Removal { id, scope, after }) = self.closed.removals.pop_front() else { return };
+        while context.budget.has_room()
+            && let Some(removal) = self.closed.removals.pop_front()
+        {
+            self.remove_piece(context, persistent, removal);
+        }
+    }
+
+    fn remove_piece(
+        &mut self,
+        context: &mut Context,
+        persistent: PersistentContent<'_>,
+        Removal { id, scope, after }: Removal,
+    ) {
         let client = Arc::new(ClientId::Connection(id));
         let keys: Vec<ClientOrderedKey> = self
             .by_client
             .of_client(&client, after.as_ref())
-            .take(CLOSED_PER_WAKE)
+            .take(context.budget.left())
             .cloned()
             .collect();
-        if keys.len() == CLOSED_PER_WAKE {
+        context.budget.spend(keys.len());
+        if !context.budget.has_room() {
             let after = keys.last().cloned();
             self.closed.removals.push_front(Removal { id, scope, after });
         }
@@ -267,7 +284,7 @@ impl Ephemeral {
     ) -> Option<bool> {
         let first = RegistrationKey::first_of(service.clone());
         let mut keys = self.registrations.from(&first).take_while(|(key, _)| key.is_of(service));
-        let is_found = keys.by_ref().take(CLOSED_PER_WAKE).any(|(key, entry)| {
+        let is_found = keys.by_ref().take(EXAMINED_MAX).any(|(key, entry)| {
             let is_closed_on_peer =
                 matches!(&*key.client, ClientId::Connection(id) if self.closed.on_peers.contains(id));
             let shown = || self.shown_at(service, &key.address);
@@ -361,7 +378,7 @@ impl Ephemeral {
             return;
         }
         let client = Arc::new(ClientId::Connection(id));
-        for key in self.by_client.of_client(&client, None).take(CLOSED_PER_WAKE) {
+        for key in self.by_client.of_client(&client, None).take(EXAMINED_MAX) {
             context.changes_of(key.service().clone());
         }
     }

@@ -38,7 +38,7 @@ use crate::{
     ClientId, Instance, InstanceAddress, Naming, Registration, Reply, Request, ServiceKey,
     context::Context,
     ephemeral::{Ephemeral, key::RegistrationKey},
-    limits::{FORWARDS_EXPIRED_PER_WAKE, FORWARDS_PENDING_MAX},
+    limits::FORWARDS_PENDING_MAX,
 };
 use base::{ConnectionId, Duration, HybridTime, Instant, NodeId, RequestId};
 use distro::{HYBRID_TIME_MAX, Input, Record, Version};
@@ -384,11 +384,12 @@ impl Naming {
         }
     }
 
-    /// Executes requests that got no reply in time, up to a fixed number.
+    /// Executes requests that got no reply in time, as far as the budget allows.
     pub(crate) fn execute_expired_forwards(&mut self) {
-        for _ in 0..FORWARDS_EXPIRED_PER_WAKE {
+        while self.context.budget.has_room() {
             let now = self.context.time.instant();
             let Some(pending) = self.peers.forwarding.take_expired(now) else { return };
+            self.context.budget.spend(1);
             let (client, service) = subject(&pending.request).expect("it was forwarded");
             let (client, service) = (Arc::new(client.clone()), self.views.shared_key(service));
             self.execute(pending.from, pending.id, pending.request);

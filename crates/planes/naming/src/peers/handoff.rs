@@ -18,7 +18,7 @@ use crate::{
     Effect, Naming, Registration,
     context::Context,
     ephemeral::{Ephemeral, key::RegistrationKey},
-    limits::HANDOFF_RECORDS_PER_WAKE,
+    limits::HANDOFF_BURST_MAX,
 };
 use base::{Duration, Instant, NodeId};
 use distro::Record;
@@ -153,7 +153,7 @@ fn next_records(
     let registrations = ephemeral.registrations();
     let mut records: BTreeMap<NodeId, Vec<HandoffRecord>> = BTreeMap::new();
     let (mut last, mut count) = (None, 0);
-    for (key, entry) in registrations.after(after).take(HANDOFF_RECORDS_PER_WAKE) {
+    for (key, entry) in registrations.after(after).take(HANDOFF_BURST_MAX) {
         (last, count) = (Some(key), count + 1);
         if registrations.owns(entry)
             && let Some(to) = context.nodes.responsible_peer(&key.client)
@@ -165,7 +165,7 @@ fn next_records(
             records.entry(to).or_default().push(HandoffRecord { record, silent_ms });
         }
     }
-    (last.filter(|_| count == HANDOFF_RECORDS_PER_WAKE).cloned(), records)
+    (last.filter(|_| count == HANDOFF_BURST_MAX).cloned(), records)
 }
 
 /// Takes over records from a stopping node.

@@ -1,10 +1,7 @@
 //! Deletion of instance overrides whose instances have been gone for long enough.
 
 use super::{Replicated, state::ReplicatedState};
-use crate::{
-    Command, InstanceAddress, Output, ServiceKey, context::Context,
-    limits::OVERRIDES_DELETED_PER_WAKE,
-};
+use crate::{Command, InstanceAddress, Output, ServiceKey, context::Context};
 use base::{Duration, Instant, Revision};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -67,9 +64,10 @@ impl Replicated {
         }
         let now = context.time.instant();
         let mut unused: BTreeMap<ServiceKey, Vec<(InstanceAddress, Revision)>> = BTreeMap::new();
-        for _ in 0..OVERRIDES_DELETED_PER_WAKE {
+        while context.budget.has_room() {
             let next = self.override_expiry.due.first().filter(|(at, ..)| *at <= now);
             let Some((_, service, address)) = next.cloned() else { break };
+            context.budget.spend(1);
             let revision = revision_of(&self.state, &service, &address);
             let revision = revision.expect("the timer of a deleted override is stopped");
             self.override_expiry.set(&service, &address, Some(now.after(OVERRIDE_KEEP_TIME)));

@@ -85,7 +85,7 @@ fn stopping_node_gets_no_registrations_back() {
 #[test]
 fn large_handoff_completes_warm_start_snapshot() {
     let mut net = three();
-    let count = 2 * HANDOFF_RECORDS_PER_WAKE + 100;
+    let count = 2 * HANDOFF_BURST_MAX + 100;
     for number in 0..count {
         let mut one = client(1);
         one.ip = format!("10.1.{}.{}", number / 250, number % 250).into();

@@ -3,6 +3,7 @@
 use super::scripts::{Conversation, instance, service};
 use crate::*;
 use base::{ConnectionId, Duration, HybridClock, NodeId, Now, RequestId};
+use plane::WORK_PER_WAKE;
 use std::{collections::BTreeMap, sync::Arc};
 
 fn request(conversation: &mut Conversation, from: ConnectionId, request: Request) -> Reply {
@@ -70,13 +71,13 @@ fn closed_connection_is_removed_in_pieces() {
     let mut conversation = Conversation::new();
     conversation.command("open c1");
     let c1 = conversation.connection("c1");
-    let many = batch(&conversation, "c1", 2 * CLOSED_PER_WAKE + 1);
+    let many = batch(&conversation, "c1", 2 * WORK_PER_WAKE + 1);
     request(&mut conversation, c1, many);
     // Without this instance, the others would be the last usable ones and stay listed for a while.
     conversation.command("open c2");
     conversation.command("register c2 web 1.1.1.1:80");
     conversation.command("close c1");
-    assert_eq!(published(&conversation), CLOSED_PER_WAKE + 2);
+    assert_eq!(published(&conversation), WORK_PER_WAKE + 2);
     assert_eq!(conversation.naming.deadline(), Some(conversation.now.instant));
     // New requests of the connection are already refused, although its instances are not all removed yet.
     assert_eq!(
@@ -95,7 +96,7 @@ fn nothing_is_pushed_while_large_snapshot_is_restored() {
     let mut conversation = Conversation::new();
     conversation.command("open c1");
     let c1 = conversation.connection("c1");
-    let count = 2 * WARM_START_REGISTRATIONS_PER_WAKE + 1;
+    let count = 2 * WORK_PER_WAKE + 1;
     let many = batch(&conversation, "c1", count);
     request(&mut conversation, c1, many);
     assert!(conversation.command("+6s").ends_with("snapshot\n"));
@@ -107,8 +108,9 @@ fn nothing_is_pushed_while_large_snapshot_is_restored() {
     assert_eq!(conversation.naming.deadline().map(|at| at < conversation.now.instant), Some(true));
     let said = conversation.command("wake");
     assert!(conversation.naming.is_restoring() && !said.contains("push"), "{said}");
-    let said = conversation.command("wake");
-    assert!(!conversation.naming.is_restoring() && said.contains("push"), "{said}");
+    conversation.command("wake");
+    assert!(!conversation.naming.is_restoring());
+    assert!(conversation.command("wake").contains("push"));
     assert_eq!(published(&conversation), count);
 }
 
@@ -134,7 +136,7 @@ fn changed_service_is_appended_to_snapshot() {
     let mut conversation = Conversation::new();
     conversation.command("open c1");
     let c1 = conversation.connection("c1");
-    let many = batch(&conversation, "c1", 2 * WARM_START_REGISTRATIONS_PER_WAKE + 1);
+    let many = batch(&conversation, "c1", 2 * WORK_PER_WAKE + 1);
     request(&mut conversation, c1, many);
     let all = snapshot_pieces(&mut conversation);
     assert_eq!(all.len(), 3);
@@ -159,18 +161,34 @@ fn changed_service_is_appended_to_snapshot() {
     assert!((1 << 20..2 << 20).contains(&written), "{written} bytes in {rounds} rounds");
 }
 
+/// Empty services fill the piece up to its last place.
+#[test]
+fn service_at_the_end_of_a_piece_is_restored() {
+    for empty_count in [31, WORK_PER_WAKE - 1] {
+        let mut conversation = Conversation::new();
+        conversation.command("open c1");
+        for n in 0..empty_count {
+            conversation.command(&format!("subscribe c1 empty{n}"));
+        }
+        conversation.command("register c1 web 10.0.0.1:80");
+        conversation.command("+6s");
+        conversation.command("restart");
+        assert_eq!(published(&conversation), 1);
+    }
+}
+
 #[test]
 fn client_back_before_restore_removes_its_orphan() {
     let mut conversation = Conversation::new();
     conversation.command("open c1");
     let c1 = conversation.connection("c1");
-    let many = batch(&conversation, "c1", WARM_START_REGISTRATIONS_PER_WAKE + 10);
+    let many = batch(&conversation, "c1", WORK_PER_WAKE + 10);
     request(&mut conversation, c1, many);
     conversation.command("+6s");
     conversation.command("restart");
     conversation.command("open c1");
     // This address sorts last among the instances of the service.
-    let last = "10.0.0.9:80";
+    let last = "10.0.1.9:80";
     conversation.command(&format!("register c1 web {last}"));
     conversation.command("wake");
     conversation.command(&format!("deregister c2 web {last}"));
@@ -223,7 +241,7 @@ fn damaged_snapshot_is_ignored() {
 #[test]
 fn push_in_pieces_ends_with_newest_view_for_all() {
     let mut conversation = Conversation::new();
-    let count = 2 * PUSHES_PER_WAKE + 1;
+    let count = 2 * WORK_PER_WAKE + 1;
     for n in 1..=count {
         conversation.command(&format!("open c{n}"));
         conversation.command(&format!("subscribe c{n} web"));
@@ -232,10 +250,10 @@ fn push_in_pieces_ends_with_newest_view_for_all() {
     conversation.command("register c1 web 10.0.0.1:80");
     conversation.command("freeze 20ms");
     let pushes = |said: String| said.matches("push").count();
-    assert_eq!(pushes(conversation.command("wake")), PUSHES_PER_WAKE);
+    assert_eq!(pushes(conversation.command("wake")), WORK_PER_WAKE);
     // The service changes during the push, so subscribers with the old view get another push.
     conversation.command("register c1 web 10.0.0.2:80");
-    assert_eq!(pushes(conversation.command("wake")), PUSHES_PER_WAKE);
+    assert_eq!(pushes(conversation.command("wake")), WORK_PER_WAKE);
     conversation.command("+1s");
     let newest = &conversation.views[&service("web")];
     for pushed in conversation.pushed.values() {
@@ -247,7 +265,7 @@ fn push_in_pieces_ends_with_newest_view_for_all() {
 #[test]
 fn missed_beats_are_checked_in_pieces() {
     let mut conversation = Conversation::new();
-    let count = BEATS_CHECKED_PER_WAKE + 1;
+    let count = WORK_PER_WAKE + 1;
     for n in 0..count {
         conversation.command(&format!("register http web 10.0.{}.{}:80", n / 250, n % 250));
     }
@@ -258,7 +276,7 @@ fn missed_beats_are_checked_in_pieces() {
         let view = &conversation.views[&service("web")];
         view.instances.iter().filter(|instance| !instance.healthy).count()
     };
-    assert_eq!(unhealthy(&conversation), BEATS_CHECKED_PER_WAKE);
+    assert_eq!(unhealthy(&conversation), WORK_PER_WAKE);
     conversation.command("wake");
     assert_eq!(unhealthy(&conversation), count);
 }

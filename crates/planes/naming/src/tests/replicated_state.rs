@@ -175,7 +175,7 @@ proptest! {
         before in proptest::collection::vec(commands(), 0..40),
         after in proptest::collection::vec(commands(), 0..40),
     ) {
-        let settings = Settings { rows_switched_per_wake: 1, ..Settings::default() };
+        let settings = Settings { work_per_wake: 1, ..Settings::default() };
         let mut node = Naming::new(settings, Now::START, NodeId(1), HybridClock::default());
         let (mut leader, mut tables) = (naming(2), testkit::Tables::default());
         for (index, command) in (1..).zip(before) {

@@ -1,10 +1,7 @@
 //! Removal of services from the lists and from memory.
 
 use super::{Service, Views};
-use crate::{
-    ServiceKey, ServiceView, ViewUpdate, context::Context, limits::RETIRED_PER_WAKE,
-    service_ref::ServiceRef,
-};
+use crate::{ServiceKey, ServiceView, ViewUpdate, context::Context, service_ref::ServiceRef};
 use base::Instant;
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -46,14 +43,15 @@ impl Views {
         }
     }
 
-    /// Removes services from the lists that have been idle for long enough, up to a fixed number.
+    /// Removes services from the lists that have been idle for long enough, as far as the budget allows.
     pub(crate) fn retire_idle(&mut self, context: &mut Context) {
-        for _ in 0..RETIRED_PER_WAKE {
+        while context.budget.has_room() {
             match self.idle.first() {
                 Some((at, _)) if *at <= context.time.instant() => {}
                 Some(_) | None => return,
             }
             let (_, key) = self.idle.pop_first().expect("looked at above");
+            context.budget.spend(1);
             self.retire(context, &key);
         }
     }

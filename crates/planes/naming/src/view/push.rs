@@ -1,7 +1,7 @@
 //! Pushes of views to subscribers. The first change of a quiet service is pushed soon; frequent changes share a push.
 
 use super::{Service, Views};
-use crate::{Effect, Settings, context::Context, limits::PUSHES_PER_WAKE, service_ref::ServiceRef};
+use crate::{Effect, Settings, context::Context, service_ref::ServiceRef};
 use base::{ConnectionId, Duration, Instant};
 use journal::Kind;
 use std::{collections::BTreeSet, ops::Bound};
@@ -57,19 +57,19 @@ impl Views {
         self.pushes_since = now;
     }
 
-    /// Executes the due pushes, up to a fixed number of subscribers.
+    /// Executes the due pushes, as far as the budget allows.
     pub(crate) fn push_due(&mut self, context: &mut Context) {
         if !context.switches.push {
             return;
         }
-        let mut left = PUSHES_PER_WAKE;
-        while left > 0 {
+        while context.budget.has_room() {
             match self.pushes.first() {
                 Some((at, _)) if *at <= context.time.instant() => {}
                 Some(_) | None => return,
             }
             let (_, key) = self.pushes.pop_first().expect("looked at above");
-            left -= self.push_piece(context, &key, left).clamp(1, left);
+            let processed = self.push_piece(context, &key, context.budget.left());
+            context.budget.spend(processed.max(1));
         }
     }
 

@@ -3,15 +3,12 @@
 use super::{Views, next_version};
 use crate::{
     ClusterNames, ConnectionItem, Refusal, ServiceKey, ServiceView, Subscriber, ViewUpdate,
-    context::Context,
-    limits::{CLOSED_PER_WAKE, USUAL_SUBSCRIPTIONS_MAX},
-    service_ref::ServiceRef,
+    context::Context, limits::USUAL_SUBSCRIPTIONS_MAX, service_ref::ServiceRef,
 };
 use base::{ConnectionId, HybridClock};
 use journal::Kind;
 use std::{
     collections::{BTreeSet, VecDeque},
-    ops::Bound,
     sync::Arc,
 };
 
@@ -71,15 +68,19 @@ impl Views {
         !self.closed.is_empty()
     }
 
-    /// Removes subscriptions of the connection that closed first, up to a fixed number.
+    /// Removes subscriptions of closed connections, as far as the budget allows.
     pub(crate) fn remove_closed(&mut self, context: &mut Context) {
-        let Some(mut closed) = self.closed.pop_front() else { return };
-        let count = closed.subscriptions.len().min(CLOSED_PER_WAKE);
-        for key in closed.subscriptions.drain(..count) {
-            self.remove_subscription(context, closed.id, &key);
-        }
-        if !closed.subscriptions.is_empty() {
-            self.closed.push_front(closed);
+        while context.budget.has_room()
+            && let Some(mut closed) = self.closed.pop_front()
+        {
+            let count = closed.subscriptions.len().min(context.budget.left());
+            context.budget.spend(count);
+            for key in closed.subscriptions.drain(..count) {
+                self.remove_subscription(context, closed.id, &key);
+            }
+            if !closed.subscriptions.is_empty() {
+                self.closed.push_front(closed);
+            }
         }
     }
 
@@ -176,16 +177,6 @@ impl Views {
     /// Number of subscriptions of all connections.
     pub(crate) fn subscriptions_count(&self) -> usize {
         self.subscriptions_count
-    }
-
-    /// Subscriptions to a service, from a connection on.
-    pub(crate) fn subscriptions_from(
-        &self,
-        key: &ServiceKey,
-        first: Bound<ConnectionId>,
-    ) -> impl Iterator<Item = (&ConnectionId, &Subscription)> {
-        let service = self.services.get(key).into_iter();
-        service.flat_map(move |service| service.subscribers.range((first, Bound::Unbounded)))
     }
 
     /// Services that a connection subscribes to, each with the description that the client sent.

@@ -6,7 +6,7 @@
 use super::Views;
 use crate::{Effect, Refusal, ServiceKey, context::Context};
 use base::{ConnectionId, matches_pattern};
-use plane::{NamePattern, Notices};
+use plane::NamePattern;
 use std::sync::Arc;
 
 /// Selects services by name. In the group and the name, `*` matches any characters.
@@ -54,17 +54,14 @@ impl Views {
     /// Notifies the watchers of a service. Must be called after the service was added to the lists or removed from
     /// them.
     pub(super) fn notify_watchers(&mut self, context: &mut Context, service: &ServiceKey) {
-        notify(context, self.watchers.announce(service));
+        self.watchers.announce(service);
+        self.continue_notifying(context);
     }
 
-    /// Notifies the next watchers of one service.
+    /// Notifies waiting watchers, as far as the budget allows.
     pub(crate) fn continue_notifying(&mut self, context: &mut Context) {
-        notify(context, self.watchers.continue_announcing());
-    }
-}
-
-fn notify(context: &mut Context, notices: Notices<ServiceKey>) {
-    for (to, service) in notices {
-        context.effect(Effect::Watched { to, service });
+        while let Some((service, to)) = self.watchers.next_notification(&mut context.budget) {
+            context.effect(Effect::Watched { to, service });
+        }
     }
 }

@@ -1,16 +1,14 @@
 //! Format of one piece of the warm-start snapshot.
 
 use crate::{
-    ClientId, Instance, Registration, ServiceKey, ephemeral::key::RegistrationKey, limits,
+    ClientId, Instance, Registration, ServiceKey, ephemeral::key::RegistrationKey,
     service_ref::ServiceRef,
 };
 use base::HybridTime;
 use distro::{Distro, Version};
+use plane::WorkBudget;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::sync::Arc;
-
-/// Maximum number of services that one `Wake` writes to a snapshot.
-const SERVICES_PER_WAKE: usize = 32;
 
 const MAGIC: &[u8; 4] = b"TRH3";
 /// Start of a piece whose registrations lack `is_slow`.
@@ -40,8 +38,9 @@ impl StoredRegistration<ClientId, Instance> {
 /// A piece that is being written.
 pub(super) struct PieceBuilder {
     bytes: Vec<u8>,
-    registrations_count: usize,
-    services_count: usize,
+    /// Number of visited registrations. A service without any counts as one.
+    len: usize,
+    len_max: usize,
 }
 
 /// Position of registrations within a piece.
@@ -54,10 +53,10 @@ pub(super) struct Section {
 }
 
 impl PieceBuilder {
-    pub(super) fn new(high_water: HybridTime) -> Self {
+    pub(super) fn new(high_water: HybridTime, len_max: usize) -> Self {
         let mut bytes = MAGIC.to_vec();
         bytes.resize(HEADER_BYTES, 0);
-        let mut piece = Self { bytes, registrations_count: 0, services_count: 0 };
+        let mut piece = Self { bytes, len: 0, len_max };
         piece.put(&high_water);
         piece
     }
@@ -72,12 +71,11 @@ impl PieceBuilder {
     }
 
     pub(super) fn has_services(&self) -> bool {
-        self.services_count > 0
+        self.len > 0
     }
 
     pub(super) fn is_full(&self) -> bool {
-        self.registrations_count >= limits::WARM_START_REGISTRATIONS_PER_WAKE
-            || self.services_count >= SERVICES_PER_WAKE
+        self.len >= self.len_max
     }
 
     /// Appends a section with the listed registrations of a service, starting after the key `rest` if it is given.
@@ -91,7 +89,7 @@ impl PieceBuilder {
         only_listed: bool,
     ) -> Option<RegistrationKey> {
         let (begins, start) = (rest.is_none(), self.bytes.len());
-        self.services_count += 1;
+        assert!(!self.is_full(), "the service would be stored as empty");
         self.put(service);
         self.put(&begins);
         let length_at = self.bytes.len();
@@ -104,13 +102,16 @@ impl PieceBuilder {
         while !self.is_full()
             && let Some((key, entry)) = in_service.next()
         {
-            self.registrations_count += 1;
+            self.len += 1;
             last = Some(key);
             if entry.listed() {
                 let (client, version) = (&*key.client, entry.version);
                 let (instance, is_slow) = (&*entry.value.instance, entry.value.is_slow);
                 self.put(&StoredRegistration { client, version, instance, is_slow });
             }
+        }
+        if last.is_none() {
+            self.len += 1;
         }
         let rest = last.filter(|_| self.is_full() && in_service.next().is_some()).cloned();
         if only_listed && begins && rest.is_none() && self.bytes.len() == content_at {
@@ -123,7 +124,8 @@ impl PieceBuilder {
         rest
     }
 
-    pub(super) fn finish(mut self) -> Vec<u8> {
+    pub(super) fn finish(mut self, budget: &mut WorkBudget) -> Vec<u8> {
+        budget.spend(self.len);
         let sum = checksum(&self.bytes[HEADER_BYTES..]);
         self.bytes[MAGIC.len()..HEADER_BYTES].copy_from_slice(&sum.to_le_bytes());
         self.bytes

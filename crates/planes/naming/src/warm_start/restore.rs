@@ -8,7 +8,6 @@ use crate::{
     InstanceAddress, ServiceKey,
     context::Context,
     ephemeral::{Ephemeral, key::RegistrationKey},
-    limits::WARM_START_REGISTRATIONS_PER_WAKE,
     service_ref::ServiceRef,
     view::Views,
 };
@@ -58,7 +57,7 @@ impl WarmStart {
         self.restore = Some(Restore::new(pieces));
     }
 
-    /// Restores the next registrations, up to a fixed number.
+    /// Restores the next registrations, as far as the budget allows.
     pub(crate) fn restore_piece(
         &mut self,
         context: &mut Context,
@@ -66,7 +65,8 @@ impl WarmStart {
         ephemeral: &mut Ephemeral,
     ) {
         let Some(mut restore) = self.restore.take() else { return };
-        for _ in 0..WARM_START_REGISTRATIONS_PER_WAKE {
+        while context.budget.has_room() {
+            context.budget.spend(1);
             let Some((service, sections)) = &mut restore.service else {
                 let Some((key, sections)) = restore.services.pop_first() else { return };
                 let key = views.intern(context.time.now(), ephemeral.clock(), &key);

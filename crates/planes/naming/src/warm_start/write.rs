@@ -116,7 +116,7 @@ impl SnapshotWriter {
             progress.rest = piece.write_service(ephemeral.registrations(), &key, rest, true);
             progress.after = Some(key);
         }
-        let bytes = piece.finish();
+        let bytes = piece.finish(&mut context.budget);
         progress.bytes += bytes.len();
         context.effect(Effect::WarmStart(WarmStartPiece { begins, bytes, completes }));
         if completes {
@@ -150,7 +150,7 @@ impl SnapshotWriter {
             rest = piece.write_service(ephemeral.registrations(), &key, rest, false);
         }
         if piece.has_services() {
-            let bytes = piece.finish();
+            let bytes = piece.finish(&mut context.budget);
             self.changes_bytes += bytes.len();
             let piece = WarmStartPiece { begins: false, bytes, completes: false };
             context.effect(Effect::WarmStart(piece));
@@ -218,7 +218,7 @@ impl WarmStart {
             writer.progress = Some(writer.begin());
         }
         let Some(progress) = writer.progress.take() else { return };
-        let piece = PieceBuilder::new(high_water);
+        let piece = PieceBuilder::new(high_water, context.budget.left());
         writer.progress = match progress {
             WriteProgress::All(progress) => {
                 writer.write_all(context, views, ephemeral, piece, progress)

@@ -1,7 +1,7 @@
 //! Connects the config center to the node.
 
 use super::{AppliedCommand, ListedPlane, NodeEvent, Plane, PlaneStart};
-use crate::{Computed, DiskJob, Node, QueryId, rollouts::Observation};
+use crate::{Computed, DiskJob, Node, rollouts::Observation};
 use base::{LogIndex, Now};
 use config::{Command, Config, Effect, Input, Reply};
 use edge::Notification;
@@ -52,7 +52,6 @@ impl Plane for Config {
             Effect::Existence { to, key, exists } => {
                 node.notify(to, Notification::ConfigExistence { key, exists });
             }
-            Effect::Buckets { to, id, buckets } => node.buckets_reply(to, QueryId(id), buckets),
             Effect::Load { id, table, from, until, limit } => {
                 let table = Self::table_on_disk(table);
                 node.disk(DiskJob::Load { id, table, from, until, limit });

@@ -205,7 +205,7 @@ impl Cluster {
             config: config::Settings::default(),
             access: access::Settings::default(),
             shards: shards::Settings::default(),
-            naming: naming::Settings { rows_switched_per_wake: 1, ..naming::Settings::default() },
+            naming: naming::Settings { work_per_wake: 1, ..naming::Settings::default() },
         };
         let recovered = Recovered { log: disk.log.clone(), clock_high_water: self.high_water };
         let rng = Rng::from_seed([self.starts as u8; 32]);

@@ -197,6 +197,7 @@ impl Limits {
             config: config::Settings {
                 listeners_max: self.listeners_max,
                 content_bytes_max: self.config_content_bytes_max,
+                ..config::Settings::default()
             },
             access: access::Settings { failures_max: self.login_failures_max },
         }

@@ -6,7 +6,6 @@ use base::NodeId;
 use config::{Audience, Author, Request, RolloutPlan, RolloutRequest};
 use testkit::{Subject, duration};
 
-// Each node needs several steps to collect the buckets of its listeners.
 #[test]
 fn rollout_step_counts_listeners_of_all_nodes() {
     let mut cluster = Cluster::new(3, false);

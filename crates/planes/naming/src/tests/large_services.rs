@@ -1,4 +1,4 @@
-//! Queries, rebuilds and notifications that take several steps.
+//! Queries, rebuilds and notifications with more items than the work budget.
 
 use super::{
     net::{Net, id, service},
@@ -13,6 +13,15 @@ use std::sync::Arc;
 
 /// Number of instances or subscribers of a large service.
 const LARGE: u16 = 200;
+const BUDGET: usize = 8;
+
+fn settings() -> Settings {
+    Settings {
+        work_per_wake: BUDGET,
+        checks_at_once_max: CHECKS_AT_ONCE_MAX,
+        ..Settings::default()
+    }
+}
 
 fn connection(number: u16) -> ConnectionId {
     ConnectionId { node: id(0), boot: HybridTime(2), counter: number.into() }
@@ -39,19 +48,19 @@ fn join(net: &mut Net, number: u16) {
 }
 
 fn large_service() -> Net {
-    let mut net = Net::new(1, &Settings::default());
+    let mut net = Net::new(1, &settings());
     (1..=LARGE).for_each(|number| join(&mut net, number));
     net
 }
 
 /// A large service of persistent instances, whose checks have all failed.
 fn large_unhealthy_service() -> Net {
-    let settings = Settings { checks_at_once_max: CHECKS_AT_ONCE_MAX, ..Settings::default() };
-    let mut net = Net::new(1, &settings);
+    let mut net = Net::new(1, &settings());
     net.unhealthy = Some(vec!["10.0.0.1"]);
     (1..=LARGE).for_each(|port| put(&mut net, port));
     net.wait(Duration::from_secs(30));
     assert_eq!(healthy_count(&net), 0);
+    net.step(0, Input::Wake);
     net
 }
 
@@ -117,30 +126,23 @@ fn numbers(reply: Reply) -> Vec<u16> {
 }
 
 #[test]
-fn query_of_large_service_is_complete_after_many_steps() {
+fn query_of_large_service_is_answered_at_once() {
     let mut net = large_service();
     for query in queries() {
         let request = net.send(0, query);
-        let (reply, steps) = finish(&mut net, request);
-        assert_eq!(numbers(reply), Vec::from_iter(1..=LARGE));
-        assert_eq!(steps, usize::from(LARGE - 1) / SCANNED_PER_WAKE);
+        assert_eq!(net.reply(request).map(numbers), Some(Vec::from_iter(1..=LARGE)));
     }
 }
 
-/// Clients leave before the cursor, at it and after it, and one joins after it.
 #[test]
-fn query_during_changes_lists_each_remaining_client_once() {
-    let next = SCANNED_PER_WAKE as u16 + 1;
-    for query in queries() {
-        let mut net = large_service();
-        let request = net.send(0, query);
-        for number in [1, next, 100] {
-            net.step(0, Input::Closed(connection(number)));
-        }
-        join(&mut net, LARGE + 1);
-        let expected = (1..=LARGE + 1).filter(|number| ![next, 100].contains(number));
-        assert_eq!(numbers(finish(&mut net, request).0), Vec::from_iter(expected));
-    }
+fn jobs_share_one_budget_and_take_turns() {
+    let mut net = large_service();
+    (2..=LARGE).for_each(|number| net.step(0, Input::Closed(connection(number))));
+    net.step(0, Input::Wake);
+    net.step(0, Input::Wake);
+    let Counts { instances, subscriptions, .. } = net.nodes[0].counts();
+    assert_eq!(instances + subscriptions, 2 * usize::from(LARGE) - 3 * BUDGET);
+    assert_eq!(instances, subscriptions);
 }
 
 #[test]
@@ -152,25 +154,23 @@ fn publishers_include_all_persistent_instances() {
 }
 
 #[test]
-fn scans_over_limit_are_refused_until_connection_closes() {
-    let mut net = large_service();
-    let query = || Request::Providers { service: service() };
-    (0..SCANS_MAX).for_each(|_| send_on(&mut net, 1, query()));
-    assert_eq!(net.request(0, query()), Reply::Refused(Refusal::Busy { limit: SCANS_MAX }));
-    let small = Request::Providers { service: super::scripts::service("other") };
-    assert_eq!(net.request(0, small), Reply::Providers(Vec::new()));
-    net.step(0, Input::Closed(connection(1)));
-    assert!(net.nodes[0].scans.is_empty());
+fn waiters_for_a_rebuild_are_limited() {
+    let mut net = large_unhealthy_service();
+    check_as(&mut net, Checker::None);
+    let query = || Request::Clusters { service: service() };
+    (0..REBUILD_WAITERS_MAX).for_each(|_| send_on(&mut net, 1, query()));
+    let refusal = Refusal::Busy { limit: REBUILD_WAITERS_MAX };
+    assert_eq!(net.request(0, query()), Reply::Refused(refusal));
 }
 
 #[test]
 fn new_checker_is_shown_in_pieces_before_clusters_reply() {
     let mut net = large_unhealthy_service();
     check_as(&mut net, Checker::None);
-    assert_eq!(healthy_count(&net), REBUILT_PER_WAKE);
+    assert_eq!(healthy_count(&net), BUDGET);
     let request = net.send(0, Request::Clusters { service: service() });
     let (_, steps) = finish(&mut net, request);
-    assert_eq!(steps + 1, usize::from(LARGE) / REBUILT_PER_WAKE);
+    assert_eq!(steps, usize::from(LARGE) / BUDGET);
     assert_eq!(healthy_count(&net), usize::from(LARGE));
     assert_list_is_right(&net);
 }
@@ -190,7 +190,13 @@ fn changes_during_switch_are_shown_at_once_and_kept() {
     for input in [Input::Reset, Input::Restore(rows.collect()), Input::Restored] {
         net.step(0, input);
     }
-    net.step(0, Input::Closed(connection(1)));
+    let client = ClientId::Connection(connection(1));
+    let Instance { ip, port, cluster_name, .. } = at(1);
+    send_on(
+        &mut net,
+        1,
+        Request::Deregister { client, service: service(), ip, port, cluster_name },
+    );
     assert_eq!(listed(&net).len(), usize::from(LARGE - 1));
     net.wait(Duration::from_millis(1));
     assert_eq!(listed(&net).len(), usize::from(3 * LARGE - 1));
@@ -224,7 +230,7 @@ fn repair_restores_large_list_in_pieces() {
     views.publish(context, ephemeral.clock(), &service().into(), damaged, None);
     net.nodes[0].begin_rebuild();
     net.step(0, Input::Wake);
-    assert_eq!(listed(&net).len(), (usize::from(LARGE) + REBUILT_PER_WAKE) / 2 + 1);
+    assert_eq!(listed(&net).len(), (usize::from(LARGE) + BUDGET) / 2 + 1);
     net.wait(Duration::from_millis(1));
     assert_list_is_right(&net);
     assert!(!net.nodes[0].rebuild.is_running());
@@ -232,7 +238,7 @@ fn repair_restores_large_list_in_pieces() {
 
 #[test]
 fn many_watchers_are_notified_in_pieces() {
-    let mut net = Net::new(1, &Settings::default());
+    let mut net = Net::new(1, &settings());
     for number in 1..=LARGE {
         let pattern = Pattern { namespace: "public".into(), group: "*".into(), name: "s*".into() };
         send_on(&mut net, number, Request::Watch { pattern });
@@ -247,7 +253,7 @@ fn many_watchers_are_notified_in_pieces() {
                 notified.push(to);
             }
         }
-        assert!(notified.len() - before <= plane::WATCHES_PER_STEP);
+        assert!(notified.len() - before <= BUDGET);
         if naming.deadline() != Some(now.instant) {
             break;
         }

@@ -2,8 +2,7 @@
 
 use super::scripts::{key, publish};
 use crate::{
-    Audience, Author, Config, Effect, Input, Output, Pattern, Refusal, Reply, Request, Settings,
-    md5_hex, scans::SCANS_MAX,
+    Audience, Author, Config, Effect, Input, Output, Pattern, Reply, Request, Settings, md5_hex,
 };
 use base::{ConnectionId, HybridTime, LogIndex, NodeId, Now, RequestId};
 use std::{collections::BTreeMap, ops::Range};
@@ -28,11 +27,8 @@ fn finish(config: &mut Config) -> Vec<Vec<Output>> {
     std::iter::from_fn(|| config.deadline().map(|_| step(config, Input::Wake))).collect()
 }
 
-/// The reply to the only unfinished query, which must need at least this many further steps.
-fn reply_after(config: &mut Config, steps_min: usize) -> Reply {
-    let steps = finish(config);
-    assert!(steps.len() >= steps_min, "{} steps", steps.len());
-    match steps.concat().pop() {
+fn query(config: &mut Config, request: Request) -> Reply {
+    match ask(config, OPERATOR, request).pop() {
         Some(Output::Reply { reply, .. }) => reply,
         other => panic!("no reply: {other:?}"),
     }
@@ -77,50 +73,41 @@ fn announced(outputs: &[Output]) -> Vec<(u64, bool)> {
 }
 
 #[test]
-fn scan_of_key_finds_each_remaining_listener_once() {
+fn listeners_are_listed_at_once_during_notifications() {
     let config = &mut with_listeners(1..=1_000);
     commit(config, 1, publish("0", "a", None));
-    finish(config);
-    assert_eq!(ask(config, OPERATOR, Request::Listeners { key: key("0") }), []);
-    let cursor = crate::fan_out::LISTENERS_PER_STEP as u64;
-    for closed in [cursor, cursor + 1, 1_000] {
-        step(config, Input::Closed(connection(closed)));
-    }
     listen(config, 500, "500", 0..1, "outdated");
-    listen(config, 1_001, "1001", 0..1, "a");
-    let Reply::Listeners(found) = reply_after(config, 60) else { panic!("another reply") };
+    let Reply::Listeners(found) = query(config, Request::Listeners { key: key("0") }) else {
+        panic!("another reply")
+    };
     let found = found.iter().map(|it| (it.connection.counter, it.is_current));
-    assert!(found.eq((1..1_000).filter(|it| *it != cursor + 1).map(|it| (it, it != 500))));
+    assert!(found.eq((1..=1_000).map(|it| (it, it != 500))));
 }
 
 #[test]
-fn scan_of_address_resumes_within_a_listener() {
+fn keys_at_an_address_have_the_md5_of_the_first_client() {
     let config = &mut with_listeners(2..1_000);
     listen(config, 1, "here", 0..100, "first");
     listen(config, 1_000, "here", 50..150, "second");
-    listen(config, 500, "500", 0..10_000, "elsewhere");
-    assert_eq!(ask(config, OPERATOR, Request::ListenersAt { address: "here".into() }), []);
-    ask(config, 1, Request::Unlisten { listener: 0, keys: vec![key("49"), key("99")] });
-    let held = |id| md5_hex(if id < 99 { "first" } else { "second" }).into();
-    let expected = (0..150).filter(|id| *id != 49).map(|id| (key(&id.to_string()), held(id)));
-    assert_eq!(reply_after(config, 70), Reply::ListenersAt(expected.collect()));
+    let held = |id| md5_hex(if id < 100 { "first" } else { "second" }).into();
+    let expected = (0..150).map(|id| (key(&id.to_string()), held(id)));
+    let reply = query(config, Request::ListenersAt { address: "here".into() });
+    assert_eq!(reply, Reply::ListenersAt(expected.collect()));
 }
 
 #[test]
-fn full_queue_refuses_operators_but_not_rollouts() {
-    let config = &mut with_listeners(1..=100);
-    let query = |data_id| Request::Listeners { key: key(data_id) };
-    let reply = |reply| [Output::Reply { to: connection(OPERATOR), id: RequestId(1), reply }];
-    (0..SCANS_MAX).for_each(|_| assert_eq!(ask(config, OPERATOR, query("0")), []));
-    let refused = Reply::Refused(Refusal::TooManyScans { limit: SCANS_MAX });
-    assert_eq!(ask(config, OPERATOR, query("0")), reply(refused));
-    assert_eq!(ask(config, OPERATOR, query("1")), reply(Reply::Listeners(Vec::new())));
-    assert_eq!(step(config, Input::Buckets { from: NodeId(2), id: 7, key: key("0") }), []);
-
-    step(config, Input::Closed(connection(OPERATOR)));
-    let buckets = (1..=100).filter_map(|it| audience(&it.to_string()).bucket(&key("0"))).collect();
-    let answer = Output::Effect(Effect::Buckets { to: NodeId(2), id: 7, buckets });
-    assert_eq!(finish(config).concat(), [answer], "the scans of the closed connection have ended");
+fn configs_take_turns_and_closed_listeners_are_skipped() {
+    let config = &mut with_listeners(1..=1_000);
+    listen(config, 1_001, "1001", 1..2, "a");
+    commit(config, 1, publish("0", "b", None));
+    commit(config, 2, publish("1", "b", None));
+    step(config, Input::Closed(connection(1_000)));
+    let notified = finish(config).concat().into_iter().filter_map(|output| match output {
+        Output::Effect(Effect::Notify { to, .. }) => Some(to.counter),
+        _ => None,
+    });
+    let next = plane::WORK_PER_WAKE as u64 + 1;
+    assert!(notified.eq([next, 1_001].into_iter().chain(next + 1..1_000)));
 }
 
 #[test]
@@ -131,11 +118,11 @@ fn watchers_end_with_the_latest_state() {
     }
     let mut steps = vec![commit(config, 1, publish("k", "a", None))];
     steps.push(commit(config, 2, Request::Remove { key: key("k"), author: Author::default() }));
-    // The cursor is at the watch of client 32.
+    // This client has learned only of the creation.
     step(config, Input::Closed(connection(32)));
     watch(config, 301, "k*");
     steps.extend(finish(config));
-    assert!(steps.iter().all(|outputs| announced(outputs).len() <= plane::WATCHES_PER_STEP));
+    assert!(steps.iter().all(|outputs| announced(outputs).len() <= plane::WORK_PER_WAKE));
     let all = announced(&steps.concat());
     assert!(!all.contains(&(301, true)), "this watch began after the removal");
     let expected = (2..=300).step_by(2).chain([301]).map(|client| (client, client == 32));

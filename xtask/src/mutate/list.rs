@@ -83,9 +83,9 @@ pub const MUTATIONS: &[Mutation] = &[
     Mutation {
         name: "stream-part-lost",
         edits: &[Edit {
-            file: "crates/cache/store/src/replication/replicas.rs",
-            text: "self.broadcast(&online, &stream);",
-            replacement: "if replication.backlog.end % 16 > 0 { self.broadcast(&online, &stream); }",
+            file: "crates/cache/store/src/replication/delivery.rs",
+            text: "self.send_part(client, part);",
+            replacement: "if sent % 16 > 0 { self.send_part(client, part); }",
         }],
         test: FULL_SYNC,
         finding: "position:",
@@ -94,8 +94,8 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "full-sync-misses-writes",
         edits: &[Edit {
             file: "crates/cache/store/src/replication/replicas.rs",
-            text: "replica.pending.extend_from_slice(&stream);",
-            replacement: "",
+            text: "has_new_replica = true;",
+            replacement: "has_new_replica = true; replica.sent = Some(self.state.replication.backlog.end);",
         }],
         test: FULL_SYNC,
         finding: "position:",
@@ -104,8 +104,8 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "full-sync-repeats-writes",
         edits: &[Edit {
             file: "crates/cache/store/src/replication/replicas.rs",
-            text: "replica.pending.extend_from_slice(&stream);",
-            replacement: "replica.pending.extend_from_slice(&stream.repeat(2));",
+            text: "replica.sent = Some(state.replication.backlog.end);",
+            replacement: "replica.sent = Some(state.replication.backlog.start());",
         }],
         test: FULL_SYNC,
         finding: "position:",

@@ -41,6 +41,11 @@ impl<'a> Call<'_, 'a> {
         number.map(|number| number as usize).ok_or(error.into())
     }
 
+    /// Whether the command comes from a log, and has therefore succeeded before.
+    pub fn is_replayed(&self) -> bool {
+        self.caller.ignores_memory_limit && self.caller.output_budget.is_none()
+    }
+
     /// Whether an argument is this word, in any letter case.
     pub fn is_word(&self, number: usize, word: &str) -> bool {
         self.args.get(number).is_some_and(|arg| arg.eq_ignore_ascii_case(word.as_bytes()))

@@ -186,11 +186,8 @@ impl Call<'_, '_> {
         if !self.caller.rights.is_administrator {
             self.caller.rights.check(command, self.args)?;
         }
-        if command.denies_oom
-            && self.keyspace.heap_size() + self.args.size() > self.keyspace.max_memory
-            && !self.caller.ignores_memory_limit
-        {
-            self.keyspace.ensure_memory(self.args.size())?;
+        if command.denies_oom {
+            self.check_growth(command)?;
         }
         self.check_repeats(command)?;
         handler(self)

@@ -24,6 +24,9 @@ pub enum CommandError {
     /// A value would be longer than `VALUE_BYTES_MAX`.
     #[error("ERR string exceeds maximum allowed size (proto-max-bulk-len)")]
     TooLong,
+    /// A key to write is longer than this number of bytes.
+    #[error("ERR the key is longer than {0} bytes (cache.max_key_size): use a shorter key")]
+    KeyTooLong(usize),
     /// A reply that repeats stored data would be longer than this number of bytes.
     #[error("ERR the reply is longer than {0} bytes, half of push_size_all: ask for less at once")]
     ReplyTooLong(usize),

@@ -10,6 +10,7 @@ use crate::{
     error::CommandError,
     eviction::EvictionPolicy,
     expiry::Sweep,
+    growth::KEY_BYTES_DEFAULT,
     key_map::{KeyLocation, KeyMap},
     log::Effects,
     observers::{Class, EventSelection, KeyChange, Observers},
@@ -19,7 +20,7 @@ use crate::{
     trash::{self, Trash},
     usage::{Lookups, Usage},
     value::{Collection, Value},
-    waiting::{self, Waiter, Waiting},
+    waiting::{self, Ticket, Waiter, Waiting},
 };
 use base::{Instant, Now, Rng};
 
@@ -64,6 +65,8 @@ pub struct Keyspace {
     pub(crate) sweep: Sweep,
     pub(crate) trash: Trash,
     pub(crate) max_memory: usize,
+    /// Maximum length of a key that clients create or add to.
+    pub key_bytes_max: usize,
     pub(crate) eviction: EvictionPolicy,
     /// Whether the memory limit was lowered, and the keys still exceed it.
     pub(crate) is_shrinking: bool,
@@ -103,6 +106,7 @@ impl Keyspace {
             sweep: Sweep::default(),
             trash: Trash::default(),
             max_memory: usize::MAX,
+            key_bytes_max: KEY_BYTES_DEFAULT,
             eviction: EvictionPolicy::default(),
             is_shrinking: false,
             usage: Usage::default(),
@@ -249,6 +253,11 @@ impl Keyspace {
         if self.changes == changes {
             self.effects.discard();
         } else {
+            debug_assert!(
+                is_ok || !self.effects.logs_verbatim(),
+                "'{}' has failed after a change, so it must name its effects",
+                command.name
+            );
             self.effects.record(command, args);
         }
         let wait = wait?;
@@ -293,16 +302,27 @@ impl Keyspace {
     fn serve_key(&mut self, key: Box<[u8]>) {
         let at = self.locate(&key);
         let mut served = 0;
-        // If the key has no elements left, the other clients keep waiting.
-        while (self.entry(at, &key).is_some() || self.waiting.has_group_reader(&key))
-            && let Some((ticket, client)) = self.waiting.next_client(&key, served)
-        {
+        while let Some((ticket, client)) = self.next_ready(at, &key, served) {
             served = ticket;
             self.waiting.serve(Some(key.clone()));
             self.run_again(client);
             self.effects.end_group();
             self.waiting.serve(None);
         }
+    }
+
+    fn next_ready(
+        &mut self,
+        at: KeyLocation,
+        key: &[u8],
+        after: Ticket,
+    ) -> Option<(Ticket, ClientId)> {
+        let exists = self.peek(at, key).is_some();
+        let value = match self.keys.find(at, key).map(|found| found.entry().value) {
+            Some(Stored::Object(value)) if exists => Some(value),
+            Some(_) | None => None,
+        };
+        self.waiting.next_ready(key, value, after)
     }
 
     /// Runs the command of a waiting client. If there is a reply, the client stops waiting.
@@ -328,11 +348,6 @@ impl Keyspace {
     /// Starts or stops recording writes in the log. Replication, persistence and slot migration read this log.
     pub fn record_log(&mut self, has_reader: bool) {
         self.effects.has_reader = has_reader;
-    }
-
-    /// Sets whether the effects of commands are left out of the log. A script requests this with `redis.set_repl`.
-    pub fn suppress_effects(&mut self, is_suppressed: bool) {
-        self.effects.is_suppressed = is_suppressed;
     }
 
     /// Size of the writes that [`Self::take_log`] has not taken yet.

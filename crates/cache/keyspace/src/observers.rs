@@ -113,12 +113,20 @@ pub struct KeyChange {
 
 type Key = Box<[u8]>;
 
+/// The clients that watch one key.
+#[derive(Debug, Default)]
+struct Watchers {
+    all: BTreeSet<ClientId>,
+    /// Those that have begun after its last change. A change visits only these, so each watch is visited once.
+    untouched: BTreeSet<ClientId>,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Observers {
     /// The database that all keys in calls belong to.
     pub selected: Database,
     /// Clients that watch a key for their transaction.
-    watched: [BTreeMap<Key, BTreeSet<ClientId>>; DATABASES],
+    watched: [BTreeMap<Key, Watchers>; DATABASES],
     /// The keys of `watched` by client.
     watched_by: BTreeMap<ClientId, Vec<(Database, Key)>>,
     /// Clients whose transaction must fail, because a watched key has changed.
@@ -138,9 +146,10 @@ impl Observers {
     }
 
     pub fn watch(&mut self, client: ClientId, key: &[u8]) -> bool {
-        let is_new =
-            self.watched[self.selected.index()].entry(key.into()).or_default().insert(client);
+        let watchers = self.watched[self.selected.index()].entry(key.into()).or_default();
+        let is_new = watchers.all.insert(client);
         if is_new {
+            watchers.untouched.insert(client);
             self.watched_by.entry(client).or_default().push((self.selected, key.into()));
         }
         is_new
@@ -150,9 +159,10 @@ impl Observers {
     pub fn unwatch(&mut self, client: ClientId) -> bool {
         for (database, key) in self.watched_by.remove(&client).unwrap_or_default() {
             let watched = &mut self.watched[database.index()];
-            let clients = watched.get_mut(&key).expect("both maps have the same pairs");
-            clients.remove(&client);
-            if clients.is_empty() {
+            let watchers = watched.get_mut(&key).expect("both maps have the same pairs");
+            watchers.all.remove(&client);
+            watchers.untouched.remove(&client);
+            if watchers.all.is_empty() {
                 watched.remove(&key);
             }
         }
@@ -166,8 +176,8 @@ impl Observers {
 
     /// Records that a key has changed, so that transactions which watch this key will fail.
     pub fn touch(&mut self, key: &[u8]) {
-        if let Some(clients) = self.watched[self.selected.index()].get(key) {
-            self.touched.extend(clients);
+        if let Some(watchers) = self.watched[self.selected.index()].get_mut(key) {
+            self.touched.extend(std::mem::take(&mut watchers.untouched));
         }
     }
 

@@ -62,8 +62,8 @@ impl RequestLimits {
         Self { arguments: ARGUMENTS_MAX, bulk_bytes: BULK_BYTES_MAX, bytes: REQUEST_BYTES_MAX };
     /// Limits before the login. They are low, so that an anonymous client cannot make the server allocate much memory.
     pub const ANONYMOUS: Self = Self { arguments: 10, bulk_bytes: 16 * 1024, ..Self::USER };
-    /// Limits for commands in the log of a store. They are higher than for clients, because `SPOP` is logged as a `SREM` with
-    /// all removed members. The size must still fit into the 32 bits of a [`Span`].
+    /// Limits for commands in the log of a store. They are higher than for clients, because an effect can be longer
+    /// than its command. The size must still fit into the 32 bits of a [`Span`].
     pub const LOG: Self = Self { arguments: 1 << 28, bytes: u32::MAX as usize, ..Self::USER };
 }
 

@@ -1,7 +1,8 @@
 //! Clients that wait for elements in a key, for example with `BLPOP`.
 //!
-//! The store keeps the command of each waiting client. When one of the command's keys gets elements, the command runs again
-//! and examines only that key. Clients are served in the order in which they began to wait, until the key is empty again.
+//! The store keeps the command of each waiting client. When one of the command's keys changes, the store examines only that
+//! key, and runs the command again only if it will reply. So a wait costs linear time, however many of its keys change.
+//! Clients are served in the order in which they began to wait, until the key is empty again.
 
 use crate::{
     arguments::{Arguments, OwnedArguments},
@@ -12,18 +13,20 @@ use crate::{
     error::CommandError,
     key_map::KeyLocation,
     reply::Reply,
-    value::Collection,
+    value::{Collection, Value},
 };
 use base::{Duration, Instant, Reservation};
+use rdb::StreamId;
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     ops::Bound,
+    sync::Arc,
 };
 
 /// Maximum memory for one waiting command.
 const WAITER_BYTES_MAX: usize = 64 << 20;
 /// Memory for one key of a waiting command, besides its copies.
-const KEY_BYTES: usize = 320;
+const KEY_BYTES: usize = 640;
 
 /// Memory for a waiting command. Its keys are in its arguments, in its `Wait`, and in the queues by key.
 fn waiter_bytes(args: Arguments<'_>) -> usize {
@@ -38,17 +41,42 @@ pub(crate) fn check_size(args: Arguments<'_>) -> Result<(), CommandError> {
     Err("ERR the waiting command would take more than 64 MiB: use fewer or shorter keys".into())
 }
 
+/// The state of a key that ends a wait.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Awaited {
+    List,
+    SortedSet,
+    /// A stream with an entry after this id. `$` keeps the meaning that it had at first.
+    EntryAfter(StreamId),
+    /// An entry that this consumer group has not received. The loss of the group ends the wait with an error.
+    EntryFor(Arc<[u8]>),
+}
+
+impl Awaited {
+    fn is_met(&self, value: Option<&Value>) -> bool {
+        match (self, value) {
+            (Self::EntryAfter(id), Some(Value::Stream(stream))) => stream.entries.has_after(*id),
+            (Self::EntryFor(name), Some(Value::Stream(stream))) => stream
+                .groups
+                .get(&**name)
+                .is_none_or(|group| stream.entries.has_after(group.last_id)),
+            (Self::EntryFor(_), _)
+            | (Self::List, Some(Value::List(_)))
+            | (Self::SortedSet, Some(Value::SortedSet(_))) => true,
+            (Self::List | Self::SortedSet | Self::EntryAfter(_), _) => false,
+        }
+    }
+}
+
 /// Describes how a blocking command waits when it has found no elements.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Wait {
-    /// The client waits for elements in any of these keys.
-    pub keys: Vec<Box<[u8]>>,
+    /// The client waits for any of these keys, which have the order of the command.
+    pub keys: Vec<(Box<[u8]>, Awaited)>,
     /// Time at which the client stops waiting.
     pub deadline: Option<Instant>,
     /// Reply if the deadline passes.
     pub timeout_reply: Vec<u8>,
-    /// For `XREAD`: the id after which each key is read. `$` keeps the meaning that it had at first.
-    pub positions: Vec<rdb::StreamId>,
 }
 
 #[derive(Debug)]
@@ -65,7 +93,7 @@ pub(crate) type Ticket = u64;
 /// Clients that wait for one key.
 #[derive(Debug, Default)]
 struct Queue {
-    clients: BTreeMap<Ticket, ClientId>,
+    clients: BTreeMap<Ticket, (ClientId, Awaited)>,
     /// Whether the key is in `Waiting::ready`.
     is_ready: bool,
     /// Whether a client has joined with `XREADGROUP`, which fails when the key is removed.
@@ -96,10 +124,13 @@ impl Waiting {
     pub fn add(&mut self, waiter: Waiter) {
         let client = waiter.caller.client;
         self.last_ticket += 1;
-        for key in &waiter.wait.keys {
+        for (key, awaited) in &waiter.wait.keys {
             let queue = self.by_key[waiter.caller.database.index()].entry(key.clone()).or_default();
-            queue.clients.insert(self.last_ticket, client);
-            queue.has_group_reader |= waiter.command.name == "xreadgroup";
+            // `XREAD` can name a key several times. The lowest id counts.
+            if queue.clients.get(&self.last_ticket).is_none_or(|(_, other)| awaited < other) {
+                queue.clients.insert(self.last_ticket, (client, awaited.clone()));
+            }
+            queue.has_group_reader |= matches!(awaited, Awaited::EntryFor(_));
         }
         self.deadlines.extend(waiter.wait.deadline.map(|deadline| (deadline, client)));
         self.waiters.insert(client, (self.last_ticket, waiter));
@@ -109,7 +140,7 @@ impl Waiting {
     pub fn remove(&mut self, client: ClientId) -> Option<Waiter> {
         let (ticket, waiter) = self.waiters.remove(&client)?;
         let by_key = &mut self.by_key[waiter.caller.database.index()];
-        for key in &waiter.wait.keys {
+        for (key, _) in &waiter.wait.keys {
             if let Some(queue) = by_key.get_mut(key) {
                 queue.clients.remove(&ticket);
                 if queue.clients.is_empty() {
@@ -147,15 +178,20 @@ impl Waiting {
         Some((database, key))
     }
 
-    /// Returns the next client in the queue of `key`: the one with the lowest ticket above `after`.
-    pub fn next_client(&self, key: &[u8], after: Ticket) -> Option<(Ticket, ClientId)> {
-        let clients = &self.by_key[self.selected.index()].get(key)?.clients;
-        let (ticket, client) = clients.range((Bound::Excluded(after), Bound::Unbounded)).next()?;
+    /// Returns the client with the lowest ticket above `after` whose wait ends if `key` has this value.
+    pub fn next_ready(
+        &self,
+        key: &[u8],
+        value: Option<&Value>,
+        after: Ticket,
+    ) -> Option<(Ticket, ClientId)> {
+        let queue = self.by_key[self.selected.index()].get(key)?;
+        if value.is_none() && !queue.has_group_reader {
+            return None;
+        }
+        let mut clients = queue.clients.range((Bound::Excluded(after), Bound::Unbounded));
+        let (ticket, (client, _)) = clients.find(|(_, (_, awaited))| awaited.is_met(value))?;
         Some((*ticket, *client))
-    }
-
-    pub fn has_group_reader(&self, key: &[u8]) -> bool {
-        self.by_key[self.selected.index()].get(key).is_some_and(|queue| queue.has_group_reader)
     }
 
     pub fn waiter(&self, client: ClientId) -> Option<&Waiter> {
@@ -170,7 +206,7 @@ impl Waiting {
     /// All waiting clients, each with the first of its keys.
     pub fn first_keys(&self) -> impl Iterator<Item = (ClientId, &[u8])> {
         let waiters = self.waiters.iter();
-        waiters.filter_map(|(client, (_, waiter))| Some((*client, &**waiter.wait.keys.first()?)))
+        waiters.filter_map(|(client, (_, waiter))| Some((*client, &*waiter.wait.keys.first()?.0)))
     }
 
     /// Sets the key for which the command of a waiting client runs again. Must be reset to `None` afterwards.
@@ -228,14 +264,17 @@ impl<'a> Call<'_, 'a> {
     }
 
     /// Makes the client wait for keys. Without a timeout, it waits forever.
-    pub fn wait_for(&mut self, keys: impl Iterator<Item = &'a [u8]>, timeout: Option<Duration>) {
+    pub fn wait_for(
+        &mut self,
+        keys: impl Iterator<Item = (&'a [u8], Awaited)>,
+        timeout: Option<Duration>,
+    ) {
         let mut timeout_reply = Vec::new();
         Reply::new(&mut timeout_reply, self.reply.protocol()).null_array();
         self.wait = Some(Wait {
-            keys: keys.map(Box::from).collect(),
+            keys: keys.map(|(key, awaited)| (key.into(), awaited)).collect(),
             deadline: timeout.map(|timeout| self.keyspace.now.instant.after(timeout)),
             timeout_reply,
-            positions: Vec::new(),
         });
     }
 

@@ -49,7 +49,6 @@ impl Engine<'_> {
         let host = Host {
             yielder,
             protocol: Cell::default(),
-            is_replicated: Cell::new(true),
             budget: budget.clone(),
             random: Cell::new(seeds),
         };
@@ -126,7 +125,6 @@ impl Engine<'_> {
 
     fn invoke(&mut self, invocation: &Invocation) -> Vec<u8> {
         self.host.protocol.set(Protocol::V2);
-        self.host.is_replicated.set(true);
         self.host.random.set(self.seeds.fork());
         self.sandbox.json.reset();
         let script = invocation.script;

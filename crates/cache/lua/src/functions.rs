@@ -22,7 +22,6 @@ pub(crate) struct Host<'y> {
     pub yielder: &'y Yielder<Option<Input>, Output>,
     /// Protocol version of the replies that the script receives.
     pub protocol: Cell<Protocol>,
-    pub is_replicated: Cell<bool>,
     pub budget: Rc<Budget>,
     pub random: Cell<Random48>,
 }
@@ -54,11 +53,7 @@ impl Host<'_> {
         arguments::check_size(lua, values)?;
         let reply = match arguments::command(values) {
             Err(error) => [b"-ERR ", error.as_bytes()].concat(),
-            Ok(command) => self.request(Output::Call {
-                command,
-                protocol: self.protocol.get(),
-                is_replicated: self.is_replicated.get(),
-            })?,
+            Ok(command) => self.request(Output::Call { command, protocol: self.protocol.get() })?,
         };
         self.budget.check_room(reply.len())?;
         if reply.starts_with(b"-") {
@@ -121,8 +116,8 @@ impl Host<'_> {
         Ok(())
     }
 
-    /// `redis.set_repl`
-    fn choose_replication(&self, lua: &Lua, values: &MultiValue) -> mlua::Result<()> {
+    /// `redis.set_repl` only checks its argument. Every write is logged, because a later command could not be replayed without it.
+    fn check_replication(lua: &Lua, values: &MultiValue) -> mlua::Result<()> {
         if values.len() != 1 {
             return Err(reply_error("redis.set_repl() requires two arguments."));
         }
@@ -133,7 +128,6 @@ impl Host<'_> {
                 "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.",
             ));
         }
-        self.is_replicated.set(flags != 0.0);
         Ok(())
     }
 
@@ -219,7 +213,7 @@ pub(crate) fn register<'s>(
     )?;
     add(
         "set_repl",
-        scope.create_function(|lua, args: MultiValue| host.choose_replication(lua, &args)),
+        scope.create_function(|lua, args: MultiValue| Host::check_replication(lua, &args)),
     )?;
     add("random", scope.create_function(|lua, args: MultiValue| host.random(lua, &args)))?;
     add("randomseed", scope.create_function(|lua, args: MultiValue| host.seed(lua, &args)))?;

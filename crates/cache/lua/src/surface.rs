@@ -112,8 +112,6 @@ pub enum Output {
         command: OwnedArguments,
         /// Protocol version of the reply.
         protocol: Protocol,
-        /// Whether the effects of the command are sent to replicas and the disk.
-        is_replicated: bool,
     },
     /// The script checks whether the user may run a command (`redis.acl_check_cmd`). Resume with an encoded reply: 1 if
     /// allowed, 0 if denied, or an error.

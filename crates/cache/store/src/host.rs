@@ -67,7 +67,7 @@ enum Phase {
 
 /// One store, as a state machine. It cannot move to another thread, because its Lua interpreter cannot.
 pub struct StoreHost {
-    store: Store,
+    pub(crate) store: Store,
     setup: Setup,
     phase: Phase,
     files: Files,
@@ -100,6 +100,7 @@ impl StoreHost {
     fn around(mut store: Store, rng: Rng, setup: Setup) -> Self {
         let Settings { memory_bytes_max, eviction, scripts, .. } = setup.settings;
         store.limit_memory(memory_bytes_max, eviction);
+        store.state.keyspace.key_bytes_max = setup.settings.key_bytes_max;
         store.configure_scripts(scripts);
         store.limit_output(setup.output_budget.clone());
         store.set_primary_login(setup.primary_login.clone());
@@ -171,6 +172,7 @@ impl StoreHost {
             Input::Ended(client) => replies.end_input(store, client),
             Input::Sent { client, is_all } => {
                 replies.set_congested(client, !is_all);
+                store.set_congested(client, !is_all);
                 self.full_syncs.progress(store, client);
             }
             Input::Closed { client, is_too_slow } => {
@@ -361,6 +363,7 @@ impl StoreHost {
 
     fn configure(&mut self, new: Settings) {
         let old = mem::replace(&mut self.setup.settings, new);
+        self.store.state.keyspace.key_bytes_max = new.key_bytes_max;
         self.store.configure_scripts(new.scripts);
         // Keeps a limit that a client has set with `CONFIG SET`, unless the setting has changed.
         if (new.memory_bytes_max, new.eviction) != (old.memory_bytes_max, old.eviction) {

@@ -13,6 +13,7 @@ use crate::{
 };
 use base::{Duration, Instant};
 use keyspace::{Caller, ClientId, CommandError, Database, OwnedArguments, Reply, Rights, command};
+use std::collections::BTreeSet;
 
 /// Maximum size of the encoded keys of one command.
 const BYTES_MAX: usize = 1 << 30;
@@ -106,6 +107,8 @@ pub(crate) fn migrate(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     if !context.session.caller.may_wait {
         return Err("ERR MIGRATE is not available in transactions and scripts".into());
     }
+    let mut seen = BTreeSet::new();
+    keys.retain(|key| seen.insert(*key));
     let source = context.session.caller.database;
     context.state.keyspace.in_database(source, |it| keys.retain(|key| it.contains(key)));
     if keys.is_empty() {

@@ -11,7 +11,7 @@ use crate::{
 use keyspace::{ClientId, Message, Protocol, Reply, SMALL_REPLY_BYTES_MAX, Subscription, Use};
 use std::{collections::BTreeMap, mem, ops::Range, sync::Arc};
 
-/// A part of the output from this size on may belong to several clients; see [`Store::take_output_range`].
+/// A part of the output from this size on may belong to several clients; see [`Store::take_outgoing`].
 pub const SHARED_BYTES_MIN: usize = 1024;
 
 /// State of one call of [`Store::deliver_pushes`].
@@ -46,16 +46,23 @@ impl Store {
         let monitors = &mut self.state.monitors;
         let lines = mem::take(&mut monitors.lines);
         let has_gap = mem::take(&mut monitors.has_gap);
+        let mut shared: Option<Range<usize>> = None;
         for client in monitors.clients.clone() {
+            let new_bytes = if shared.is_some() { 0 } else { lines.len() };
             if has_gap {
                 self.drop_receiver(client);
-            } else {
-                self.push(client, turn, 0, |_, output| output.extend_from_slice(&lines));
+            } else if self.push(client, turn, new_bytes, |_, _| {}) {
+                let range = shared.get_or_insert_with(|| {
+                    let start = self.output.len();
+                    self.output.extend_from_slice(&lines);
+                    start..self.output.len()
+                });
+                self.add_output(client, range.clone());
             }
         }
     }
 
-    /// Appends a push for a client. Returns false if the client is gone, or was disconnected for lack of room.
+    /// Appends a push for a client. Returns false if the client is gone or a replica, or was disconnected for lack of room.
     /// `following_bytes` is the size of a rest that the caller appends.
     fn push(
         &mut self,
@@ -65,7 +72,9 @@ impl Store {
         write: impl FnOnce(&mut Session, &mut Vec<u8>),
     ) -> bool {
         let session = self.state.sessions.get_mut(&client).and_then(Option::as_mut);
-        let Some(session) = session.filter(|session| !session.is_closing()) else { return false };
+        let Some(session) = session.filter(|it| !it.is_closing() && !it.is_replica) else {
+            return false;
+        };
         let start = self.output.len();
         write(session, &mut self.output);
         let end = self.output.len();

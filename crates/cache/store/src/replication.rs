@@ -14,6 +14,7 @@
 //! the old primary can continue without a full synchronisation.
 
 mod backlog;
+mod delivery;
 mod durable;
 mod guards;
 mod handover;
@@ -90,6 +91,13 @@ pub enum ReplicationEvent {
         /// Reason why the connection has ended.
         reason: String,
     },
+    /// A command of its shard's primary has failed on this store, so their keys differ. It begins a full synchronisation.
+    Diverged {
+        /// Host and port of the primary.
+        primary: String,
+        /// The command and the error.
+        reason: String,
+    },
     /// The store has refused a command of its primary. It keeps its keys, and does not connect again by itself.
     Stopped {
         /// Host and port of the primary.
@@ -120,8 +128,8 @@ pub(crate) struct Replication {
     pub backlog: Backlog,
     /// The database that the stream has selected at the end of the backlog.
     pub database: Database,
-    /// Newest bytes of the stream, which are not passed to replicas yet.
-    unsent: Vec<u8>,
+    /// End of the stream after the last turn.
+    turn_end: u64,
     /// Encoded changes that `flush_log` has already taken from the store. `Store::take_log`
     /// passes them to its caller, which writes them to the append-only file.
     taken: Vec<u8>,
@@ -168,7 +176,7 @@ impl Replication {
             former: None,
             backlog: Backlog::default(),
             database: Database::FIRST,
-            unsent: Vec::new(),
+            turn_end: 0,
             taken: Vec::new(),
             messages: Vec::new(),
             replicas: BTreeMap::new(),
@@ -238,10 +246,13 @@ impl Replication {
         self.link_requests.extend(self.link.is_none().then_some(LinkRequest::Close));
     }
 
-    /// Appends bytes to the stream.
-    fn feed(&mut self, bytes: &[u8]) {
-        self.backlog.push(bytes);
-        self.unsent.extend_from_slice(bytes);
+    /// Starts a new stream at `offset`. Replicas of the former one, whose connections are closing, receive nothing of it.
+    pub fn restart_stream(&mut self, offset: u64) {
+        self.backlog.restart(offset);
+        self.turn_end = offset;
+        for replica in self.replicas.values_mut() {
+            replica.sent = None;
+        }
     }
 
     /// Appends `log` to the stream, followed by the Pub/Sub messages in `self.messages`.
@@ -251,10 +262,10 @@ impl Replication {
             && mem::take(&mut self.needs_select)
             && !log.starts_with(b"*2\r\n$6\r\nselect")
         {
-            self.feed(b"*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n");
+            self.backlog.push(b"*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n");
         }
-        self.feed(log);
-        self.feed(&messages);
+        self.backlog.push(log);
+        self.backlog.push(&messages);
     }
 
     /// Sends no `PING` to replicas until this time.
@@ -262,19 +273,11 @@ impl Replication {
         self.next_ping = until;
     }
 
-    /// Returns the bytes after `offset` for a replica that reconnects. The bytes in `self.unsent` are not included; the
-    /// replica receives them at the end of this turn. Returns `None` if `id` is unknown, or if `offset` is no longer in the
-    /// backlog.
-    pub fn stream_after(&self, id: &[u8], offset: u64) -> Option<Vec<u8>> {
+    /// Whether a replica that reconnects can continue the stream `id` at `offset`.
+    pub fn continues_at(&self, id: &[u8], offset: u64) -> bool {
         let is_former = |(former, end): &(String, u64)| id == former.as_bytes() && offset <= *end;
-        if id != self.id.as_bytes() && !self.former.as_ref().is_some_and(is_former) {
-            return None;
-        }
-        let mut stream = Vec::new();
-        let is_known = self.backlog.copy_from(offset, &mut stream);
-        let length = stream.len().checked_sub(self.unsent.len()).filter(|_| is_known)?;
-        stream.truncate(length);
-        Some(stream)
+        let is_known = id == self.id.as_bytes() || self.former.as_ref().is_some_and(is_former);
+        is_known && self.backlog.contains(offset)
     }
 
     /// Whether any replica needs a `PING` in the stream. Another store does not, because its node watches the connection.
@@ -467,7 +470,10 @@ impl Store {
         let ping = has_listeners.then_some(replication.next_ping);
         let wait = replication.waits.iter().filter_map(|wait| wait.until).min();
         let link = replication.link.as_ref().and_then(Link::deadline);
-        let offsets = replication.has_offsets.then_some(self.state.now.instant);
-        [ping, wait, link, offsets, self.state.handover_deadline()].into_iter().flatten().min()
+        let has_work = replication.has_offsets
+            || self.state.has_stream_to_send()
+            || replication.next_full_sync().is_some();
+        let work = has_work.then_some(self.state.now.instant);
+        [ping, wait, link, work, self.state.handover_deadline()].into_iter().flatten().min()
     }
 }

@@ -130,6 +130,8 @@ pub(crate) struct Session {
     pub tracking: Option<Box<TrackingOptions>>,
     /// Whether the client is a replica that has requested the replication stream.
     pub is_replica: bool,
+    /// Whether the socket has not accepted all output yet.
+    pub is_congested: bool,
     /// Whether the client has sent `MONITOR`.
     pub is_monitor: bool,
     /// The store at the other end, if its node has proved that it belongs to the cluster.
@@ -170,6 +172,7 @@ impl Session {
             replies: Replies::On,
             tracking: None,
             is_replica: false,
+            is_congested: false,
             is_monitor: false,
             store: None,
             is_disconnected: false,
@@ -225,6 +228,9 @@ impl Session {
             return;
         }
         state.traffic.commands += 1;
+        if self.is_replica {
+            return self.run_for_replica(args, state);
+        }
         let start = output.len();
         if let Some(command) = command
             && command.is_built()
@@ -263,6 +269,15 @@ impl Session {
                 self.suppress(start, output);
             }
             state.keyspace.serve_waiting();
+        }
+    }
+
+    /// A replica only reports its offset. A reply would corrupt its stream, so any other command closes the connection.
+    fn run_for_replica(&mut self, args: Arguments<'_>, state: &mut StoreState) {
+        if !args[0].eq_ignore_ascii_case(b"replconf")
+            || self.dispatch(args, KeyLocation::default(), state, &mut Vec::new()).is_err()
+        {
+            self.close();
         }
     }
 

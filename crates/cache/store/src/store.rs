@@ -5,7 +5,7 @@
 //! no buffers.
 
 use crate::{
-    DEFAULT_USER,
+    DEFAULT_USER, Part,
     input::Scratch,
     scripts::ScriptSettings,
     session::{Session, Waits},
@@ -27,6 +27,19 @@ const OUTPUT_KEPT_BYTES: usize = 16 * 1024 * 1024;
 /// Age of a connection from which a pending password check no longer extends the time for its login.
 const LOGIN_WAIT_MAX: Duration = Duration::from_secs(60);
 
+/// Output for one connection.
+pub(crate) enum Outgoing {
+    /// A range of the turn's buffer. Clients that receive the same bytes get equal ranges.
+    Range(Range<usize>),
+    /// Bytes for a replica, or for the target of a move.
+    Part(Rc<Part>),
+}
+
+impl Outgoing {
+    /// Closes the connection after its earlier output is sent.
+    const CLOSE: Self = Self::Range(0..0);
+}
+
 /// A store and its connections.
 pub(crate) struct Store {
     pub(crate) state: StoreState,
@@ -36,8 +49,8 @@ pub(crate) struct Store {
     pub(crate) output: Vec<u8>,
     /// Size of `output` in the output budget, unless it is small.
     output_room: Option<Reservation>,
-    /// Ranges of `output`, each with the client that receives these bytes. An empty range means: close the connection.
-    replies: VecDeque<(ClientId, Range<usize>)>,
+    /// The output of each client, in order.
+    replies: VecDeque<(ClientId, Outgoing)>,
     /// Connections whose next commands are delayed until their earlier replies are sent.
     paused: BTreeSet<ClientId>,
 }
@@ -372,7 +385,7 @@ impl Store {
     /// Discards this turn's replies to `clients`, and closes their connections.
     pub(crate) fn drop_replies(&mut self, clients: &[ClientId]) {
         self.replies.retain(|(client, _)| !clients.contains(client));
-        self.replies.extend(clients.iter().map(|client| (*client, 0..0)));
+        self.replies.extend(clients.iter().map(|client| (*client, Outgoing::CLOSE)));
     }
 
     /// Calls `step` with the session of `client`. During the call, the session's entry in `state.sessions` is `None`.
@@ -389,7 +402,7 @@ impl Store {
         session.count_memory(&mut self.state, &mut self.output);
         self.add_output(client, start..self.output.len());
         if session.is_closing() {
-            self.replies.push_back((client, 0..0));
+            self.replies.push_back((client, Outgoing::CLOSE));
         }
         if session.waits == Some(Waits::Output) {
             self.paused.insert(client);
@@ -403,7 +416,7 @@ impl Store {
     /// Sends a part of `output` to a client, unless the part is empty.
     pub(crate) fn add_output(&mut self, client: ClientId, range: Range<usize>) {
         if !range.is_empty() {
-            self.replies.push_back((client, range));
+            self.replies.push_back((client, Outgoing::Range(range)));
         }
         if self.output.len() > SMALL_REPLY_BYTES_MAX {
             let budget = &self.state.output_budget;
@@ -411,14 +424,16 @@ impl Store {
         }
     }
 
-    /// Sends the same output to several clients.
-    pub(crate) fn broadcast(&mut self, clients: &[ClientId], output: &[u8]) {
-        if !clients.is_empty() && !output.is_empty() {
-            let start = self.output.len();
-            self.output.extend_from_slice(output);
-            let range = start..self.output.len();
-            self.replies.extend(clients.iter().map(|client| (*client, range.clone())));
+    /// Sends bytes that do not count against the output budget.
+    pub(crate) fn send_to_replica(&mut self, client: ClientId, bytes: Vec<u8>) {
+        if !bytes.is_empty() {
+            self.send_part(client, Part::for_replicas(bytes));
         }
+    }
+
+    /// Sends bytes without copying them.
+    pub(crate) fn send_part(&mut self, client: ClientId, part: Rc<Part>) {
+        self.replies.push_back((client, Outgoing::Part(part)));
     }
 
     /// Adds pending data to the output: replies for blocked clients, Pub/Sub messages and `CLIENT TRACKING` invalidations.
@@ -457,23 +472,34 @@ impl Store {
                     session.end(state);
                 }
             });
-            self.replies.push_back((client, 0..0));
+            self.replies.push_back((client, Outgoing::CLOSE));
         }
         self.deliver_pushes();
     }
 
     #[cfg(test)]
     pub fn take_output(&mut self) -> Option<(ClientId, &[u8])> {
-        let (client, range) = self.take_output_range()?;
+        let (client, outgoing) = self.take_outgoing()?;
+        let range = match outgoing {
+            Outgoing::Range(range) => range,
+            Outgoing::Part(part) => {
+                let start = self.output.len();
+                self.output.extend_from_slice(part.bytes());
+                start..self.output.len()
+            }
+        };
         Some((client, &self.output[range]))
     }
 
-    /// Next range of `output` to send. Clients that receive the same bytes get equal ranges. An empty range means that the
-    /// connection must be closed after the earlier ones are sent.
-    pub fn take_output_range(&mut self) -> Option<(ClientId, Range<usize>)> {
-        let (client, range) = self.replies.pop_front()?;
-        self.state.traffic.output_bytes += range.len() as u64;
-        Some((client, range))
+    /// Next output to send.
+    pub fn take_outgoing(&mut self) -> Option<(ClientId, Outgoing)> {
+        let (client, outgoing) = self.replies.pop_front()?;
+        let bytes = match &outgoing {
+            Outgoing::Range(range) => range.len(),
+            Outgoing::Part(part) => part.bytes().len(),
+        };
+        self.state.traffic.output_bytes += bytes as u64;
+        Some((client, outgoing))
     }
 }
 

@@ -51,6 +51,7 @@ impl StoreSettings {
         let store = store::Settings {
             memory_bytes_max: memory.bytes_max,
             eviction: memory.eviction,
+            key_bytes_max: memory.key_bytes_max,
             scripts: settings.cache_scripts,
             // `auth = "warn"` exempts only Nacos clients from the login.
             login: settings.auth != Auth::Off,

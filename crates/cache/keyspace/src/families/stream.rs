@@ -93,11 +93,6 @@ impl KeyMap {
 }
 
 impl Call<'_, '_> {
-    /// Whether the command comes from a log, and has therefore succeeded on another server.
-    fn is_replayed(&self) -> bool {
-        self.caller.ignores_memory_limit && self.caller.output_budget.is_none()
-    }
-
     fn clock_ms(&self) -> i64 {
         self.keyspace.clock_ms as i64
     }

@@ -5,7 +5,7 @@
 //! Effects are recorded only while the log has a reader, such as a replica or the append-only file.
 
 use crate::{
-    arguments::Arguments,
+    arguments::{Arguments, OwnedArguments},
     command::Command,
     databases::Database,
     reply::{Protocol, Reply},
@@ -14,6 +14,10 @@ use slots::SlotSet;
 
 const MULTI: &[u8] = b"*1\r\n$5\r\nMULTI\r\n";
 const EXEC: &[u8] = b"*1\r\n$4\r\nEXEC\r\n";
+/// Size of the items from which a long effect continues in another command.
+const PART_BYTES: usize = 1 << 20;
+/// Least size of an argument's framing.
+const FRAME_BYTES: usize = "$0\r\n\r\n".len();
 
 #[derive(Debug, Default)]
 pub(crate) struct Effects {
@@ -26,8 +30,6 @@ pub(crate) struct Effects {
     pub taken: Database,
     /// Whether a reader may be in another database than `logged`.
     needs_select: bool,
-    /// Whether a script has turned off the recording of effects with `redis.set_repl`. Applies to the current command.
-    pub is_suppressed: bool,
     /// Encoded effects that no reader has taken yet.
     log: Vec<u8>,
     /// Offset in `log` at which the current group starts. A group holds the effects of one command, script or transaction.
@@ -53,12 +55,48 @@ impl Effects {
         }
     }
 
+    /// Like [`Self::name`], for a command with any number of items between `head` and `tail`. Without items, it adds nothing.
+    ///
+    /// Readers limit the size of a command, so a long one is split. Each part repeats `head`, and therefore has at least as
+    /// many bytes of items: a long key at most doubles the effect.
+    pub fn name_in_parts<T: AsRef<[u8]>, const N: usize>(
+        &mut self,
+        head: &[&[u8]],
+        items: impl Iterator<Item = [T; N]>,
+        tail: &[&[u8]],
+    ) {
+        if !self.has_reader {
+            return;
+        }
+        let part_bytes = PART_BYTES.max(head.iter().map(|arg| arg.len()).sum());
+        let mut items = items.peekable();
+        while items.peek().is_some() {
+            let mut part = OwnedArguments::default();
+            let mut bytes = 0;
+            while bytes < part_bytes
+                && let Some(item) = items.next()
+            {
+                for arg in item {
+                    bytes += FRAME_BYTES + arg.as_ref().len();
+                    part.push(arg.as_ref());
+                }
+            }
+            let args = head.iter().copied().chain(part.borrow().iter_from(0));
+            self.name(args.chain(tail.iter().copied()));
+        }
+    }
+
+    /// Whether [`Self::record`] would log the running command as it was sent.
+    pub fn logs_verbatim(&self) -> bool {
+        self.has_reader && self.named_len == 0
+    }
+
     /// Records the effect of a command that has changed something.
     pub fn record(&mut self, command: &Command, args: Arguments<'_>) {
         if !self.has_reader {
             return self.discard();
         }
-        // In a cluster, all keys of a command have the same slot. Its next owner also needs the suppressed effects.
+        // In a cluster, all keys of a command have the same slot.
         let key = || Some(&args[command.keys_in(args).first()?.0]);
         let append = |log: &mut Vec<u8>, named: &[u8]| match named {
             [] => write_command(log, args.iter_from(0)),
@@ -67,10 +105,8 @@ impl Effects {
         if let Some(exported) = exported(&mut self.export, key) {
             append(exported, &self.named);
         }
-        if !self.is_suppressed {
-            self.begin(self.named_len.max(1));
-            append(&mut self.log, &self.named);
-        }
+        self.begin(self.named_len.max(1));
+        append(&mut self.log, &self.named);
         self.discard();
     }
 

@@ -26,6 +26,22 @@ fn write(log: &mut Vec<u8>, args: &[&[u8]]) {
     write_command(log, args.iter().copied());
 }
 
+/// Size of the names that the commands repeat, while the stream stores them once: of the key, groups, consumers and fields.
+pub(super) fn repeated_bytes(key: &[u8], stream: &Stream) -> usize {
+    let nodes = stream.entries.nodes.iter();
+    let mut bytes: usize =
+        nodes.map(|node| node.len() * (key.len() + node.shared().names.len())).sum();
+    for group in stream.groups.iter() {
+        bytes += 4 * key.len();
+        for consumer in group.consumers.iter() {
+            bytes += key.len() + group.name.len();
+            bytes +=
+                consumer.pending.len() * (2 * key.len() + group.name.len() + consumer.name.len());
+        }
+    }
+    bytes
+}
+
 impl StreamStep {
     /// Writes a few commands. Returns false, and starts again, at the end of the stream.
     pub fn write(&mut self, key: &[u8], stream: &Stream, log: &mut Vec<u8>) -> bool {

@@ -50,8 +50,6 @@ fn snapshot_and_effects_recreate_the_slot() {
         "incr b",
     ];
     later.iter().for_each(|line| drop(run(&mut source, line)));
-    source.suppress_effects(true);
-    run(&mut source, "rpush {a}list unreplicated");
     for part in snapshot {
         assert!(part.len() < 200_000);
         apply(&mut target, &part);

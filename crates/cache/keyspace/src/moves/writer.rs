@@ -1,6 +1,9 @@
 //! Writes the keys of some slots as commands.
+//!
+//! A large value takes many short commands, each of which repeats the key. If that would multiply its size, one `RESTORE`
+//! carries the whole value instead.
 
-use super::stream::StreamStep;
+use super::stream::{self, StreamStep};
 use crate::{
     databases::Database,
     double::format_double,
@@ -16,6 +19,8 @@ use triomphe::Arc;
 
 /// A command ends with the element that exceeds this size. So a large value delays no turn of the receiver.
 pub(super) const PART_BYTES: usize = 64 * 1024;
+/// The commands for a value may repeat names for up to this many times its memory.
+const REPETITION_FACTOR_MAX: usize = 32;
 
 /// The keys of some slots at one moment. Each item has whole commands, which create these keys in a store without them.
 pub struct SlotWriter {
@@ -25,26 +30,45 @@ pub struct SlotWriter {
     segment: Arc<Segment<Value>>,
     /// Number of completely written keys of the segment.
     written: usize,
-    /// Position in the next value.
-    cursor: ReadCursor,
-    step: StreamStep,
+    /// Position in the next value, if a part of it is written.
+    position: Option<(ReadCursor, StreamStep)>,
 }
 
 impl SlotWriter {
     pub(super) fn new(tables: &[Table<Value>]) -> Self {
-        let (segment, written, cursor, step) = Default::default();
         Self {
             segments: IntoSegments::new(tables),
             databases: Vec::new(),
-            segment,
-            written,
-            cursor,
-            step,
+            segment: Arc::default(),
+            written: 0,
+            position: None,
         }
     }
 
     pub(super) fn add_database(&mut self, database: Database, tables: &[Table<Value>]) {
         self.databases.push((database, IntoSegments::new(tables)));
+    }
+
+    /// Writes the next part of the next key.
+    fn write_entry(&mut self, log: &mut Vec<u8>) {
+        let entry = self.segment.entry(self.written);
+        if self.position.is_none()
+            && repeated_bytes(&entry) / REPETITION_FACTOR_MAX > entry.heap_size()
+            && let Some(payload) = entry.value.payload()
+        {
+            write_command(log, [b"RESTORE", entry.key, b"0", &payload].into_iter());
+        } else {
+            let (cursor, step) = self.position.get_or_insert_default();
+            if write_part(&entry, cursor, step, log) {
+                return;
+            }
+        }
+        if entry.expires_at != NEVER {
+            let time = entry.expires_at.to_string();
+            write_command(log, [b"PEXPIREAT", entry.key, time.as_bytes()].into_iter());
+        }
+        self.written += 1;
+        self.position = None;
     }
 
     /// Writes a `SELECT` to `log` if the segment begins another database.
@@ -75,28 +99,33 @@ impl Iterator for SlotWriter {
             if self.written == self.segment.len() {
                 let Some(segment) = self.next_segment(&mut part) else { break };
                 (self.segment, self.written) = (segment, 0);
-            } else if !write_entry(
-                &self.segment.entry(self.written),
-                &mut self.cursor,
-                &mut self.step,
-                &mut part,
-            ) {
-                (self.written, self.cursor) = (self.written + 1, ReadCursor::default());
+            } else {
+                self.write_entry(&mut part);
             }
         }
         (!part.is_empty()).then_some(part)
     }
 }
 
+/// Estimated size of the names that the short commands for a value repeat.
+fn repeated_bytes(entry: &Entry<'_, Value>) -> usize {
+    let commands = match entry.value {
+        Stored::Object(Value::Stream(value)) => return stream::repeated_bytes(entry.key, value),
+        Stored::Object(Value::Hash(hash)) if hash.earliest_expiry() != NEVER => hash.len(),
+        Stored::Object(_) | Stored::Bytes(_) => 0,
+    };
+    entry.key.len() * (commands + entry.heap_size() / PART_BYTES)
+}
+
 /// Writes the next part of a value. Returns true if there is more.
-fn write_entry(
+fn write_part(
     entry: &Entry<'_, Value>,
     cursor: &mut ReadCursor,
     step: &mut StreamStep,
     log: &mut Vec<u8>,
 ) -> bool {
     let mut elements = |name| write_elements(name, entry, cursor, log);
-    let has_more = match entry.value {
+    match entry.value {
         Stored::Object(Value::List(_)) => elements("RPUSH"),
         Stored::Object(Value::Set(_)) => elements("SADD"),
         Stored::Object(Value::SortedSet(_)) => elements("ZADD"),
@@ -104,12 +133,7 @@ fn write_entry(
         Stored::Object(Value::Stream(stream)) => step.write(entry.key, stream, log),
         Stored::Object(Value::Text(text)) => write_text(entry.key, text.bytes(), cursor, log),
         Stored::Bytes(text) => write_text(entry.key, text, cursor, log),
-    };
-    if !has_more && entry.expires_at != NEVER {
-        let time = entry.expires_at.to_string();
-        write_command(log, [b"PEXPIREAT", entry.key, time.as_bytes()].into_iter());
     }
-    has_more
 }
 
 fn write_text(key: &[u8], text: &[u8], cursor: &mut ReadCursor, log: &mut Vec<u8>) -> bool {

@@ -5,6 +5,7 @@ use crate::{
     location::KeyHasher,
     object::Object,
     segment::{Content, INLINE_MAX, NEVER, Stored},
+    strings::VALUE_BYTES_MAX,
     table::ReadCursor,
     value::Collection,
 };
@@ -44,6 +45,21 @@ impl<'a> Stored<'a, Value> {
             Self::Object(Value::Hash(hash)) => hash.len(),
             Self::Object(Value::Stream(stream)) => stream.len(),
         }
+    }
+
+    /// The whole value, as `RESTORE` takes it. `None` if that is longer than an argument can be.
+    pub fn payload(&self) -> Option<Vec<u8>> {
+        let form = self.form(Dialect::Redis);
+        let mut payload = vec![form.number()];
+        form.begin(&mut payload, self.elements());
+        let mut cursor = ReadCursor::default();
+        while self.write_part(form, &mut cursor, &mut payload) {
+            if payload.len() > VALUE_BYTES_MAX {
+                return None;
+            }
+        }
+        rdb::end_payload(&mut payload, 0, form);
+        (payload.len() <= VALUE_BYTES_MAX).then_some(payload)
     }
 
     /// Writes elements, beginning at a cursor. Returns true if another call must write more elements.

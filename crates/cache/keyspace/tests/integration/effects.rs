@@ -2,7 +2,7 @@
 
 use crate::common::run;
 use base::{Duration, Now, Rng};
-use keyspace::{Keyspace, LogReader};
+use keyspace::{EvictionPolicy, Keyspace, LogReader};
 use proptest::prelude::*;
 
 /// Commands that the log may record in a different form than the client sent, and commands that create data for them.
@@ -49,6 +49,22 @@ const COMMANDS: &[&str] = &[
     "copy K K",
     "rename K K",
     "del K",
+    "renamenx K K",
+    "set K n pxat 1",
+    "setrange K n m",
+    "append K m",
+    "bitop xor K K K",
+    "bitfield K overflow fail incrby u2 n n",
+    "pfadd T m m",
+    "pfmerge T T K",
+    "pfcount T",
+    "rpush K m n",
+    "lmove K K left right",
+    "blmpop 0 2 K K left",
+    "sort K alpha store K",
+    "zunionstore K 2 K K",
+    "zrangestore K G 0 n",
+    "zpopmin G",
 ];
 
 fn any_command() -> impl Strategy<Value = String> {
@@ -75,7 +91,7 @@ const KEYS: [&str; 9] =
     ["geo0", "geo1", "hash0", "hash1", "set0", "set1", "set2", "text0", "text1"];
 
 fn run_line(keyspace: &mut Keyspace, line: &str) -> String {
-    String::from_utf8(run(keyspace, line.split(' ').map(str::as_bytes))).expect("text")
+    run(keyspace, line.split(' ').map(str::as_bytes)).into_iter().map(char::from).collect()
 }
 
 /// Returns all data of a key that clients can see, with elements in a fixed order.
@@ -84,6 +100,7 @@ fn content(keyspace: &mut Keyspace, key: &str) -> Vec<String> {
     content.push(run_line(keyspace, &format!("pexpiretime {key}")));
     content.push(run_line(keyspace, &format!("get {key}")));
     content.push(run_line(keyspace, &format!("zrange {key} 0 -1 withscores")));
+    content.push(run_line(keyspace, &format!("lrange {key} 0 -1")));
     let members = run_line(keyspace, &format!("smembers {key}"));
     let mut members: Vec<_> = members.lines().map(str::to_owned).collect();
     members.sort();
@@ -100,13 +117,16 @@ proptest! {
 
     #[test]
     fn log_gives_the_same_keys(
-        steps in proptest::collection::vec((any_command(), 0_u64..20), 1..60)
+        steps in proptest::collection::vec((any_command(), 0_u64..20), 1..60),
+        room in proptest::option::of(500_usize..5000),
     ) {
         let start = Now::START.after(Duration::from_secs(1_700_000_000));
         let mut keyspace = Keyspace::new(start, Rng::from_seed([1; 32]));
         let mut copy = Keyspace::new(start, Rng::from_seed([2; 32]));
         copy.is_loading = true;
         keyspace.record_log(true);
+        let limit = room.map(|room| keyspace.heap_size() + room);
+        keyspace.limit_memory(limit, EvictionPolicy::AllKeysRandom);
         let (mut now, mut log, mut reader) = (start, Vec::new(), LogReader::default());
         for (line, ms) in steps {
             now = now.after(Duration::from_millis(ms));

@@ -60,9 +60,9 @@ fn reachable(yielder: &Yielder<Option<Input>, Output>) -> mlua::Result<String> {
     let mut of_lua = Vec::new();
     add_functions(&lua.globals(), 1, &mut of_lua);
     let strings: Table = lua.load("return getmetatable('')").eval()?;
-    let (protocol, is_replicated) = Default::default();
+    let protocol = Cell::default();
     let random = Cell::new(Random48::new(0));
-    let host = Host { yielder, protocol, is_replicated, budget, random };
+    let host = Host { yielder, protocol, budget, random };
     lua.scope(|scope| {
         let sandbox = Sandbox::new(&lua, functions::register(&lua, scope, &host)?)?;
         let of_lua = of_lua.iter().map(Function::to_pointer).collect();

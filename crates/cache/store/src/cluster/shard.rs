@@ -305,7 +305,7 @@ impl StoreState {
         shard.wants_report = true;
         if let Some(position) = position {
             self.replication.id = stream_id(position);
-            self.replication.backlog.restart(position.offset);
+            self.replication.restart_stream(position.offset);
         }
         let share = self.keyspace.memory_limit().0.unwrap_or(usize::MAX) / BACKLOG_SHARE;
         if !self.config.has_backlog_size {
@@ -364,7 +364,7 @@ impl StoreState {
             shard.successions.push_back(Succession::Continued { epoch, offset });
         } else {
             self.replication.former = None;
-            self.replication.backlog.restart(0);
+            self.replication.restart_stream(0);
             self.update_recording();
             // These are keys of another shard. Their files may be the last copy, so the deletion is not appended to them.
             if !self.keyspace.is_empty() {

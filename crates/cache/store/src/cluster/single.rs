@@ -6,7 +6,7 @@
 use super::{Member, Redirect};
 use crate::{session::Session, state::StoreState};
 use base::Instant;
-use keyspace::{ClientId, Database, Subscription};
+use keyspace::{ClientId, CommandError, Database, Subscription};
 use shards::StoreName;
 
 impl Member {
@@ -47,6 +47,15 @@ impl StoreState {
     /// Whether `INFO` and `CLUSTER` describe a Redis Cluster.
     pub fn answers_as_cluster(&self) -> bool {
         self.is_sharded() || self.facts.answers_as_cluster
+    }
+
+    /// Checks that clients may publish on a channel. A forged event of Sentinel would send other clients, with their
+    /// passwords, to any address.
+    pub fn check_channel(&self, channel: &[u8]) -> Result<(), CommandError> {
+        if self.cluster.as_ref().is_some_and(|it| it.is_standalone) && is_sentinel_event(channel) {
+            return Err("ERR this channel is reserved for Sentinel events: use another name".into());
+        }
+        Ok(())
     }
 
     /// A database with keys that a sharded cache could not reach.
@@ -108,6 +117,18 @@ impl StoreState {
                 self.killed.push(client);
             }
         }
+    }
+}
+
+/// Whether a channel is named like an event of Sentinel. Some clients ignore the case. Signed numbers, such as phone
+/// numbers, are ordinary channels.
+fn is_sentinel_event(channel: &[u8]) -> bool {
+    /// Events that Sentinel's documentation or clients spell without a sign.
+    const UNSIGNED: [&[u8]; 4] =
+        [b"switch-master", b"failover-end", b"failover-end-for-timeout", b"fix-slave-config"];
+    match channel {
+        [b'+' | b'-', name @ ..] => !name.iter().any(u8::is_ascii_digit),
+        name => UNSIGNED.iter().any(|event| event.eq_ignore_ascii_case(name)),
     }
 }
 

@@ -104,6 +104,7 @@ fn unsubscribe(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), 
 fn publish(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), CommandError> {
     let channel = &context.args[1];
     let message = &context.args[2];
+    context.state.check_channel(channel)?;
     let is_member = context.state.cluster.is_some();
     if is_member && channel.len() + message.len() > MESSAGE_BYTES_MAX {
         return Err(

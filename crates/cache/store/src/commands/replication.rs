@@ -142,8 +142,8 @@ fn begin_sync(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     if context.session.store.is_some() && replica(context).store.is_none() {
         return Err("ERR this store has changed its role meanwhile".into());
     }
-    if replica(context).state != ReplicaState::Greeting {
-        return Err("ERR this connection already receives the stream".into());
+    if context.session.store.is_none() {
+        context.state.replication.check_replicas_max()?;
     }
     context.session.is_replica = true;
     context.state.begin_stream();
@@ -169,24 +169,23 @@ fn synchronise(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     report_login(context);
     let replication = &mut context.state.replication;
     let known = u64::try_from(next.saturating_sub(1)).ok();
-    let stream = known.and_then(|offset| replication.stream_after(&context.args[1], offset));
-    if let Some(stream) = stream {
+    if let Some(known) = known.filter(|offset| replication.continues_at(&context.args[1], *offset))
+    {
         replication.counts.partial += 1;
         // Another store also learns where the id begins. Until then its position belongs to the former epoch.
         // The present end tells a restarted store when it has regained the writes that it had confirmed.
-        let known = known.unwrap_or(0);
         let start = replication.former.as_ref().map_or(known, |(_, offset)| *offset);
         let offsets =
-            context.session.store.map(|_| format!(" {start} {}", known + stream.len() as u64));
+            context.session.store.map(|_| format!(" {start} {}", replication.backlog.end));
         context.reply.status(&format!(
             "CONTINUE {}{}",
             replication.id,
             offsets.unwrap_or_default()
         ));
-        context.reply.output().extend_from_slice(&stream);
         let replica = replica(context);
         replica.state = ReplicaState::Online;
         replica.offset = known;
+        replica.sent = Some(known);
         context.state.replicate_key_events();
         return Ok(());
     }

@@ -6,7 +6,7 @@
 //! `acks = replica` those to a write until the replicas have it.
 
 use super::{Output, files::Durability};
-use crate::{Store, cluster::Barrier, pushes::SHARED_BYTES_MIN};
+use crate::{Store, cluster::Barrier, pushes::SHARED_BYTES_MIN, store::Outgoing};
 use base::{Budget, Duration, Instant, RequestId, Reservation};
 use edge::CacheReply;
 use keyspace::ClientId;
@@ -18,6 +18,7 @@ use std::{
 };
 
 /// Output that outlives its turn. It counts against the output budget once, however many connections wait to send it.
+#[derive(Debug)]
 pub struct Part {
     bytes: Vec<u8>,
     /// `None` for the output to replicas, which have a limit of their own.
@@ -25,6 +26,10 @@ pub struct Part {
 }
 
 impl Part {
+    pub(crate) fn for_replicas(bytes: Vec<u8>) -> Rc<Self> {
+        Rc::new(Self { bytes, room: None })
+    }
+
     /// The output.
     #[must_use]
     pub fn bytes(&self) -> &[u8] {
@@ -44,12 +49,7 @@ impl Part {
 pub struct Reply<'a>(Content<'a>);
 
 enum Content<'a> {
-    Borrowed {
-        output: &'a [u8],
-        range: Range<usize>,
-        budget: Option<&'a Budget>,
-        copies: &'a mut Copies,
-    },
+    Borrowed { output: &'a [u8], range: Range<usize>, budget: &'a Budget, copies: &'a mut Copies },
     Kept(Rc<Part>),
 }
 
@@ -57,8 +57,8 @@ enum Content<'a> {
 type Copies = BTreeMap<(usize, usize), Rc<Part>>;
 
 impl<'a> Reply<'a> {
-    fn of(store: &'a Store, client: ClientId, range: Range<usize>, copies: &'a mut Copies) -> Self {
-        let budget = (!store.is_replica(client)).then_some(&store.state.output_budget);
+    fn of(store: &'a Store, range: Range<usize>, copies: &'a mut Copies) -> Self {
+        let budget = &store.state.output_budget;
         Self(Content::Borrowed { output: &store.output, range, budget, copies })
     }
 
@@ -75,7 +75,7 @@ impl<'a> Reply<'a> {
     #[must_use]
     pub fn is_for_replica(&self) -> bool {
         match &self.0 {
-            Content::Borrowed { budget, .. } => budget.is_none(),
+            Content::Borrowed { .. } => false,
             Content::Kept(part) => part.room.is_none(),
         }
     }
@@ -87,7 +87,7 @@ impl<'a> Reply<'a> {
             Content::Kept(part) => part,
             Content::Borrowed { output, range, budget, copies } => {
                 let copy = || {
-                    let room = budget.map(|budget| budget.count(range.len()));
+                    let room = Some(budget.count(range.len()));
                     Rc::new(Part { room, bytes: output[range.clone()].to_vec() })
                 };
                 if range.len() < SHARED_BYTES_MIN {
@@ -191,7 +191,7 @@ impl Replies {
 
     /// Releases a part of a full sync.
     pub fn send_to_replica(&mut self, client: ClientId, bytes: Vec<u8>) {
-        self.released.push_back(Released::Part(client, Rc::new(Part { bytes, room: None })));
+        self.released.push_back(Released::Part(client, Part::for_replicas(bytes)));
     }
 
     /// Releases the earlier replies that no longer wait. Then releases or holds the replies of this turn.
@@ -231,14 +231,20 @@ impl Replies {
         if holds || !self.barred.is_empty() {
             writers.sort_unstable();
         }
-        while let Some((client, range)) = store.take_output_range() {
+        while let Some((client, outgoing)) = store.take_outgoing() {
             let is_barred = self.barred.contains(&client);
             if !holds && !is_barred {
-                self.released.push_back(Released::Range(client, range));
+                self.released.push_back(match outgoing {
+                    Outgoing::Range(range) => Released::Range(client, range),
+                    Outgoing::Part(part) => Released::Part(client, part),
+                });
                 continue;
             }
             *self.held.entry(client).or_default() += 1;
-            let part = Reply::of(store, client, range, &mut self.copies).keep();
+            let part = match outgoing {
+                Outgoing::Range(range) => Reply::of(store, range, &mut self.copies).keep(),
+                Outgoing::Part(part) => part,
+            };
             let (queue, barrier) =
                 if is_barred { (&mut self.behind_barrier, needed) } else { (&mut self.log, 0) };
             let receiver = Receiver::Client(client, part);
@@ -301,7 +307,7 @@ impl Replies {
             Released::Range(client, range) if range.is_empty() => Output::Close(client),
             Released::Part(client, part) if part.bytes.is_empty() => Output::Close(client),
             Released::Range(client, range) => {
-                Output::Send(client, Reply::of(store, client, range, &mut self.copies))
+                Output::Send(client, Reply::of(store, range, &mut self.copies))
             }
             Released::Part(client, part) => Output::Send(client, Reply(Content::Kept(part))),
             Released::Abort(client) => Output::Abort(client),

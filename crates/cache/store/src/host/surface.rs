@@ -42,7 +42,13 @@ impl Default for Setup {
         let (eviction, scripts) = Default::default();
         Self {
             facts: Facts::default(),
-            settings: Settings { memory_bytes_max: usize::MAX, eviction, scripts, login: false },
+            settings: Settings {
+                memory_bytes_max: usize::MAX,
+                key_bytes_max: keyspace::KEY_BYTES_DEFAULT,
+                eviction,
+                scripts,
+                login: false,
+            },
             output_budget: Budget::new(usize::MAX),
             primary_login: None,
             files: None,
@@ -60,6 +66,8 @@ impl Default for Setup {
 pub struct Settings {
     /// Limit for keys and values.
     pub memory_bytes_max: usize,
+    /// Maximum length of a key that clients write.
+    pub key_bytes_max: usize,
     /// Chooses the keys to evict at the limit.
     pub eviction: EvictionPolicy,
     /// Whether scripts run, and for how long.

@@ -22,7 +22,8 @@ const BATCH_BYTES_MAX: usize = 1 << 30;
 /// A snapshot or an incomplete batch is dropped if its client is silent for this long.
 const IDLE_MAX: Duration = Duration::from_secs(30);
 /// Commands of a batch whose only key is their first argument, or follows their subcommand.
-const KEY_COMMANDS: [&str; 16] = [
+const KEY_COMMANDS: [&str; 17] = [
+    "RESTORE",
     "SET",
     "APPEND",
     "RPUSH",

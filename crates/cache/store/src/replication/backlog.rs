@@ -1,9 +1,13 @@
-//! The last part of the replication stream, for replicas that were disconnected for a short time.
+//! The last part of the replication stream: for replicas that are behind, or were disconnected for a short time.
+//!
+//! It is the only copy. Connections share its full blocks, so a replica takes at most two blocks of memory of its own.
 
-use std::collections::VecDeque;
+use crate::Part;
+use std::{collections::VecDeque, mem, rc::Rc};
 
 /// Default of `repl-backlog-size`, as in Redis.
 const BYTES_MAX: usize = 1 << 20;
+const BLOCK_BYTES: usize = 64 << 10;
 
 #[derive(Debug)]
 pub(crate) struct Backlog {
@@ -11,47 +15,74 @@ pub(crate) struct Backlog {
     pub is_active: bool,
     /// Offset of the end of the stream.
     pub end: u64,
+    /// Size that is kept for replicas that reconnect.
     pub bytes_max: usize,
-    bytes: VecDeque<u8>,
+    /// Each has `BLOCK_BYTES`.
+    blocks: VecDeque<Rc<Part>>,
+    /// The bytes after the last full block.
+    tail: Vec<u8>,
 }
 
 impl Default for Backlog {
     fn default() -> Self {
-        Self { is_active: false, end: 0, bytes_max: BYTES_MAX, bytes: VecDeque::new() }
+        Self {
+            is_active: false,
+            end: 0,
+            bytes_max: BYTES_MAX,
+            blocks: VecDeque::new(),
+            tail: Vec::new(),
+        }
     }
 }
 
 impl Backlog {
-    /// Offset of the oldest byte in the backlog.
+    /// Lowest offset at which a replica can reconnect.
     pub fn start(&self) -> u64 {
-        self.end - self.bytes.len() as u64
+        self.first_kept().max(self.end.saturating_sub(self.bytes_max as u64))
     }
 
-    pub fn push(&mut self, bytes: &[u8]) {
+    fn first_kept(&self) -> u64 {
+        self.end - (self.blocks.len() * BLOCK_BYTES + self.tail.len()) as u64
+    }
+
+    /// Whether a replica can reconnect at `offset`.
+    pub fn contains(&self, offset: u64) -> bool {
+        self.is_active && (self.start()..=self.end).contains(&offset)
+    }
+
+    /// Appends bytes to the stream.
+    pub fn push(&mut self, mut bytes: &[u8]) {
         self.end += bytes.len() as u64;
-        let kept = &bytes[bytes.len().saturating_sub(self.bytes_max)..];
-        let excess = (self.bytes.len() + kept.len()).saturating_sub(self.bytes_max);
-        self.bytes.drain(..excess);
-        self.bytes.extend(kept);
+        while let Some((first, rest)) = bytes.split_at_checked(BLOCK_BYTES - self.tail.len()) {
+            self.tail.extend_from_slice(first);
+            let block = mem::replace(&mut self.tail, Vec::with_capacity(BLOCK_BYTES));
+            self.blocks.push_back(Part::for_replicas(block));
+            bytes = rest;
+        }
+        self.tail.extend_from_slice(bytes);
+    }
+
+    /// Frees old blocks, except those with bytes from the offset `needed` on.
+    pub fn trim(&mut self, needed: u64) {
+        let unused = self.start().min(needed) - self.first_kept();
+        self.blocks.drain(..unused as usize / BLOCK_BYTES);
     }
 
     /// Discards the backlog, and starts recording a new stream at `offset`.
-    pub fn restart(&mut self, offset: u64) {
-        self.bytes.clear();
-        self.end = offset;
-        self.is_active = true;
+    pub(super) fn restart(&mut self, offset: u64) {
+        *self = Self { is_active: true, end: offset, bytes_max: self.bytes_max, ..Self::default() };
     }
 
-    /// Appends all bytes from `offset` onward to `output`. Returns false if `offset` is outside the backlog.
-    pub fn copy_from(&self, offset: u64, output: &mut Vec<u8>) -> bool {
-        if !self.is_active || !(self.start()..=self.end).contains(&offset) {
-            return false;
+    /// The bytes from `offset` to the end of its block.
+    pub fn part_at(&self, offset: u64) -> Rc<Part> {
+        assert!((self.first_kept()..self.end).contains(&offset), "the backlog keeps unsent bytes");
+        let position = (offset - self.first_kept()) as usize;
+        let skipped = position % BLOCK_BYTES;
+        match self.blocks.get(position / BLOCK_BYTES) {
+            Some(block) if skipped == 0 => Rc::clone(block),
+            Some(block) => Part::for_replicas(block.bytes()[skipped..].to_vec()),
+            None => Part::for_replicas(self.tail[skipped..].to_vec()),
         }
-        let (first, second) = self.bytes.as_slices();
-        let skipped = (offset - self.start()) as usize;
-        output.extend_from_slice(first.get(skipped..).unwrap_or_default());
-        output.extend_from_slice(&second[skipped.saturating_sub(first.len())..]);
-        true
     }
 }
 
@@ -60,21 +91,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn backlog_keeps_the_end_of_the_stream() {
+    fn backlog_keeps_its_size_and_what_a_replica_needs() {
         let mut backlog = Backlog { bytes_max: 10, ..Backlog::default() };
         backlog.restart(100);
         let mut stream = Vec::new();
-        for number in 0..50_u8 {
-            let part = vec![number; usize::from(number % 14)];
-            backlog.push(&part);
-            stream.extend_from_slice(&part);
-            for length in 0..=stream.len() {
-                let mut copy = Vec::new();
-                let is_known = backlog.copy_from(100 + (stream.len() - length) as u64, &mut copy);
-                assert_eq!(is_known, length <= 10);
-                assert!(!is_known || copy == stream[stream.len() - length..]);
+        for (number, length) in [11, BLOCK_BYTES - 11, 0, 3 * BLOCK_BYTES + 1, 7].iter().enumerate()
+        {
+            let bytes: Vec<u8> = (0..*length).map(|it| (it % 251 + number) as u8).collect();
+            backlog.push(&bytes);
+            stream.extend_from_slice(&bytes);
+            let needed = stream.len() / 2;
+            backlog.trim(100 + needed as u64);
+            let mut copy = stream[..needed].to_vec();
+            while copy.len() < stream.len() {
+                copy.extend_from_slice(backlog.part_at(100 + copy.len() as u64).bytes());
             }
+            assert!(copy == stream);
+            assert!(backlog.contains(backlog.end - 10) && !backlog.contains(backlog.end - 11));
         }
-        assert!(!backlog.copy_from(backlog.end + 1, &mut Vec::new()));
+        assert!(!backlog.contains(backlog.end + 1));
+        backlog.trim(backlog.end);
+        assert_eq!(backlog.blocks.len(), 1);
     }
 }

@@ -66,7 +66,7 @@ enum Question {
 enum State {
     /// Connects again at this time.
     Waiting(Instant),
-    /// The store has refused a command from the primary, and stays disconnected until
+    /// The store has refused a command from a primary that may be another kind of server, and stays disconnected until
     /// its role is assigned again. Reconnecting would start a full synchronisation, which
     /// deletes the store's keys and would probably fail, too.
     Stopped,
@@ -352,13 +352,20 @@ impl Store {
         if link.is_online() {
             link.down_since = now;
         }
-        let pause =
-            if failure.is_unsupported { RETRY_UNSUPPORTED } else { link.retry_interval(now) };
+        // A primary of the same shard has no data that this store cannot load, so a full synchronisation repairs the keys.
+        let has_diverged = failure.is_refusal && matches!(link.upstream, Upstream::Store(..));
         // After unsupported data or an incomplete RDB file, the keys do not match any offset of the stream. The next
         // connection then needs a full synchronisation.
         link.can_continue &= !(failure.is_unsupported || link.is_receiving_keys() && is_loading);
-        link.state =
-            if failure.is_refusal { State::Stopped } else { State::Waiting(now.after(pause)) };
+        link.state = if has_diverged {
+            State::Waiting(now.after(RETRY_INTERVAL))
+        } else if failure.is_refusal {
+            State::Stopped
+        } else if failure.is_unsupported {
+            State::Waiting(now.after(RETRY_UNSUPPORTED))
+        } else {
+            State::Waiting(now.after(link.retry_interval(now)))
+        };
         link.input.clear();
         link.output.clear();
         replication.link_requests.push_back(LinkRequest::Close);
@@ -366,11 +373,17 @@ impl Store {
             link.last_failure.clone_from(&failure.reason);
             let primary = link.endpoint();
             let reason = failure.reason;
-            replication.events.push_back(if failure.is_refusal {
+            replication.events.push_back(if has_diverged {
+                ReplicationEvent::Diverged { primary, reason }
+            } else if failure.is_refusal {
                 ReplicationEvent::Stopped { primary, reason }
             } else {
                 ReplicationEvent::Lost { primary, reason }
             });
+        }
+        if has_diverged && let Some(shard) = self.state.shard_mut() {
+            // The node must learn at once that the store has no position, and cannot be promoted.
+            shard.wants_report = true;
         }
         self.state.fail_handover(failure.denies_sync);
     }
@@ -549,7 +562,7 @@ impl StoreState {
         let replication = &mut self.replication;
         replication.id = id;
         replication.former = None;
-        replication.backlog.restart(offset);
+        replication.restart_stream(offset);
         if let Some(link) = &mut replication.link {
             link.has_synced = true;
             link.can_continue = true;
@@ -589,7 +602,6 @@ impl StoreState {
             replication.former = Some((mem::replace(&mut replication.id, id), start));
             killed.extend(replication.replicas.keys());
         }
-        replication.unsent.extend_from_slice(&link.input[..applied]);
         link.input.drain(..applied);
         // The log reader stops at a comment line (`#`). Only append-only files may contain
         // comments, so a comment in the replication stream is an error.

@@ -8,8 +8,6 @@ use std::mem;
 
 /// A replica is disconnected after it has been inactive for this long, as in Redis.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// Maximum number of stream bytes that are buffered for a replica during its full synchronisation.
-const PENDING_BYTES_MAX: usize = 256 << 20;
 /// Assumed maximum growth of a replication stream, in bytes per millisecond. In a cluster, a new
 /// stream starts at the offset `unix_ms * STREAM_BYTES_PER_MS`. No earlier stream has grown faster,
 /// so offsets after a restart are higher than all offsets before it.
@@ -19,15 +17,14 @@ const STREAM_BYTES_PER_MS: u64 = 1 << 20;
 pub(crate) enum ReplicaState {
     /// The replica has not requested the stream yet.
     Greeting,
-    /// The replica needs a full synchronisation, which begins at the end of this turn.
+    /// The replica needs a full synchronisation, which begins at the end of a turn with room for it.
     Requested,
     /// The replica receives the file.
     Receiving,
     /// The replica is loading the RDB file. The stream is held back until the replica sends `REPLCONF ACK`, because Redis
     /// finds the file's end mark only if no data follows the mark.
     Loading,
-    /// The replica is ready for the stream. `accept_offsets` will send it the buffered part of the
-    /// stream, and mark it `Online`.
+    /// The replica is ready for the stream. `accept_offsets` will mark it `Online`.
     Loaded,
     /// The replica receives the stream.
     Online,
@@ -54,8 +51,8 @@ pub(crate) struct Replica {
     /// Offset up to which it has the stream on disk, if it reports that.
     pub durable_offset: Option<u64>,
     pub last_message: Instant,
-    /// Stream bytes written since the snapshot was taken. They are sent after the replica has loaded the file.
-    pending: Vec<u8>,
+    /// Offset up to which the stream was sent, or is part of the file. The backlog keeps the rest.
+    pub sent: Option<u64>,
 }
 
 impl Replica {
@@ -72,7 +69,7 @@ impl Replica {
             offset: 0,
             durable_offset: None,
             last_message: now,
-            pending: Vec::new(),
+            sent: None,
         }
     }
 
@@ -164,7 +161,7 @@ impl StoreState {
             // promotes the replica with the highest offset, and this must be the replica with the newest data.
             let is_member = self.cluster.is_some();
             let start = if is_member { self.now.unix_ms * STREAM_BYTES_PER_MS } else { 0 };
-            self.replication.backlog.restart(start);
+            self.replication.restart_stream(start);
             self.update_recording();
         }
     }
@@ -191,44 +188,18 @@ impl Store {
             let now = state.keyspace.now().instant;
             if now >= replication.next_ping && replication.has_ping_listeners() {
                 replication.next_ping = now.after(replication.ping_interval);
-                replication.feed(b"*1\r\n$4\r\nPING\r\n");
+                replication.backlog.push(b"*1\r\n$4\r\nPING\r\n");
             }
             let must_ask = replication.asked_offset.is_some_and(|it| it != replication.backlog.end);
             if may_ask && mem::take(&mut replication.wants_offsets) || must_ask {
                 let mut request = Vec::new();
                 write_command(&mut request, [&b"REPLCONF"[..], b"GETACK", b"*"].into_iter());
-                replication.feed(&request);
+                replication.backlog.push(&request);
                 replication.asked_offset =
                     replication.asked_offset.and(Some(replication.backlog.end));
             }
         }
         self.send_stream();
-    }
-
-    /// Sends the new part of the stream to the online replicas. Buffers that part for replicas that still receive or
-    /// load the file.
-    fn send_stream(&mut self) {
-        let replication = &mut self.state.replication;
-        if replication.unsent.is_empty() {
-            return;
-        }
-        let stream = mem::take(&mut replication.unsent);
-        let mut online = Vec::new();
-        let mut slow = Vec::new();
-        for (client, replica) in &mut replication.replicas {
-            match replica.state {
-                ReplicaState::Greeting | ReplicaState::Requested => {}
-                ReplicaState::Online => online.push(*client),
-                _ => {
-                    replica.pending.extend_from_slice(&stream);
-                    if replica.pending.len() > PENDING_BYTES_MAX {
-                        slow.push(*client);
-                    }
-                }
-            }
-        }
-        slow.into_iter().for_each(|client| replication.drop_replica(client));
-        self.broadcast(&online, &stream);
     }
 
     /// Starts the full synchronisation of the next replica that needs one. Must be called after [`Self::take_log`], so
@@ -239,10 +210,10 @@ impl Store {
         if state.replication.replicas.is_empty() || state.scripts.running.is_some() {
             return None;
         }
-        let mut replicas = state.replication.replicas.iter_mut();
-        let (client, replica) = replicas.find(|(_, it)| it.state == ReplicaState::Requested)?;
+        let client = state.replication.next_full_sync()?;
+        let replica = state.replication.replicas.get_mut(&client)?;
         let Replica { is_tool, accepts_mark, dialect, .. } = *replica;
-        let client = *client;
+        replica.sent = Some(state.replication.backlog.end);
         replica.state = ReplicaState::Receiving;
         replica.last_message = state.now.instant;
         // A replica passes its stream on unchanged, so it cannot add a `SELECT`.
@@ -264,7 +235,7 @@ impl Store {
         } else {
             snapshot.announce_length();
         }
-        self.broadcast(&[client], header.as_bytes());
+        self.send_to_replica(client, header.into_bytes());
         Some(FullSync { client, snapshot, mark })
     }
 
@@ -303,7 +274,9 @@ impl Store {
     /// Whether a connection belongs to a replica, or to the target of a move.
     #[must_use]
     pub fn is_replica(&self, client: ClientId) -> bool {
-        self.state.replication.replicas.contains_key(&client) || self.state.exports_to(client)
+        let replica = self.state.replication.replicas.get(&client);
+        replica.is_some_and(|it| it.state != ReplicaState::Greeting)
+            || self.state.exports_to(client)
     }
 
     /// Disconnects replicas that have been inactive for longer than `TIMEOUT`. A replica is active when it sends data or reads
@@ -345,24 +318,23 @@ impl Store {
         }
     }
 
-    /// Handles the offsets that replicas have reported. Sends the buffered stream to replicas that have loaded their
+    /// Handles the offsets that replicas have reported. Starts the stream for replicas that have loaded their
     /// file, and answers clients that are blocked in `WAIT`.
     pub(crate) fn accept_offsets(&mut self) {
         if !mem::take(&mut self.state.replication.has_offsets) {
             return;
         }
         let now = self.state.now.instant;
-        let mut streams = Vec::new();
-        for (client, replica) in &mut self.state.replication.replicas {
+        let mut has_new_replica = false;
+        for replica in self.state.replication.replicas.values_mut() {
             if replica.state == ReplicaState::Loaded {
                 replica.state = ReplicaState::Online;
-                streams.push((*client, mem::take(&mut replica.pending)));
+                has_new_replica = true;
                 let event = ReplicationEvent::ReplicaOnline(replica.address.clone());
                 self.state.replication.events.push_back(event);
             }
         }
-        for (client, stream) in streams {
-            self.broadcast(&[client], &stream);
+        if has_new_replica {
             self.state.replicate_key_events();
         }
         self.end_waits(now);

@@ -28,10 +28,8 @@ pub(crate) fn continue_script(
     let mut calls = 0;
     loop {
         input = match state.scripts.resume(input) {
-            Output::Call { command, protocol, is_replicated } => {
-                state.keyspace.suppress_effects(!is_replicated);
+            Output::Call { command, protocol } => {
                 let reply = call(session, state, &command, protocol);
-                state.keyspace.suppress_effects(false);
                 calls += 1;
                 if calls == CALLS_PER_TURN
                     && let Some(running) = &mut state.scripts.running

@@ -88,7 +88,7 @@ impl Scripts {
                 _ if self.settings.is_over(started, (self.clock)()) => {
                     Err("it exceeds cache.script_time_limit".to_owned())
                 }
-                Output::Call { command, protocol, .. } => {
+                Output::Call { command, protocol } => {
                     caller.protocol = protocol;
                     call(keyspace, &mut caller, command.borrow()).map(Input::Reply)
                 }

@@ -22,6 +22,7 @@ impl Keyspace {
         let mut clients = Store::new(Now::START, Rng::from_seed([1; 32]), facts);
         let budget = Budget::new(8 * MIB);
         clients.limit_output(budget.clone());
+        clients.state.keyspace.key_bytes_max = usize::MAX;
         Self { clients, budget }
     }
 

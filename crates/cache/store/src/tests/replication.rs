@@ -420,6 +420,7 @@ fn sync_without_mark_announces_length() {
     store.clients.end_full_sync(tool);
     assert_eq!(store.clients.deadline(), Some(Now::START.instant));
     store.clients.begin_turn(Now::START);
+    store.clients.take_log(&mut Vec::new());
     let stream = String::from_utf8_lossy(store.clients.take_output().expect("the stream").1);
     let words = stream.lines().filter(|line| !line.starts_with(['*', '$'])).take(5);
     assert_eq!(words.collect::<Vec<_>>(), ["select", "0", "set", "after", "2"]);

@@ -116,15 +116,13 @@ fn user_may_sort_own_keys_but_not_flush_scripts() {
 /// Otherwise, it would keep receiving data that only the former user may read.
 #[test]
 fn login_with_fewer_rights_closes_receiving_connection() {
-    for command in ["subscribe secret", "psync ? -1"] {
-        for (user, is_closed) in [("ann", true), ("bob", false)] {
-            let mut store = TestStore::new();
-            let client = store.log_in("bob");
-            store.ask(client, command);
-            let reply = store.authenticate(client, user);
-            assert_eq!(reply.contains("-NOPERM"), is_closed, "{command}, {user}: {reply}");
-            assert_eq!(store.ask(client, "ping").is_empty(), is_closed, "{command}, {user}");
-        }
+    for (user, is_closed) in [("ann", true), ("bob", false)] {
+        let mut store = TestStore::new();
+        let client = store.log_in("bob");
+        store.ask(client, "subscribe secret");
+        let reply = store.authenticate(client, user);
+        assert_eq!(reply.contains("-NOPERM"), is_closed, "{user}: {reply}");
+        assert_eq!(store.ask(client, "ping").is_empty(), is_closed, "{user}");
     }
 }
 

@@ -189,6 +189,10 @@ impl World {
 
     pub(super) fn take_notice(&mut self, store: usize, notice: &Notice) {
         self.trace.line(self.now, format_args!("s{store} {notice:?}"));
+        // The replica repairs itself, so no later comparison would find the difference.
+        if let Notice::Replication(ReplicationEvent::Diverged { reason, .. }) = notice {
+            self.check_law(Err(format!("position: store {store} has diverged: {reason}")));
+        }
         let (is_loaded, persist) =
             (matches!(notice, Notice::Loaded { .. }), self.cache.layout.persist);
         if is_loaded || matches!(notice, Notice::Replication(ReplicationEvent::Synced { .. })) {

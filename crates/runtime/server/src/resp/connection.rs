@@ -13,7 +13,7 @@ use store::{Part, Reply};
 /// Maximum size of the replies that a client has not read yet. Replies of the current turn do not count. A client that
 /// exceeds the limit is disconnected.
 const UNREAD_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// Like `UNREAD_BYTES_MAX`, for replicas. A replica that exceeds the limit must receive all keys again.
+/// Like `UNREAD_BYTES_MAX`, for replicas and the target of a slot move.
 const REPLICA_UNREAD_BYTES_MAX: usize = 256 * 1024 * 1024;
 
 /// Short output is appended to the last unsent part up to this size, so that it is sent with few writes.

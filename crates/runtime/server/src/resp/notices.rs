@@ -99,6 +99,11 @@ fn write_replication(event: ReplicationEvent) {
         ReplicationEvent::Lost { primary, reason } => {
             tracing::warn!(primary, reason, "no connection to the primary: the store tries again");
         }
+        ReplicationEvent::Diverged { primary, reason } => tracing::error!(
+            primary,
+            reason,
+            "replica has diverged from its primary: it copies all keys again. Please report this as a bug"
+        ),
         ReplicationEvent::Stopped { primary, reason } => tracing::error!(
             primary,
             reason,

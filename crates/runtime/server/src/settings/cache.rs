@@ -7,11 +7,13 @@ use super::{
 use keyspace::EvictionPolicy;
 use serde::Deserialize;
 use shards::Policy;
-use std::{net::SocketAddr, path::Path};
+use std::{net::SocketAddr, ops::RangeInclusive, path::Path};
 
 /// Lowest allowed memory limit per store. An empty store already needs half a megabyte.
 const MEMORY_BYTES_MIN: u64 = 1 << 20;
 const MEMORY_BYTES_MAX: u64 = 1 << 40;
+/// Range of the key length limit. It ends at the length that Redis allows.
+const KEY_BYTES: RangeInclusive<u64> = 1 << 10..=512 << 20;
 
 /// Mode of the cache: off, on a single node, or in a Redis Cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, clap::ValueEnum)]
@@ -49,6 +51,8 @@ pub struct CacheMemory {
     pub bytes_max: usize,
     /// Policy that chooses the keys to evict at the limit.
     pub eviction: EvictionPolicy,
+    /// Maximum length of a key that clients write.
+    pub key_bytes_max: usize,
 }
 
 impl Default for CacheMemory {
@@ -72,7 +76,9 @@ impl CacheMemory {
                 EvictionPolicy::names().collect::<Vec<_>>().join(", ")
             ),
         })?;
-        Ok(Self { bytes_max: bytes_max as usize, eviction })
+        let key_bytes_max = parse_size(&flags.cache_max_key_size(), KEY_BYTES)
+            .map_err(|problem| SettingsError::Value { name: "cache-max-key-size", problem })?;
+        Ok(Self { bytes_max: bytes_max as usize, eviction, key_bytes_max: key_bytes_max as usize })
     }
 
     /// Memory settings for one of `stores` stores, which get equal shares. The shares are fixed,

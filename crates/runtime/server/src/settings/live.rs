@@ -45,7 +45,7 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "allowed_origins" allowed_origins: NewConnections;
     "trusted_proxies, forwarded_header" proxies: NewConnections;
     "metrics_token_file" metrics_token: NewConnections;
-    "cache.max_memory, cache.eviction" cache_memory: Immediate;
+    "cache.max_memory, cache.eviction, cache.max_key_size" cache_memory: Immediate;
     "cache.scripts, cache.script_time_limit" cache_scripts: Immediate;
     "log.level" log_level: Immediate;
     "data, memory" data: Restart;

@@ -88,6 +88,8 @@ settings! {
     /// Evict keys by this policy when the cache is full
     #[arg(value_parser = PossibleValuesParser::new(EvictionPolicy::names()))]
     cache_eviction: String = "noeviction", flag "POLICY", needs Cache;
+    /// Reject writes to cache keys whose names are longer than this
+    cache_max_key_size: String = "64KiB", flag "SIZE", needs Cache;
     /// Publish these events of keys, as notify-keyspace-events does in Redis; for example Ex
     cache_events: String, flag "LETTERS", needs Cache;
     /// Make the cache a replica of this server, as REPLICAOF does

@@ -6,11 +6,9 @@ use crate::{
     object::Object,
     observers::Class,
     segment::NEVER,
-    strings::VALUE_BYTES_MAX,
-    table::ReadCursor,
     value::Value,
 };
-use rdb::{Dialect, Error};
+use rdb::Error;
 
 pub fn dump(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let key = call.arg(1)?;
@@ -18,16 +16,7 @@ pub fn dump(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         call.reply.null();
         return Ok(());
     };
-    let form = entry.value.form(Dialect::Redis);
-    let mut payload = vec![form.number()];
-    form.begin(&mut payload, entry.value.elements());
-    let mut cursor = ReadCursor::default();
-    while entry.value.write_part(form, &mut cursor, &mut payload) {
-        if payload.len() > VALUE_BYTES_MAX {
-            return Err(CommandError::TooLong);
-        }
-    }
-    rdb::end_payload(&mut payload, 0, form);
+    let payload = entry.value.payload().ok_or(CommandError::TooLong)?;
     call.reply.bulk(&payload);
     Ok(())
 }

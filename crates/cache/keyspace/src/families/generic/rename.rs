@@ -24,7 +24,10 @@ pub fn renamenx(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn rename_if(call: &mut Call<'_, '_>, replaces: bool) -> Result<bool, CommandError> {
-    let to = (call.caller.database, call.arg(2)?);
+    let from = call.arg(1)?;
+    let to = call.arg(2)?;
+    call.check_transfer(from, to, to.len().saturating_sub(from.len()))?;
+    let to = (call.caller.database, to);
     transfer(call, to, replaces, ["rename_from", "rename_to"]).ok_or(CommandError::NoSuchKey)
 }
 

@@ -103,10 +103,7 @@ pub fn sort(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     );
     // Replicas receive the result instead of the command, because a replica may iterate over a set in a different order.
     call.keyspace.effects.name([&b"DEL"[..], target]);
-    if !results.is_empty() {
-        let elements = results.iter().map(Vec::as_slice);
-        call.keyspace.effects.name([&b"RPUSH"[..], target].into_iter().chain(elements));
-    }
+    call.keyspace.effects.name_in_parts(&[b"RPUSH", target], results.iter().map(|it| [it]), &[]);
     call.reply.integer(results.len() as i64);
     Ok(())
 }

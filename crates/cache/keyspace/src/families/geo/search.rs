@@ -11,10 +11,6 @@ use crate::{
     value::SortedSet,
 };
 
-/// Maximum number of members in one `ZADD` that is written to the log. A larger result is split into several commands,
-/// because readers of the log limit the number of arguments.
-const LOGGED_MEMBERS_MAX: usize = 1000;
-
 struct Match<'a> {
     member: &'a [u8],
     score: f64,
@@ -135,13 +131,9 @@ fn reply_matches(reply: &mut Reply<'_>, matches: &[Match<'_>], query: &Query<'_>
 /// order could give a replica a different result.
 fn store(call: &mut Call<'_, '_>, key: &[u8], result: SortedSet) {
     call.keyspace.effects.name([b"DEL", key]);
-    for first in (0..result.len()).step_by(LOGGED_MEMBERS_MAX) {
-        let members = result.range(first..result.len().min(first + LOGGED_MEMBERS_MAX));
-        let members: Vec<_> =
-            members.map(|(member, score)| (format_double(score), member)).collect();
-        let pairs = members.iter().flat_map(|(score, member)| [score.as_bytes(), member]);
-        call.keyspace.effects.name([b"ZADD", key].into_iter().chain(pairs));
-    }
+    let pairs =
+        result.iter().map(|(member, score)| [format_double(score).into_bytes(), member.to_vec()]);
+    call.keyspace.effects.name_in_parts(&[b"ZADD", key], pairs, &[]);
     call.reply.integer(result.len() as i64);
     let event = if call.name == "geosearchstore" { call.name } else { "georadiusstore" };
     let at = call.keyspace.locate(key);

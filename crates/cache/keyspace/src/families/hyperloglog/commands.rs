@@ -40,6 +40,11 @@ pub fn pfadd(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     if is_changed {
         call.keyspace.changed(key, Class::String, "pfadd");
     }
+    // A corrupt value can take some elements before it fails. The command itself would fail in the log, too.
+    if is_changed && result.is_err() {
+        let value = call.keyspace.string(call.at, key)?.unwrap_or_default().to_vec();
+        call.keyspace.effects.name([&b"SET"[..], key, &value, b"KEEPTTL"]);
+    }
     result?;
     call.reply.integer(i64::from(is_changed));
     Ok(())
@@ -59,6 +64,10 @@ fn count_one(call: &mut Call<'_, '_>) -> Result<u64, CommandError> {
         return Ok(estimate);
     }
     let estimate = sketch::estimate(bytes)?;
+    // Only the primary's log changes the values of a replica.
+    if call.keyspace.is_replica && !call.is_replayed() {
+        return Ok(estimate);
+    }
     call.keyspace.edit_string(call.at, key, |bytes| sketch::store_estimate(bytes, estimate))?;
     call.keyspace.changed_quietly(key);
     Ok(estimate)

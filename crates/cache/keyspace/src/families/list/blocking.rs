@@ -6,6 +6,7 @@ use crate::{
     error::CommandError,
     families::keys::ManyKeys,
     value::{List, Side},
+    waiting::Awaited,
 };
 
 pub(super) fn blpop(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
@@ -21,7 +22,7 @@ fn pop(call: &mut Call<'_, '_>, side: Side) -> Result<(), CommandError> {
     let timeout = call.timeout(last)?;
     let keys = call.args.iter_from(1).take(last - 1);
     let Some((at, key)) = call.find_elements::<List>(keys.clone())? else {
-        call.wait_for(keys, timeout);
+        call.wait_for(keys.map(|key| (key, Awaited::List)), timeout);
         return Ok(());
     };
     call.keyspace.effects.name([side.pop_command(), key]);
@@ -34,7 +35,7 @@ pub(super) fn blmpop(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let lists = ManyKeys::parse(call, 2, Side::parse)?;
     let timeout = call.timeout(1)?;
     if !pop_many(call, &lists)? {
-        call.wait_for(lists.keys(call), timeout);
+        call.wait_for(lists.keys(call).map(|key| (key, Awaited::List)), timeout);
     }
     Ok(())
 }

@@ -5,6 +5,7 @@ use crate::{
     error::CommandError,
     observers::Class,
     value::{List, Side},
+    waiting::Awaited,
 };
 use base::Duration;
 
@@ -62,7 +63,7 @@ fn transfer_or_wait(
     if call.find_elements::<List>(source.clone())?.is_some() {
         transfer(call, sides)?;
     } else if call.caller.may_wait {
-        call.wait_for(source, timeout);
+        call.wait_for(source.map(|key| (key, Awaited::List)), timeout);
     } else {
         call.reply.null();
     }

@@ -36,7 +36,7 @@ pub(super) fn spop(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     } else {
         let members: Vec<Box<[u8]>> = drawn.iter().map(|member| member.key.into()).collect();
         let members = members.iter().map(|member| &**member);
-        call.keyspace.effects.name([b"SREM", key].into_iter().chain(members.clone()));
+        call.keyspace.effects.name_in_parts(&[b"SREM", key], members.clone().map(|it| [it]), &[]);
         drop(set);
         let hasher = call.keyspace.keys.hasher();
         call.keyspace.update::<Set, _>(call.at, key, |set| {

@@ -2,7 +2,7 @@
 
 use crate::{
     call::Call, error::CommandError, families::keys::ManyKeys, key_map::KeyLocation,
-    observers::Class, reply::Protocol, value::SortedSet,
+    observers::Class, reply::Protocol, value::SortedSet, waiting::Awaited,
 };
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -90,7 +90,7 @@ fn pop_or_wait(call: &mut Call<'_, '_>, end: End) -> Result<(), CommandError> {
     let timeout = call.timeout(last)?;
     let keys = call.args.iter_from(1).take(last - 1);
     let Some((at, key)) = call.find_elements::<SortedSet>(keys.clone())? else {
-        call.wait_for(keys, timeout);
+        call.wait_for(keys.map(|key| (key, Awaited::SortedSet)), timeout);
         return Ok(());
     };
     call.reply.array(3);
@@ -124,7 +124,7 @@ pub(super) fn bzmpop(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let sets = ManyKeys::parse(call, 2, End::parse)?;
     let timeout = call.timeout(1)?;
     if !pop_many(call, &sets)? {
-        call.wait_for(sets.keys(call), timeout);
+        call.wait_for(sets.keys(call).map(|key| (key, Awaited::SortedSet)), timeout);
     }
     Ok(())
 }

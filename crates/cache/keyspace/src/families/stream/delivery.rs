@@ -18,8 +18,6 @@ use rdb::StreamId;
 const OVERDRAFT_BYTES: usize = 64 << 20;
 /// Estimated memory of a pending entry.
 const PENDING_BYTES: usize = 72;
-/// Maximum number of ids in one logged command.
-const LOGGED_IDS_MAX: usize = 10_000;
 
 /// Number of further pending entries that fit into the memory.
 pub(super) fn room(call: &Call<'_, '_>) -> usize {
@@ -32,11 +30,7 @@ pub(super) fn room(call: &Call<'_, '_>) -> usize {
 
 /// Can evict keys, so it must precede all lookups.
 pub(super) fn ensure_room(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    if room(call) == 0 && !call.caller.ignores_memory_limit {
-        call.keyspace.ensure_memory(0)
-    } else {
-        Ok(())
-    }
+    if room(call) == 0 { call.ensure_growth(0) } else { Ok(()) }
 }
 
 /// Change of an entry's number of deliveries.
@@ -149,10 +143,5 @@ impl<'a> Handout<'a> {
 }
 
 fn log_ids(effects: &mut Effects, head: &[&[u8]], ids: &[StreamId], tail: &[&[u8]]) {
-    for ids in ids.chunks(LOGGED_IDS_MAX) {
-        let ids: Vec<_> = ids.iter().map(|id| id.text()).collect();
-        effects.name(
-            head.iter().copied().chain(ids.iter().map(|id| &**id)).chain(tail.iter().copied()),
-        );
-    }
+    effects.name_in_parts(head, ids.iter().map(|id| [id.text().to_vec()]), tail);
 }

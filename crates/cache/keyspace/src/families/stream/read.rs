@@ -12,13 +12,13 @@ use crate::{
     error::CommandError,
     reply::{Protocol, Reply},
     value::stream::{ConsumerGroup, StreamEntries},
+    waiting::Awaited,
 };
 use base::Duration;
 use rdb::StreamId;
-use std::ops::Range;
+use std::{iter, ops::Range};
 
-/// Maximum number of keys of a read that waits or has a group. Each write to one of them repeats a waiting read, and a group
-/// writes its names to the log for each.
+/// Maximum number of keys of a read that waits or has a group. A group writes its names to the log for each.
 const KEYS_MAX: usize = 1024;
 
 const LAST_IN_GROUP: &str = "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.";
@@ -92,7 +92,13 @@ impl<'a> Options<'a> {
     }
 
     /// Completes a reply that has the entries of `found` streams from the position `start` on, or makes the client wait.
-    fn finish(&self, call: &mut Call<'_, 'a>, start: usize, found: usize) {
+    fn finish(
+        &self,
+        call: &mut Call<'_, 'a>,
+        start: usize,
+        found: usize,
+        awaited: impl Iterator<Item = Awaited>,
+    ) {
         if found > 0 {
             insert_head(&mut call.reply, start, |reply| match reply.protocol() {
                 Protocol::V2 => reply.array(found),
@@ -100,7 +106,7 @@ impl<'a> Options<'a> {
             });
         } else if let Some(ms) = self.block_ms {
             let keys = self.streams(call.args).map(|(key, _)| key);
-            call.wait_for(keys, (ms > 0).then(|| Duration::from_millis(ms)));
+            call.wait_for(keys.zip(awaited), (ms > 0).then(|| Duration::from_millis(ms)));
         } else {
             call.reply.null_array();
         }
@@ -126,10 +132,19 @@ fn write_key(reply: &mut Reply<'_>, key: &[u8]) {
     reply.bulk(key);
 }
 
+/// The ids after which the client waits for entries. Empty unless its command runs again.
+fn waiting_positions(call: &Call<'_, '_>) -> Vec<StreamId> {
+    let Some(waiter) = call.keyspace.waiting.waiter(call.caller.client) else { return Vec::new() };
+    let positions = waiter.wait.keys.iter().filter_map(|(_, awaited)| match awaited {
+        Awaited::EntryAfter(id) => Some(*id),
+        Awaited::List | Awaited::SortedSet | Awaited::EntryFor(_) => None,
+    });
+    positions.collect()
+}
+
 pub(super) fn xread(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let options = Options::parse(call, false)?;
-    let waiter = call.keyspace.waiting.waiter(call.caller.client);
-    let mut positions = waiter.map(|waiter| waiter.wait.positions.clone()).unwrap_or_default();
+    let mut positions = waiting_positions(call);
     let (start, mut found, is_waiting) = (call.reply.output().len(), 0, !positions.is_empty());
     for (index, (key, id)) in options.streams(call.args).enumerate() {
         let stream = match call.keyspace.stream(call.keyspace.locate(key), key) {
@@ -153,10 +168,7 @@ pub(super) fn xread(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
             found += 1;
         }
     }
-    options.finish(call, start, found);
-    if let Some(wait) = &mut call.wait {
-        wait.positions = positions;
-    }
+    options.finish(call, start, found, positions.into_iter().map(Awaited::EntryAfter));
     Ok(())
 }
 
@@ -197,7 +209,7 @@ pub(super) fn xreadgroup(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
             }
         })?;
     }
-    options.finish(call, start, found);
+    options.finish(call, start, found, iter::repeat(Awaited::EntryFor(name.into())));
     Ok(())
 }
 

@@ -77,6 +77,11 @@ impl StreamEntries {
         self.since(last.successor().unwrap_or(last)).filter(move |(id, _)| *id > last)
     }
 
+    /// Whether an entry has a higher id than `last`.
+    pub fn has_after(&self, last: StreamId) -> bool {
+        last < self.last_id && self.after(last).next().is_some()
+    }
+
     /// The entries from `end` back to the first one.
     pub fn back_from(&self, end: StreamId) -> impl Iterator<Item = StreamEntry<'_>> {
         let nodes = (0..=self.node_rank(end)).rev().filter_map(|rank| self.nodes.at(rank));

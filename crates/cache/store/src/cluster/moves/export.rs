@@ -198,6 +198,6 @@ impl Store {
                 member.add_writer(client);
             }
         }
-        self.broadcast(&[client], &bytes);
+        self.send_to_replica(client, bytes);
     }
 }

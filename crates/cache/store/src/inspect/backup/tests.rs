@@ -69,3 +69,16 @@ fn refused_batch_changes_nothing() {
     assert!(matches!(import(&mut store, &["SET a 1"]), Err(KeysRefusal::NotServing(_))));
     assert_eq!(store.status().keys, 0);
 }
+
+#[test]
+fn value_that_is_exported_whole_can_be_imported() {
+    let [mut source, mut target] = [store(), store()];
+    let key = "k".repeat(4096);
+    for _ in 0..100 {
+        ask(&mut source, &format!("xadd {key} * f v"));
+    }
+    let ExportPart { commands, is_last, .. } = export(&mut source, 7, 0).unwrap();
+    assert!(is_last && commands.starts_with(b"*4\r\n$7\r\nRESTORE"));
+    target.import_keys(&BatchPiece { id: 1, offset: 0, commands, is_last }).unwrap();
+    assert_eq!(ask(&mut target, &format!("xlen {key}")), ":100");
+}

@@ -300,3 +300,39 @@ fn write_behind_client_pause_removes_its_expired_key() {
     assert!(reply.ends_with("+OK :1"), "{reply}");
     assert_eq!(machine.host.status().cache.expired, 1);
 }
+
+#[test]
+fn clients_cannot_publish_events_of_sentinel() {
+    let mut machine = Machine::member(Mode::Single, FIRST);
+    let listener = machine.begin("psubscribe *");
+    for commands in [
+        "publish +switch-master x",
+        "publish -SDOWN x",
+        "publish failover-end x",
+        "multi\r\npublish +sentinel x\r\nexec",
+        "eval \"redis.call('publish','+slave','x')\" 0",
+    ] {
+        assert!(machine.query(commands).contains("reserved for Sentinel"), "{commands}");
+    }
+    assert_eq!(machine.take(listener), "");
+    assert_eq!(machine.query("publish +4930123 x"), ":1");
+    assert_eq!(Machine::member(Mode::Auto, FIRST).query("publish +switch-master x"), ":0");
+}
+
+#[test]
+fn diverged_replica_reports_it_and_copies_all_keys() {
+    let [mut primary, mut replica] = [FIRST, SECOND].map(|it| Machine::member(Mode::Single, it));
+    let client = link(&mut primary, &mut replica);
+    replica.host.store.state.run_internally(keyspace::Database::FIRST, &[b"set", b"b", b"stray"]);
+    primary.query("lpush b x");
+    replica.host.store.receive_from_primary(&primary.raw.remove(&client).expect("the write"));
+    let event = replica.host.store.take_replication_event();
+    assert!(matches!(event, Some(crate::ReplicationEvent::Diverged { .. })), "{event:?}");
+    replica.step(Input::Wake);
+    assert_eq!(replica.report.key_state, shards::KeyState::Empty, "it must not be promoted");
+    replica.idle(1000);
+    assert!(replica.query("role").contains("connecting"));
+    link(&mut primary, &mut replica);
+    replica.promote(Mode::Single, SECOND);
+    assert_eq!(replica.query("lpop b"), "$1 x");
+}

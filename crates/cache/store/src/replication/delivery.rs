@@ -1,0 +1,105 @@
+//! Sends the stream to the replicas, and limits what they cost together.
+//!
+//! A replica has no buffer, only an offset in the backlog. It receives nothing while it loads a snapshot or its socket is full.
+//! Any user who may read all keys can act as a replica, so the number of *external* replicas is limited: those that are no
+//! stores of the same shard.
+
+use super::{Replica, ReplicaState, Replication};
+use crate::{Store, state::StoreState};
+use keyspace::{ClientId, CommandError};
+use std::{collections::BTreeMap, rc::Rc};
+
+/// Maximum number of external replicas.
+const REPLICAS_MAX: usize = 32;
+/// Maximum number of snapshots for external replicas at a time. Each keeps the old versions of the keys that clients change.
+const FULL_SYNCS_MAX: usize = 4;
+/// Maximum size of the stream that is not sent to a replica yet.
+const LAG_BYTES_MAX: u64 = 256 << 20;
+/// Size of the stream from which a replica receives no more in one turn.
+const TURN_BYTES_MAX: u64 = 16 << 20;
+
+impl Replication {
+    fn external_replicas(&self) -> impl Iterator<Item = &Replica> {
+        self.replicas.values().filter(|it| it.store.is_none() && it.state != ReplicaState::Greeting)
+    }
+
+    /// Checks that there is room for another external replica.
+    pub fn check_replicas_max(&self) -> Result<(), CommandError> {
+        if self.external_replicas().count() < REPLICAS_MAX {
+            return Ok(());
+        }
+        let text = format!(
+            "ERR this store already has {REPLICAS_MAX} replicas: follow one of them instead"
+        );
+        Err(CommandError::Other(text.into()))
+    }
+
+    /// A replica whose full synchronisation can begin.
+    pub(super) fn next_full_sync(&self) -> Option<ClientId> {
+        let running = self.external_replicas().filter(|it| it.state == ReplicaState::Receiving);
+        let has_room = running.count() < FULL_SYNCS_MAX;
+        let mut waiting =
+            self.replicas.iter().filter(|(_, it)| it.state == ReplicaState::Requested);
+        waiting.find(|(_, it)| has_room || it.store.is_some()).map(|(client, _)| *client)
+    }
+
+    /// The writes of the present turn do not count, so that a single large value disconnects nobody.
+    fn drop_lagging_replicas(&mut self) {
+        if self.turn_end == self.backlog.end {
+            return;
+        }
+        let oldest = self.turn_end.saturating_sub(LAG_BYTES_MAX);
+        let lagging =
+            self.replicas.iter().filter(|(_, it)| it.sent.is_some_and(|sent| sent < oldest));
+        for client in lagging.map(|(client, _)| *client).collect::<Vec<_>>() {
+            self.drop_replica(client);
+        }
+        self.turn_end = self.backlog.end;
+    }
+}
+
+impl StoreState {
+    /// The replicas that can take more of the stream now, each with the offset at which it continues.
+    fn ready_replicas(&self) -> impl Iterator<Item = (ClientId, u64)> {
+        self.replication.replicas.iter().filter_map(|(client, replica)| {
+            let sent = replica.sent.filter(|sent| *sent < self.replication.backlog.end)?;
+            let session = self.sessions.get(client)?.as_ref()?;
+            (replica.state == ReplicaState::Online && !session.is_congested)
+                .then_some((*client, sent))
+        })
+    }
+
+    pub(super) fn has_stream_to_send(&self) -> bool {
+        self.ready_replicas().next().is_some()
+    }
+}
+
+impl Store {
+    /// Notes whether a client's socket has left some output unsent.
+    pub fn set_congested(&mut self, client: ClientId, is_congested: bool) {
+        if let Some(Some(session)) = self.state.sessions.get_mut(&client) {
+            session.is_congested = is_congested;
+        }
+    }
+
+    /// Sends the stream to the replicas that are ready, and frees the part that nobody needs any more.
+    pub(super) fn send_stream(&mut self) {
+        self.state.replication.drop_lagging_replicas();
+        // Replicas at the same offset also share an incomplete block.
+        let mut parts = BTreeMap::new();
+        for (client, mut sent) in self.state.ready_replicas().collect::<Vec<_>>() {
+            let end = self.state.replication.backlog.end.min(sent + TURN_BYTES_MAX);
+            while sent < end {
+                let backlog = &self.state.replication.backlog;
+                let part = Rc::clone(parts.entry(sent).or_insert_with(|| backlog.part_at(sent)));
+                sent += part.bytes().len() as u64;
+                self.send_part(client, part);
+            }
+            self.state.replication.replicas.get_mut(&client).expect("it is ready").sent =
+                Some(sent);
+        }
+        let Replication { replicas, backlog, .. } = &mut self.state.replication;
+        let needed = replicas.values().filter_map(|replica| replica.sent).min();
+        backlog.trim(needed.unwrap_or(backlog.end));
+    }
+}

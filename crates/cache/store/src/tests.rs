@@ -1,5 +1,6 @@
 //! Tests of whole stores.
 
+mod amplification;
 mod cluster;
 mod failover;
 mod host;
@@ -8,6 +9,7 @@ mod logins;
 mod pipelines;
 mod replication;
 mod rights;
+mod scaling;
 mod script_limits;
 mod web_pages;
 

@@ -1,0 +1,164 @@
+//! Reads `tests/scaling.txt`, whose head explains the notation, and expands its templates to commands.
+
+use crate::commands;
+use keyspace::OwnedArguments;
+use std::fmt;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Dimension {
+    /// Length of the names of keys, channels, groups and consumers.
+    Name,
+    /// Length of values, fields and members.
+    Value,
+    /// Number of arguments, or a count that an argument gives.
+    Arguments,
+    /// Number of stored elements or keys.
+    Stored,
+    /// Number of clients that wait or listen.
+    Clients,
+}
+
+impl Dimension {
+    pub fn large(self) -> usize {
+        match self {
+            Self::Name | Self::Value => 4096,
+            Self::Arguments | Self::Stored => 256,
+            Self::Clients => 32,
+        }
+    }
+}
+
+/// A size for each dimension.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Sizes([usize; 5]);
+
+impl Sizes {
+    pub const SMALL: Self = Self([8, 8, 2, 2, 1]);
+
+    pub fn with(mut self, dimension: Dimension, size: usize) -> Self {
+        self.0[dimension as usize] = size;
+        self
+    }
+
+    pub fn of(self, dimension: Dimension) -> usize {
+        self.0[dimension as usize]
+    }
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Case {
+    pub setup: &'static str,
+    /// Commands of each other client.
+    pub others: &'static str,
+    pub measured: &'static str,
+    /// Whether all repetitions of an argument are equal.
+    has_duplicates: bool,
+}
+
+pub(super) fn all() -> Vec<Case> {
+    let lines = include_str!("../../../tests/scaling.txt").lines();
+    let mut cases = Vec::new();
+    let mut setup = "";
+    for line in lines.filter(|line| !line.is_empty() && !line.starts_with('#')) {
+        if let Some(commands) = line.strip_prefix("given:") {
+            setup = commands;
+            continue;
+        }
+        for text in line.split(" | ") {
+            let (others, measured) = text.split_once(" => ").unwrap_or(("", text));
+            let case = Case { setup, others, measured, has_duplicates: false };
+            cases.push(case);
+            if text.contains("( ") && text.contains('#') {
+                cases.push(Case { has_duplicates: true, ..case });
+            }
+        }
+    }
+    cases
+}
+
+impl Case {
+    /// The dimensions that the templates use.
+    pub fn dimensions(&self) -> impl Iterator<Item = Dimension> {
+        let uses = |initials: &[char]| {
+            let mut words = [self.setup, self.others, self.measured]
+                .into_iter()
+                .flat_map(str::split_whitespace);
+            words.any(|word| word.starts_with(initials))
+        };
+        let used = [
+            uses(&['K', 'D', 'G']).then_some(Dimension::Name),
+            uses(&['V']).then_some(Dimension::Value),
+            uses(&['(', 'N']).then_some(Dimension::Arguments),
+            uses(&['[']).then_some(Dimension::Stored),
+            (!self.others.is_empty()).then_some(Dimension::Clients),
+        ];
+        used.into_iter().flatten()
+    }
+
+    pub fn has_new_key(&self) -> bool {
+        self.measured.contains(" D")
+    }
+
+    /// Names of the commands after the setup.
+    pub fn commands(&self) -> Vec<&'static str> {
+        let commands =
+            [self.others, self.measured].into_iter().flat_map(|it| self.expand(it, Sizes::SMALL));
+        commands.map(|args| commands::resolve(args.borrow()).expect("a command").name).collect()
+    }
+
+    /// The first command after the setup.
+    pub fn name(&self) -> &'static str {
+        self.commands()[0]
+    }
+
+    pub fn expand(&self, template: &str, sizes: Sizes) -> Vec<OwnedArguments> {
+        let mut words = Vec::new();
+        let mut rest = template.split_whitespace();
+        while let Some(word) = rest.next() {
+            let (end, dimension) = match word {
+                "(" => (")", Dimension::Arguments),
+                "[" => ("]", Dimension::Stored),
+                _ => {
+                    words.push(expand_word(word, 1, sizes));
+                    continue;
+                }
+            };
+            let repeated: Vec<_> = rest.by_ref().take_while(|word| *word != end).collect();
+            for number in 1..=sizes.of(dimension) {
+                let number = if self.has_duplicates && dimension == Dimension::Arguments {
+                    1
+                } else {
+                    number
+                };
+                words.extend(repeated.iter().map(|word| expand_word(word, number, sizes)));
+            }
+        }
+        let commands = words.split(|word| word == ";").filter(|words| !words.is_empty());
+        commands.map(|words| words.iter().map(String::as_bytes).collect()).collect()
+    }
+}
+
+fn expand_word(word: &str, number: usize, sizes: Sizes) -> String {
+    let padded = |dimension| {
+        let start = format!("{}{}", &word[..1], if word.ends_with('#') { number } else { 1 });
+        let padding = "_".repeat(sizes.of(dimension) - start.len());
+        start + &padding
+    };
+    match word {
+        "K" | "K#" | "D" | "D#" | "G" | "G#" => padded(Dimension::Name),
+        "V" | "V#" => padded(Dimension::Value),
+        "N" => sizes.of(Dimension::Arguments).to_string(),
+        "N-" => format!("-{}", sizes.of(Dimension::Arguments)),
+        "''" => String::new(),
+        _ => word.replace('#', &number.to_string()).replace('~', " "),
+    }
+}
+
+impl fmt::Display for Case {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if !self.others.is_empty() {
+            write!(f, "{} => ", self.others)?;
+        }
+        write!(f, "{}{}", self.measured, if self.has_duplicates { ", with duplicates" } else { "" })
+    }
+}

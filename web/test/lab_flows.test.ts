@@ -68,6 +68,23 @@ test('server without a node opens the lab', async () => {
   const page = await open(lab.url)
   await atStep(page, 0)
   expect(await page.getByRole('link', { name: 'Console' }).count()).toBe(0)
+  expect(await page.locator('nav [aria-current]').textContent()).toBe('Introduction')
+  expect(await page.locator('.disc').count()).toBe(1)
+  expect(await page.locator('.script').isVisible()).toBe(false)
+  await button('Script').click()
+  await page.locator('.script').waitFor()
+})
+
+test('story links to its protocol page and its source file', async () => {
+  const page = await openStep(2)
+  await page.getByRole('link', { name: 'Protocol page' }).click()
+  await page.getByRole('heading', { name: 'Raft', exact: true }).waitFor()
+  expect(await violations(page)).toEqual([])
+  await page.getByRole('link', { name: 'Source: raft.rs' }).click()
+  expect(await page.locator('article pre').textContent()).toBe(trace.references!.source.text)
+  await page.getByRole('link', { name: 'Back to the story' }).click()
+  await page.locator('#caption').waitFor()
+  await atStep(page, 2)
 })
 
 test('check of the texts finds planted faults', async () => {

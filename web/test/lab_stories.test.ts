@@ -3,7 +3,7 @@
 
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import type { StorySummary, Trace } from '../src/lab/trace'
+import type { Step, StorySummary, Trace } from '../src/lab/trace'
 import { violations, withAxe } from './accessibility'
 import { launch, openTab, type Tab } from './browser'
 import { answerTo, atStep, SERVE, startLab } from './lab'
@@ -21,8 +21,16 @@ afterAll(async () => {
 const { stories } = (await (await fetch(`${lab.url}v1/lab/stories`)).json()) as { stories: StorySummary[] }
 const names = process.env.STORIES?.split(' ') ?? (process.env.CI_FULL ? stories.map(({ story }) => story) : ['bob-and-tom'])
 
+/** The messages that a step waits for, by its recorded output, but that the stage does not name. */
+async function missingMessages({ page }: Tab, { lines }: Step): Promise<string[]> {
+  const awaited = lines.flatMap((line) => /^\w+ -> \w+ (.+)/.exec(line)?.[1] ?? [])
+  const shown = await page.locator('.drawing .tag text').allTextContents()
+  return awaited.filter((name) => !shown.includes(name)).map((name) => `not shown: ${name}`)
+}
+
 /** Steps through the story by keyboard. Returns all faults of its appearance. */
-async function walk({ page }: Tab, { steps }: Trace, language: 'en' | 'zh', name: string): Promise<string[]> {
+async function walk(tab: Tab, { steps }: Trace, view: string, language: 'en' | 'zh', name: string): Promise<string[]> {
+  const { page } = tab
   const found: string[] = []
   const tops = new Set<number>()
   for (const [step, { say }] of steps.entries()) {
@@ -32,6 +40,7 @@ async function walk({ page }: Tab, { steps }: Trace, language: 'en' | 'zh', name
     tops.add(await page.locator('figure').first().evaluate((figure) => figure.getBoundingClientRect().top))
     // Axe is slow, and the steps have the same structure.
     const faults = [...(await collisions(page)), ...(step === steps.length >> 1 ? await violations(page) : [])]
+    if (view === 'stage') faults.push(...(await missingMessages(tab, steps[step])))
     found.push(...faults.map((fault) => `${name} step ${step + 1}: ${fault}`))
     if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `${name}-${step + 1}.png`) })
   }
@@ -53,7 +62,7 @@ test.each(names)('every step of %s is accessible and readable', async (story) =>
       // A theme moves no text. Each view and each language is seen in both themes.
       for (const language of ['en', 'zh'] as const) {
         await setLook(tab, [(language === 'en') === (at === 0) ? 'light' : 'dark', language])
-        found.push(...(await walk(tab, trace, language, [story, width, view, language].join('-'))))
+        found.push(...(await walk(tab, trace, view, language, [story, width, view, language].join('-'))))
       }
     }
   }

@@ -54,7 +54,7 @@ function cardOf(recording: Recording, client: Client, state: State, { cards, pla
   if (calls.length === 0 && !recording.trace.clients.includes(client)) return []
   const box = cards.get(client.id)!
   const node = calls.at(-1)?.node ?? client.node
-  const rows = rowsOf(calls, box)
+  const rows = rowsOf(recording.isPlain ? calls.slice(-1) : calls, box)
   const height = isNarrow ? box.height : (rows.at(-1)?.y ?? 18) + 11
   const via = t('stage.via', { node })
   const name = shorten(clientName(recording, client.id), box.width - 2 * CARD.padding - textWidth(` ${via}`))

@@ -4,8 +4,9 @@ import { choicesOf } from './choices'
 import { adviceFor } from './compare/advice'
 import { range } from './geometry'
 import { layoutOf } from './layout'
+import { blocksOf } from './markdown'
 import { textWidth, wrap } from './measure'
-import { appliedEntry, entryLook, indexesOf, removedAt } from './panels/logs'
+import { appliedEntry, copiesOf, entryLook, indexesOf, removedAt } from './panels/logs'
 import { Recording } from './recording'
 import { spacetimeOf } from './spacetime'
 import { shownMessages, stageOf } from './stage'
@@ -31,7 +32,7 @@ test('both languages of a text have the same values', () => {
 test('every text is used', () => {
   const files = readdirSync('src/lab', { recursive: true, encoding: 'utf8' }).filter((name) => /\.(svelte|ts)$/.test(name) && !/(texts|test)\.ts$/.test(name))
   const code = files.map((name) => readFileSync(`src/lab/${name}`, 'utf8')).join('\n')
-  const isUsed = (key: string) => [`'${key}'`, `"${key}"`, `\`${key.split('.')[0]}.\${`].some((form) => code.includes(form))
+  const isUsed = (key: string) => [`'${key}'`, `"${key}"`, `\`${key.split('.')[0]}.\${`, `}.${key.split('.')[1]}\``].some((form) => code.includes(form))
   expect(Object.keys(texts).filter((key) => !isUsed(key))).toEqual([])
 })
 
@@ -75,6 +76,39 @@ test('message with a value outlasts later ones in its step', () => {
   expect(shownMessages(recording.stateAt(0), false).map(({ at }) => at)).toEqual([0])
   expect(shownMessages(recording.stateAt(0), true).map(({ at }) => at)).toEqual([0, 20])
   expect(shownMessages(recording.stateAt(1), true)).toEqual([])
+})
+
+test('step shows and names every message that it waits for, and no other', () => {
+  const recording = record([10, 30], [
+    message(0, { type: 'TRUNC', awaited: [5] }), message(0, { type: 'PROPOSAL', value: 'c' }), message(8, { type: 'NEWLEADER', awaited: [8] }), message(20, { type: 'COMMIT' }),
+  ])
+  for (const width of [358, 752]) {
+    const names = (step: number) => stageOf(recording, recording.stateAt(step), layoutOf(recording, width), false).tags.map(({ text }) => text)
+    expect([names(0), names(1)]).toEqual([['TRUNC', 'NEWLEADER'], ['COMMIT']])
+  }
+})
+
+test('no earlier message seems to pass a cut', () => {
+  const recording = record([10], [message(0), { at: 6, kind: 'network', sides: [], cut: [['n1', 'n2']] }])
+  expect([5, 10].map((now) => shownMessages(recording.stateAt(0, now), false).length)).toEqual([1, 0])
+})
+
+test('copy on a non-voter does not count', () => {
+  const recording = record([10], [{ at: 0, kind: 'voter', node: 'n1', votes: false }, append(5, 7, 1)])
+  expect(copiesOf(recording.stateAt(0), 7)).toEqual([])
+})
+
+test('broken link has a mark, unless a wall crosses it', () => {
+  const recording = record([1, 2], [
+    { at: 1, kind: 'network', sides: [], cut: [['n1', 'n2']] }, { at: 2, kind: 'network', sides: [['n1'], ['n2', 'n3']], cut: [['n1', 'n2'], ['n1', 'n3']] },
+  ])
+  expect([0, 1].map((step) => stageOf(recording, recording.stateAt(step), layoutOf(recording, 752), false).links.filter(({ gap }) => gap).length)).toEqual([1, 0])
+})
+
+test('page of the manual becomes blocks', () => {
+  expect(blocksOf('# A\n\n**b** [`c`](d.md)\ne\n\n| f | g |\n|---|---|\n| h | |\n\n- i\n  j\n- k\n\n```sh\nl\n\nm\n```\n')).toEqual([
+    { kind: 'heading', text: 'A' }, { kind: 'paragraph', text: 'b `c` e' }, { kind: 'table', rows: [['f', 'g'], ['h', '']] }, { kind: 'list', items: ['i j', 'k'] }, { kind: 'code', text: 'l\n\nm' },
+  ])
 })
 
 test.each([1, 2, 3, 7, 24])('drawings of %i nodes have finite coordinates', (count) => {

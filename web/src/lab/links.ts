@@ -9,6 +9,14 @@ export const NETWORKS = ['lan', 'wan'] as const
 
 export const storyLink = (story: string) => format({ page: 'lab', parts: [story], query: new URLSearchParams() })
 
+/** Link from the current step to the story's protocol page or source file; without a name, back to the step. */
+export function readingLink(name?: 'page' | 'source') {
+  const query = new URLSearchParams(router.route.query)
+  if (name) query.set('read', name)
+  else query.delete('read')
+  return format({ ...router.route, query })
+}
+
 /** Link to the comparison, or to a cell with the ids of its fault and protocol. */
 export const compareLink = ({ nodes, network }: Setup, ...cell: string[]) =>
   format({ page: 'lab', parts: [COMPARE, ...cell], query: new URLSearchParams({ nodes: String(nodes), network }) })

@@ -12,6 +12,9 @@ export type Entry = TraceEvent<'append'>
 export interface NodeState {
   id: string
   process: 'up' | 'paused' | 'stopped'
+  /** Whether it has never run, and so is not a member. */
+  isAbsent?: boolean
+  isVoter: boolean
   hasSlowDisk?: boolean
   role?: TraceEvent<'role'>
   timer?: TraceEvent<'timer'>
@@ -24,6 +27,7 @@ export interface NodeState {
   earlierCommit: number
   records: Map<string, TraceEvent<'record'>>
   digests: Map<string, string | undefined>
+  members: Record<string, TraceEvent<'member'> | undefined>
   learned?: TraceEvent<'learn'>
   ranges: SlotRange[]
   /** Percent of a core. */
@@ -46,6 +50,8 @@ export interface State extends Cluster {
   now: number
   /** Time at which the step before rests. */
   since: number
+  /** Time at which this step rests. */
+  until: number
   /** Messages that have travelled in this step. */
   messages: Message[]
   calls: Call[]
@@ -56,7 +62,12 @@ export const removes = (event: TraceEvent<'truncate' | 'overwrite'>, { index }: 
 /** Events of other kinds change no node. */
 function apply(node: NodeState, event: TraceEvent) {
   switch (event.kind) {
-    case 'process': node.process = event.state; break
+    case 'process':
+      node.process = event.state
+      node.isAbsent = event.state === 'stopped' && event.at === 0
+      break
+    case 'voter': node.isVoter = event.votes; break
+    case 'member': node.members = { ...node.members, [event.about]: event }; break
     case 'disk': node.hasSlowDisk = event.slow; break
     case 'role': node.role = event; break
     case 'timer': node.timer = event.until ? event : undefined; break
@@ -100,10 +111,12 @@ function fold(before: Cluster, events: TraceEvent[]): Cluster {
 }
 
 const newNode = ({ id }: { id: string }): NodeState => ({
-  id, process: 'up', log: new Map(), removed: [], skipped: [], commit: 0, earlierCommit: 0, records: new Map(), digests: new Map(), ranges: [], load: 0, opinions: new Map(),
+  id, process: 'up', isVoter: true, members: {}, log: new Map(), removed: [], skipped: [], commit: 0, earlierCommit: 0, records: new Map(), digests: new Map(), ranges: [], load: 0, opinions: new Map(),
 })
 
 export const isCut = ({ cut }: { cut: Link[] }, a: string, b: string) => cut.some(([from, to]) => (from === a && to === b) || (from === b && to === a))
+/** Whether a partition separates two nodes. A single broken link does not. */
+export const isSplit = ({ sides }: Cluster, a: string, b: string) => sides.some((side) => side.includes(a) !== side.includes(b))
 /** Share of a node's timer that is left. */
 export const timeLeft = ({ timer }: NodeState, now: number) => (timer ? clamp((timer.until! - now) / timer.full!, 0, 1) : 0)
 
@@ -154,13 +167,23 @@ export class Recording {
     const since = this.#since(step)
     const messages = this.events('message').filter(({ at, end }) => at <= now && end > since)
     const calls = this.calls.filter(({ at }) => at <= now).map((call) => (call.answer && call.answer.at > now ? { ...call, answer: undefined } : call))
-    return { ...fold(before, events.filter(({ at }) => at <= now)), step, now, since, messages, calls }
+    return { ...fold(before, events.filter(({ at }) => at <= now)), step, now, since, until: this.trace.steps[step].at, messages, calls }
   }
 
   /** The protocol's word for the reign of a leader. */
   get unit() {
     const { protocol, panel } = this.trace
     return protocol === 'paxos' ? 'ballot' : protocol === 'zab' || panel === 'slots' || panel === 'shards' ? 'epoch' : 'term'
+  }
+
+  /** Whether the story leaves out terms, timers and the names of messages. */
+  get isPlain() {
+    return this.trace.panel === 'values'
+  }
+
+  /** Paxos has its own words for roles and entries. */
+  get isPaxos() {
+    return this.trace.protocol === 'paxos'
   }
 
   /** Class with the colour of a node. Clients, and the nodes of large clusters, are ink. */

@@ -16,11 +16,15 @@ export interface Arrow {
 
 export interface Tag extends Point {
   text: string
+  /** A second line. */
+  detail?: string
+  height: number
   width: number
   look: string
 }
 
 export const TAG_HEIGHT = 18
+export const DETAIL_HEIGHT = 14
 
 export const messageName = ({ type, value }: Message) => (value ? `${type} ${value}` : type)
 export const messageLook = (message: Message, hue: string) => [hue, message.fate, ...(['reply', 'routine', 'duplicate'] as const).filter((flag) => message[flag])].join(' ')
@@ -36,12 +40,13 @@ export class Room {
     this.#taken.push({ x, y, width, height })
   }
 
-  place(text: string, look: string, spots: (Point & { look?: string })[]) {
-    const width = textWidth(text) + 8
-    const spot = spots.find((spot) => this.#isFree(spot, width, TAG_HEIGHT))
+  place(text: string, look: string, spots: (Point & { look?: string })[], detail?: string) {
+    const width = Math.max(textWidth(text), textWidth(detail ?? '')) + 8
+    const height = TAG_HEIGHT + (detail ? DETAIL_HEIGHT : 0)
+    const spot = spots.find((spot) => this.#isFree(spot, width, height))
     if (!spot) return
-    this.take(spot, width, TAG_HEIGHT)
-    this.tags.push({ look, ...spot, text, width })
+    this.take(spot, width, height)
+    this.tags.push({ look, ...spot, text, detail, width, height })
   }
 
   #isFree({ x, y }: Point, width: number, height: number): boolean {

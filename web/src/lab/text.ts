@@ -27,4 +27,4 @@ export function answerText(answer?: TraceEvent<'answer'>): string {
 }
 
 /** Parts of a caption: plain text at even positions; at odd ones, names of nodes, and `values` with their quotes. */
-export const captionParts = (text: string) => text.split(/(`[^`]+`|\b[nr]\d+\b)/)
+export const captionParts = (text: string) => text.split(/(`[^`]+`|\b[nrs]\d+\b)/)

@@ -5,7 +5,7 @@ export interface Pair {
   zh: string
 }
 
-export type Group = 'raft' | 'paxos' | 'zab' | 'distro' | 'gossip' | 'auto' | 'choosing'
+export type Group = 'intro' | 'raft' | 'paxos' | 'zab' | 'distro' | 'gossip' | 'auto' | 'choosing'
 
 export interface StorySummary {
   story: string
@@ -20,6 +20,18 @@ export type Outcome = 'ok' | 'stale' | 'refused' | 'unknown'
 export type Link = [from: string, to: string]
 export type SlotRange = [first: number, last: number]
 
+/** The time at which the owner took a record, and the number of its change. */
+export interface Version {
+  since: number
+  seq: number
+}
+
+/** A file of the repository. */
+export interface Document {
+  path: string
+  text: string
+}
+
 interface Fields {
   network: { sides: string[][]; cut: Link[] }
   message: {
@@ -32,12 +44,19 @@ interface Fields {
     reply?: boolean
     round?: number
     duplicate?: boolean
+    /** Term or ballot of the sender. */
+    term?: number
+    /** The entry that must precede the new ones. */
+    previous?: [index: number, term: number]
+    /** Times at which the story has waited for it. */
+    awaited?: number[]
   }
   request: { id: number; client: string; node: string; text: string }
   answer: { id: number; outcome: Outcome; text?: string }
   process: { node: string; state: 'up' | 'paused' | 'stopped' }
   disk: { node: string; slow: boolean }
   role: { node: string; role: Role; phase?: Phase; term?: number; votes?: number; needs?: number; of?: string }
+  voter: { node: string; votes: boolean }
   /** An election timer or a lease. Without `until`, the node has none. */
   timer: { node: string; until?: number; full?: number }
   /** Without `value`, a no-op, or an `internal` entry of Trine. Multi-Paxos has accepted it in `ballot`; ZAB's zxid is `term` and `counter`. */
@@ -48,7 +67,11 @@ interface Fields {
   /** The entry is committed, but has no effect. */
   skip: { node: string; index: number; value: string }
   commit: { node: string; index: number }
-  record: { node: string; key: string; owner: string; version: number; state: 'listed' | 'hidden' | 'gone'; value?: string }
+  record: { node: string; key: string; owner: string; version: Version; state: 'listed' | 'hidden' | 'gone'; value?: string }
+  /** Rendezvous hash of the node and an instance's address. */
+  hash: { node: string; key: string; address: string; hash: number }
+  /** Without `state`, the node does not know the member. */
+  member: { node: string; about: string; state?: 'alive' | 'suspect' | 'down' | 'left' }
   digest: { node: string; owner: string; sum?: string }
   learn: { node: string; round: number }
   /** Other news replaces the news that the node knows. Rounds start again. */
@@ -88,7 +111,9 @@ export interface Sweep {
 export interface Trace extends StorySummary {
   seed: number
   protocol?: string
-  panel: 'logs' | 'records' | 'spread' | 'slots' | 'shards'
+  /** The protocol's page in both languages, and the source file. */
+  references?: Record<'en' | 'zh' | 'source', Document>
+  panel: 'values' | 'logs' | 'records' | 'spread' | 'members' | 'slots' | 'shards'
   /** Usual duration of a message. */
   hop: number
   /** Line of a story that writes at `{node}`. */

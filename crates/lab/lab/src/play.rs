@@ -11,7 +11,8 @@ use crate::{
     recorder::{Call, Traffic},
     scene::{self, Scene},
     state,
-    story::{Goal, Line, Operation, Request, Setup, Step, Story, StoryError},
+    stories::STORIES,
+    story::{Detail, Goal, Line, Operation, Request, Setup, Step, Story, StoryError},
     trace::{
         self, Dissemination, Event, EventKind, Key, Process, Protocol, SweepRow, Time, Trace,
         TracedNode,
@@ -167,8 +168,10 @@ impl Story {
         events.retain(|event| played.last().is_some_and(|last| event.at <= last.end));
         events.sort_by_key(|event| event.at);
         let (panel, write) = match setup.protocol {
+            Protocol::Consensus(_) if setup.detail == Detail::Low => ("values", "write {node}"),
             Protocol::Consensus(_) => ("logs", "write {node}"),
             Protocol::Distro => ("records", "register {node}"),
+            Protocol::Gossip if setup.detail == Detail::High => ("members", "announce {node}"),
             Protocol::Gossip => ("spread", "announce {node}"),
             Protocol::Slots => ("slots", "write {node}"),
             Protocol::Auto => ("shards", "write {node}"),
@@ -188,6 +191,7 @@ impl Story {
             write: write.to_owned(),
             title: self.title(),
             topic: self.topic(),
+            references: STORIES.iter().find(|it| it.name == self.name).map(|it| it.references),
             nodes: setup
                 .nodes
                 .iter()

@@ -23,6 +23,8 @@ pub(crate) struct Recorder {
     /// Whether clients repeat writes or reads. What these cause is routine.
     pub(crate) is_loaded: bool,
     hop: Duration,
+    /// Time of the last cut or heal.
+    network_changed: Time,
 }
 
 /// An event, by its position in [`Recorder::events`].
@@ -46,6 +48,8 @@ pub(crate) struct Label {
     pub(crate) value: Option<String>,
     pub(crate) reply: bool,
     pub(crate) round: Option<u32>,
+    pub(crate) term: Option<u64>,
+    pub(crate) previous: Option<(u64, u64)>,
     pub(crate) weight: Weight,
 }
 
@@ -62,7 +66,7 @@ pub(crate) enum Weight {
 
 impl Label {
     pub(crate) fn new(name: &'static str, weight: Weight) -> Self {
-        Self { name, value: None, reply: false, round: None, weight }
+        Self { name, value: None, reply: false, round: None, term: None, previous: None, weight }
     }
 
     pub(crate) fn reply(name: &'static str, weight: Weight) -> Self {
@@ -128,6 +132,7 @@ impl Recorder {
             traffic,
             is_loaded: false,
             hop,
+            network_changed: Time::default(),
         }
     }
 
@@ -140,6 +145,9 @@ impl Recorder {
     }
 
     pub(crate) fn record(&mut self, node: Option<Node>, kind: EventKind, routine: bool) {
+        if matches!(kind, EventKind::Network { .. }) {
+            self.network_changed = self.time();
+        }
         self.news.push_back(News::Recorded(self.events.len()));
         self.events.push(Event { at: self.time(), node, kind, routine });
     }
@@ -164,13 +172,30 @@ impl Recorder {
         bytes: usize,
         end: Instant,
     ) {
-        let ((from, to), Label { name, value, reply, round, weight }) = (ends, label);
+        let (from, to) = ends;
+        let Label { name, value, reply, round, term, previous, weight } = label;
         if weight != Weight::Periodic {
             self.traffic.messages += 1;
             self.traffic.bytes += bytes;
         }
-        let (end, fate) = (self.time_of(end), Fate::Arrived);
-        let message = Message { from, to, name, value, end, fate, reply, round, duplicate: false };
+        let end = self.time_of(end);
+        // The simulator reports nothing more about a message whose connection has closed.
+        let fate =
+            if self.states[&to].process == Process::Stopped { Fate::Lost } else { Fate::Arrived };
+        let message = Message {
+            from,
+            to,
+            name,
+            value,
+            end,
+            fate,
+            reply,
+            round,
+            duplicate: false,
+            term,
+            previous,
+            awaited: Vec::new(),
+        };
         self.in_flight.insert(number, self.events.len());
         let is_notable = weight == Weight::Notable || weight == Weight::Data && !self.is_loaded;
         self.record(None, EventKind::Message(message), !is_notable);
@@ -193,11 +218,21 @@ impl Recorder {
         if self.states[&message.to].process == Process::Stopped {
             return self.stopped(number, Fate::Lost);
         }
+        // The receiver has started while the message was travelling.
+        if let Some(message) = self.in_flight(number).filter(|it| it.fate == Fate::Lost) {
+            message.fate = Fate::Arrived;
+        }
         let mut position = self.in_flight.remove(&number).expect("it was in flight");
         if message.fate == Fate::Held {
             let (end, routine) = (self.time(), self.events[position].routine);
-            let at = Time(end.0.saturating_sub(self.hop)).max(message.end);
-            let kind = EventKind::Message(Message { end, fate: Fate::Arrived, ..message });
+            let at =
+                Time(end.0.saturating_sub(self.hop)).max(message.end).max(self.network_changed);
+            let kind = EventKind::Message(Message {
+                end,
+                fate: Fate::Arrived,
+                awaited: Vec::new(),
+                ..message
+            });
             position = self.events.len();
             self.events.push(Event { at, node: None, kind, routine });
         }

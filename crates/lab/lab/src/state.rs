@@ -1,7 +1,7 @@
 //! What the trace has told about a node so far.
 
 use crate::trace::{
-    EventKind, Health, Listing, LogEntry, Node, Process, Protocol, Record, Role, Time,
+    EventKind, Health, Listing, Liveness, LogEntry, Node, Process, Protocol, Record, Role, Time,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -13,6 +13,7 @@ pub(crate) struct NodeState {
     pub(crate) process: Process,
     has_slow_disk: bool,
     pub(crate) role: Option<Role>,
+    is_non_voter: bool,
     timer: Option<Time>,
     pub(crate) log: BTreeMap<u64, LogEntry>,
     pub(crate) commit: u64,
@@ -20,6 +21,9 @@ pub(crate) struct NodeState {
     skipped: BTreeSet<u64>,
     pub(crate) records: BTreeMap<String, Record>,
     pub(crate) digests: BTreeMap<Node, String>,
+    hashes: BTreeMap<String, u64>,
+    /// The member list. Empty unless the story shows these lists.
+    pub(crate) members: BTreeMap<Node, Liveness>,
     /// Round in which the node has learned the news.
     pub(crate) learned: Option<u32>,
     pub(crate) ranges: Vec<(u16, u16)>,
@@ -48,6 +52,9 @@ impl NodeState {
             EventKind::Process { state } => replace(&mut self.process, *state) != *state,
             EventKind::Disk { slow } => replace(&mut self.has_slow_disk, *slow) != *slow,
             EventKind::Role(role) => self.role.replace(role.clone()).as_ref() != Some(role),
+            EventKind::Voter { votes } => replace(&mut self.is_non_voter, !votes) == *votes,
+            EventKind::Hash { key, hash, .. } => put(&mut self.hashes, key, Some(hash)),
+            EventKind::Member { about, state } => put(&mut self.members, about, state.as_ref()),
             EventKind::Timer { until, .. } => replace(&mut self.timer, *until) != *until,
             EventKind::Append(entry) => put(&mut self.log, &entry.index, Some(entry)),
             EventKind::Truncate { index, .. } => !self.log.split_off(index).is_empty(),
@@ -125,6 +132,11 @@ impl NodeState {
                 );
                 words.extend(self.listed().map(describe_record));
             }
+            Protocol::Gossip if !self.members.is_empty() => {
+                words.push(format!("{} members", self.members.len()));
+                let troubled = self.members.iter().filter(|(_, state)| **state != Liveness::Alive);
+                words.extend(troubled.map(|(member, state)| format!("{member}={state}")));
+            }
             Protocol::Gossip => {
                 words.push(
                     if self.learned.is_some() { "knows" } else { "does not know" }.to_owned(),
@@ -183,6 +195,16 @@ pub(crate) fn agree(states: &BTreeMap<Node, NodeState>, protocol: Protocol, now:
             lists_agree && running().all(is_current) && running().any(|it| it.has_role("leader"))
         }
         Protocol::Distro => lists_agree,
+        Protocol::Gossip if !first.members.is_empty() => {
+            let is_right = |state: &NodeState, member: &Node| match state.members.get(member) {
+                Some(Liveness::Alive) => states[member].process != Process::Stopped,
+                Some(Liveness::Suspect) => false,
+                Some(Liveness::Down | Liveness::Left) | None => {
+                    states[member].process == Process::Stopped
+                }
+            };
+            running().all(|state| states.keys().all(|member| is_right(state, member)))
+        }
         Protocol::Gossip => running().all(|state| state.learned.is_some()),
         Protocol::Slots | Protocol::Auto => {
             let size = |(first, last): &(u16, u16)| usize::from(last - first) + 1;

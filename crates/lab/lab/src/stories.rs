@@ -1,30 +1,94 @@
 //! The stories that come with Trine. `tests/stories.rs` plays them all.
 
-use crate::{Story, story::nearest, trace::Text};
+use crate::{
+    Story,
+    story::nearest,
+    trace::{Document, References, Text},
+};
 
 #[derive(Clone, Copy, Debug)]
 pub struct StoryFile {
     pub name: &'static str,
-    /// `raft`, `paxos`, `zab`, `distro`, `gossip`, `auto` or `choosing`.
+    /// `intro`, `raft`, `paxos`, `zab`, `distro`, `gossip`, `auto` or `choosing`.
     pub group: &'static str,
     pub text: &'static str,
+    pub references: References,
 }
 
-macro_rules! stories {
-    ($($group:literal: $($name:literal)+;)+) => {
-        &[$($(StoryFile { name: $name, group: $group, text: include_str!(concat!("../stories/", $name, ".txt")) }),+),+]
+/// A file of the repository, by the parts of its path.
+macro_rules! document {
+    ($($part:literal),+) => {
+        Document { path: concat!($($part),+), text: include_str!(concat!("../../../../", $($part),+)) }
     };
 }
 
-/// In the order in which to watch them.
-pub const STORIES: &[StoryFile] = stories! {
-    "raft": "election" "sally" "bob-and-tom" "old-log-cannot-lead" "batching" "transfer" "star";
-    "paxos": "paxos-two-phases" "paxos-duel" "paxos-recovery" "paxos-star";
-    "zab": "zab-broadcast" "zab-recovery" "zab-star";
-    "distro": "responsible-node" "new-node" "verify-and-repair" "node-dies" "two-plus-one";
-    "gossip": "rumour" "moved" "failover" "three-plus-three";
-    "auto": "auto-failover" "slot-move" "hot-shard";
-    "choosing": "strong-or-eventual" "stale-list" "adaptive-reads";
+macro_rules! stories {
+    ($($group:literal, $page:literal { $($name:literal: $source:literal,)+ })+) => {
+        &[$($(StoryFile {
+            name: $name,
+            group: $group,
+            text: include_str!(concat!("../stories/", $name, ".txt")),
+            references: References {
+                en: document!("docs/protocols/", $page),
+                zh: document!("docs/zh/protocols/", $page),
+                source: document!("crates/", $source),
+            },
+        }),+),+]
+    };
+}
+
+/// In the order in which to watch them. Each group names its protocol page, and each story its source file.
+pub static STORIES: &[StoryFile] = stories! {
+    "intro", "README.md" {
+        "introduction": "runtime/node/src/reads.rs",
+    }
+    "raft", "raft.md" {
+        "cold-start": "protocols/consensus/src/raft.rs",
+        "election": "protocols/consensus/src/raft.rs",
+        "sally": "protocols/consensus/src/raft/ready.rs",
+        "bob-and-tom": "protocols/consensus/src/raft.rs",
+        "older-term": "protocols/consensus/src/raft.rs",
+        "log-matching": "protocols/consensus/src/raft/memory_log.rs",
+        "old-log-cannot-lead": "protocols/consensus/src/raft.rs",
+        "batching": "protocols/consensus/src/writes.rs",
+        "transfer": "runtime/node/src/proposals.rs",
+        "star": "protocols/consensus/src/raft.rs",
+    }
+    "paxos", "paxos.md" {
+        "paxos-two-phases": "protocols/consensus/src/paxos/phase2.rs",
+        "paxos-duel": "protocols/consensus/src/paxos/phase1.rs",
+        "paxos-recovery": "protocols/consensus/src/paxos/learner.rs",
+        "paxos-star": "protocols/consensus/src/paxos/phase1.rs",
+    }
+    "zab", "zab.md" {
+        "zab-broadcast": "protocols/consensus/src/zab/broadcast.rs",
+        "zab-recovery": "protocols/consensus/src/zab/synchronization.rs",
+        "zab-star": "protocols/consensus/src/zab/election.rs",
+    }
+    "distro", "distro.md" {
+        "responsible-node": "protocols/distro/src/responsible.rs",
+        "new-node": "protocols/distro/src/exchange.rs",
+        "verify-and-repair": "protocols/distro/src/exchange.rs",
+        "node-dies": "protocols/distro/src/orphan.rs",
+        "two-plus-one": "protocols/distro/src/version.rs",
+    }
+    "gossip", "gossip.md" {
+        "rumour": "protocols/gossip/src/spread.rs",
+        "join-and-fail": "protocols/gossip/src/probe.rs",
+        "moved": "protocols/slots/src/bus/view/route.rs",
+        "failover": "protocols/slots/src/bus/election.rs",
+        "three-plus-three": "protocols/slots/src/bus/lease.rs",
+    }
+    "auto", "gossip.md" {
+        "auto-failover": "planes/shards/src/voter.rs",
+        "slot-move": "planes/shards/src/moves.rs",
+        "hot-shard": "planes/shards/src/planner/balance.rs",
+    }
+    "choosing", "README.md" {
+        "strong-or-eventual": "runtime/node/src/reads.rs",
+        "stale-list": "protocols/distro/src/orphan.rs",
+        "adaptive-reads": "runtime/node/src/reads.rs",
+    }
 };
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

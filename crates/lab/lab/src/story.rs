@@ -15,7 +15,7 @@ mod setup;
 mod step;
 mod words;
 
-pub(crate) use setup::Setup;
+pub(crate) use setup::{Detail, Setup};
 pub(crate) use step::{Fault, Goal, Operation, ProcessChange, Request, Resilience, Step};
 pub(crate) use words::nearest;
 
@@ -146,6 +146,7 @@ impl Story {
                     let why = format!("`cluster {protocol}` is not about consensus");
                     return Err(StoryError { line: line.number, why });
                 }
+                (["set", "detail", _], _) => continue,
                 (["cluster", _, size], _) => format!("> cluster {engine} {size}\n"),
                 (_, Step::Until(Goal::Milestone { .. }, None)) => {
                     format!("{} or {EVENT_PATIENCE:?}\n", line.text)

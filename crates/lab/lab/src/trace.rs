@@ -5,7 +5,7 @@ use serde::{Serialize, Serializer};
 use std::fmt;
 
 /// Version of the JSON form. Readers skip unknown kinds of events, so new kinds need no new version.
-pub const FORMAT: u32 = 1;
+pub const FORMAT: u32 = 2;
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Trace {
@@ -25,6 +25,9 @@ pub struct Trace {
     pub title: Text,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub topic: Option<Text>,
+    /// Only the stories that come with Trine have references.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub references: Option<References>,
     pub nodes: Vec<TracedNode>,
     pub clients: Vec<Client>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -38,6 +41,24 @@ pub struct Trace {
     pub text: String,
     /// Outputs that differ from the recorded ones, steps that could not end, and violations found by checkers.
     pub failures: Vec<String>,
+}
+
+/// Further reading on a story. The files are part of the program, so they match the code that ran, and need no network.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct References {
+    /// The protocol's page in the English manual.
+    pub en: Document,
+    /// The same page in Chinese.
+    pub zh: Document,
+    /// The source file that implements the rule.
+    pub source: Document,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct Document {
+    /// From the root of the repository.
+    pub path: &'static str,
+    pub text: &'static str,
 }
 
 /// Virtual time since the start of the story. In JSON: milliseconds with three decimals.
@@ -225,6 +246,10 @@ pub enum EventKind {
         slow: bool,
     },
     Role(Role),
+    /// Whether the node counts towards a majority. Without this event, it does.
+    Voter {
+        votes: bool,
+    },
     /// The election timer or the write lease ends at `until`, and lasts at most `full`.
     Timer {
         #[serde(skip_serializing_if = "Option::is_none")]
@@ -254,6 +279,18 @@ pub enum EventKind {
         value: String,
     },
     Record(Record),
+    /// The rendezvous hash of this node and an instance's address, scaled to four digits.
+    Hash {
+        key: String,
+        address: String,
+        hash: u64,
+    },
+    /// An entry in the node's SWIM member list. Without a state, it does not know the member.
+    Member {
+        about: Node,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        state: Option<Liveness>,
+    },
     /// The instance with this name has died.
     Crash {
         key: String,
@@ -313,6 +350,15 @@ pub struct Message {
     /// Whether its receiver knew the news already.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub duplicate: bool,
+    /// Term or ballot of the sender.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub term: Option<u64>,
+    /// With `set detail high`: index and term of the entry that must precede the new ones.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub previous: Option<(u64, u64)>,
+    /// Times at which an `until` has found it. The pictures of those passages show it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub awaited: Vec<Time>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -405,13 +451,42 @@ pub struct LogEntry {
     pub internal: bool,
 }
 
+/// A `distro::Version`. The later `since` wins, and then the higher `seq`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub struct Version {
+    /// Time of the registration or takeover, by the owner's hybrid clock.
+    pub since: Time,
+    /// Number of the owner's change, from 1.
+    pub seq: u64,
+}
+
+/// State of a member in SWIM.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Liveness {
+    Alive,
+    Suspect,
+    Down,
+    Left,
+}
+
+impl fmt::Display for Liveness {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Alive => "alive",
+            Self::Suspect => "suspect",
+            Self::Down => "down",
+            Self::Left => "left",
+        })
+    }
+}
+
 /// The registration of an instance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Record {
     pub key: String,
     pub owner: Node,
-    /// The versions of a key are numbered in the order of their creation.
-    pub version: usize,
+    pub version: Version,
     pub state: Listing,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,

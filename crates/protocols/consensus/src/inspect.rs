@@ -31,6 +31,8 @@ pub struct Inspection {
     pub term: Term,
     /// Number of votes that win an election.
     pub quorum: usize,
+    /// Whether the node counts towards a majority, as far as it knows.
+    pub is_voter: bool,
     /// Time at which the node starts an election, unless it hears from a leader. `None` on leaders and learners.
     pub election_at: Option<Instant>,
     /// Longest possible election timeout.
@@ -74,6 +76,10 @@ pub struct InspectedMessage {
     pub purpose: Purpose,
     /// Whether the message answers another one.
     pub is_reply: bool,
+    /// Term or ballot that the receiver compares with its own. `None` in pre-votes, which change no term, and in ZAB.
+    pub term: Option<Term>,
+    /// Raft: index and term of the entry that must precede `entries` in the receiver's log.
+    pub previous: Option<(LogIndex, Term)>,
     /// Entries that the message carries.
     pub entries: Vec<InspectedEntry>,
 }
@@ -95,7 +101,7 @@ pub enum Purpose {
 
 impl InspectedMessage {
     pub(crate) fn request(name: &'static str, purpose: Purpose) -> Self {
-        Self { name, purpose, is_reply: false, entries: Vec::new() }
+        Self { name, purpose, is_reply: false, term: None, previous: None, entries: Vec::new() }
     }
 
     pub(crate) fn reply(name: &'static str, purpose: Purpose) -> Self {

@@ -160,7 +160,7 @@ pub use message::{Malformed, Message, OWNERS_PER_DIGEST, RECORDS_PER_DELTA, VERS
 pub use orphan::{ORPHAN_KEEP_TIME, ORPHAN_LISTED_TIME};
 pub use peer::{DELTA_TIMEOUT, DELTAS_IN_FLIGHT_MAX, DIGEST_PERIOD, PEER_SILENT_TIME, UNSENT_MAX};
 pub use record::{Entry, Record, RecordState};
-pub use responsible::responsible;
+pub use responsible::{rendezvous_hash, responsible};
 pub use surface::{Change, Input, Output};
 pub use tombstone::{TOMBSTONE_KEEP_TIME, TOMBSTONES_MAX};
 pub use version::{Incarnation, Version};

@@ -9,12 +9,15 @@ use siphasher::sip::SipHasher13;
 /// (Thaler and Ravishankar 1998): all nodes with the same list of live nodes choose the same one,
 /// and a membership change moves only the clients of the affected node.
 pub fn responsible(client: &[u8], nodes: impl IntoIterator<Item = NodeId>) -> Option<NodeId> {
-    let weight = |node: &NodeId| {
-        let mut hasher = SipHasher13::new_with_keys(node.0, 0);
-        hasher.write(client);
-        (hasher.finish(), *node)
-    };
-    nodes.into_iter().max_by_key(weight)
+    nodes.into_iter().max_by_key(|node| (rendezvous_hash(client, *node), *node))
+}
+
+/// Hash of a client and a node. The node with the highest hash is responsible for the client.
+#[must_use]
+pub fn rendezvous_hash(client: &[u8], node: NodeId) -> u64 {
+    let mut hasher = SipHasher13::new_with_keys(node.0, 0);
+    hasher.write(client);
+    hasher.finish()
 }
 
 #[cfg(test)]

@@ -50,7 +50,7 @@
     </svg>
   {/if}
   <p class="unseen">{stageInWords(recording, player.state)}</p>
-  <figcaption>{t(isStage ? `legend.${recording.trace.panel}` : 'legend.spacetime')}</figcaption>
+  <figcaption>{t(isStage ? `legend.${recording.isPaxos && !recording.isPlain ? 'paxos' : recording.trace.panel}` : 'legend.spacetime')}</figcaption>
 </figure>
 {#if menu && addLine}
   {#key menu}<Menu {recording} moment={player.state} ids={menu.ids} target={menu.target} {addLine} close={() => (menu = undefined)} />{/key}

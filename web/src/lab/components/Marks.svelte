@@ -1,7 +1,7 @@
 <!-- Messages, and labels above them. A message ends in a tip, or in a cross where it was stopped. -->
 <script lang="ts">
   import { coordinates } from '../geometry'
-  import { type Arrow, type Tag, TAG_HEIGHT } from '../shapes'
+  import { type Arrow, DETAIL_HEIGHT, type Tag } from '../shapes'
 
   let { arrows, tags }: { arrows: Arrow[]; tags: Tag[] } = $props()
 
@@ -17,6 +17,8 @@
 {/each}
 {#each tags as tag}
   <g class="tag {tag.look}" transform="translate({coordinates(tag)})">
-    <rect x={-tag.width / 2} y={-TAG_HEIGHT / 2} width={tag.width} height={TAG_HEIGHT} rx="4" /><text y="4">{tag.text}</text>
+    <rect x={-tag.width / 2} y={-tag.height / 2} width={tag.width} height={tag.height} rx="4" />
+    <text y={tag.detail ? 4 - DETAIL_HEIGHT / 2 : 4}>{tag.text}</text>
+    {#if tag.detail}<text class="detail" y={4 + DETAIL_HEIGHT / 2}>{tag.detail}</text>{/if}
   </g>
 {/each}

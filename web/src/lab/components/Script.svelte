@@ -7,13 +7,14 @@
   interface Props {
     player: Player
     file: string
+    isOpen: boolean
     /** Time after which the steps come from free play. */
     changedAt?: number
     /** Plays a story file of the user. */
     open?: (file: File) => void
     children: Snippet
   }
-  let { player, file, changedAt = Infinity, open, children }: Props = $props()
+  let { player, file, isOpen, changedAt = Infinity, open, children }: Props = $props()
 
   let list: HTMLElement
   let chooser = $state<HTMLInputElement>()
@@ -22,6 +23,7 @@
   // `scrollIntoView` would move the page, too.
   $effect(() => {
     void trace
+    if (!isOpen) return
     const current = list.children[player.step] as HTMLElement
     list.scrollTop = current.offsetTop - Math.max(0, list.clientHeight - current.offsetHeight) / 2
   })
@@ -39,7 +41,7 @@
   }
 </script>
 
-<section class="script">
+<section class="script" hidden={!isOpen}>
   <header>
     <h2 title={file}>{file}</h2>
     {#if open}
@@ -63,6 +65,7 @@
 
 <style>
   .script { display: flex; flex-direction: column; contain: size; margin-bottom: var(--s3); background: var(--paper); border-radius: var(--round); }
+  .script[hidden] { display: none; }
   header { display: flex; gap: var(--s2); padding: 6px var(--s3); }
   h2 { flex: 1; font: var(--t-code); font-weight: 600; line-height: 24px; overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
   header button { flex: none; font: var(--t-small); color: var(--ink-2); text-decoration: underline; }

@@ -11,7 +11,10 @@
   const radius = $derived(layout.radius)
 </script>
 
-{#each stage.links as { path, isCut }}<path class={['link', { cut: isCut }]} d={path} />{/each}
+{#each stage.links as { path, isCut, gap }}
+  <path class={['link', { cut: isCut, broken: gap }]} d={path} />
+  {#if gap}<g class="gap" transform="translate({coordinates(gap)})"><circle r="9" /><path d="M-4 -4 4 4M-4 4 4 -4" /></g>{/if}
+{/each}
 {#if stage.wall}<path class="wall" d={stage.wall} />{/if}
 {#each stage.cards as card}
   {#if card.wire}<path class={['wire', { active: card.isActive }]} d={card.wire} />{/if}

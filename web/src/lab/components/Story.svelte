@@ -1,12 +1,17 @@
 <script lang="ts">
   import { onDestroy, untrack } from 'svelte'
   import Icon from '../../components/Icon.svelte'
+  import { preferences } from '../../lib/preferences.svelte'
   import { router } from '../../lib/router.svelte'
+  import { readingLink } from '../links'
+  import Hashes from '../panels/Hashes.svelte'
   import Logs from '../panels/Logs.svelte'
+  import Members from '../panels/Members.svelte'
   import Records from '../panels/Records.svelte'
   import Shards from '../panels/Shards.svelte'
   import Slots from '../panels/Slots.svelte'
   import Spread from '../panels/Spread.svelte'
+  import Values from '../panels/Values.svelte'
   import { Player } from '../player.svelte'
   import { Recording } from '../recording'
   import { type Source, SourceError } from '../source'
@@ -16,9 +21,10 @@
   import Controls from './Controls.svelte'
   import Drawing from './Drawing.svelte'
   import Failure from './Failure.svelte'
+  import Reading from './Reading.svelte'
   import Script from './Script.svelte'
 
-  const PANELS = { logs: Logs, records: Records, spread: Spread, slots: Slots, shards: Shards }
+  const PANELS = { values: Values, logs: Logs, records: Records, spread: Spread, members: Members, slots: Slots, shards: Shards }
 
   interface Props {
     trace: Trace
@@ -33,6 +39,7 @@
   const linkedStep = $derived((Math.floor(Number(router.route.query.get('step'))) || 1) - 1)
   const player = untrack(() => new Player(new Recording(original), linkedStep))
   let withRoutine = $state(false)
+  let isScriptOpen = $state(false)
   /** The recordings that free play has left, and the times at which it did. */
   let earlier = $state.raw<{ recording: Recording; at: number }[]>([])
   let isRunning = $state(false)
@@ -42,6 +49,8 @@
   const trace = $derived(recording.trace)
   const isStage = $derived(router.route.query.get('view') !== 'spacetime')
   const Panel = $derived(PANELS[trace.panel])
+  const read = $derived(router.route.query.get('read'))
+  const reading = $derived(read ? trace.references?.[read === 'source' ? read : preferences.language] : undefined)
   const file = $derived(`${trace.story.replace(/[^\w.-]/g, '-')}.txt`)
 
   // The address names the step, so that it can be shared.
@@ -56,6 +65,7 @@
 
   async function run(work: () => Promise<void>) {
     isRunning = true
+    isScriptOpen = true
     problem = undefined
     try {
       await work()
@@ -91,7 +101,7 @@
 
   function press(event: KeyboardEvent) {
     const target = event.target as Element
-    if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || target.closest('[popover], select, .scrolls')) return
+    if (reading || event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || target.closest('[popover], select, .scrolls')) return
     const actions: Record<string, (() => void) | undefined> = {
       ArrowRight: player.next,
       ArrowLeft: player.back,
@@ -117,22 +127,34 @@
   <div class="tabs">
     <button aria-pressed={isStage} onclick={() => router.update({ view: '' })}>{t('view.stage')}</button>
     <button aria-pressed={!isStage} onclick={() => router.update({ view: 'spacetime' })}>{t('view.spacetime')}</button>
+    <button aria-pressed={isScriptOpen} onclick={() => (isScriptOpen = !isScriptOpen)}>{t('view.script')}</button>
     {#if recording.events('message').some(({ routine }) => routine)}
       <label><input type="checkbox" bind:checked={withRoutine} onkeydown={(event) => event.key === ' ' && event.stopPropagation()}>{t('view.routine')}</label>
     {/if}
   </div>
 </header>
-<div id="page">
+<!-- svelte-ignore a11y_no_noninteractive_tabindex (the keyboard must be able to scroll it) -->
+<div id="page" tabindex="0">
   {#if trace.failures.length > 0}<Failure title={t('error.failures', { n: trace.failures.length })} lines={trace.failures} />{/if}
   {#if problem}<Failure title={problem.message} lines={problem.details} />{/if}
-  <div class="story" aria-busy={isRunning}>
+  {#if trace.references}
+    <p class="references">
+      {#if reading}<a href={readingLink()}>{t('read.back')}</a>{/if}
+      <a href={readingLink('page')} onclick={player.halt}>{t('read.page')}</a>
+      <a href={readingLink('source')} onclick={player.halt} title={trace.references.source.path}>{t('read.source', { file: trace.references.source.path.split('/').at(-1)! })}</a>
+      {#if source.branch && !reading}<span>{t('play.hint')}</span>{/if}
+    </p>
+  {/if}
+  {#if reading}<Reading document={reading} {recording} />{/if}
+  <div class={['story', { wide: !isScriptOpen }]} hidden={reading !== undefined} aria-busy={isRunning}>
     <Caption {recording} step={player.step} />
     <Drawing {player} {isStage} {withRoutine} addLine={source.branch && !isRunning ? addLine : undefined} canPlay={source.branch !== undefined} />
-    <Script {player} {file} open={source.open && open} changedAt={earlier.length > 0 ? Math.min(...earlier.map(({ at }) => at)) : undefined}>
+    <Script {player} {file} isOpen={isScriptOpen} open={source.open && open} changedAt={earlier.length > 0 ? Math.min(...earlier.map(({ at }) => at)) : undefined}>
       {#if isRunning}{t('play.running')}
       {:else if earlier.length > 0}{t('play.changed')} <button class="undo" onclick={undo}>{t('play.undo')}</button>
       {:else}{t(source.branch ? 'play.hint' : 'play.recorded')}{/if}
     </Script>
+    {#if recording.events('hash').length > 0}<Hashes {recording} moment={player.state} />{/if}
     <Panel {recording} moment={player.state} />
     {#if trace.panel === 'logs' && recording.events('record').length > 0}<Records {recording} moment={player.state} />{/if}
   </div>
@@ -144,6 +166,10 @@
 <style>
   #page { display: block; }
   .story { display: grid; grid-template-columns: minmax(0, 1fr) 228px; gap: 0 var(--s5); }
+  .wide { grid-template-columns: minmax(0, 1fr); }
+  .story[hidden] { display: none; }
+  .references { display: flex; flex-wrap: wrap; gap: 0 var(--s4); font: var(--t-small); line-height: 24px; color: var(--ink-2); }
+  .references a { text-decoration: underline; }
   [aria-busy="true"] { cursor: progress; }
   label { display: flex; align-items: center; gap: 6px; padding: 0 var(--s1) 0 10px; font: var(--t-row); color: var(--ink-2); white-space: nowrap; cursor: pointer; }
   input { margin: 0; accent-color: var(--ink); }

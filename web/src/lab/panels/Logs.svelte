@@ -21,18 +21,20 @@
   const columnMin = $derived(Math.max(longest + (isNarrow ? 34 : 54), isNarrow ? 70 : 112, hasRemovals ? (isNarrow ? 86 : 140) : 0))
   const indexes = $derived(indexesOf(recording, moment, Math.max(2, Math.floor((width - resultWidth - 26) / columnMin))))
   const isRoomy = $derived((width - resultWidth) / indexes.length >= ROOMY_COLUMN)
+  const voters = $derived(moment.nodes.filter(({ isVoter }) => isVoter).length)
+  const words = $derived(recording.isPaxos ? 'paxos' : 'logs')
   const newest = $derived(appliedEntry(moment.nodes.reduce((best, node) => (node.commit > best.commit ? node : best))))
 </script>
 
-<Panel title="logs.title" key={[['dashed', 'logs.uncommitted'], ['solid', 'logs.just_now'], ['tinted', 'logs.committed'], ['struck', 'logs.removed']]} bind:width>
+<Panel title="logs.title" key={[['dashed', `${words}.uncommitted`], ['solid', `${words}.just_now`], ['tinted', `${words}.committed`], ['struck', 'logs.removed']]} bind:width>
   <NodeTable {recording} {moment} name={t('logs.title')}>
     {#snippet head()}
       {#each indexes as index}
         {const copies = $derived(copiesOf(moment, index))}
         <th scope="col">
-          {isRoomy ? t('logs.entry', { index }) : `#${index}`}
+          {isRoomy ? t(`${words}.entry`, { index }) : `#${index}`}
           {#if copies.length > 0}
-            · {#each copies as { term, count }, at}{at > 0 ? '+' : ''}<b class="who {termHue(recording, term)}">{count}</b>{/each}{isRoomy ? ` ${t('logs.copies', { count: moment.nodes.length })}` : `/${moment.nodes.length}`}
+            · {#each copies as { term, count }, at}{at > 0 ? '+' : ''}<b class="who {termHue(recording, term)}">{count}</b>{/each}{isRoomy ? ` ${t('logs.copies', { count: voters })}` : `/${voters}`}
           {/if}
         </th>
       {/each}
@@ -49,14 +51,14 @@
               <span class="cell {termHue(recording, entry.term)} {entryLook(node, entry)}" title={entryText(entry)}>
                 {#if node.skipped.includes(index)}<s class="value" title={t('logs.skipped')}>{entryText(entry)}</s>{:else if entry.value}<span class="value">{entry.value}</span>{:else}<em class={isNarrow || (removed && !isRoomy) ? 'unseen' : 'value'}>{entryText(entry)}</em>{/if}
                 <small>{stampText(entry, isRoomy)}</small>
-                <span class="unseen">{t(index > node.commit ? 'logs.uncommitted' : node.skipped.includes(index) ? 'logs.skipped' : 'logs.committed')}</span>
+                <span class="unseen">{t(index > node.commit ? `${words}.uncommitted` : node.skipped.includes(index) ? 'logs.skipped' : `${words}.committed`)}</span>
               </span>
             {:else}<span class="cell vacant">{#if isGap(node, index)}<em>{t('logs.gap')}</em>{/if}</span>{/if}
           </div>
         </td>
       {/each}
       {const applied = $derived(appliedEntry(node))}
-      {const isStale = $derived(applied?.value !== newest?.value)}
+      {const isStale = $derived(!node.isAbsent && applied?.value !== newest?.value)}
       <td class={['result', { warn: isStale }]}>
         <code>{isStale && isNarrow ? '≠' : ''}{applied?.value ?? '–'}</code>
         {#if isStale}<small class={{ unseen: isNarrow }}>{t('logs.old')}</small>{/if}

@@ -1,7 +1,7 @@
-<!-- A row for each node. A wall runs above a row if the link to the node above is cut. -->
+<!-- A row for each node. A wall runs above a row if a partition separates it from the node above. -->
 <script lang="ts">
   import type { Snippet } from 'svelte'
-  import { isCut, type NodeState, type Recording, type State } from '../recording'
+  import { isSplit, type NodeState, type Recording, type State } from '../recording'
   import { t } from '../text'
 
   interface Props {
@@ -25,7 +25,7 @@
     <thead><tr><th scope="col" class="names"><span class="unseen">{t('panel.node')}</span></th>{@render head()}</tr></thead>
     <tbody>
       {#each moment.nodes as node, row}
-        <tr class={{ walled: row > 0 && isCut(moment, moment.nodes[row - 1].id, node.id) }}>
+        <tr class={{ walled: row > 0 && isSplit(moment, moment.nodes[row - 1].id, node.id) }}>
           <th scope="row">
             {#if node.process === 'stopped'}<s class="quiet">{node.id}</s><span class="unseen">{t('process.stopped')}</span>
             {:else}<b class="who {recording.hue(node.id)}">{node.id}</b>{/if}

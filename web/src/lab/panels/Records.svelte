@@ -11,7 +11,7 @@
 
   let { recording, moment }: { recording: Recording; moment: State } = $props()
 
-  const versionText = ({ version, value }: TraceEvent<'record'>) => (value ? `v${version} · ${value}` : `v${version}`)
+  const versionText = ({ version, value }: TraceEvent<'record'>) => `${value ? `${value} · ` : ''}${version.since} ms${version.seq > 1 ? ` #${version.seq}` : ''}`
 
   let width = $state(0)
   const keys = $derived(distinct(recording.events('record').map(({ key }) => key)).sort())
@@ -23,8 +23,8 @@
 
   /** The keys whose newest record is listed. Among equal versions, that of the owner counts. */
   const current = $derived(keys.filter((key) => {
-    const rank = ({ version, node, owner, state }: TraceEvent<'record'>) => 4 * version + (node === owner ? 2 : 0) + (state === 'listed' ? 1 : 0)
-    return running.flatMap(({ records }) => records.get(key) ?? []).sort((a, b) => rank(b) - rank(a))[0]?.state === 'listed'
+    const rank = ({ node, owner, state }: TraceEvent<'record'>) => (node === owner ? 2 : 0) + (state === 'listed' ? 1 : 0)
+    return running.flatMap(({ records }) => records.get(key) ?? []).sort((a, b) => b.version.since - a.version.since || b.version.seq - a.version.seq || rank(b) - rank(a))[0]?.state === 'listed'
   }))
   const listed = ({ records }: NodeState) => keys.filter((key) => records.get(key)?.state === 'listed').join(' ')
 
@@ -34,7 +34,7 @@
   }
 </script>
 
-<Panel title="records.title" key={[['', 'records.key']]} bind:width>
+<Panel title="records.title" key={[['', 'records.version'], ['', 'records.key']]} bind:width>
   <NodeTable {recording} {moment} name={t('records.title')} widthMin={26 + keyWidth * keys.length + 46 * owners.length + listWidth}>
     {#snippet head()}
       {#each keys as name}<th scope="col">{isRoomy ? t('records.instance', { name }) : name}</th>{/each}

@@ -43,8 +43,8 @@ export function appliedEntry({ log, commit, skipped }: NodeState): Entry | undef
   return [...log.values()].filter(({ index, value }) => value && index <= commit && !skipped.includes(index)).sort((a, b) => a.index - b.index).at(-1)
 }
 
-/** Number of nodes that have each term's entry at an index. */
+/** Number of voters that have each term's entry at an index. */
 export function copiesOf({ nodes }: State, index: number) {
-  const terms = nodes.flatMap(({ log }) => log.get(index)?.term ?? [])
+  const terms = nodes.filter(({ isVoter }) => isVoter).flatMap(({ log }) => log.get(index)?.term ?? [])
   return distinct(terms).map((term) => ({ term, count: terms.filter((each) => each === term).length }))
 }

@@ -23,8 +23,8 @@
   const stageTop = $derived(50 + CAPTION.line * Math.max(...captions.map((lines) => lines.length)))
   const logsTop = $derived(stageTop + layout.height + 6)
   const height = $derived(logsTop + ROW * (trace.nodes.length + 1) + 16)
-  /** The step for readers who have turned motion off: the last one with a cut. */
-  const still = $derived(Math.max(0, moments.findLastIndex(({ cut }) => cut.length > 0)))
+  /** The step for readers who have turned motion off: the last one with a partition. */
+  const still = $derived(Math.max(0, moments.findLastIndex(({ sides }) => sides.length > 0)))
 </script>
 
 <svg xmlns="http://www.w3.org/2000/svg" class="drawing" width={WIDTH} {height} viewBox="0 0 {WIDTH} {height}" role="img">

@@ -6,7 +6,7 @@
 <script lang="ts">
   import { shorten } from '../measure'
   import { entryLook, entryText, indexesOf, removedAt, stampText, termHue } from '../panels/logs'
-  import { isCut, type Recording, type State } from '../recording'
+  import { isSplit, type Recording, type State } from '../recording'
   import { t } from '../text'
 
   const COLUMNS_MAX = 5
@@ -23,7 +23,7 @@
 <text class="end" x={width} y="14">{t('logs.patterns')}</text>
 {#each moment.nodes as node, row}
   <g transform="translate(0 {ROW * (row + 1)})">
-    {#if row > 0 && isCut(moment, moment.nodes[row - 1].id, node.id)}<path class="wall thin" d="M0 -2.5H{width}" />{/if}
+    {#if row > 0 && isSplit(moment, moment.nodes[row - 1].id, node.id)}<path class="wall thin" d="M0 -2.5H{width}" />{/if}
     <text class="who {recording.hue(node.id)}" y="14">{node.id}</text>
     {#each indexes as index, at}
       {const entry = $derived(node.log.get(index))}

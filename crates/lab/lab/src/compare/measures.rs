@@ -166,9 +166,9 @@ fn prevailing(trace: &Trace) -> Option<Node> {
     };
     let claims = trace.events.iter().filter_map(|event| {
         let (rank, node) = match &event.kind {
-            EventKind::Role(role) if role.is_serving_leader() => (0, event.node?),
-            EventKind::Record(record) if event.at.0 < UNTIL => (record.version, record.owner),
-            EventKind::Slots { ranges } if ranges.iter().any(has_key) => (0, event.node?),
+            EventKind::Role(role) if role.is_serving_leader() => (None, event.node?),
+            EventKind::Record(record) if event.at.0 < UNTIL => (Some(record.version), record.owner),
+            EventKind::Slots { ranges } if ranges.iter().any(has_key) => (None, event.node?),
             _ => return None,
         };
         Some((rank, event.at, node))

@@ -5,7 +5,7 @@ use crate::{
     state::{describe_ranges, describe_record, describe_role},
     story::Setup,
     trace::{
-        Event, EventKind, Health, Listing, Message, Node, Process,
+        Event, EventKind, Health, Listing, Liveness, Message, Node, Process,
         Protocol::{self, Auto, Distro, Gossip, Slots},
     },
 };
@@ -18,7 +18,7 @@ const ALL: &[Protocol] =
     &[Protocol::RAFT, Protocol::PAXOS, Protocol::ZAB, Distro, Gossip, Slots, Auto];
 
 /// The words after `until` that name an event, and the clusters that have it.
-pub(crate) const MILESTONES: [(&str, &[Protocol]); 19] = [
+pub(crate) const MILESTONES: [(&str, &[Protocol]); 20] = [
     ("sent", ALL),
     ("arrived", ALL),
     ("stopped", ALL),
@@ -31,10 +31,11 @@ pub(crate) const MILESTONES: [(&str, &[Protocol]); 19] = [
     ("skipped", LOGS),
     ("hidden", &[Distro]),
     ("learned", &[Gossip]),
+    ("joined", &[Gossip]),
     ("primary", &[Slots, Auto]),
     ("replica", &[Slots, Auto]),
-    ("suspected", &[Slots, Auto]),
-    ("failed", &[Slots, Auto]),
+    ("suspected", &[Gossip, Slots, Auto]),
+    ("failed", &[Gossip, Slots, Auto]),
     ("voted", &[Slots]),
     ("claimed", &[Slots, Auto]),
     ("hot", &[Auto]),
@@ -72,7 +73,7 @@ impl Wanted<'_> {
                 && self.subject.is_none_or(has_subject)
                 && self.node.is_none_or(|node| node == found.node)
             {
-                highlight(&mut recorder.events, position, setup);
+                highlight(recorder, position, setup);
                 return Some(found.output);
             }
         }
@@ -80,14 +81,18 @@ impl Wanted<'_> {
     }
 }
 
-/// If a story waits for a routine message, its step is about that message, and about those of its kind that were sent with it.
-fn highlight(events: &mut [Event], position: usize, setup: &Setup) {
+/// If a story waits for a message, its step is about that message, and about those of its kind that were sent with it.
+fn highlight(recorder: &mut Recorder, position: usize, setup: &Setup) {
+    let now = recorder.time();
+    let events = &mut recorder.events;
     let Event { at, kind: EventKind::Message(awaited), .. } = events[position].clone() else {
         return;
     };
     for event in events.iter_mut().filter(|event| event.at.0.abs_diff(at.0) < setup.latency) {
-        if matches!(&event.kind, EventKind::Message(it) if (it.name, &it.value) == (awaited.name, &awaited.value))
+        if let EventKind::Message(it) = &mut event.kind
+            && (it.name, &it.value, it.term) == (awaited.name, &awaited.value, awaited.term)
         {
+            it.awaited.push(now);
             event.routine = false;
         }
     }
@@ -139,10 +144,15 @@ fn milestone(event: &Event, has_arrived: bool, protocol: Protocol) -> Option<Mil
         EventKind::Learn { round } => {
             ("learned", node.to_string(), format!("knows in round {round}"))
         }
-        EventKind::Opinion { about, state: Health::Pfail } => {
+        EventKind::Member { about, state: Some(Liveness::Alive) } if *about != node => {
+            ("joined", about.to_string(), format!("lists {about}"))
+        }
+        EventKind::Opinion { about, state: Health::Pfail }
+        | EventKind::Member { about, state: Some(Liveness::Suspect) } => {
             ("suspected", about.to_string(), format!("suspects {about}"))
         }
-        EventKind::Opinion { about, state: Health::Fail } => {
+        EventKind::Opinion { about, state: Health::Fail }
+        | EventKind::Member { about, state: Some(Liveness::Down) } => {
             ("failed", about.to_string(), format!("marks {about} as failed"))
         }
         EventKind::Slots { ranges } if !ranges.is_empty() => {

@@ -72,7 +72,10 @@ fn last_sentence(story: &Story, played: &[Played]) -> Text {
         Some(states) => {
             Text::new(format!("In the end: `{states}`."), format!("最终状态：`{states}`。"))
         }
-        None => Text::new("The run ends here. Step in to go on.", "运行到此结束。可以继续操作。"),
+        None => Text::new(
+            "The run ends here. Click a node or a link to continue.",
+            "运行到此结束。可以继续操作。",
+        ),
     }
 }
 
@@ -94,14 +97,14 @@ fn sentence(protocol: Protocol, event: &Event, events: &[Event]) -> Option<Text>
             ("All links work again.".to_owned(), "所有链路已恢复。".to_owned())
         }
         (EventKind::Network { sides, .. }, _) if sides.is_empty() => (
-            "Some links are cut, but no node is cut off.".to_owned(),
+            "Some links are down, but no node is isolated.".to_owned(),
             "部分链路中断，但没有节点被隔离。".to_owned(),
         ),
         (EventKind::Network { sides, .. }, _) => {
             let side =
                 |side: &Vec<Node>| side.iter().map(Node::to_string).collect::<Vec<_>>().join(" ");
             let sides = sides.iter().map(side).collect::<Vec<_>>().join(" | ");
-            (format!("The network splits: {sides}."), format!("网络分区：{sides}。"))
+            (format!("The network is partitioned: {sides}."), format!("网络分区：{sides}。"))
         }
         (EventKind::Answer { id, outcome, text }, _) => {
             let (client, request) = events.iter().find_map(|event| match &event.kind {
@@ -114,7 +117,7 @@ fn sentence(protocol: Protocol, event: &Event, events: &[Event]) -> Option<Text>
             let (en, zh) = match outcome {
                 Outcome::Ok => ("succeeds", "成功"),
                 Outcome::Stale => ("gets data that may be stale", "得到的数据可能是旧的"),
-                Outcome::Refused => ("is refused", "被拒绝"),
+                Outcome::Refused => ("is rejected", "被拒绝"),
                 Outcome::Unknown => ("has an unknown outcome", "结果未知"),
             };
             let colon = if text.is_empty() { ("", "") } else { (":", "：") };

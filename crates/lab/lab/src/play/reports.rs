@@ -4,6 +4,7 @@ use super::Player;
 use crate::{
     recorder::{Call, Traffic},
     scene::Scene,
+    story::Detail,
     trace::{EventKind, Fate, Node, Outcome, Process, Protocol, Time},
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,7 +30,7 @@ impl Player<'_> {
     /// The state of the nodes. Those with equal states share a line.
     pub(super) fn show(&mut self) -> Vec<String> {
         let (protocol, recorder) = (self.setup.protocol, &*self.scene.recorder());
-        if protocol == Protocol::Gossip {
+        if protocol == Protocol::Gossip && self.setup.detail != Detail::High {
             let running =
                 recorder.states.values().filter(|state| state.process != Process::Stopped);
             let knowing = running.clone().filter(|state| state.learned.is_some()).count();

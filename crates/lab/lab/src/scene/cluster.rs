@@ -12,7 +12,7 @@ use super::{
 use crate::{
     recorder::{Label, Recorder},
     story::{Operation, ProcessChange, Request, Setup},
-    trace::{Client, Fate, Node, Process, Protocol, Time},
+    trace::{Client, EventKind, Fate, Node, Process, Protocol, Time},
 };
 use base::{Duration, Instant, LogIndex, NodeId};
 use bytes::Bytes;
@@ -80,9 +80,10 @@ impl Cluster {
         world.settings_mut().latency = around(setup.latency);
         world.take_tapped();
         let commit = world.host(first).map_or(0, |host| host.probe().applied.0);
-        let (names, cut, leaving, http_calls, timers, registry, auto) = Default::default();
+        let (names, cut, leaving, http_calls, timers, auto) = Default::default();
+        let registry = Registry::new(world.clocks(first).unix_ms);
         let recorder = Recorder::new(world.now(), &setup.nodes, setup.latency);
-        let (setup, logs) = (setup.clone(), Logs::after(commit, setup.key()));
+        let (setup, logs) = (setup.clone(), Logs::after(commit, setup));
         #[rustfmt::skip]
         let mut cluster = Self {
             setup, world, recorder, machines, names, cut, leaving, http_calls, http_calls_made: 0, timers, logs, registry, stores, auto,
@@ -93,6 +94,9 @@ impl Cluster {
         }
         if cluster.setup.protocol == Protocol::Slots {
             cluster.observe_buses();
+        }
+        for spare in cluster.setup.founders..cluster.setup.machines {
+            cluster.recorder.update(Node::new(spare), EventKind::Voter { votes: false }, true);
         }
         cluster.observe_processes();
         Ok(cluster)

@@ -3,6 +3,7 @@
 use super::cluster::{Cluster, LOOPBACK_TIME, escaped, http_request, json};
 use crate::{
     recorder::{Answer, Label, Weight},
+    story::{Detail, Setup},
     trace::{Client, EventKind, LogEntry, Node, Outcome, Protocol, Role, Time},
 };
 use base::LogIndex;
@@ -20,11 +21,17 @@ pub(super) struct Logs {
     unacknowledged: BTreeMap<(Node, Node), LogIndex>,
     /// The key whose name is not shown beside its values.
     key: String,
+    detail: Detail,
 }
 
 impl Logs {
-    pub(super) fn after(before: u64, key: &str) -> Self {
-        Self { before, unacknowledged: BTreeMap::new(), key: key.to_owned() }
+    pub(super) fn after(before: u64, setup: &Setup) -> Self {
+        Self {
+            before,
+            unacknowledged: BTreeMap::new(),
+            key: setup.key().to_owned(),
+            detail: setup.detail,
+        }
     }
 
     /// `is_reading` is whether a client waits for a read. Otherwise, nodes confirm their freshness by a timer.
@@ -57,7 +64,12 @@ impl Logs {
         };
         let label = if message.is_reply { Label::reply } else { Label::new };
         let values: Vec<String> = values.into_iter().map(|(_, value)| value).collect();
-        label(message.name, weight).carrying(&values)
+        let term = message.term.map(|term| term.0);
+        let previous = message
+            .previous
+            .filter(|_| self.detail == Detail::High)
+            .map(|(index, term)| (index.0, term.0));
+        Label { term, previous, ..label(message.name, weight).carrying(&values) }
     }
 
     fn entry(&self, entry: &InspectedEntry) -> LogEntry {
@@ -112,6 +124,7 @@ impl Cluster {
             consensus::Role::Leader => Role::new("leader", term),
         };
         self.recorder.update(node, EventKind::Role(Role { phase: state.phase, ..role }), false);
+        self.recorder.update(node, EventKind::Voter { votes: state.is_voter }, true);
         let until = state.election_at.map(|at| self.story_time(node, at));
         self.recorder.update(
             node,

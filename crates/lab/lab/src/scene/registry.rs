@@ -3,8 +3,8 @@
 use super::cluster::{Cluster, Timer, escaped, http_request, json};
 use crate::{
     recorder::{Answer, Label, Weight},
-    story::{Operation, Resilience},
-    trace::{Client, EventKind, Listing, Node, Outcome, Protocol, Record, Role},
+    story::{Detail, Operation, Resilience},
+    trace::{Client, EventKind, Listing, Node, Outcome, Protocol, Record, Role, Time, Version},
 };
 use base::{Duration, Instant};
 use http::{Method, StatusCode};
@@ -18,6 +18,8 @@ const BEAT_INTERVAL: Duration = Duration::from_secs(5);
 const UNKNOWN_INSTANCE: u64 = 20404;
 /// Time for which a circuit breaker avoids an instance.
 const BREAKER_TIME: Duration = Duration::from_secs(30);
+/// Divisor that scales a hash to four digits.
+const HASH_SCALE: u64 = u64::MAX / 10_000 + 1;
 
 #[derive(Default)]
 pub(super) struct Registry {
@@ -26,9 +28,21 @@ pub(super) struct Registry {
     /// Registrations that send beats, by the ids of their calls.
     beating: BTreeMap<usize, Registration>,
     dead: BTreeSet<String>,
-    /// The versions of each instance, in the order of their first appearance.
-    versions: BTreeMap<String, Vec<distro::Version>>,
+    /// Wall clock at the start of the story.
+    start_unix_ms: u64,
     callers: BTreeMap<String, Caller>,
+}
+
+impl Registry {
+    pub(super) fn new(start_unix_ms: u64) -> Self {
+        Self { start_unix_ms, ..Self::default() }
+    }
+
+    /// Converts the timestamp in a version to the time of the story.
+    fn version(&self, version: distro::Version) -> Version {
+        let since_ms = version.incarnation.at.unix_ms().saturating_sub(self.start_unix_ms);
+        Version { since: Time(Duration::from_millis(since_ms)), seq: version.seq }
+    }
 }
 
 #[derive(Clone)]
@@ -262,7 +276,24 @@ impl Cluster {
         }
     }
 
+    fn observe_hashes(&mut self) {
+        for (ip, key) in &self.registry.instances {
+            for (id, node) in &self.names {
+                let address = format!("{ip}:{PORT}");
+                let hash = distro::rendezvous_hash(address.as_bytes(), *id) / HASH_SCALE;
+                self.recorder.update(
+                    *node,
+                    EventKind::Hash { key: key.clone(), address, hash },
+                    true,
+                );
+            }
+        }
+    }
+
     pub(super) fn observe_records(&mut self, node: Node, registry: &naming::Inspection) {
+        if self.setup.detail == Detail::High {
+            self.observe_hashes();
+        }
         if self.setup.protocol == Protocol::Distro {
             self.recorder.update(node, EventKind::Role(Role::new("peer", None)), true);
         }
@@ -275,15 +306,11 @@ impl Cluster {
             shown.digests.keys().map(|it| (*it, None)).collect();
         for naming::InspectedRecord { instance, version, is_listed } in &registry.records {
             let key = self.registry.instances[&*instance.ip].clone();
-            let versions = self.registry.versions.entry(key.clone()).or_default();
-            let number = versions.iter().position(|known| known == version).unwrap_or_else(|| {
-                versions.push(*version);
-                versions.len() - 1
-            });
             let state = if *is_listed { Listing::Listed } else { Listing::Hidden };
             let value = instance.metadata.get("value").map(|value| value.to_string());
             let owner = self.names[&version.incarnation.node];
-            records.insert(key.clone(), Record { key, owner, version: number + 1, state, value });
+            let version = self.registry.version(*version);
+            records.insert(key.clone(), Record { key, owner, version, state, value });
         }
         for digest in &registry.digests {
             digests.insert(self.names[&digest.owner], Some(format!("{:04x}", digest.sum as u16)));

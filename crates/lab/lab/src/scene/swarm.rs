@@ -1,9 +1,11 @@
 //! Gossip: bare `gossip` cores that exchange datagrams. Whole nodes are not needed here, and a thousand would not fit.
 
+mod members;
+
 use super::{Scene, around};
 use crate::{
     recorder::{Label, Recorder, Weight},
-    story::{ProcessChange, Request, Setup},
+    story::{Detail, ProcessChange, Request, Setup},
     trace::{EventKind, Fate, Node, Process, Role},
 };
 use base::{Duration, Instant, NodeId, Now, Rng};
@@ -98,12 +100,12 @@ pub(super) fn introduce(core: &mut Gossip, all: &[Member]) {
 }
 
 impl Swarm {
-    /// Starts nodes that all know each other.
+    /// Starts the founders, which all know each other.
     pub(super) fn new(setup: &Setup) -> Self {
         let (mut rng, start) = (sim::seeded(setup.seed), Instant::START);
         let core =
             |index| new_core(gossip_settings(setup, index, start), start, Vec::new(), rng.fork());
-        let cores: Vec<Gossip> = (0..setup.machines).map(core).collect();
+        let cores: Vec<Gossip> = (0..setup.founders).map(core).collect();
         let members: Vec<Member> = cores.iter().map(|core| core.own().clone()).collect();
         let recorder = Recorder::new(start, &setup.nodes, setup.latency);
         let (nodes, queue, cut, latencies) = Default::default();
@@ -118,10 +120,16 @@ impl Swarm {
             messages_sent: 0,
             news: None,
         };
+        swarm.nodes.resize_with(setup.machines, SwarmNode::default);
+        for node in &setup.nodes {
+            swarm.recorder.update(*node, EventKind::Role(Role::new("peer", None)), true);
+        }
+        for spare in &setup.nodes[setup.founders..] {
+            swarm.recorder.set_process(*spare, Process::Stopped);
+        }
         for (index, mut core) in cores.into_iter().enumerate() {
             introduce(&mut core, &members);
-            swarm.nodes.push(SwarmNode { core: Some(core), ..SwarmNode::default() });
-            swarm.recorder.update(Node::new(index), EventKind::Role(Role::new("peer", None)), true);
+            swarm.nodes[index].core = Some(core);
             swarm.carry_out(index);
         }
         swarm
@@ -135,6 +143,9 @@ impl Swarm {
     }
 
     fn carry_out(&mut self, index: usize) {
+        if self.setup.detail == Detail::High {
+            self.observe_members(index);
+        }
         while let Some(output) = self.nodes[index].core.as_mut().and_then(Gossip::poll) {
             match output {
                 Output::Send { to: Some(to), message, .. } => {
@@ -180,12 +191,17 @@ impl Swarm {
     fn transmit(&mut self, from: usize, to: usize, message: Message) {
         let round = self.round_of(&message);
         let weight = if round.is_some() { Weight::Notable } else { Weight::Periodic };
-        let label = match message.body {
+        let mut label = match message.body {
             Body::Gossip => Label::new("Gossip", weight),
-            Body::Probe { .. } | Body::IndirectProbe { .. } => Label::new("Probe", weight),
-            Body::Ack { .. } | Body::Nack { .. } => Label::reply("Ack", weight),
+            Body::Probe { .. } => Label::new("Probe", weight),
+            Body::IndirectProbe { .. } => Label::new("IndirectProbe", weight),
+            Body::Ack { .. } => Label::reply("Ack", weight),
+            Body::Nack { .. } => Label::reply("Nack", weight),
             Body::Digest(_) | Body::Summary(_) | Body::Delta(_) => Label::new("Exchange", weight),
         };
+        if self.setup.detail == Detail::High {
+            label = label.carrying(&self.subjects(from, to, &message));
+        }
         let (min, max) =
             around(self.latencies.get(&(from, to)).copied().unwrap_or(self.setup.latency));
         let latency = min + Duration::from_nanos(self.rng.below((max - min).as_nanos() as u64 + 1));
@@ -289,9 +305,11 @@ impl Scene for Swarm {
                 self.recorder.update(node, EventKind::Forget, true);
             }
             ProcessChange::Start => {
+                // A new node knows one address, so the others can only learn of it by gossip.
+                let seeds_count = if index < self.setup.founders { 3 } else { 1 };
                 let seeds = (0..self.nodes.len())
                     .filter(|seed| *seed != index)
-                    .take(3)
+                    .take(seeds_count)
                     .map(address)
                     .collect();
                 let core =

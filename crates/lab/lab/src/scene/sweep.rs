@@ -5,7 +5,7 @@ use super::{
     swarm::{Swarm, address, clocks, description, gossip_settings, introduce, new_core},
 };
 use crate::{
-    story::Setup,
+    story::{Detail, Setup},
     trace::{EventKind, Node, SweepRow},
 };
 use base::{Duration, Instant, Lane};
@@ -19,6 +19,8 @@ const SPREAD_TIME_MAX: Duration = Duration::from_secs(10);
 /// If the news does not reach all nodes in time.
 pub(crate) fn sweep(setup: &Setup, nodes: usize) -> Result<SweepRow, String> {
     let mut setup = setup.clone();
+    setup.founders = nodes;
+    setup.detail = Detail::Normal;
     (setup.nodes, setup.machines) = ((0..nodes).map(Node::new).collect(), nodes);
     let rounds =
         rounds(&setup).ok_or(format!("{nodes} nodes do not all know after {SPREAD_TIME_MAX:?}"))?;

@@ -10,7 +10,7 @@ use std::{collections::BTreeSet, ops::RangeInclusive};
 pub(super) const NO_CLUSTER: &str = "a story begins with a cluster, such as `> cluster raft 3`";
 
 /// Numbers of machines with nodes. Trine has at most seven voters.
-const FOUNDERS: RangeInclusive<u64> = 2..=7;
+const FOUNDERS: RangeInclusive<u64> = 1..=7;
 const SPARES: RangeInclusive<u64> = 1..=2;
 /// Numbers of machines that run a primary and a replica each.
 const STORE_MACHINES: RangeInclusive<u64> = 3..=7;
@@ -22,6 +22,16 @@ const CLIENTS_MAX: usize = 8;
 const NAMES_MAX: usize = 24;
 pub(super) const LATENCY: RangeInclusive<Duration> =
     Duration::from_micros(100)..=Duration::from_secs(2);
+
+/// Level of detail in the pictures of a story.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Detail {
+    /// Consensus without terms, timers and logs: only the value of each node.
+    Low,
+    Normal,
+    /// Adds Raft's previous entry, Distro's hashes, or SWIM's member lists.
+    High,
+}
 
 /// What a story runs.
 #[derive(Clone, Debug)]
@@ -42,6 +52,7 @@ pub(crate) struct Setup {
     pub(crate) fanout: Option<usize>,
     /// Share of the gossip messages that get lost.
     pub(crate) loss_percent: u64,
+    pub(crate) detail: Detail,
     /// Whether a step has acted. From then on, `set` would come too late.
     pub(super) has_begun: bool,
     pub(super) has_sweep: bool,
@@ -62,6 +73,7 @@ impl Default for Setup {
             key: None,
             fanout: None,
             loss_percent: 0,
+            detail: Detail::Normal,
             has_begun: false,
             has_sweep: false,
             names: BTreeSet::new(),
@@ -89,7 +101,10 @@ impl Setup {
             Ok::<_, String>(words::number(word, "a number of nodes", range)? as usize)
         };
         let (founders, spares) = match (self.protocol, size.split_once('+')) {
-            (Protocol::Gossip, _) => (count(size, GOSSIP_NODES)?, 0),
+            (Protocol::Gossip, None) => (count(size, GOSSIP_NODES)?, 0),
+            (Protocol::Gossip, Some((founders, spares))) => {
+                (count(founders, GOSSIP_NODES)?, count(spares, SPARES)?)
+            }
             (Protocol::Slots, None) | (Protocol::Auto, _) => {
                 return count(size, STORE_MACHINES).map(|it| self.pair_stores(it));
             }
@@ -121,10 +136,12 @@ impl Setup {
         if self.has_begun {
             return Err("`set` comes too late: move it right after `cluster`".to_owned());
         }
-        let name = words.one_of("a setting", &["seed", "latency", "key", "fanout", "loss"])?;
+        let name =
+            words.one_of("a setting", &["seed", "latency", "key", "detail", "fanout", "loss"])?;
         match (name, self.protocol == Protocol::Gossip) {
             ("seed", _) => self.seed = words.number("a seed", 0..=u64::MAX)?,
             ("latency", _) => self.latency = words.duration(LATENCY)?,
+            ("detail", _) => self.detail = self.read_detail(words)?,
             ("key", false) => self.key = Some(words.name("a key")?),
             ("key", true) => return Err("`cluster gossip` has no keys".to_owned()),
             ("fanout", true) => self.fanout = Some(words.number("a fanout", 1..=10)? as usize),
@@ -135,6 +152,17 @@ impl Setup {
             _ => return Err(format!("`set {name}` needs `cluster gossip` before it")),
         }
         Ok(name)
+    }
+
+    fn read_detail(&self, words: &mut Words<'_>) -> Result<Detail, String> {
+        if self.nodes.is_empty() {
+            return Err(NO_CLUSTER.to_owned());
+        }
+        match (words.one_of("a level of detail", &["low", "high"])?, self.protocol) {
+            ("low", Protocol::Consensus(_)) => Ok(Detail::Low),
+            ("high", Protocol::RAFT | Protocol::Distro | Protocol::Gossip) => Ok(Detail::High),
+            (level, _) => Err(format!("this cluster has no `detail {level}`: remove this line")),
+        }
     }
 
     /// Reads the rest of `client NAME NODE`.

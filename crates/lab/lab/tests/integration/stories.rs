@@ -3,7 +3,7 @@
 //! `trine lab run stories/NAME.txt --find-seed --record`.
 
 use base::Engine;
-use lab::{STORIES, find_story};
+use lab::{STORIES, Trace, find_story, trace::EventKind};
 use std::path::Path;
 
 fn check(test: &str) {
@@ -14,6 +14,7 @@ fn check(test: &str) {
     let violations: Vec<_> =
         trace.failures.iter().filter(|it| !it.contains("`: recorded `")).collect();
     assert!(violations.is_empty(), "{violations:?}");
+    check_awaited_messages(&trace);
     let captions =
         trace.steps.iter().flat_map(|step| [Some(&step.say), step.note.as_ref()]).flatten();
     let captions: Vec<_> = captions.chain([&trace.title]).chain(&trace.topic).collect();
@@ -27,6 +28,46 @@ fn check(test: &str) {
         trace.text.matches("#zh ").count(),
         "each caption has both languages"
     );
+}
+
+/// Each message that a passage waits for travels within that passage, and has the mark that makes the page draw it.
+/// `web/test/lab_stories.test.ts` checks the drawing itself.
+fn check_awaited_messages(trace: &Trace) {
+    let mut since = None;
+    for (number, step) in (1..).zip(&trace.steps) {
+        let mut marked = Vec::new();
+        for event in trace.events.iter().filter(|event| event.at <= step.at) {
+            if let EventKind::Message(it) = &event.kind
+                && Some(it.end) > since
+                && it.awaited.iter().any(|at| Some(*at) > since && *at <= step.at)
+            {
+                let value = it.value.as_deref().unwrap_or_default();
+                marked.push(format!("{} -> {} {} {value}", it.from, it.to, it.name));
+            }
+        }
+        for (line, output) in step.lines.iter().zip(&step.lines[1..]) {
+            if line.starts_with("> until sent") || line.starts_with("> until arrived") {
+                let is_marked = marked.iter().any(|message| message.trim_end() == output);
+                assert!(is_marked, "step {number} does not show `{output}`, only {marked:?}");
+            }
+        }
+        since = Some(step.at);
+    }
+}
+
+#[test]
+fn caption_quotes_the_real_versions_of_a_conflict() {
+    let trace = find_story("two-plus-one").expect("a story").play();
+    let caption = &trace.steps.last().expect("a step").say.en;
+    for value in ["blue", "green"] {
+        let version = trace.events.iter().find_map(|event| match &event.kind {
+            EventKind::Record(it) if it.value.as_deref() == Some(value) => Some(it.version),
+            _ => None,
+        });
+        let quote =
+            format!("`{value}` ({} ms)", version.expect("it is written").since.0.as_millis());
+        assert!(caption.contains(&quote), "{quote} is not in: {caption}");
+    }
 }
 
 /// The steps of each story about consensus satisfy the checkers with another engine, and all their requests end.
@@ -60,10 +101,10 @@ fn replays_with_zab() {
 
 #[test]
 fn replay_claims_nothing_and_its_text_reproduces_it() {
-    let text = "> cluster raft 3\n> write n2 a\n> until arrived Append\nwrong\n#en A claim\n";
+    let text = "> cluster raft 3\n> write n2 a\n> until arrived Vote\nwrong\n#en A claim\n";
     let story = lab::Story::parse("test", text).expect("no mistakes");
     let trace = story.replayed_with(Engine::Zab).expect("it is about consensus").play();
-    let steps = "> cluster zab 3\n> write n2 a\n> until arrived Append or 5s\nnot within 5s\n";
+    let steps = "> cluster zab 3\n> write n2 a\n> until arrived Vote or 5s\nnot within 5s\n";
     assert_eq!(trace.text, format!("#en ZAB: test\n#zh ZAB：test\n{steps}"));
     assert_eq!(trace.failures, [""; 0]);
     assert_eq!(lab::Story::parse("test", &trace.text).expect("no mistakes").play(), trace);
@@ -86,11 +127,12 @@ macro_rules! stories {
 }
 
 stories! {
-    election sally bob_and_tom old_log_cannot_lead batching transfer star
+    introduction
+    cold_start election sally bob_and_tom older_term log_matching old_log_cannot_lead batching transfer star
     paxos_two_phases paxos_duel paxos_recovery paxos_star
     zab_broadcast zab_recovery zab_star
     responsible_node new_node verify_and_repair node_dies two_plus_one
-    rumour moved failover three_plus_three
+    rumour join_and_fail moved failover three_plus_three
     auto_failover slot_move #[ignore = "simulates several minutes"] hot_shard
     strong_or_eventual stale_list adaptive_reads
 }

@@ -27,6 +27,7 @@ impl Paxos {
             phase,
             term: Term(self.promised),
             quorum: replica.members().voters.len() / 2 + 1,
+            is_voter,
             election_at: campaigns
                 .then(|| replica.next_tick.after(replica.settings.tick() * ticks)),
             election_timeout_max: 2 * replica.settings.election_timeout,
@@ -49,7 +50,7 @@ impl Message {
             });
             InspectedMessage { entries: entries.collect(), ..message }
         };
-        match self {
+        let message = match self {
             Self::Prepare { .. } => request("Prepare", Recovery),
             Self::Promise(it) => carrying(reply("Promise", Recovery), it.first, &it.accepted, None),
             Self::Accept(it) if it.values.is_empty() => request("Probe", Heartbeat),
@@ -70,6 +71,23 @@ impl Message {
             Self::HeartbeatReply { .. } => reply("HeartbeatAck", Heartbeat),
             Self::ReadIndex { .. } => request("ReadIndex", Read),
             Self::ReadIndexReply { .. } => reply("Confirm", Read),
-        }
+        };
+        let ballot = match self {
+            Self::Prepare { ballot, .. }
+            | Self::Preempted { promised: ballot }
+            | Self::Chosen { ballot, .. }
+            | Self::Snapshot { ballot, .. }
+            | Self::TakeOver { ballot }
+            | Self::HeartbeatReply { ballot, .. } => Some(*ballot),
+            Self::Promise(it) => Some(it.ballot),
+            Self::Accept(it) => Some(it.ballot),
+            Self::Accepted(it) => Some(it.ballot),
+            Self::Heartbeat(it) => Some(it.ballot),
+            Self::PreVote { .. }
+            | Self::PreVoteOk { .. }
+            | Self::ReadIndex { .. }
+            | Self::ReadIndexReply { .. } => None,
+        };
+        InspectedMessage { term: ballot.map(Term), ..message }
     }
 }

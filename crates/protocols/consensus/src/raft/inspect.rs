@@ -21,7 +21,8 @@ impl Raft {
             StateRole::Leader => Role::Leader,
         };
         let ticks = raft.randomized_election_timeout().saturating_sub(raft.election_elapsed + 1);
-        let campaigns = role != Role::Leader && replica.members().is_voter(replica.id());
+        let is_voter = replica.members().is_voter(replica.id());
+        let campaigns = role != Role::Leader && is_voter;
         let durable = raft.raft_log.persisted;
         let entries = self.raw.store().from(from.0).take_while(|entry| entry.index <= durable);
         Inspection {
@@ -29,6 +30,7 @@ impl Raft {
             phase: None,
             term: Term(raft.term),
             quorum: replica.members().voters.len() / 2 + 1,
+            is_voter,
             election_at: campaigns
                 .then(|| replica.next_tick.after(replica.settings.tick() * ticks as u32)),
             election_timeout_max: 2 * replica.settings.election_timeout,
@@ -45,8 +47,12 @@ impl Message {
         let (request, reply) = (InspectedMessage::request, InspectedMessage::reply);
         let answer = |yes, no| reply(if self.reject { no } else { yes }, Recovery);
         let message = match self.kind {
-            MessageKind::Append => request("Append", Replication),
-            MessageKind::AppendReply if self.reject => reply("Reject", Recovery),
+            MessageKind::Append => InspectedMessage {
+                previous: Some((LogIndex(self.index), Term(self.log_term))),
+                ..request("AppendEntries", Replication)
+            },
+            // The `raft` crate rejects an older term with an empty reply that only carries the newer one.
+            MessageKind::AppendReply if self.reject || self.index == 0 => reply("Reject", Recovery),
             MessageKind::AppendReply => reply("Ack", Acknowledgement(LogIndex(self.index))),
             MessageKind::PreVote => request("PreVote", Recovery),
             MessageKind::PreVoteReply => answer("PreVoteOk", "PreVoteNo"),
@@ -59,6 +65,8 @@ impl Message {
             MessageKind::ReadIndex => request("ReadIndex", Read),
             MessageKind::ReadIndexReply => reply("Confirm", Read),
         };
-        InspectedMessage { entries: self.entries.iter().map(Into::into).collect(), ..message }
+        let is_pre_vote = matches!(self.kind, MessageKind::PreVote | MessageKind::PreVoteReply);
+        let term = (self.term > 0 && !is_pre_vote).then_some(Term(self.term));
+        InspectedMessage { term, entries: self.entries.iter().map(Into::into).collect(), ..message }
     }
 }

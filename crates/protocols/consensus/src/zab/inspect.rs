@@ -38,6 +38,7 @@ impl Zab {
             phase,
             term: Term(self.accepted_epoch),
             quorum: electorate.voters.len() / 2 + 1,
+            is_voter: self.replica.members().is_voter(self.replica.id()),
             election_at,
             election_timeout_max: replica.settings.election_timeout,
             commit: LogIndex(self.log.commit()),

@@ -117,6 +117,15 @@ pub fn run(root: &Path, names: &[&str]) -> Result<(), String> {
     if missed == 0 { Ok(()) } else { Err("a planted bug was not found".to_owned()) }
 }
 
+/// Disables `check_invariants` in a source file. It would stop many bugs before they reach the checker under test.
+fn without_invariants(content: Vec<u8>) -> Vec<u8> {
+    const HEAD: &str = "fn check_invariants(&self) {";
+    match String::from_utf8(content) {
+        Ok(text) => text.replace(HEAD, &format!("{HEAD} return;")).into_bytes(),
+        Err(binary) => binary.into_bytes(),
+    }
+}
+
 /// A copy of the working tree, with a build directory of its own.
 struct Checkout(PathBuf);
 
@@ -128,6 +137,7 @@ impl Checkout {
         for file in output(Command::new("git").args(list).current_dir(root))?.split('\0') {
             // The index also lists deleted files and links to folders.
             let Ok(content) = fs::read(root.join(file)) else { continue };
+            let content = without_invariants(content);
             if fs::read(checkout.0.join(file)).ok().as_ref() != Some(&content) {
                 checkout.write(file, &content)?;
             }

@@ -278,6 +278,21 @@ impl StoreHost {
         }
     }
 
+    /// Asserts the invariants that one store can check alone. Tests and the simulator call it after each turn. A server never
+    /// does, so bad input cannot trigger these assertions in production.
+    ///
+    /// # Panics
+    /// If an invariant is broken.
+    pub fn check_invariants(&self) {
+        self.files.check_invariants();
+        self.replies.check_invariants();
+        self.store.state.check_invariants();
+        if self.phase == Phase::Idle {
+            assert!(!self.replies.has_next(), "released replies leave within their turn");
+            assert!(!self.files.is_stalled(), "a turn does not end while it waits for the disk");
+        }
+    }
+
     /// All keys as a file of RDB, for checkers.
     #[must_use]
     pub fn snapshot(&self) -> SnapshotWriter {

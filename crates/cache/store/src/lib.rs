@@ -20,6 +20,7 @@ mod host;
 mod inline;
 mod input;
 mod inspect;
+mod invariants;
 mod migration;
 mod monitor;
 mod pause;

@@ -37,6 +37,8 @@
 //!    recorded as a [`Loss`].
 //! 4. With [`Acks::Replica`], each replica that is in sync has received every acknowledged write.
 //! 5. Each command names the version that it expects. So it may be lost, late or repeated.
+//!
+//! `invariants.rs` asserts what they imply for the state of one node.
 #![forbid(unsafe_code)]
 
 mod announcement;
@@ -44,6 +46,7 @@ mod command;
 mod election;
 mod evacuation;
 mod in_sync;
+mod invariants;
 mod leader;
 mod lease;
 mod loss;

@@ -15,6 +15,7 @@ use crate::{
 };
 use base::{Duration, HybridTime, Instant, LogIndex, NodeId, Now, Rng, Row};
 use std::{
+    cell::Cell,
     collections::{BTreeMap, VecDeque},
     mem,
     sync::Arc,
@@ -82,6 +83,8 @@ pub struct Shards {
     pub(crate) is_caught_up: bool,
     /// The map as of the last applied entry.
     applied: Map,
+    /// Version of the last map whose invariants were checked.
+    pub(crate) checked_version: Cell<LogIndex>,
     /// The newest known map. Other nodes can be ahead of the log.
     pub(crate) map: Arc<Map>,
     /// The shard of each local store in `map`. Every input needs it, so it is searched only once.
@@ -135,6 +138,7 @@ impl Shards {
             has_yielded_cache: false,
             is_caught_up: false,
             applied: Map::default(),
+            checked_version: Cell::default(),
             map: Arc::default(),
             local_shards: BTreeMap::new(),
             view,

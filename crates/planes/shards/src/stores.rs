@@ -24,7 +24,7 @@ pub(crate) struct LocalStore {
     /// Time since then in which it was asked to report. A pause of the whole node does not count.
     silence: Duration,
     /// Its newest order.
-    order: Option<Order>,
+    pub(crate) order: Option<Order>,
     /// Whether the store must report again, even if its order stays the same.
     needs_report: bool,
     /// Number of the first order that holds its writes, while they are held.

@@ -116,6 +116,15 @@ impl Consensus {
         self.0.log_bytes()
     }
 
+    /// Asserts the invariants that one node can check alone. Tests and the simulator call it after each step. A server never
+    /// does, so bad input cannot trigger these assertions in production.
+    ///
+    /// # Panics
+    /// If an invariant is broken.
+    pub fn check_invariants(&self) {
+        self.0.check_invariants();
+    }
+
     /// Reads the state of the node, with its log from the index `from` on.
     #[must_use]
     pub fn inspect(&self, from: LogIndex) -> Inspection {

@@ -18,6 +18,9 @@ use std::{
     fmt::Debug,
 };
 
+/// Maximum number of entries that one check of the invariants visits, so that its cost does not grow with the log.
+const CHECKED_ENTRIES_MAX: usize = 16;
+
 /// The numbers that a protocol stores with each entry. Stamps of later terms are greater.
 pub(crate) trait Stamp:
     Copy + Debug + Default + Ord + Serialize + DeserializeOwned + Send + Sync + 'static
@@ -241,6 +244,22 @@ impl<S: Stamp> Log<S> {
             replica.advance(self.applied, self.applied_term);
         }
         self.applied > before
+    }
+
+    /// The newest entries that are not applied yet. Applied entries never change.
+    pub(crate) fn entries_to_check(&self) -> impl Iterator<Item = (u64, &Entry<S>)> {
+        self.from(self.applied + 1).rev().take(CHECKED_ENTRIES_MAX)
+    }
+
+    pub(crate) fn check_invariants(&self) {
+        assert!(self.start.index <= self.applied, "only applied entries are compacted");
+        assert!(self.applied <= self.commit, "only committed entries are applied");
+        assert!(self.commit <= self.last(), "committed entries are in the log");
+        assert_eq!(self.bytes == 0, self.entries.is_empty(), "only entries take memory");
+        for (index, entry) in self.entries_to_check() {
+            let is_indexed = self.changes.contains(&index);
+            assert_eq!(is_indexed, entry.content.changes_members(), "member changes are indexed");
+        }
     }
 
     /// The entries from `index` on whose current content is on disk, and the index at which the disk's log ends.

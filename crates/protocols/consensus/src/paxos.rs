@@ -26,6 +26,8 @@
 //! 5. Slots are chosen in any order, and applied in order.
 //! 6. A node that knows a slot as chosen has promised at least the ballot that has chosen it.
 //!
+//! `invariants.rs` asserts what they imply for the state of one node.
+//!
 //! # Additions to the papers
 //!
 //! * **The origin rule** (`learner.rs`) keeps an old write from returning after a newer one.
@@ -40,6 +42,7 @@
 mod acceptor;
 mod election;
 mod inspect;
+mod invariants;
 mod learner;
 mod message;
 mod phase1;
@@ -180,6 +183,12 @@ impl Protocol for Paxos {
 
     fn inspect(&self, from: LogIndex) -> Inspection {
         self.inspection(from)
+    }
+
+    fn check_invariants(&self) {
+        self.log.check_invariants();
+        self.check_acceptor();
+        self.check_proposer();
     }
 
     fn receive(&mut self, from: NodeId, message: crate::Message) -> Result<(), MessageFault> {

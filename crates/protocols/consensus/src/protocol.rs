@@ -29,6 +29,8 @@ pub(crate) trait Protocol: Send {
     /// See [`crate::Consensus::behind`].
     fn behind(&self) -> Vec<(NodeId, u64)>;
     fn inspect(&self, from: LogIndex) -> Inspection;
+    /// See [`crate::Consensus::check_invariants`]. Raft has none here, because the `raft` crate asserts its own.
+    fn check_invariants(&self) {}
 
     /// Handles a message. An error means that the message was dropped.
     fn receive(&mut self, from: NodeId, message: Message) -> Result<(), MessageFault>;

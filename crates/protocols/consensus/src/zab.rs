@@ -23,6 +23,8 @@
 //! 5. A leader sends its log in order, and a follower appends only the next entry. So equal zxids imply equal prefixes.
 //! 6. An entry is committed once it is durable on a majority whose `current_epoch` is the leader's.
 //!
+//! `invariants.rs` asserts what they imply for the state of one node.
+//!
 //! # Additions to ZooKeeper's protocol
 //!
 //! * Each entry has a log index beside its zxid, and both halves of a zxid have 64 bits. A new leader proposes a no-op.
@@ -38,6 +40,7 @@ mod discovery;
 mod election;
 mod history;
 mod inspect;
+mod invariants;
 mod liveness;
 mod message;
 mod session;
@@ -258,6 +261,12 @@ impl Protocol for Zab {
 
     fn inspect(&self, from: LogIndex) -> Inspection {
         self.inspection(from)
+    }
+
+    fn check_invariants(&self) {
+        self.log.check_invariants();
+        self.check_history();
+        self.check_role();
     }
 
     fn receive(&mut self, from: NodeId, message: crate::Message) -> Result<(), MessageFault> {

@@ -56,6 +56,11 @@ impl Host {
         lock(&self.node).node.inspect(from)
     }
 
+    /// See [`node::Node::check_invariants`].
+    pub fn check_invariants(&self) {
+        lock(&self.node).node.check_invariants();
+    }
+
     /// Reads the events about a subject in the journal of the node, oldest first.
     #[must_use]
     pub fn events_of(&self, subject: &journal::Subject) -> Vec<journal::Event> {

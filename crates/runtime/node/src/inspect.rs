@@ -21,6 +21,17 @@ impl Node {
         }
     }
 
+    /// Asserts the invariants of the consensus engine and of the plane `shards`. For tests and the simulator.
+    ///
+    /// # Panics
+    /// If an invariant is broken.
+    pub fn check_invariants(&self) {
+        if let Some(consensus) = &self.consensus {
+            consensus.check_invariants();
+        }
+        self.planes.shards.check_invariants();
+    }
+
     /// Reads the events about a subject in the journal of this node, oldest first.
     #[must_use]
     pub fn events_of(&self, subject: &journal::Subject) -> Vec<journal::Event> {

@@ -191,6 +191,26 @@ impl StoreState {
         self.continue_import();
     }
 
+    pub fn check_move_invariants(&self) {
+        let Some(member) = &self.cluster else { return };
+        let paused = member.paused.as_ref().map(|pause| &pause.slots);
+        let Some(transfer) = member.shard().and_then(|shard| shard.transfer.as_ref()) else {
+            assert!(paused.is_none(), "a pause ends with its move");
+            return;
+        };
+        let map = &member.shard().expect("a transfer belongs to a shard").topology.view.map;
+        assert!(map.moves.open.contains_key(&transfer.id), "a transfer ends with its move");
+        let has_ended = match &transfer.side {
+            Side::Source(export) => export.has_ended(),
+            Side::Target(import) => import.has_ended(),
+        };
+        let expected = has_ended.then_some(&transfer.slots);
+        assert!(
+            paused == expected,
+            "the slots are paused from the last effect until the move ends"
+        );
+    }
+
     pub fn move_deadline(&self) -> Option<Instant> {
         let member = self.cluster.as_ref()?;
         let hold = member.paused.as_ref().and_then(|pause| pause.holds_until);

@@ -397,6 +397,21 @@ impl StoreState {
         }
     }
 
+    pub fn check_lease_invariants(&self) {
+        let Some(shard) = self.shard() else { return };
+        assert_eq!(shard.leading(), self.role.terms(), "a lease ends with its role");
+        let Some(terms) = shard.leading() else { return };
+        assert!(shard.is_loaded, "a store reads its files before it leads");
+        let is_named = shard.shard().is_some_and(|(_, it)| it.is_primary(shard.topology.me));
+        assert!(is_named, "a lease takes effect after its map");
+        let position = self.position().expect("a primary has a position");
+        assert_eq!(position.lineage, terms.lineage, "a primary writes the stream of its shard");
+        assert_eq!(position.epoch, terms.epoch, "a primary writes the stream of its epoch");
+        for earlier in [terms.start, shard.acknowledged].into_iter().flatten() {
+            assert!(position.offset >= earlier.offset, "a primary keeps what was acknowledged");
+        }
+    }
+
     /// Follows the terms of a primary, or ends those of a former one.
     fn set_terms(&mut self, leading: Option<Leading>) {
         let Some(member) = &mut self.cluster else { return };

@@ -191,6 +191,16 @@ impl StoreState {
         self.role.cancel_pending();
     }
 
+    pub fn check_switch_invariants(&self) {
+        let Some(switcher) = self.switcher() else { return };
+        let follows_map =
+            matches!(switcher.state, SwitchState::Map(_) | SwitchState::Reopening { .. });
+        assert_eq!(self.shard().is_some(), follows_map, "a store obeys either its bus or its node");
+        if matches!(switcher.state, SwitchState::Sealed | SwitchState::Map(_)) {
+            assert!(switcher.bus.read(Bus::sealed).is_some(), "a store leaves only a sealed bus");
+        }
+    }
+
     pub(super) fn note_seal(&mut self) {
         if let Some(switcher) = self.switcher_mut().filter(|it| it.state == SwitchState::Sealing) {
             switcher.state = SwitchState::Sealed;

@@ -159,6 +159,13 @@ impl Files {
         must_wait
     }
 
+    pub fn check_invariants(&self) {
+        let Self::Open(log) = self else { return };
+        assert!(log.written <= log.end, "the worker writes only what it was given");
+        assert!(log.durable <= log.written, "a change is written before it is durable");
+        assert!(log.unsynced.iter().is_sorted(), "the oldest unsynced change comes first");
+    }
+
     /// The last result of [`Self::must_wait`].
     pub fn is_stalled(&self) -> bool {
         matches!(self, Self::Open(log) if log.is_stalled)

@@ -315,6 +315,17 @@ impl Replies {
         })
     }
 
+    pub fn check_invariants(&self) {
+        let mut counts = BTreeMap::new();
+        for reply in self.log.iter().chain(&self.behind_barrier) {
+            if let Receiver::Client(client, _) = reply.receiver {
+                *counts.entry(client).or_default() += 1;
+            }
+        }
+        assert_eq!(self.held, counts, "held replies are counted");
+        assert!(self.log.iter().all(|it| it.barrier == 0), "the barrier delays no other client");
+    }
+
     /// Forgets the ranges of the turn's buffer.
     pub fn end_turn(&mut self) {
         if !self.copies.is_empty() {

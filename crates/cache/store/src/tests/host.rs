@@ -85,6 +85,7 @@ impl Machine {
             };
             *self.received.entry(client).or_default() += &text.replace("\r\n", " ");
         }
+        self.host.check_invariants();
     }
 
     fn ask(&mut self, client: ClientId, commands: &str) -> String {

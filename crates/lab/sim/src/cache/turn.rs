@@ -142,6 +142,9 @@ impl World {
         let result = self.cache.laws.end_turn(store, process.host.probe(), content);
         self.check_law(result);
         self.check_lease(store);
+        self.audit_invariants(self.cache.stores[store].machine, |world| {
+            world.process(store).host.check_invariants();
+        });
     }
 
     fn carry_out_next(&mut self, store: usize, now: Instant) -> Option<()> {

@@ -217,6 +217,7 @@ impl World {
         self.answer_calls(machine, &host);
         self.observe(machine, &host);
         self.audit_views(machine, &host);
+        self.audit_invariants(machine, |_| host.check_invariants());
         self.record_ready(machine, &host);
         self.deliver_replies(machine, &host);
         self.transmit_datagrams(machine, &host);

@@ -1,9 +1,13 @@
 //! Status of the nodes, read from outside after each event: leader, term, applied log index.
 
-use crate::{history::Event, world::World};
+use crate::{check::seconds, history::Event, world::World};
 use base::{Duration, Instant};
 use host::Host;
-use std::{fmt, sync::Arc};
+use std::{
+    fmt,
+    panic::{AssertUnwindSafe, catch_unwind},
+    sync::Arc,
+};
 
 /// Minimum time between two comparisons of a node's views. Comparing after every event would slow down all runs.
 const AUDIT_INTERVAL: Duration = Duration::from_millis(100);
@@ -31,6 +35,19 @@ pub(crate) struct LastStatus {
 }
 
 impl World {
+    /// Runs assertions on the state of a machine. A failure becomes a violation, so that the report names the seed.
+    pub(crate) fn audit_invariants(&mut self, machine: usize, check: impl FnOnce(&mut Self)) {
+        // A planted bug must be found by its checker. A broken invariant would be found again after every event.
+        if self.settings.planted.is_some() || !self.violations.is_empty() {
+            return;
+        }
+        let Err(panic) = catch_unwind(AssertUnwindSafe(|| check(self))) else { return };
+        let formatted = panic.downcast_ref::<String>().map(String::as_str);
+        let text = formatted.or(panic.downcast_ref::<&str>().copied()).unwrap_or_default();
+        self.violations
+            .push(format!("invariant: {}: broken on m{machine}: {text}", seconds(self.now)));
+    }
+
     /// Compares the published views of a host that has processed all its inputs with views built from scratch.
     pub(crate) fn audit_views(&mut self, machine: usize, host: &Arc<Host>) {
         let last = &mut self.machines[machine].last_status;

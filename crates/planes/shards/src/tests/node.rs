@@ -112,6 +112,7 @@ impl World {
         assert!(!is_wake || deadline.is_none_or(|it| it > instant), "a deadline stays in the past");
         let outputs: Vec<Output> = std::iter::from_fn(|| plane.poll()).collect();
         node.busy += stopwatch.elapsed();
+        plane.check_invariants();
         let wake = deadline.map(|deadline| node.clock.real_time_of(deadline).max(real));
         if let Some(wake) = wake.filter(|wake| node.wake.is_none_or(|old| *wake < old)) {
             node.wake = Some(wake);

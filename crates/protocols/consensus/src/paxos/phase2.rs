@@ -24,9 +24,9 @@ const PAUSE_DOUBLINGS_MAX: u32 = 5;
 #[derive(Clone, Debug)]
 pub(super) struct Commander {
     /// Last slot with a proposal in this ballot. Later slots of the log hold values of older ballots.
-    proposed: Slot,
+    pub(super) proposed: Slot,
     /// The proposed slots that are not chosen yet, with their acceptors so far.
-    open: BTreeMap<Slot, BTreeSet<NodeId>>,
+    pub(super) open: BTreeMap<Slot, BTreeSet<NodeId>>,
     /// Slot of the no-op that has ended the newest recovery.
     recovered: Option<Slot>,
     /// Whether the last proposal changes the members, so that nothing may follow before the next phase 1.

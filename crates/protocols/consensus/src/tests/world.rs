@@ -209,7 +209,7 @@ impl World {
         loop {
             let node = self.nodes.get_mut(&id).unwrap();
             let Some(running) = &mut node.running else { return };
-            let Some(output) = running.poll() else { return };
+            let Some(output) = running.poll() else { return running.check_invariants() };
             self.trace.push(format!("{} n{id} {output:?}", self.now.instant));
             self.execute(id, output.clone());
             self.outputs.push((id, output));

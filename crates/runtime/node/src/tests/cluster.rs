@@ -273,6 +273,9 @@ impl Cluster {
         while let Some(output) = self.nodes.get_mut(&id).and_then(Node::poll) {
             self.carry_out(id, output);
         }
+        if let Some(node) = self.nodes.get(&id) {
+            node.check_invariants();
+        }
     }
 
     fn carry_out(&mut self, id: NodeId, output: Output) {

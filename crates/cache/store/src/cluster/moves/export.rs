@@ -50,6 +50,11 @@ impl Export {
         self.client
     }
 
+    /// Whether the last effect is sent.
+    pub(super) fn has_ended(&self) -> bool {
+        self.phase == Phase::Ended
+    }
+
     /// The marker that is due after the effects so far.
     fn next_marker(&mut self, may_pause: bool) -> &'static str {
         let is_close = self.unconfirmed <= UNCONFIRMED_BYTES_MAX || self.checks >= CHECKS_MAX;

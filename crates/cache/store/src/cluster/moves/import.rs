@@ -64,6 +64,11 @@ impl Import {
         !matches!(self.phase, Phase::Waiting(_) | Phase::Asking)
     }
 
+    /// Whether the last effect is applied.
+    pub(super) fn has_ended(&self) -> bool {
+        matches!(self.phase, Phase::Ended | Phase::Complete(_))
+    }
+
     pub(super) fn complete_at(&self) -> Option<Position> {
         if let Phase::Complete(position) = self.phase { Some(position) } else { None }
     }

@@ -232,6 +232,7 @@ impl<E: Engine> Node<E> {
                 break;
             }
         }
+        self.engine.check_invariants();
         if self.applied > applied {
             let log = entries(self.engine.inspect(LogIndex(0)));
             self.facts.committed.extend(log.filter(|entry| entry.index <= self.applied));

@@ -1,6 +1,7 @@
 //! The checkers. Each one verifies one guarantee over the history of a run, independently of the
 //! others.
 
+mod coverage;
 mod durable;
 mod empty_push;
 mod fault_periods;
@@ -24,6 +25,7 @@ mod test_history;
 mod versions;
 mod views;
 
+pub use coverage::{Counts, Coverage};
 pub(crate) use instances::ORPHAN_TIME;
 pub(crate) use readiness::{NodeSample, ReadinessChecker};
 
@@ -33,14 +35,13 @@ use base::Instant;
 #[derive(Debug)]
 pub struct Findings {
     pub checker: &'static str,
-    /// Number of checked lists, requests or scans.
-    pub checked: usize,
+    pub counts: Counts,
     pub violations: Vec<String>,
 }
 
 impl Findings {
     fn of(checker: &'static str) -> Self {
-        Self { checker, checked: 0, violations: Vec::new() }
+        Self { checker, counts: Counts::default(), violations: Vec::new() }
     }
 }
 
@@ -73,7 +74,7 @@ fn sound(history: &History) -> Findings {
     let mut findings = Findings::of("sound");
     for (at, event) in history {
         if let Event::Client { event, .. } = event {
-            findings.checked += 1;
+            findings.counts.required += 1;
             if let ClientEvent::Contradiction(what) = event {
                 findings.violations.push(format!("{}: {what}", seconds(*at)));
             }

@@ -95,6 +95,8 @@ pub enum Event {
     LinkReset {
         from: usize,
         to: usize,
+        /// The engine decides what a reset may disturb.
+        engine: base::Engine,
     },
     LatencyChanged {
         from: usize,

@@ -117,7 +117,7 @@ pub use cache::{
     CacheLayout, CacheTotals, DirectoryFault, NODE_TIMEOUT, SimDirectory, Suspension, key_slot,
     load_keys,
 };
-pub use check::{Findings, check, violations};
+pub use check::{Counts, Coverage, Findings, check, violations};
 pub use clients::{
     BeatWorkload, ConfigWorkload, LevelAnswer, LevelRead, LevelResult, LockWorkload,
     NamingWorkload, parse_level_answer,

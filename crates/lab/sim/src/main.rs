@@ -1,12 +1,15 @@
 //! Runs seeds and prints the reports. Examples: `cargo sim 7 --trace`, `cargo sim 1000 --seeds 500`.
-//! The exit code is 1 if a run fails.
+//! The exit code is 1 if a run fails, or if a checker has required nothing in a whole sweep.
 #![forbid(unsafe_code)]
 
-use sim::{Drill, PlantedBug, RunSettings};
+use sim::{Coverage, Drill, PlantedBug, RunSettings};
 use std::process::ExitCode;
 
 const USAGE: &str = "usage: sim [[--seed] SEED] [--seeds COUNT] [--nodes COUNT] [--consensus raft|paxos|zab] [--drill crashes|partitions|lost-fsyncs|bit-flips|locks|reads|gray|no-faults|bootstrap] [--timeline] [--trace] [--planted BUG]
   a drill needs several nodes";
+
+/// With fewer seeds, a checker can be idle by chance.
+const SWEEP_SEEDS_MIN: u64 = 12;
 
 struct Options {
     first: RunSettings,
@@ -43,6 +46,7 @@ fn main() -> ExitCode {
         return ExitCode::from(2);
     };
     let mut failed = false;
+    let mut sweep = Coverage::default();
     for seed in options.first.seed..options.first.seed + options.count {
         let report = RunSettings { seed, ..options.first }.run(options.trace);
         for line in report.timeline.iter().filter(|_| options.timeline) {
@@ -53,6 +57,15 @@ fn main() -> ExitCode {
         }
         println!("{report}");
         failed |= !report.passed();
+        sweep.merge(&report.coverage);
+    }
+    if options.count > 1 {
+        println!("{} seeds: {sweep}", options.count);
+    }
+    let idle = options.first.idle_checkers(&sweep);
+    if options.count >= SWEEP_SEEDS_MIN && !idle.is_empty() {
+        println!("FAILED: these checkers have required nothing: {}", idle.join(", "));
+        failed = true;
     }
     ExitCode::from(u8::from(failed))
 }

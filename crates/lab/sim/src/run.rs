@@ -1,7 +1,7 @@
 //! One run: a phase with faults, a calm phase, and the check that everything recovers.
 
 use crate::{
-    check::{ORPHAN_TIME, check},
+    check::{Coverage, ORPHAN_TIME, check},
     clients::Client,
     faults::{ClusterProfile, Drill, FAULT_PHASE, PlantedBug, Profile},
     history::{Event, Instance},
@@ -38,8 +38,7 @@ pub struct Report {
     pub violations: Vec<String>,
     /// Something that did not recover after the faults ended, if any.
     pub stuck: Option<String>,
-    /// Summary of how much each checker verified.
-    pub checked: String,
+    pub coverage: Coverage,
 }
 
 impl Report {
@@ -67,7 +66,7 @@ impl fmt::Display for Report {
         }
         let result = if self.passed() { "passed" } else { "FAILED" };
         let (hash, count) = (self.trace.hash(), self.trace.count());
-        write!(f, "  hash {hash:016x} of {count} lines; {}; {result}", self.checked)
+        write!(f, "  hash {hash:016x} of {count} lines; {}; {result}", self.coverage)
     }
 }
 
@@ -98,6 +97,28 @@ impl RunSettings {
             (drill.phase(), Duration::from_secs(drill.calm_secs))
         });
         run_phases((self.seed, self.replay()), profile, world, phases)
+    }
+
+    /// The checkers that have required nothing in a sweep with these settings, although they apply to such runs.
+    #[must_use]
+    pub fn idle_checkers(&self, sweep: &Coverage) -> Vec<&'static str> {
+        sweep.idle().filter(|checker| self.exercises(checker)).collect()
+    }
+
+    /// Whether such runs have the clients and faults that a checker needs.
+    fn exercises(&self, checker: &str) -> bool {
+        match (checker, self.drill) {
+            ("locks", Some(drill)) => drill.lock_clients > 0,
+            ("floors", Some(drill)) => drill.readers > 0,
+            ("persistent", Some(_)) => false,
+            // The clients of these drills stop writing before the grace period of the start, or of a partition, has ended.
+            ("listen" | "empty-push", Some(drill)) if drill.name == Drill::BOOTSTRAP.name => false,
+            ("listen", Some(drill)) => !drill.kinds.contains(&"partition"),
+            // Other runs rarely leave a writing client without a majority for a whole request.
+            ("minority", drill) => drill.is_some_and(|it| it.name == Drill::PARTITIONS.name),
+            ("formed" | "leaders" | "replicas" | "floors" | "locks", _) => self.machines > 1,
+            _ => true,
+        }
     }
 
     /// Creates the world of a single machine. Also returns the description of its profile.
@@ -203,24 +224,28 @@ fn run_phases(
     world.run(calm + pauses_end.map_or(Duration::ZERO, |end| end.since(world.now())));
     let recovered = world.run_until(LIVENESS_LIMIT, |world| world.unrecovered().is_none());
     let stuck = if recovered { None } else { world.unrecovered() };
-    // A restarted host lists orphans from its warm-start snapshot. Wait until they have expired.
-    let is_ready = |(_, event): &&(Instant, Event)| matches!(event, Event::Ready { .. });
-    let last_ready = world.history().iter().rfind(is_ready).map_or(Instant::START, |(at, _)| *at);
-    world.run(last_ready.after(ORPHAN_TIME).since(world.now()));
-    world.scan_all();
+    world.scan_without_orphans();
     let mut violations = world.violations().to_vec();
-    let mut checked = Vec::new();
+    let mut coverage = Coverage::default();
     for findings in check(world.history()) {
         let name = findings.checker;
-        checked.push(format!("{name} {}", findings.checked));
+        coverage.add(name, findings.counts);
         violations.extend(findings.violations.into_iter().map(|what| format!("{name}: {what}")));
     }
-    let checked = checked.join(", ");
     let timeline = timeline(world.history(), false);
-    Report { seed, replay, profile, timeline, trace: world.trace, violations, stuck, checked }
+    Report { seed, replay, profile, timeline, trace: world.trace, violations, stuck, coverage }
 }
 
 impl World {
+    /// Scans all machines, once the orphans that a restarted host lists from its warm-start snapshot have expired.
+    pub fn scan_without_orphans(&mut self) {
+        let is_ready = |(_, event): &&(Instant, Event)| matches!(event, Event::Ready { .. });
+        let last_ready =
+            self.history().iter().rfind(is_ready).map_or(Instant::START, |(at, _)| *at);
+        self.run(last_ready.after(ORPHAN_TIME).since(self.now()));
+        self.scan_all();
+    }
+
     /// Ends the faults of network and disks, but not pauses. From now on clients only read, except lock clients.
     pub fn heal(&mut self) {
         self.trace.line(self.now, format_args!("healed"));
@@ -294,6 +319,17 @@ impl World {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Counts;
+
+    #[test]
+    fn checker_that_only_excuses_is_idle() {
+        let mut sweep = Coverage::default();
+        sweep.add("linear", Counts { required: 1, excused: 9 });
+        sweep.add("stale", Counts { required: 0, excused: 9 });
+        sweep.add("leaders", Counts::default());
+        assert_eq!(RunSettings::new(1, 1).idle_checkers(&sweep), ["stale"]);
+        assert_eq!(RunSettings::new(1, 3).idle_checkers(&sweep), ["leaders", "stale"]);
+    }
 
     #[test]
     fn replay_names_engine_and_drill() {

@@ -79,7 +79,7 @@ impl Timeline {
             Event::DiskReplaced { machine } => {
                 self.push(at, format_args!("m{machine} gets an empty disk"));
             }
-            Event::LinkReset { from, to } => {
+            Event::LinkReset { from, to, .. } => {
                 self.push(at, format_args!("network: m{from} → m{to} reset"));
             }
             Event::LatencyChanged { from, to, max } => {

@@ -10,13 +10,13 @@ pub(crate) fn check(history: &History) -> Findings {
     for (at, event) in history {
         let Event::Scanned { configs, .. } = event else { continue };
         for (key, found) in configs {
-            findings.checked += 1;
             let epoch = keys
                 .get(key.as_str())
                 .and_then(|epochs| epochs.iter().rev().find(|epoch| epoch.since <= *at));
-            let valid = epoch
-                .map_or(found.is_none(), |epoch| epoch.possible(*at).contains(&found.as_deref()));
-            if !valid {
+            let possible = epoch.map_or_else(|| [None].into(), |epoch| epoch.possible(*at));
+            // A key that may be missing cannot show that data was lost.
+            findings.counts.require_unless(possible.contains(&None));
+            if !possible.contains(&found.as_deref()) {
                 let found = found.as_deref().map(|content| content.chars().take(20).collect());
                 let found: String = found.unwrap_or_else(|| "nothing".to_owned());
                 findings.violations.push(format!(

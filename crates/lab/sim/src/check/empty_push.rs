@@ -6,7 +6,9 @@ use super::{Findings, instances::InstanceHistory, seconds};
 pub(crate) fn check(instances: &InstanceHistory) -> Findings {
     let mut findings = Findings::of("empty-push");
     for observed in instances.lists.iter().filter(|observed| observed.is_push) {
-        findings.checked += 1;
+        if instances.registered_count(observed) > 0 {
+            findings.counts.require_unless(instances.required_in(observed).next().is_none());
+        }
         if !observed.list.addresses.is_empty() {
             continue;
         }

@@ -3,7 +3,7 @@
 
 use super::History;
 use crate::{history::Event, world::Endpoint};
-use base::{Duration, Instant};
+use base::{Duration, Engine, Instant};
 use std::collections::BTreeMap;
 
 /// Maximum age of a pushed list on arrival, without network faults. It is the sum of the server's longest delay before
@@ -12,6 +12,9 @@ const PUSH_AGE: Duration = Duration::from_secs(2);
 /// Time from the end of a fault until two nodes have the same data again: reconnecting (at most 5 s
 /// between attempts), then two rounds of digests and their deltas.
 pub(crate) const CONVERGE_TIME: Duration = Duration::from_secs(12);
+
+/// Time that a ZAB follower needs after its session has ended: reconnecting, an election, discovery and synchronization.
+const RESYNCHRONIZATION_TIME: Duration = Duration::from_secs(3);
 
 /// One-way latency from which a link counts as slow. A linearizable read must be confirmed within 500 ms, and needs up
 /// to four messages in sequence: to the leader, to a quorum, and both replies.
@@ -40,8 +43,8 @@ pub(crate) struct FaultPeriods {
     off: BTreeMap<usize, Vec<Span>>,
     pauses: BTreeMap<usize, Vec<Span>>,
     cuts: BTreeMap<(usize, usize), Vec<Span>>,
-    /// Resets of the connections between two machines. ZAB then synchronises its follower anew.
-    resets: Vec<Span>,
+    /// Times after a reset of a machine's link, with ZAB only. The other engines have no session that a reset could end.
+    resynchronizations: BTreeMap<usize, Vec<Span>>,
     /// Times with a latency of `SLOW` or more.
     slow: BTreeMap<(usize, usize), Vec<Span>>,
     /// Times in which a disk was full or stalled.
@@ -100,7 +103,7 @@ impl FaultPeriods {
                     faults.leader_known(*at, *machine, status.leader.is_some());
                 }
                 Event::LinkChanged { from, to, cut } => faults.cut(*at, *from, *to, *cut),
-                Event::LinkReset { .. } => faults.resets.push(Span { from: *at, to: Some(*at) }),
+                Event::LinkReset { from, to, engine } => faults.reset(*at, [*from, *to], *engine),
                 Event::LatencyChanged { from, to, max } => {
                     faults.set_latency(*at, *from, *to, *max)
                 }
@@ -120,6 +123,16 @@ impl FaultPeriods {
         }
         faults.add_gray_failures(history);
         faults
+    }
+
+    fn reset(&mut self, at: Instant, ends: [usize; 2], engine: Engine) {
+        if engine != Engine::Zab {
+            return;
+        }
+        let span = Span { from: at, to: Some(at.after(RESYNCHRONIZATION_TIME)) };
+        for machine in ends {
+            self.resynchronizations.entry(machine).or_default().push(span);
+        }
     }
 
     fn set_latency(&mut self, at: Instant, from: usize, to: usize, max: Duration) {
@@ -227,7 +240,12 @@ impl FaultPeriods {
             return Vec::new();
         }
         let spans = self.outages.values().chain(self.pauses.values()).chain(self.cuts.values());
-        spans.flatten().chain(&self.resets).copied().chain(self.unwritable_disk(machine)).collect()
+        spans.flatten().copied().chain(self.unwritable_disk(machine)).collect()
+    }
+
+    /// Times in which this machine may have been opening a new ZAB session.
+    pub(crate) fn resynchronizations(&self, machine: usize) -> &[Span] {
+        self.resynchronizations.get(&machine).map_or(&[], Vec::as_slice)
     }
 
     /// Times in which this machine could not store entries, and so applied none.

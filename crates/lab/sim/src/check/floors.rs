@@ -33,17 +33,19 @@ pub(crate) fn check(history: &History) -> Findings {
         let Event::Client { machine, event: ClientEvent::LevelRead(read), .. } = event else {
             continue;
         };
-        findings.checked += 1;
         let is_interrupted = faults.of(*machine).any(|span| span.overlaps(read.arrived, *at));
         let mut wrong = vec![over_budget(read, *at).filter(|_| !is_interrupted)];
         if let Some(answer) = &read.answer {
-            let has_fault = || is_explained(&faults, *machine, read.arrived, *at);
+            let degraded = needs_fault(read, answer);
+            let is_excused =
+                degraded.is_some() && is_explained(&faults, *machine, read.arrived, *at);
+            findings.counts.require_unless(is_excused);
             let writes = epochs.get(read.key.as_str()).and_then(|epochs| epochs.last());
             wrong.extend([
                 wrong_result(read, answer),
                 log.false_level(read, answer),
                 log.old_content(answer, writes),
-                needs_fault(read, answer).filter(|_| !has_fault()),
+                degraded.filter(|_| !is_excused),
             ]);
         }
         findings.violations.extend(wrong.into_iter().flatten().map(|what| {

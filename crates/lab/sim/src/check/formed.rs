@@ -12,8 +12,8 @@ pub(crate) fn check(history: &History) -> Findings {
     for (at, event) in history {
         match event {
             Event::StatusChanged { machine, status } => {
-                findings.checked += 1;
                 let Some(cluster) = status.cluster else { continue };
+                findings.counts.required += 1;
                 members.insert(*machine);
                 let count = clusters.len();
                 clusters.entry(cluster).or_insert(*machine);

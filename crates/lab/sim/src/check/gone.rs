@@ -7,7 +7,11 @@ use crate::history::Instance;
 pub(crate) fn check(instances: &InstanceHistory) -> Findings {
     let mut findings = Findings::of("gone");
     for observed in &instances.lists {
-        findings.checked += 1;
+        let mut ended = instances.ended_before(observed).peekable();
+        if ended.peek().is_some() {
+            let are_all_allowed = ended.all(|events| instances.may_contain(events, observed));
+            findings.counts.require_unless(are_all_allowed);
+        }
         for address in &observed.list.addresses {
             let instance =
                 Instance { service: observed.list.service.clone(), address: address.clone() };

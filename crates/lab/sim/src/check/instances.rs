@@ -267,6 +267,32 @@ impl InstanceHistory {
             .map(|(instance, _)| instance)
     }
 
+    /// The events of each instance of this list's service, with the last change before the list arrived.
+    fn last_changes<'a>(
+        &'a self,
+        observed: &'a ObservedList,
+    ) -> impl Iterator<Item = (&'a [InstanceEvent], Change)> {
+        let all = self.instances.iter().filter(|(it, _)| it.service == observed.list.service);
+        all.filter_map(|(_, events)| {
+            let last = events.iter().rfind(|event| event.at <= observed.to)?;
+            Some((&events[..], last.change))
+        })
+    }
+
+    /// Number of instances that this list would contain without faults and delays.
+    pub(crate) fn registered_count(&self, observed: &ObservedList) -> usize {
+        self.last_changes(observed).filter(|(_, last)| *last == Change::Registered).count()
+    }
+
+    /// The events of each instance that had ended when this list arrived.
+    pub(crate) fn ended_before<'a>(
+        &'a self,
+        observed: &'a ObservedList,
+    ) -> impl Iterator<Item = &'a [InstanceEvent]> {
+        let ended = self.last_changes(observed).filter(|(_, it)| matches!(it, Change::Ended(_)));
+        ended.map(|(events, _)| events)
+    }
+
     fn must_contain(&self, events: &[InstanceEvent], observed: &ObservedList) -> bool {
         // Registrations since the instance was last deregistered or disconnected.
         let mut registered: Vec<Registration> = Vec::new();

@@ -10,7 +10,7 @@ pub(crate) fn check(history: &History) -> Findings {
     for (at, event) in history {
         let Event::StatusChanged { machine, status } = event else { continue };
         let Some(leader) = status.leader else { continue };
-        findings.checked += 1;
+        findings.counts.required += 1;
         let first = *leaders.entry(status.term).or_insert(leader);
         if first != leader {
             findings.violations.push(format!(

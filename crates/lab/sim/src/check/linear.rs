@@ -56,7 +56,13 @@ pub(crate) fn check(history: &History) -> Findings {
     for (name, epochs) in epochs(history) {
         let key = Key::read(&epochs);
         for epoch in &epochs {
-            findings.checked += epoch.requests.len();
+            for request in &epoch.requests {
+                let is_definite = matches!(
+                    request.reply,
+                    Some((_, Outcome::Done | Outcome::Found(_) | Outcome::Conflict))
+                );
+                findings.counts.require_unless(!is_definite);
+            }
             findings.violations.extend(key.check_epoch(name, epoch));
         }
     }

@@ -11,7 +11,7 @@
 //! ```
 
 use super::{
-    Findings, History,
+    Counts, Findings, History,
     fault_periods::{CONVERGE_TIME, FaultPeriods, instant_before, none_during},
     requests::{Epoch, Request, epochs},
     seconds,
@@ -62,8 +62,8 @@ pub(crate) fn check(history: &History) -> Findings {
     let listeners = Listeners::read(history);
     let keys = epochs(history);
     for listener in &listeners.closed {
-        findings.checked += 1;
         let epochs = keys.get(listener.key.as_str()).map_or(&[] as &[_], Vec::as_slice);
+        listeners.count(listener, epochs, &mut findings.counts);
         findings.violations.extend(listeners.missed_change(listener, epochs));
     }
     for (key, epochs) in &keys {
@@ -197,10 +197,26 @@ impl Listeners {
         self.notified.remove(&reader);
     }
 
+    /// Counts a listener if its key changed while it listened.
+    fn count(&self, listener: &Listener, epochs: &[Epoch<'_>], counts: &mut Counts) {
+        let mut requests = epochs.iter().flat_map(|epoch| &epoch.requests);
+        let period = listener.since..=listener.until;
+        if let Some(change) =
+            requests.find(|it| period.contains(&it.requested) && it.acknowledged().is_some())
+        {
+            counts.require_unless(self.is_excused(listener, change));
+        }
+    }
+
+    /// Whether a fault may have kept a change from the listener's machine.
+    fn is_excused(&self, listener: &Listener, change: &Request<'_>) -> bool {
+        let since = instant_before(change.requested, CONVERGE_TIME);
+        !none_during(&self.faults.around(listener.machine), since, listener.until)
+    }
+
     /// Describes a change for which this listener received no notification in time, if there is such a change.
     fn missed_change(&self, listener: &Listener, epochs: &[Epoch<'_>]) -> Option<String> {
         let requests = epochs.iter().flat_map(|epoch| &epoch.requests);
-        let around = self.faults.around(listener.machine);
         let missed =
             requests.filter(|request| request.requested >= listener.since).find(|request| {
                 let (Some(effect), Some(done)) = (request.effect(), request.acknowledged()) else {
@@ -220,7 +236,7 @@ impl Listeners {
                 // write.
                 let spread_time = if is_healthy { Duration::ZERO } else { CONVERGE_TIME };
                 md5 != listener.md5
-                    && none_during(&around, since, listener.until)
+                    && !self.is_excused(listener, request)
                     && done.after(NOTIFY_TIME + paused + spread_time) < listener.until
             })?;
         Some(format!(

@@ -5,8 +5,11 @@ use super::{Findings, instances::InstanceHistory, seconds};
 pub(crate) fn check(instances: &InstanceHistory) -> Findings {
     let mut findings = Findings::of("living");
     for observed in &instances.lists {
-        findings.checked += 1;
-        for instance in instances.required_in(observed) {
+        let required: Vec<_> = instances.required_in(observed).collect();
+        findings.counts.required += required.len();
+        findings.counts.excused +=
+            instances.registered_count(observed).saturating_sub(required.len());
+        for instance in required {
             if !observed.list.addresses.contains(&instance.address) {
                 findings.violations.push(format!(
                     "{}: {} does not contain {}, which is registered",

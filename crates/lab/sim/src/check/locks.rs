@@ -40,14 +40,17 @@ pub(crate) fn check(history: &History) -> Findings {
             }
             Event::Client { client, event: ClientEvent::Lock { key, event }, .. } => {
                 let lock = locks.entry(key).or_default();
+                let is_reply =
+                    !matches!(event, LockEvent::Requested | LockEvent::ReleaseSent { .. });
+                findings.counts.required += usize::from(is_reply);
                 (client, key, lock.record(*at, *client, *event))
             }
             Event::Client { client, event: ClientEvent::FencedWrite { key, token }, .. } => {
+                findings.counts.required += 1;
                 (client, key, locks.entry(key).or_default().write(*at, *token))
             }
             _ => continue,
         };
-        findings.checked += 1;
         if let Some(what) = violation {
             findings.violations.push(format!("{}: client {client} {what} of {key}", seconds(*at)));
         }

@@ -1,7 +1,7 @@
 //! Checks that a machine acknowledges no write if it is cut off from the majority from the request until the reply.
 
 use super::{Findings, History, fault_periods::FaultPeriods, requests::epochs, seconds};
-use crate::history::Event;
+use crate::history::{ConfigOp, Event};
 use std::collections::BTreeSet;
 
 pub(crate) fn check(history: &History) -> Findings {
@@ -14,10 +14,16 @@ pub(crate) fn check(history: &History) -> Findings {
     let count = machines.max().unwrap_or(1);
     for (key, epochs) in epochs(history) {
         for request in epochs.iter().flat_map(|epoch| &epoch.requests) {
-            let Some(at) = request.acknowledged() else { continue };
-            findings.checked += 1;
+            let Some((at, _)) = request.reply else { continue };
+            if matches!(request.op, ConfigOp::Query) {
+                continue;
+            }
             let is_cut = |a, b| faults.were_disconnected(a, b, request.requested, at);
-            if reachable_count(request.machine, count, is_cut) * 2 <= count {
+            if reachable_count(request.machine, count, is_cut) * 2 > count {
+                continue;
+            }
+            findings.counts.required += 1;
+            if request.acknowledged().is_some() {
                 findings.violations.push(format!(
                     "{}: m{} acknowledged the write of {key} of {} without a connection to a majority",
                     seconds(at),

@@ -53,20 +53,22 @@ pub(crate) fn check(history: &History) -> Findings {
         };
         let around = [faults.around(machine), faults.unwritable_disk(machine).collect()].concat();
         for (from, list) in lists {
+            if !instances.services.contains(list.service.as_str()) {
+                continue;
+            }
             let from = if faults.is_cluster {
                 // A node that was healthy until now has applied everything that was committed
                 // `SPREAD_TIME` ago.
                 if !none_during(&around, instant_before(from, CONVERGE_TIME), *at) {
+                    findings.counts.excused += 1;
                     continue;
                 }
                 instant_before(from, SPREAD_TIME)
             } else {
                 from
             };
-            if instances.services.contains(list.service.as_str()) {
-                findings.checked += 1;
-                findings.violations.extend(instances.check_list(from, *at, list));
-            }
+            findings.counts.required += 1;
+            findings.violations.extend(instances.check_list(from, *at, list));
         }
     }
     findings

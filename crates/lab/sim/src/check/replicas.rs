@@ -14,7 +14,7 @@ pub(crate) fn check(history: &History) -> Findings {
     let mut scans: BTreeMap<Instant, (usize, Lists<'_>)> = BTreeMap::new();
     for (at, event) in history {
         if let Event::Applied { machine, applied, hash } = event {
-            findings.checked += 1;
+            findings.counts.required += usize::from(states.contains_key(applied));
             let (other, first) = *states.entry(*applied).or_insert((*machine, *hash));
             if first != *hash {
                 findings.violations.push(format!(

@@ -1,5 +1,6 @@
 //! Checks that a read is marked as stale only with a reason: a recent fault in the cluster, a full disk of the machine
 //! that replies, a transfer of the leadership because of a full disk, or a network too slow to confirm a read in time.
+//! With ZAB, a reset of one of the machine's own links is a reason, too.
 
 use super::{
     Findings, History,
@@ -15,9 +16,14 @@ pub(crate) fn check(history: &History) -> Findings {
     let faults = FaultPeriods::read(history);
     for (key, epochs) in epochs(history) {
         for request in epochs.iter().flat_map(|epoch| &epoch.requests) {
-            let Some((at, Outcome::FoundStale(found))) = request.reply else { continue };
-            findings.checked += 1;
-            if !is_explained(&faults, request.machine, request.requested, at) {
+            let Some((at, outcome @ (Outcome::Found(_) | Outcome::FoundStale(_)))) = request.reply
+            else {
+                continue;
+            };
+            let is_excused = is_explained(&faults, request.machine, request.requested, at);
+            findings.counts.require_unless(is_excused);
+            let Outcome::FoundStale(found) = outcome else { continue };
+            if !is_excused {
                 findings.violations.push(format!(
                     "{}: m{} marks a read of {key} as stale without a fault",
                     seconds(at),
@@ -52,6 +58,7 @@ pub(super) fn is_explained(
     let slow_since = instant_before(from, Duration::from_secs(1));
     !(none_during(&faults.delaying_reads(machine), instant_before(from, CONVERGE_TIME), to)
         && none_during(&faults.slow_links(machine), slow_since, to)
+        && none_during(faults.resynchronizations(machine), from, to)
         && none_during(&faults.handovers(machine), from, to))
 }
 
@@ -62,6 +69,7 @@ mod tests {
         check::test_history::{at, configs, status},
         history::{ClientEvent, Event},
     };
+    use base::Engine;
 
     /// Number of violations for a stale read of `content` at 30 s. `down` is the span, in seconds, in which another
     /// machine was down.
@@ -108,6 +116,19 @@ mod tests {
         assert_eq!(found_after("a", both(27)), 1, "before the read");
         assert_eq!(found_after("a", leaderless(30)), 1, "no full disk");
         assert_eq!(found_after("a", vec![full.clone()]), 1, "no handover");
+    }
+
+    #[test]
+    fn reset_explains_a_stale_read_only_with_zab() {
+        let reset = |second, (from, to), engine| {
+            found_after("a", vec![(at(second), Event::LinkReset { from, to, engine })])
+        };
+        assert_eq!(reset(29, (0, 1), Engine::Zab), 0);
+        assert_eq!(reset(29, (1, 0), Engine::Zab), 0);
+        assert_eq!(reset(29, (1, 2), Engine::Zab), 1, "the link of other machines");
+        assert_eq!(reset(25, (0, 1), Engine::Zab), 1, "long ago");
+        assert_eq!(reset(29, (0, 1), Engine::Raft), 1);
+        assert_eq!(reset(29, (0, 1), Engine::Paxos), 1);
     }
 
     #[test]

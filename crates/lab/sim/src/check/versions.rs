@@ -52,7 +52,6 @@ pub(crate) fn check(history: &History) -> Findings {
         let Event::Client { client, machine, event } = event else { continue };
         let is_push = matches!(event, ClientEvent::Pushed(_));
         let (ClientEvent::Listed(_, list) | ClientEvent::Pushed(list)) = event else { continue };
-        findings.checked += 1;
         let received = all.entry((*client, &list.service)).or_default();
         let version =
             if !list.addresses.is_empty() { received.newest } else { received.newest_push };
@@ -69,11 +68,13 @@ pub(crate) fn check(history: &History) -> Findings {
             later.any(|(at, later)| at <= until && later.version > received.newest)
         };
         if older && moved && !is_push && newer_list_follows() {
+            findings.counts.excused += 1;
             continue; // The client ignores the older list.
         }
         if older && moved && clocks_differ && disconnected() {
             // A known limit, not a violation: see "Clocks during a partition" in `docs/faults.md`.
             *received = ReceivedLists::default();
+            findings.counts.excused += 1;
         } else if older && !(same && moved) {
             let kind = if is_push { "push" } else { "list" };
             findings.violations.push(format!(
@@ -83,6 +84,9 @@ pub(crate) fn check(history: &History) -> Findings {
                 list.service,
                 received.machine,
             ));
+        }
+        if received.current.is_some() {
+            findings.counts.require_unless(older && same && moved);
         }
         if list.version >= received.newest {
             (received.newest, received.machine, received.current) =

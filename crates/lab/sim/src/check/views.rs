@@ -9,7 +9,7 @@ pub(crate) fn check(history: &History) -> Findings {
     let mut reported = BTreeSet::new();
     for (at, event) in history {
         let Event::Audited { machine, outdated } = event else { continue };
-        findings.checked += 1;
+        findings.counts.required += 1;
         // An outdated view usually stays so, and is found again by each later comparison.
         if !outdated.is_empty() && reported.insert(machine) {
             let outdated = outdated.join(", and ");

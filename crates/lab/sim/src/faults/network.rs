@@ -90,7 +90,7 @@ impl World {
     }
 
     fn inject_reset(&mut self, from: usize, to: usize) {
-        self.record(Event::LinkReset { from, to });
+        self.record(Event::LinkReset { from, to, engine: self.settings.engine });
         self.reset_links(from, to);
     }
 

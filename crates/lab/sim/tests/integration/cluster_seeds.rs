@@ -1,6 +1,7 @@
 //! Runs of clusters: faults, a calm phase, then everything must recover. A few seeds are fixed.
 //! `SEEDS=1000..1020 cargo test -p sim three_nodes` runs other seeds.
 
+use crate::common::assert_sweep_passes;
 use base::Engine;
 use sim::{Drill, RunSettings};
 
@@ -11,9 +12,7 @@ fn pass(settings: RunSettings) {
 
 #[test]
 fn seeds_of_three_nodes_pass() {
-    for seed in testkit::sweep(1..=6) {
-        pass(RunSettings::new(seed, 3));
-    }
+    assert_sweep_passes(3, testkit::sweep(1..=6));
 }
 
 #[test]

@@ -2,7 +2,10 @@
 //! only publishes.
 
 use base::{Duration, Instant};
-use sim::{ClientEvent, ConfigWorkload, Event, Outcome, World, WorldSettings, seeded};
+use sim::{
+    ClientEvent, ConfigWorkload, Coverage, Event, Outcome, RunSettings, World, WorldSettings,
+    seeded,
+};
 use storage::SimDisk;
 
 /// Short restart times, so that hundreds of worlds run quickly.
@@ -55,6 +58,21 @@ pub fn finish(world: &mut World, publisher: usize) {
 pub fn assert_sound(world: &World, what: &str) {
     assert_eq!(world.violations(), [] as [String; 0], "{what}");
     assert_eq!(sim::violations(world.history()), [] as [String; 0], "{what}");
+}
+
+/// Asserts that runs with random faults pass. In a full sweep, each checker must also have required something.
+pub fn assert_sweep_passes(machines: usize, seeds: impl Iterator<Item = u64>) {
+    let settings = RunSettings::new(0, machines);
+    let mut sweep = Coverage::default();
+    for seed in seeds {
+        let report = RunSettings { seed, ..settings }.run(false);
+        assert!(report.passed(), "{report}\n{}", report.timeline.join("\n"));
+        sweep.merge(&report.coverage);
+    }
+    if testkit::sweeps_are_full() {
+        let idle = settings.idle_checkers(&sweep);
+        assert!(idle.is_empty(), "{idle:?} have required nothing: {sweep}");
+    }
 }
 
 /// Times of acknowledged writes.

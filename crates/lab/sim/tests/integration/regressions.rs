@@ -1,12 +1,47 @@
 //! Bugs that the simulator found, each reduced to the shortest scenario.
 
 use crate::common::{acknowledged, assert_sound, keys, publisher, settings, started_disk, world};
-use base::{Duration, Instant};
+use crate::three_nodes::{cluster, leader_first, secs};
+use base::{Duration, Engine, Instant};
 use sim::{
-    ClientEvent, ConfigWorkload, Drill, Endpoint, Event, Fault, NetworkFault, Outcome, World,
-    WorldSettings, run, run_drill, seeded,
+    ClientEvent, ConfigWorkload, Endpoint, Event, Fault, NetworkFault, Outcome, World,
+    WorldSettings, seeded,
 };
 use storage::Survivors;
+
+/// Asserts that the run is sound, but that `checker` would reject it without the events that `is_reason` selects. So the
+/// run contains the situation for which the checker has an exemption.
+fn assert_excused(world: &World, checker: &str, is_reason: fn(&Event) -> bool) {
+    assert_sound(world, checker);
+    let mut history = world.history().to_vec();
+    history.retain(|(_, event)| !is_reason(event));
+    let violations = sim::violations(&history);
+    let is_rejected = violations.iter().any(|what| what.starts_with(checker));
+    assert!(is_rejected, "the situation has not occurred: {violations:?}");
+}
+
+/// Number of instances of the service `orders` that each of these machines lists.
+fn counts(world: &mut World, machines: &[usize]) -> Vec<Option<usize>> {
+    let listed = |machine| world.listed(machine, "orders").map(|list| list.len());
+    machines.iter().copied().map(listed).collect()
+}
+
+/// Adds a client that registers an instance of `orders` at the first of these machines.
+fn add_provider(world: &mut World, machines: &[usize]) -> usize {
+    let client = world.add_manual_client(machines.to_vec(), &["orders"]);
+    world.register(client, "orders");
+    client
+}
+
+/// A single machine, and a client that has subscribed to `orders`.
+fn world_with_subscriber() -> (World, usize) {
+    let mut world = world(1, &started_disk());
+    assert!(world.run_until(secs(10), World::is_ready));
+    let subscriber = world.add_manual_client(vec![0], &["orders"]);
+    world.subscribe(subscriber, "orders");
+    world.run(secs(2));
+    (world, subscriber)
+}
 
 /// Bug: at the first start, writing the generated secrets failed on a full disk and was never repeated.
 #[test]
@@ -55,8 +90,26 @@ fn rows_before_full_disk_survive_next_crash() {
 /// no node listed its instance again.
 #[test]
 fn client_moved_during_partition_stays_listed() {
-    let report = run_drill(2, 3, &Drill::PARTITIONS, None, false);
-    assert!(report.passed(), "{report}");
+    let mut world = cluster(2, WorldSettings::default());
+    let client = add_provider(&mut world, &[0, 1]);
+    world.run(secs(2));
+    assert_eq!(world.machine_of_client(client), 0);
+    let [first, second, third] = [0, 1, 2].map(Endpoint::Machine);
+    let sides = vec![vec![first], vec![second, third, Endpoint::Client(client)]];
+    world.inject_network(NetworkFault::Split(sides));
+    let has_moved = |(_, event): &(Instant, Event)| {
+        matches!(event, Event::Client { machine: 1, event: ClientEvent::Registered(_), .. })
+    };
+    assert!(world.run_until(secs(20), |world| world.history().iter().any(has_moved)));
+    assert_eq!(counts(&mut world, &[0, 1]), [Some(1); 2], "both nodes have a registration");
+    // The client stays partitioned from its first node, which therefore does not see the connection close.
+    for other in [second, third] {
+        world.inject_network(NetworkFault::Mend(first, other));
+        world.inject_network(NetworkFault::Mend(other, first));
+    }
+    world.run(secs(60));
+    assert_eq!(counts(&mut world, &[0, 1, 2]), [Some(1); 3]);
+    assert_sound(&world, "moved client");
 }
 
 /// The wall clock of one machine is an hour ahead, and so are the versions of its lists. A client moves from this
@@ -97,6 +150,11 @@ fn client_from_node_with_fast_clock_receives_changes() {
 /// disappears after the usual time.
 #[test]
 fn forgotten_deregistration_lists_instance_as_orphan() {
+    forget_deregistration(0);
+}
+
+/// The machine with the old snapshot restarts this often before the other machines crash.
+fn forget_deregistration(restarts: usize) {
     let mut world = World::cluster(seeded(20_041), 3, WorldSettings::default(), false);
     assert!(world.run_until(Duration::from_secs(20), World::is_ready), "{:?}", world.unrecovered());
     let client = world.add_manual_client(vec![0], &["orders"]);
@@ -104,11 +162,12 @@ fn forgotten_deregistration_lists_instance_as_orphan() {
     world.run(Duration::from_secs(8));
     world.deregister(client);
     world.run(Duration::from_millis(100));
-    let counts = |world: &mut World, machines: &[usize]| -> Vec<Option<usize>> {
-        let listed = |machine| world.listed(machine, "orders").map(|list| list.len());
-        machines.iter().copied().map(listed).collect()
-    };
     assert_eq!(counts(&mut world, &[0, 1, 2]), [Some(0); 3]);
+    for _ in 0..restarts {
+        world.plan_on(2, world.now(), Fault::Kill);
+        world.run(Duration::from_millis(1));
+        assert!(world.run_until(secs(30), |world| world.serves(2)));
+    }
     world.stay_down(2);
     world.plan_on(2, world.now(), Fault::Kill);
     world.run(Duration::from_secs(8));
@@ -134,8 +193,7 @@ fn forgotten_deregistration_lists_instance_as_orphan() {
 /// each time before it had stored the changes from its peers. Then all machines crashed.
 #[test]
 fn forgotten_deregistration_after_repeated_crashes_passes() {
-    let report = run_drill(20_041, 3, &Drill::CRASHES, None, false);
-    assert!(report.passed(), "{report}");
+    forget_deregistration(2);
 }
 
 /// The machine of a client crashes, and the client moves to a cut-off machine that has older content than the client.
@@ -224,32 +282,89 @@ fn stale_reads(seed: u64, latency_max: Duration) -> usize {
 /// calm phase. The history did not record that this power loss returned the disk to an earlier state.
 #[test]
 fn power_loss_after_the_faults_undoes_lost_fsyncs() {
-    let report = run(24_886_006, None, false);
-    assert!(report.passed(), "{report}");
+    let mut world = world(1, &started_disk());
+    assert!(world.run_until(secs(10), World::is_ready));
+    let power_loss = world.now().after(secs(3));
+    world.plan(world.now(), Fault::LoseSyncs(secs(3), Survivors::None));
+    world.add_config_client(publisher(5, 20));
+    // The faults end so late that no working fsync saves the writes.
+    world.run(power_loss.since(world.now()) - Duration::from_millis(1));
+    assert_eq!(acknowledged(&world).len(), 5);
+    world.heal();
+    world.run(secs(10));
+    assert_excused(&world, "durable", |event| matches!(event, Event::DiskRestored { .. }));
 }
 
 /// The simulator reported different lists at the end of a run. A machine had restarted 13 s before, and still
 /// listed an orphan that the others had hidden.
 #[test]
 fn orphans_of_a_late_restart_expire_before_the_end() {
-    let report = run_drill(29_986_003, 3, &Drill::LOST_FSYNCS, None, false);
-    assert!(report.passed(), "{report}");
+    let mut world = cluster(1, WorldSettings::default());
+    let client = add_provider(&mut world, &[0]);
+    world.run(secs(8));
+    world.stay_down(0);
+    world.plan_on(0, world.now(), Fault::Kill);
+    world.plan(world.now(), Fault::ClientDies { client, silent: true });
+    world.run(secs(10));
+    world.power_on(0);
+    world.run(secs(12));
+    assert_eq!(counts(&mut world, &[0, 1, 2]), [Some(1), Some(0), Some(0)]);
+    world.scan_without_orphans();
+    assert_sound(&world, "late restart");
 }
 
 /// The clock of a machine was ahead and was then corrected. Afterwards an old copy of its disk was restored, so new
 /// lists had smaller versions than the lists that clients already had.
 #[test]
 fn restored_disk_has_no_record_of_clock_ahead() {
-    let report = run(24_886_035, None, false);
-    assert!(report.passed(), "{report}");
+    let (mut world, _) = world_with_subscriber();
+    // The power loss at the end of this fault returns the disk to its present state.
+    world.plan(world.now(), Fault::LoseSyncs(secs(4), Survivors::None));
+    world.plan(world.now(), Fault::ClockJump(3_600_000));
+    add_provider(&mut world, &[0]);
+    world.run(secs(2));
+    world.plan(world.now(), Fault::ClockJump(-3_600_000));
+    world.run(secs(30));
+    assert_excused(&world, "versions", |event| matches!(event, Event::DiskRestored { .. }));
 }
 
 /// The simulator wrongly reported a missing instance. A network cut had delayed a push for 3 s, and the instance was
 /// registered in that time.
 #[test]
 fn push_that_a_cut_delays_may_be_old() {
-    let report = run_drill(28_971_007, 3, &Drill::LOCKS, None, false);
-    assert!(report.passed(), "{report}");
+    let (mut world, subscriber) = world_with_subscriber();
+    let stall = NetworkFault::Stall(Endpoint::Machine(0), Endpoint::Client(subscriber), secs(4));
+    world.inject_network(stall);
+    add_provider(&mut world, &[0]);
+    world.run(secs(1));
+    add_provider(&mut world, &[0]);
+    world.run(secs(10));
+    assert_eq!(world.received_list(subscriber, "orders").len(), 2);
+    assert_excused(&world, "living", |event| matches!(event, Event::LinkChanged { .. }));
+}
+
+/// A reset ends the session of a ZAB follower, which then knows no leader. The other engines only repeat a message.
+#[test]
+fn link_reset_makes_reads_stale_only_with_zab() {
+    for engine in Engine::ALL {
+        let mut world = cluster(1, WorldSettings { engine, ..settings() });
+        // Until then, the start of the cluster excuses stale reads.
+        world.run(secs(13));
+        let [leader, follower, _] = leader_first(&world);
+        let pause = Duration::from_millis(40);
+        let workload = ConfigWorkload { pause, only_publishes: false, ..publisher(1_000, 20) };
+        world.add_config_client_of(vec![follower], workload);
+        for (from, to) in [(follower, leader), (leader, follower)].repeat(2) {
+            world.run(secs(1));
+            world.inject_network(NetworkFault::Reset(from, to));
+        }
+        world.run(secs(4));
+        if engine == Engine::Zab {
+            assert_excused(&world, "stale", |event| matches!(event, Event::LinkReset { .. }));
+        } else {
+            assert_sound(&world, &engine.to_string());
+        }
+    }
 }
 
 /// Bug: a node that had announced its departure still listed itself as alive, until another member changed.

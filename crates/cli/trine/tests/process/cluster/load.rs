@@ -47,7 +47,7 @@ impl History {
         let happened = self.happened.lock().expect("nobody panics with it");
         let violations = sim::violations(&happened);
         assert!(violations.is_empty(), "{violations:#?}");
-        let checked: usize = sim::check(&happened).iter().map(|found| found.checked).sum();
+        let checked: usize = sim::check(&happened).iter().map(|found| found.counts.required).sum();
         assert!(checked > 100, "too little happened to show anything: {checked}");
     }
 }

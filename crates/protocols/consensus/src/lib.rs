@@ -13,6 +13,34 @@
 //! | `writes.rs`, `reads.rs`, `proposals.rs`, `members.rs` | group commit, read rounds, outcomes of proposals, members |
 //! | `log.rs`, `heartbeats.rs`, `window.rs` | for Multi-Paxos and ZAB: the parts that the `raft` crate contains for Raft |
 //!
+//! # Example
+//!
+//! A sole voter commits a value. `cargo run -p consensus --example three_nodes` adds a network and timers.
+//!
+//! ```
+//! use base::{Engine, NodeId, Now, ProposalId, RecoveredLog};
+//! use consensus::{Consensus, Input, Output, Settings};
+//!
+//! for engine in Engine::ALL {
+//!     let now = Now::START;
+//!     let settings = Settings { engine, ..Settings::new(NodeId(1), vec![NodeId(1)], 7) };
+//!     let mut node = Consensus::recover(settings, now, RecoveredLog::default())?;
+//!     node.step(now, Input::Propose { id: ProposalId(1), data: b"x = 1".to_vec().into() });
+//!
+//!     let mut applied = Vec::new();
+//!     while let Some(output) = node.poll() {
+//!         match output {
+//!             // A real driver answers only after the write is durable.
+//!             Output::Persist { id, .. } => node.step(now, Input::Persisted(id)),
+//!             Output::Apply { data, .. } => applied.push(data.to_vec()),
+//!             _ => {}
+//!         }
+//!     }
+//!     assert_eq!(applied, [b"x = 1"]);
+//! }
+//! # Ok::<(), consensus::Error>(())
+//! ```
+//!
 //! # Roles
 //!
 //! A *voter* follows, campaigns or leads. A *learner* receives the log but has no vote. A sole voter becomes leader as soon

@@ -51,6 +51,7 @@ const TABLE: &[Row] = &[
     owner("node", 4, &["edge"]),
     row("host", 5),
     row("tls", 5),
+    owner("http-client", 5, &["tls"]),
     row("server", 6),
     row("migrate", 6),
     owner("cli", 6, &["lab", "migrate"]),

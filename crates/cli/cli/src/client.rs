@@ -26,16 +26,9 @@ use bytes::Bytes;
 use edge::{FRESHNESS_HEADERS, REASON_HEADER};
 use failover::Accept;
 use http::{HeaderMap, Method, Request, Response, header};
-use http_body_util::{BodyExt, Full};
-use hyper::{
-    body::Incoming,
-    client::conn::http1::{self, SendRequest},
-};
-use hyper_util::rt::TokioIo;
+use http_client::{Connection, Incoming};
 use serde::de::DeserializeOwned;
 use std::{
-    error::Error,
-    io,
     net::SocketAddr,
     sync::{
         Arc,
@@ -43,11 +36,7 @@ use std::{
     },
     time::Duration,
 };
-use tokio::{
-    io::{AsyncRead, AsyncWrite},
-    net::TcpStream,
-    time::timeout,
-};
+use tokio::time::timeout;
 
 /// Maximum size of a reply. Without a limit, a faulty server could exhaust the memory.
 const REPLY_BYTES_MAX: usize = 64 << 20;
@@ -291,7 +280,7 @@ impl Client {
 
     async fn send(
         &self,
-        mut sender: SendRequest<Full<Bytes>>,
+        mut connection: Connection,
         server: &Server,
         call: &Call,
     ) -> Result<Response<Incoming>, Failure> {
@@ -307,7 +296,7 @@ impl Client {
         for (name, value) in &call.headers {
             request = request.header(name, value);
         }
-        let request = request.body(Full::new(call.body.clone())).map_err(|error| {
+        let request = request.body(call.body.clone()).map_err(|error| {
             Failure::usage(
                 "the request cannot be sent",
                 error.to_string(),
@@ -315,34 +304,13 @@ impl Client {
             )
             .at(location)
         })?;
-        sender.send_request(request).await.map_err(|error| Self::lost(&error).at(location))
+        connection.send(request).await.map_err(|error| failure_of(error).at(location))
     }
 
-    async fn connect(&self, server: &Server) -> Result<SendRequest<Full<Bytes>>, Failure> {
+    async fn connect(&self, server: &Server) -> Result<Connection, Failure> {
         let (host, port) = server.address();
-        let stream = TcpStream::connect((host, port)).await.map_err(|error| unreachable(&error))?;
-        match self.tls.as_ref().filter(|_| server.uses_tls) {
-            None => open(stream).await,
-            Some(tls) => {
-                open(tls.connect(stream, host).await.map_err(|error| refused_tls(&error))?).await
-            }
-        }
-    }
-
-    /// Converts the error of a connection that broke after it was opened. With TLS 1.3, a missing
-    /// client certificate also causes such an error.
-    fn lost(error: &hyper::Error) -> Failure {
-        let mut cause: &(dyn Error + 'static) = error;
-        while let Some(source) = cause.source() {
-            cause = source;
-        }
-        // The TLS library reports its errors as invalid data.
-        let is_tls = |error: &io::Error| error.kind() == io::ErrorKind::InvalidData;
-        if cause.downcast_ref().is_some_and(is_tls) {
-            refused_tls(cause)
-        } else {
-            unreachable(error)
-        }
+        let tls = self.tls.as_ref().filter(|_| server.uses_tls);
+        Connection::open(host, port, tls).await.map_err(failure_of)
     }
 
     /// Adds `--server` to each `trine` command in an error's advice, unless this server is the
@@ -373,22 +341,16 @@ impl Client {
     }
 }
 
-/// Starts HTTP on a new connection.
-async fn open(
-    stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
-) -> Result<SendRequest<Full<Bytes>>, Failure> {
-    let (sender, connection) =
-        http1::handshake(TokioIo::new(stream)).await.map_err(|error| unreachable(&error))?;
-    // The task ends with the response body. Its result is not needed, because the request or the body reports the same
-    // errors.
-    tokio::spawn(connection);
-    Ok(sender)
+async fn read(body: Incoming, location: &str) -> Result<Bytes, Failure> {
+    let read = http_client::read_body(body, REPLY_BYTES_MAX).await;
+    read.map_err(|error| failure_of(error).at(location))
 }
 
-async fn read(body: Incoming, location: &str) -> Result<Bytes, Failure> {
-    let limited = http_body_util::Limited::new(body, REPLY_BYTES_MAX);
-    let read = limited.collect().await.map_err(|error| unreachable(&error).at(location))?;
-    Ok(read.to_bytes())
+fn failure_of(error: http_client::Error) -> Failure {
+    match error {
+        http_client::Error::Transport(why) => unreachable(&why),
+        http_client::Error::Tls(why) => refused_tls(&why),
+    }
 }
 
 fn unreachable(error: &dyn std::fmt::Display) -> Failure {

@@ -3,7 +3,7 @@
 use crate::problem::{Exit, Failure};
 use bytes::Bytes;
 use http_body_util::BodyExt;
-use hyper::body::Incoming;
+use http_client::Incoming;
 use std::time::Duration;
 use tokio::time::timeout;
 

@@ -2,7 +2,7 @@
 
 use crate::problem::{Exit, Failure};
 use http_body_util::BodyExt;
-use hyper::body::Incoming;
+use http_client::Incoming;
 use std::{collections::VecDeque, time::Duration};
 use tokio::time::timeout;
 

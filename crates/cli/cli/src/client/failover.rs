@@ -6,7 +6,7 @@
 use super::{Call, Client, Server, read};
 use crate::problem::{Exit, Failure};
 use http::{Method, Response};
-use hyper::body::Incoming;
+use http_client::Incoming;
 use std::{sync::atomic::Ordering, time::Duration};
 
 /// Time to connect to one of several servers. A machine that is switched off does not refuse connections.

@@ -3,14 +3,12 @@
 use super::Address;
 use bytes::Bytes;
 use http::{Method, Request, header};
-use http_body_util::{BodyExt, Full, Limited};
-use hyper::client::conn::http1::{self, SendRequest};
-use hyper_util::rt::TokioIo;
+use http_client::{Connection, read_body};
 use std::{
     sync::{Mutex, PoisonError},
     time::Duration,
 };
-use tokio::{net::TcpStream, time::timeout};
+use tokio::time::timeout;
 
 /// Maximum size of a reply (256 MiB). It is large because in Nacos 2.x one page of the config list
 /// includes the contents of 100 configs.
@@ -75,7 +73,7 @@ pub(super) struct Connections {
     timeout: Duration,
     token: Mutex<Option<String>>,
     /// Open connections that no request uses.
-    idle: Mutex<Vec<SendRequest<Full<Bytes>>>>,
+    idle: Mutex<Vec<Connection>>,
 }
 
 impl Connections {
@@ -124,23 +122,18 @@ impl Connections {
         }
     }
 
-    fn idle(&self) -> std::sync::MutexGuard<'_, Vec<SendRequest<Full<Bytes>>>> {
+    fn idle(&self) -> std::sync::MutexGuard<'_, Vec<Connection>> {
         self.idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn connect(&self) -> Result<SendRequest<Full<Bytes>>, String> {
-        let to = (self.address.host.as_str(), self.address.port);
-        let stream = TcpStream::connect(to).await.map_err(|error| error.to_string())?;
-        let handshake = http1::handshake(TokioIo::new(stream)).await;
-        let (sender, connection) = handshake.map_err(|error| error.to_string())?;
-        // The result of the task is ignored, because a connection error also fails the request that uses it.
-        tokio::spawn(connection);
-        Ok(sender)
+    async fn connect(&self) -> Result<Connection, String> {
+        let opened = Connection::open(&self.address.host, self.address.port, None).await;
+        opened.map_err(|error| error.to_string())
     }
 
     async fn send(
         &self,
-        mut connection: SendRequest<Full<Bytes>>,
+        mut connection: Connection,
         method: &Method,
         target: &str,
         form: String,
@@ -158,14 +151,14 @@ impl Connections {
         if !form.is_empty() {
             request = request.header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
         }
-        let request = request.body(Full::new(form.into())).map_err(|error| error.to_string())?;
-        let response = connection.send_request(request).await.map_err(|error| error.to_string())?;
+        let request = request.body(form.into()).map_err(|error| error.to_string())?;
+        let response = connection.send(request).await.map_err(|error| error.to_string())?;
         let status = response.status().as_u16();
         let node = response.headers().get(TRINE_NODE).and_then(|value| value.to_str().ok());
         let node = node.map(str::to_owned);
-        let body = Limited::new(response.into_body(), REPLY_BYTES_MAX).collect().await;
-        let body = body.map_err(|error| error.to_string())?.to_bytes();
-        if connection.ready().await.is_ok() {
+        let body = read_body(response.into_body(), REPLY_BYTES_MAX).await;
+        let body = body.map_err(|error| error.to_string())?;
+        if connection.is_reusable().await {
             self.idle().push(connection);
         }
         Ok((status, body, node))

@@ -1,8 +1,9 @@
 //! Tasks of the repository. `cargo tidy` reads every tracked file and reports violations of the rules in
 //! ARCHITECTURE.md; `cargo test` runs the same checks. `cargo xtask dist` builds the files of a release, and
-//! `cargo xtask mutate` plants bugs that the simulator must find.
+//! `cargo xtask mutate` plants bugs that the simulator must find. `cargo xtask codegen` regenerates the generated files.
 #![forbid(unsafe_code)]
 
+mod codegen;
 mod command;
 mod dist;
 mod mutate;
@@ -15,11 +16,12 @@ fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["tidy"] => report(),
+        ["codegen", ref parts @ ..] => exit_code("codegen", codegen::run(root(), parts)),
         ["dist", ref formats @ ..] => exit_code("dist", dist::run(root(), formats)),
         ["mutate", ref names @ ..] => exit_code("mutate", mutate::run(root(), names)),
         _ => {
             eprintln!(
-                "usage: cargo xtask tidy\n       cargo xtask dist [--arch ARCH] [all | sbom deb rpm image]\n       cargo xtask mutate [NAME…]"
+                "usage: cargo xtask tidy\n       cargo xtask codegen [rust] [manual] [web]\n       cargo xtask dist [--arch ARCH] [all | sbom deb rpm image]\n       cargo xtask mutate [NAME…]"
             );
             ExitCode::from(2)
         }

@@ -6,7 +6,6 @@ import re
 import subprocess
 import sys
 import tempfile
-from pathlib import Path
 
 from commands import ROOT
 from reference import BINARY, metric_families

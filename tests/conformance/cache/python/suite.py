@@ -167,7 +167,7 @@ def run(connection, step, *arguments):
     line = f"step redis-py {redis.__version__} {connection} {step.__name__}"
     try:
         step(*arguments)
-    except Exception as error:  # noqa: BLE001: each step reports its own
+    except Exception as error:  # each step reports its own
         print(f"{line} fail {type(error).__name__}: {' '.join(str(error).split())}", flush=True)
         return 1
     print(f"{line} ok", flush=True)

@@ -5,7 +5,12 @@ usage: record.py REDIS_SERVER REDIS_CLI DIRECTORY
 
 Each server announces the port of a relay instead of its own bus port. The relay keeps the longest message of each type, up to 8 KiB.
 """
-import asyncio, pathlib, struct, subprocess, sys, tempfile
+import asyncio
+import pathlib
+import struct
+import subprocess
+import sys
+import tempfile
 
 NAMES = ["ping", "pong", "meet", "fail", "publish", "auth_request", "auth_ack", "update", "mfstart", "module", "publishshard"]
 server, cli, directory = sys.argv[1], sys.argv[2], pathlib.Path(sys.argv[3])

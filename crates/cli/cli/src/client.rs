@@ -124,7 +124,7 @@ fn encode(segment: &str) -> String {
 
 #[derive(Clone)]
 pub(crate) struct Client {
-    /// Nodes of one cluster; at least one.
+    /// Nodes of one cluster; at least one. All or none use TLS, so a failover never exposes a password or a token.
     servers: Vec<Server>,
     /// Position of the server that is tried first. It is shared by clones, so a dead server costs time only once.
     current: Arc<AtomicUsize>,
@@ -171,6 +171,9 @@ impl Client {
         let tls_options = global.tls.clone().or(stored);
         let servers = global.server.clone();
         let uses_tls = servers.iter().any(|server| server.uses_tls);
+        if uses_tls && let Some(plain) = servers.iter().find(|server| !server.uses_tls) {
+            return Err(lacks_tls(plain));
+        }
         let tls = uses_tls.then(|| tls_options.client()).transpose()?;
         Ok(Self {
             servers,
@@ -191,9 +194,22 @@ impl Client {
         &self.servers
     }
 
-    /// The same client, with its token, for another port without TLS.
+    /// Parses the address of a further node for this client's login. Without a scheme, it gets that of this client.
+    pub(crate) fn further_server(&self, address: &str) -> Result<Server, Failure> {
+        let mut server: Server = address.parse().map_err(|why: String| {
+            Failure::usage("the address of a node is invalid", why, "correct it").at(address)
+        })?;
+        let uses_tls = self.server().uses_tls;
+        if !address.contains("://") {
+            server.uses_tls = uses_tls;
+        }
+        if uses_tls && !server.uses_tls { Err(lacks_tls(&server)) } else { Ok(server) }
+    }
+
+    /// The same client for another port without TLS. It keeps its token, unless that is for servers with TLS.
     pub(crate) fn with_server_at(&self, address: SocketAddr) -> Self {
-        Self { servers: vec![address.into()], current: Arc::default(), ..self.clone() }
+        let token = self.token.clone().filter(|_| !self.server().uses_tls);
+        Self { servers: vec![address.into()], current: Arc::default(), token, ..self.clone() }
     }
 
     /// The same client, with its token and its scheme, for the API of another node.
@@ -360,6 +376,14 @@ fn unreachable(error: &dyn std::fmt::Display) -> Failure {
         "the server cannot be reached",
         error.to_string(),
         "start one with `trine dev`, or name another with --server or TRINE_SERVER",
+    )
+}
+
+fn lacks_tls(server: &Server) -> Failure {
+    Failure::usage(
+        "only some of the servers use TLS",
+        format!("{server} would receive the password or the token in clear text"),
+        "write https:// before each address",
     )
 }
 

@@ -199,3 +199,20 @@ fn watch_reconnects_and_ends_with_reason_of_server() {
     assert_eq!(ended.expect_err("the right is gone").exit, Exit::Denied);
     assert_eq!(shown, ["1", "2"], "what was shown already is not shown again");
 }
+
+#[test]
+fn token_for_tls_never_travels_without_it() {
+    for servers in ["https://n1,n2", "http://n1,https://n2"] {
+        let options = Options::parse_from(["trine", "--server", servers]);
+        let failure = Client::anonymous(&options.global).err().expect(servers);
+        assert!(failure.to_string().contains("clear text"), "{failure}");
+    }
+    let mut client = client(1, Some("t0k"));
+    let further = |client: &Client, text| client.further_server(text).ok().map(|it| it.to_string());
+    assert_eq!(further(&client, "n2").as_deref(), Some("http://n2:8848"));
+    client.servers[0].uses_tls = true;
+    assert_eq!(further(&client, "n2").as_deref(), Some("https://n2:8848"));
+    assert_eq!(further(&client, "http://n2"), None);
+    assert!(client.with_node_at("http://n2").expect("an address").server().uses_tls);
+    assert_eq!(client.with_server_at(([127, 0, 0, 1], 1).into()).token, None);
+}

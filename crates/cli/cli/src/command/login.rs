@@ -2,7 +2,7 @@
 
 use super::password;
 use crate::{
-    client::{self, Call, Client, Login, Server},
+    client::{self, Call, Client, Login},
     options::GlobalOptions,
     output::{self, Format},
     problem::Failure,
@@ -19,15 +19,17 @@ pub(crate) struct LoginArgs {
     /// File with the password; default: prompt, or standard input
     #[arg(long, value_name = "FILE")]
     password_file: Option<PathBuf>,
-    /// Use this login for another node of the same cluster, too; can be repeated
+    /// Use this login for another node of the same cluster, too; the default scheme is that of --server; can be repeated
     #[arg(long, value_name = "URL")]
-    also: Vec<Server>,
+    also: Vec<String>,
 }
 
 pub(crate) async fn login(global: &GlobalOptions, args: LoginArgs) -> Result<(), Failure> {
+    let client = Client::anonymous(global)?;
+    let also = args.also.iter().map(|address| client.further_server(address));
+    let also = also.collect::<Result<Vec<_>, _>>()?;
     let prompt = format!("password of {}", args.user);
     let password = password::read(args.password_file.as_deref(), &prompt)?;
-    let client = Client::anonymous(global)?;
     let credentials = Credentials { username: args.user.into(), password };
     let call = Call::new(Method::POST, &["v1", "login"]).json(&credentials).anonymous();
     let token: Token = client.call(call).await?;
@@ -37,7 +39,7 @@ pub(crate) async fn login(global: &GlobalOptions, args: LoginArgs) -> Result<(),
     let result = format!("logged in as {} until {}", token.username, token.expires_at);
     let login = Login { token, tls: client.tls_options() };
     let mut path = PathBuf::new();
-    for node in global.server.iter().chain(&args.also) {
+    for node in global.server.iter().chain(&also) {
         path = client::store_login(node, login.clone())?;
     }
     output::message(&format!("{result}; the token is in {}", path.display()));

@@ -79,7 +79,7 @@ mod tests;
 
 pub use content_diff::{compare_contents, read_properties};
 pub use op::node::openapi_get::OPENAPI;
-pub use route::http_api;
+pub use route::{has_side_effects, http_api};
 pub use session::{CALLS_MAX, STREAMS_MAX, Session};
 pub use surface::{ConsoleFacts, Input, Output};
 

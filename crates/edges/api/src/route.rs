@@ -95,6 +95,7 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Read the settings and certificates of the node again")
         .returns::<Reload>(),
     route(Method::GET, "/v1/backup", op::cluster::backup::parse)
+        .side_effect()
         .summary("Save the replicated state of the cluster, except join tokens")
         .sends_file(),
     route(Method::GET, "/v1/events", op::events::parse)
@@ -324,6 +325,7 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Restart a store of this node")
         .returns::<WriteResult>(),
     route(Method::GET, "/v1/cache/stores/{}/export", op::cache::backup::export)
+        .side_effect()
         .summary("Read the next part of a snapshot of the slots of a store, for a backup")
         .query("snapshot=7")
         .returns::<CacheExport>(),
@@ -405,4 +407,11 @@ pub(crate) static ROUTES: &[Route] = &[
 /// Method and path pattern of every route. `{}` matches one segment of any text.
 pub fn http_api() -> impl Iterator<Item = (&'static str, &'static str)> {
     ROUTES.iter().map(|route| (route.method.as_str(), route.path))
+}
+
+/// Whether a request with a safe method, such as `GET`, must be protected against foreign web pages like a write.
+#[must_use]
+pub fn has_side_effects(method: &Method, path: &str) -> bool {
+    let mut marked = ROUTES.iter().filter(|route| route.has_side_effect);
+    method.is_safe() && marked.any(|route| find::match_path(route.path, path).is_some())
 }

@@ -26,6 +26,8 @@ pub(crate) struct Route {
     /// Whether the route is served before the node is ready.
     pub(crate) probe: bool,
     pub(crate) token: TokenRule,
+    /// See [`Route::side_effect`].
+    pub(crate) has_side_effect: bool,
     pub(crate) description: Description,
 }
 
@@ -101,7 +103,15 @@ pub(super) const fn route(
         events: None,
         stream_media_type: EVENTS,
     };
-    Route { method, path, parse, probe: false, token: TokenRule::Required, description }
+    Route {
+        method,
+        path,
+        parse,
+        probe: false,
+        token: TokenRule::Required,
+        has_side_effect: false,
+        description,
+    }
 }
 
 pub(super) const fn probe(
@@ -124,6 +134,12 @@ impl Route {
 
     pub(super) const fn token(mut self, rule: TokenRule) -> Self {
         self.token = rule;
+        self
+    }
+
+    /// Marks a `GET` that changes something or takes a scarce resource, such as a snapshot. Foreign web pages cannot call it.
+    pub(super) const fn side_effect(mut self) -> Self {
+        self.has_side_effect = true;
         self
     }
 

@@ -38,7 +38,7 @@ pub(crate) fn find(method: &Method, path: &str) -> Result<(&'static Route, Vec<S
     Err(problem)
 }
 
-fn match_path<'a>(pattern: &str, path: &'a str) -> Option<Vec<&'a str>> {
+pub(super) fn match_path<'a>(pattern: &str, path: &'a str) -> Option<Vec<&'a str>> {
     let mut found = Vec::new();
     let mut segments = path.split('/');
     for expected in pattern.split('/') {

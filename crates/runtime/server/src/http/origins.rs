@@ -5,7 +5,7 @@
 //! unsafe methods such as `POST`. SDKs and curl do not send this header, so the rules do not affect
 //! them. Forwarding headers are ignored, because a page can set them.
 //!
-//! Some Nacos calls change state although they are `GET` requests. A page can send them without `Origin`, for example
+//! Some calls change state or open a snapshot although they are `GET` requests. A page can send them without `Origin`, for example
 //! as the address of an image. Browsers then send `Sec-Fetch-Site`, but only over HTTPS and to loopback addresses.
 
 use super::{plain::text_response, response_body::ResponseBody};
@@ -88,8 +88,9 @@ impl OriginPolicy {
         let origin = head.headers.get(header::ORIGIN);
         let preflight = head.headers.get(header::ACCESS_CONTROL_REQUEST_METHOD);
         let preflight = preflight.filter(|_| head.method == Method::OPTIONS && origin.is_some());
-        let writes =
-            !head.method.is_safe() || nacos::has_side_effects(&head.method, head.uri.path());
+        let writes = !head.method.is_safe()
+            || nacos::has_side_effects(&head.method, head.uri.path())
+            || api::has_side_effects(&head.method, head.uri.path());
         if preflight.is_none() && !writes {
             return None;
         }
@@ -293,6 +294,27 @@ mod tests {
         let head = request.body(()).expect("a request").into_parts().0;
         assert!(policy(&[], false).intercept(&head).is_some());
         assert!(policy(&[], true).intercept(&head).is_none());
+    }
+
+    #[test]
+    fn foreign_page_opens_no_snapshot() {
+        for target in ["/v1/cache/stores/1/export?snapshot=7", "/v1/backup"] {
+            for method in [Method::GET, Method::HEAD] {
+                for (name, value, passes) in [
+                    ("sec-fetch-site", "cross-site", false),
+                    ("origin", "http://evil.example", false),
+                    ("user-agent", "Mozilla/5.0", false),
+                    ("sec-fetch-site", "same-origin", true),
+                    ("user-agent", "trine/0.1.0", true),
+                ] {
+                    let request =
+                        Request::builder().method(&method).uri(target).header(name, value);
+                    let head = request.body(()).expect("a request").into_parts().0;
+                    let response = policy(&[], false).intercept(&head);
+                    assert_eq!(response.is_none(), passes, "{method} {target} {value}");
+                }
+            }
+        }
     }
 
     #[test]

@@ -92,7 +92,8 @@ fn naming_refusal(refusal: &naming::Refusal) -> Problem {
         naming::Refusal::NotEphemeral
         | naming::Refusal::TooLong { .. }
         | naming::Refusal::OutOfRange { .. }
-        | naming::Refusal::TooManyEdited { .. } => {
+        | naming::Refusal::TooManyEdited { .. }
+        | naming::Refusal::EditTooLarge { .. } => {
             Problem::invalid("nothing was changed", why, "correct it and send it again")
         }
         naming::Refusal::PersistentService(_) | naming::Refusal::EphemeralService(_) => {

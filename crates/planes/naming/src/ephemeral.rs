@@ -15,13 +15,14 @@ mod shared_text;
 pub(crate) use beat::{beat_interval, default_beat_interval};
 
 use crate::{
-    ClientId, Instance, InstanceAddress, context::Context, peers::PeerBody, service_ref::ServiceRef,
+    ClientId, Instance, InstanceAddress, ServiceKey, Size, context::Context, peers::PeerBody,
+    service_ref::ServiceRef,
 };
 use base::{ConnectionId, Duration, HybridClock, HybridTime, Instant, NodeId, Now};
 use closed::ClosedConnections;
 use connection::Connection;
 use distro::{Change, Distro, Entry, Input, Output, Record, RecordState};
-use index::ClientIndex;
+use index::{ClientIndex, Counted};
 use journal::Kind;
 use key::RegistrationKey;
 use registration::{Registration, orphan_listed_time};
@@ -109,18 +110,7 @@ impl Ephemeral {
         context: &mut Context,
         input: Input<RegistrationKey, Registration>,
     ) {
-        let is_one_write = matches!(
-            input,
-            Input::Write { .. }
-                | Input::ForwardedWrite { .. }
-                | Input::Claim { .. }
-                | Input::Amend { .. }
-        );
-        let before = self.registrations.len();
         self.registrations.step(context.time.activity(), input);
-        // If a single write leaves the number of records unchanged, it has updated an existing record, so the index
-        // needs no update.
-        let is_indexed = is_one_write && self.registrations.len() == before;
         let mut superseded = Vec::new();
         while let Some(output) = self.registrations.poll() {
             let (key, change) = match output {
@@ -137,11 +127,7 @@ impl Ephemeral {
             if let Some(forwarded) = &mut self.forwarded {
                 forwarded.changed.push(key.clone());
             }
-            self.by_client.unhide(&key);
-            if !is_indexed {
-                let exists = !matches!(change, Change::Deleted | Change::Dropped);
-                self.update_index(&key, exists);
-            }
+            self.update_index(&key);
             match change {
                 Change::Orphaned => {
                     context.instance_event(Kind::Orphaned, &key.service, &key.address);
@@ -150,7 +136,6 @@ impl Ephemeral {
                     }
                 }
                 Change::Hidden => {
-                    self.by_client.hide(&key);
                     context.instance_event(Kind::OrphanHidden, &key.service, &key.address);
                 }
                 Change::Written => superseded.extend(self.closed_superseded_by(&key)),
@@ -252,8 +237,14 @@ impl Ephemeral {
         }
     }
 
-    fn update_index(&mut self, key: &RegistrationKey, exists: bool) {
-        if self.by_client.update(key, exists)
+    fn update_index(&mut self, key: &RegistrationKey) {
+        let counted = self.registrations.get(key).map(|entry| Counted {
+            bytes: quota_bytes(&key.service, &entry.value.instance).try_into().unwrap_or(u32::MAX),
+            is_listed: entry.listed(),
+            is_owned: self.registrations.owns(entry),
+        });
+        let exists = counted.is_some();
+        if self.by_client.update(key, counted)
             && let ClientId::Connection(id) = &*key.client
             && let Some(connection) = self.connections.get_mut(id)
         {
@@ -334,6 +325,11 @@ impl Ephemeral {
     pub(crate) fn registrations_of_connections(&self) -> usize {
         self.connections.values().map(|connection| connection.registrations_count).sum()
     }
+}
+
+/// Size of a registration, as it counts against the quota of its namespace.
+fn quota_bytes(service: &ServiceKey, instance: &Instance) -> u64 {
+    service.size() + instance.size()
 }
 
 /// Selects the registration that is shown at an address: the listed one whose ownership period

@@ -1,8 +1,8 @@
 //! Execution of requests on this node.
 
 use crate::{
-    ClientId, ClusterNames, Command, Instance, InstanceAddress, LimitedText, Naming, Output,
-    Pattern, Refusal, Reply, Request, ServiceKey, ServiceKind, Subscriber,
+    ClientId, ClusterNames, Command, Instance, InstanceAddress, Naming, Output, Pattern, Refusal,
+    Reply, Request, ServiceKey, ServiceKind, Subscriber,
     ephemeral::{beat_interval, default_beat_interval, key::RegistrationKey},
     replicated::propose,
 };
@@ -42,15 +42,7 @@ impl From<Command> for Response {
 fn registered_instances(
     request: &Request,
 ) -> Option<(ServiceKey, InstanceAddress, Vec<InstanceAddress>)> {
-    let (service, instances) = match request {
-        Request::Register { service, instance, .. }
-        | Request::RegisterPersistent { service, instance }
-        | Request::Beat { service, full: Some(instance), .. } => {
-            (service, std::slice::from_ref(instance))
-        }
-        Request::RegisterBatch { service, instances, .. } => (service, &instances[..]),
-        _ => return None,
-    };
+    let (service, instances) = request.registered()?;
     let (first, others) = instances.split_first()?;
     let others = others.iter().take(REFUSED_PER_BATCH - 1).map(InstanceAddress::of);
     Some((service.clone(), InstanceAddress::of(first), others.collect()))
@@ -114,10 +106,7 @@ impl Naming {
         id: RequestId,
         request: Request,
     ) -> Result<Response, Refusal> {
-        let limit = self.context.settings.metadata_chars_max;
-        if !request.metadata_within(limit) {
-            return Err(Refusal::TooLong { what: LimitedText::Metadata, limit });
-        }
+        request.check_lengths(self.context.settings.metadata_chars_max)?;
         let (state, views) = (self.replicated.state(), &self.views);
         Ok(match request {
             Request::Register { client, service, instance } => {

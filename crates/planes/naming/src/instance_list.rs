@@ -1,6 +1,6 @@
 //! The instances of a service, as a persistent tree: a changed list shares all but one path with the former one.
 
-use crate::{Instance, InstanceAddress, digest::checksum, model::compare};
+use crate::{Instance, InstanceAddress, Size, digest::checksum, model::compare};
 use immutable_chunkmap::{map::NodeRef, set::Set};
 use std::{borrow::Borrow, cmp::Ordering, fmt, sync::Arc};
 
@@ -92,8 +92,7 @@ impl InstanceList {
         }
         self.removed_bytes += PATH_BYTES;
         if let Some(former) = former {
-            let texts = former.metadata.iter().map(|(key, value)| key.len() + value.len() + 64);
-            self.removed_bytes += (size_of::<Instance>() + texts.sum::<usize>()) as u64;
+            self.removed_bytes += size_of::<Instance>() as u64 + former.size();
             self.persistent_len -= usize::from(!former.ephemeral);
             self.checksum = self.checksum.wrapping_sub(checksum(&former));
             if instance.is_none() {

@@ -155,6 +155,7 @@ mod reply;
 mod request;
 mod service_ref;
 mod settings;
+mod size;
 mod subscribers;
 mod surface;
 mod switch;
@@ -193,6 +194,7 @@ pub use replicated::{
 pub use reply::{Counts, Reply};
 pub use request::{PushTransport, Request, Subscriber};
 pub use settings::Settings;
+pub use size::Size;
 pub use subscribers::{SubscribingClient, SubscribingClients};
 pub use surface::{Effect, Input, Output, ViewUpdate};
 pub use time::{LATE_MAX, SETTLE_TIME};

@@ -22,6 +22,10 @@ pub const SUBSCRIPTIONS_PER_CONNECTION_MAX: usize = 10_000;
 /// Maximum number of ephemeral instances in all services, with a quota for each namespace. A node counts the instances that it
 /// knows, so the nodes together can exceed it by those that are not replicated yet.
 pub const EPHEMERAL_INSTANCES_MAX: usize = 2_000_000;
+/// Maximum [size](crate::Size) of all ephemeral instances in bytes. It is counted like [`EPHEMERAL_INSTANCES_MAX`].
+pub const EPHEMERAL_BYTES_MAX: usize = 2 << 30;
+/// Maximum number of characters of an instance id. The default id of an instance with the longest names fits.
+pub const INSTANCE_ID_CHARS_MAX: usize = 1_024;
 /// Maximum number of subscriptions of all connections of a node. A connection with more than [`USUAL_SUBSCRIPTIONS_MAX`] gets
 /// only the first half, so that room remains for usual clients.
 pub const SUBSCRIPTIONS_MAX: usize = 4_000_000;
@@ -47,6 +51,11 @@ pub const METADATA_CHARS_MAX: usize = 65_536;
 /// Maximum number of instances in one edit. With the limits of names and metadata, an edit has at most 11 MiB and fits
 /// into a log entry.
 pub const INSTANCES_EDITED_MAX: usize = 10_000;
+/// Maximum [size](crate::Size) of one edit in bytes: the stored and the new metadata, summed over all of its instances.
+/// An edit of a single instance always fits.
+pub const EDIT_BYTES_MAX: u64 = 32 << 20;
+/// Maximum [size](crate::Size) of all persistent instances, overrides, and settings of services and cluster names, in bytes.
+pub const REPLICATED_BYTES_MAX: u64 = 512 << 20;
 
 // Work in the background.
 

@@ -43,12 +43,20 @@ pub enum Refusal {
         /// Maximum number of instances in one edit.
         limit: usize,
     },
+    /// One edit would copy too much metadata.
+    #[error(
+        "the metadata of all instances in this edit would take more than {bytes_max} bytes: edit fewer at a time"
+    )]
+    EditTooLarge {
+        /// Maximum size of one edit.
+        bytes_max: u64,
+    },
     /// A namespace has used up one of its quotas.
     #[error("the namespace has reached its quota of {limit} {what}: remove some")]
     Full {
         /// Content of the table.
         what: &'static str,
-        /// Maximum number of entries.
+        /// Maximum number of entries or bytes.
         limit: usize,
     },
     /// The request edits instances of a service that does not exist.
@@ -180,7 +188,7 @@ impl Refusal {
         match self {
             Self::TooLong { what: LimitedText::Metadata, .. } => Some(limits::INSTANCE_METADATA),
             Self::TooLong { .. } => Some(plane::limits::NAME_LENGTH),
-            Self::TooManyEdited { .. } => Some(limits::INSTANCES),
+            Self::TooManyEdited { .. } | Self::EditTooLarge { .. } => Some(limits::INSTANCES),
             Self::Full { .. } => Some(plane::limits::TABLE_FULL),
             Self::TooMany { what: ConnectionItem::Subscriptions, .. }
             | Self::SubscriptionsFull { .. } => Some(limits::SUBSCRIPTIONS),

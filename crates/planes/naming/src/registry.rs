@@ -220,7 +220,9 @@ impl Naming {
             connection_clients,
             address_clients,
             persistent_clients,
-            responsible_clients: clients,
+            responsible_clients: connection_clients
+                + self.ephemeral.by_client().own_http_clients_count()
+                + persistent_clients,
         }
     }
 

@@ -9,6 +9,7 @@ mod command;
 pub(crate) mod instance_override;
 mod override_expiry;
 pub(crate) mod propose;
+mod quota;
 mod restore;
 pub(crate) mod rows;
 pub(crate) mod state;

@@ -1,8 +1,9 @@
 //! Requests from the edges to the registry.
 
 use crate::{
-    ClientId, ClientName, ClusterNames, ClusterSettings, Edit, Instance, InstanceAddress, Pattern,
-    ServiceKey, ServiceMetadata, Switch,
+    ClientId, ClientName, ClusterNames, ClusterSettings, Edit, Instance, InstanceAddress,
+    LimitedText, Pattern, Refusal, ServiceKey, ServiceMetadata, Switch,
+    limits::INSTANCE_ID_CHARS_MAX,
 };
 use base::NodeId;
 use std::{collections::BTreeMap, sync::Arc};
@@ -235,10 +236,39 @@ pub enum Request {
 }
 
 impl Request {
+    /// The instances that the request registers, and their service.
+    pub(crate) fn registered(&self) -> Option<(&ServiceKey, &[Instance])> {
+        match self {
+            Self::Register { service, instance, .. }
+            | Self::RegisterPersistent { service, instance }
+            | Self::Beat { service, full: Some(instance), .. } => {
+                Some((service, std::slice::from_ref(instance)))
+            }
+            Self::RegisterBatch { service, instances, .. } => Some((service, instances)),
+            _ => None,
+        }
+    }
+
+    /// Checks the lengths of metadata and instance ids. Longer ones might not fit into a message to another node.
+    pub(crate) fn check_lengths(&self, metadata_chars_max: usize) -> Result<(), Refusal> {
+        if !self.metadata_within(metadata_chars_max) {
+            return Err(Refusal::TooLong {
+                what: LimitedText::Metadata,
+                limit: metadata_chars_max,
+            });
+        }
+        let Some((_, instances)) = self.registered() else { return Ok(()) };
+        let mut ids = instances.iter().filter_map(|instance| instance.instance_id.as_deref());
+        let limit = INSTANCE_ID_CHARS_MAX;
+        if ids.any(|id| id.len() > limit && id.chars().count() > limit) {
+            return Err(Refusal::TooLong { what: LimitedText::InstanceId, limit });
+        }
+        Ok(())
+    }
+
     /// Whether each instance or service in the request has at most `chars_max` characters of metadata (keys and
     /// values).
-    #[must_use]
-    pub fn metadata_within(&self, chars_max: usize) -> bool {
+    fn metadata_within(&self, chars_max: usize) -> bool {
         let fits = |metadata| chars_within(metadata, chars_max);
         match self {
             Self::Register { instance, .. } | Self::RegisterPersistent { instance, .. } => {

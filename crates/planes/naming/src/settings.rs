@@ -2,7 +2,7 @@
 
 use crate::{
     INSTANCES_PER_CONNECTION_MAX, SUBSCRIPTIONS_PER_CONNECTION_MAX,
-    limits::{EPHEMERAL_INSTANCES_MAX, SUBSCRIPTIONS_MAX},
+    limits::{EPHEMERAL_BYTES_MAX, EPHEMERAL_INSTANCES_MAX, SUBSCRIPTIONS_MAX},
 };
 use base::Duration;
 
@@ -34,6 +34,8 @@ pub struct Settings {
     pub subscriptions_per_connection_max: usize,
     /// Maximum number of ephemeral instances, by default [`EPHEMERAL_INSTANCES_MAX`].
     pub instances_max: usize,
+    /// Maximum size of all ephemeral instances, by default [`EPHEMERAL_BYTES_MAX`].
+    pub instances_bytes_max: usize,
     /// Maximum number of subscriptions, by default [`SUBSCRIPTIONS_MAX`].
     pub subscriptions_max: usize,
     /// Maximum number of characters in the metadata of one instance or service (keys and values). The default is 1 024
@@ -60,6 +62,7 @@ impl Default for Settings {
             instances_per_connection_max: INSTANCES_PER_CONNECTION_MAX,
             subscriptions_per_connection_max: SUBSCRIPTIONS_PER_CONNECTION_MAX,
             instances_max: EPHEMERAL_INSTANCES_MAX,
+            instances_bytes_max: EPHEMERAL_BYTES_MAX,
             subscriptions_max: SUBSCRIPTIONS_MAX,
             metadata_chars_max: 1_024,
             instances_per_verify_reply_max: 20_000,

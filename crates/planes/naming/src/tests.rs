@@ -9,6 +9,7 @@ mod large_services;
 mod limits;
 mod model;
 mod net;
+mod quotas;
 mod replicated_state;
 mod scripts;
 mod two_nodes;

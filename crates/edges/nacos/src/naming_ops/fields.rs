@@ -306,6 +306,7 @@ pub(crate) fn registry_error(refusal: &Refusal) -> ApiError {
         | Refusal::TooLong { .. }
         | Refusal::OutOfRange { .. }
         | Refusal::TooManyEdited { .. }
+        | Refusal::EditTooLarge { .. }
         | Refusal::SubscriptionsFull { .. }
         | Refusal::TooMany { .. }
         | Refusal::TooManyPatterns { .. }
@@ -334,6 +335,7 @@ pub(crate) fn registry_error(refusal: &Refusal) -> ApiError {
         | Refusal::TooLong { .. }
         | Refusal::OutOfRange { .. }
         | Refusal::TooManyEdited { .. }
+        | Refusal::EditTooLarge { .. }
         | Refusal::SubscriptionsFull { .. }
         | Refusal::TooMany { .. } => error,
     }

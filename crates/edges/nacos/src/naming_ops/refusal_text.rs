@@ -30,6 +30,7 @@ pub(super) fn refusal_text(refusal: &Refusal) -> String {
         | Refusal::TooLong { .. }
         | Refusal::OutOfRange { .. }
         | Refusal::TooManyEdited { .. }
+        | Refusal::EditTooLarge { .. }
         | Refusal::Full { .. }
         | Refusal::NoSuchService(_)
         | Refusal::Busy { .. }

@@ -3,56 +3,73 @@
 use super::key::{ClientOrderedKey, RegistrationKey};
 use crate::{ClientId, service_ref::ServiceRef};
 use plane::Usage;
-use std::{collections::BTreeSet, ops::Bound, sync::Arc};
+use std::{collections::BTreeMap, ops::Bound, sync::Arc};
+
+/// The properties of a registration by which it is counted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Counted {
+    pub(super) bytes: u32,
+    /// False for an expired orphan. It uses no quota: it stays for minutes, and would keep out the clients that return late.
+    pub(super) is_listed: bool,
+    /// Whether this node owns the registration.
+    pub(super) is_owned: bool,
+}
 
 /// Keys of all registrations, ordered by client.
 #[derive(Debug, Default)]
 pub(crate) struct ClientIndex {
-    keys: BTreeSet<ClientOrderedKey>,
+    keys: BTreeMap<ClientOrderedKey, Counted>,
     http_clients_count: usize,
-    /// Expired orphans. They use no quota: they stay for minutes, and would keep out the clients that return late.
-    hidden: BTreeSet<RegistrationKey>,
-    /// Number of the other registrations in each namespace.
+    own_http_clients_count: usize,
+    /// Number of listed registrations in each namespace.
     pub(crate) usage: Usage,
+    /// Size of these registrations.
+    pub(crate) bytes: Usage,
 }
 
 impl ClientIndex {
-    /// Adds or removes a registration. Returns whether the index changed.
-    pub(super) fn update(&mut self, key: &RegistrationKey, exists: bool) -> bool {
+    /// Records the new state of a registration, or its removal. Returns whether it was added or removed.
+    pub(super) fn update(&mut self, key: &RegistrationKey, new: Option<Counted>) -> bool {
+        if let Some(first) = self.first_of_http_client(&key.client) {
+            self.http_clients_count -= 1;
+            self.own_http_clients_count -= usize::from(first.is_owned);
+        }
         let ordered = ClientOrderedKey::from(key.clone());
-        let changed = if exists { self.keys.insert(ordered) } else { self.keys.remove(&ordered) };
-        match (changed, exists) {
-            (true, true) => self.usage.add(&key.service.namespace, 1),
-            (true, false) => self.usage.remove(&key.service.namespace, 1),
-            (false, _) => {}
+        let former = match new {
+            Some(new) => self.keys.insert(ordered, new),
+            None => self.keys.remove(&ordered),
+        };
+        if let Some(first) = self.first_of_http_client(&key.client) {
+            self.http_clients_count += 1;
+            self.own_http_clients_count += usize::from(first.is_owned);
         }
-        if changed && matches!(&*key.client, ClientId::Address { .. }) {
-            let count = self.of_client(&key.client, None).take(2).count();
-            let is_first = exists && count == 1;
-            let was_last = !exists && count == 0;
-            self.http_clients_count =
-                self.http_clients_count + usize::from(is_first) - usize::from(was_last);
+        let namespace = &key.service.namespace;
+        if let Some(new) = new.filter(|new| new.is_listed) {
+            self.usage.add(namespace, 1);
+            self.bytes.add(namespace, new.bytes.into());
         }
-        changed
+        if let Some(former) = former.filter(|former| former.is_listed) {
+            self.usage.remove(namespace, 1);
+            self.bytes.remove(namespace, former.bytes.into());
+        }
+        former.is_some() != new.is_some()
     }
 
-    /// Releases the quota of a registration that is in the index.
-    pub(super) fn hide(&mut self, key: &RegistrationKey) {
-        if self.hidden.insert(key.clone()) {
-            self.usage.remove(&key.service.namespace, 1);
-        }
-    }
-
-    /// Undoes `hide`. Must precede every other change of a registration.
-    pub(super) fn unhide(&mut self, key: &RegistrationKey) {
-        if self.hidden.remove(key) {
-            self.usage.add(&key.service.namespace, 1);
-        }
+    fn first_of_http_client(&self, client: &Arc<ClientId>) -> Option<Counted> {
+        let ClientId::Address { .. } = **client else { return None };
+        let (key, counted) =
+            self.keys.range(ClientOrderedKey::first_of(client.clone())..).next()?;
+        key.is_of(client).then_some(*counted)
     }
 
     #[cfg(test)]
-    pub(crate) fn keys(&self) -> &BTreeSet<ClientOrderedKey> {
-        &self.keys
+    pub(crate) fn keys(&self) -> impl Iterator<Item = &ClientOrderedKey> {
+        self.keys.keys()
+    }
+
+    /// Number of HTTP clients whose first registration this node owns. So no client counts on two nodes.
+    pub(crate) fn own_http_clients_count(&self) -> usize {
+        self.own_http_clients_count
     }
 
     /// Number of HTTP clients with registrations.
@@ -65,7 +82,7 @@ impl ClientIndex {
         &self,
         client: &Arc<ClientId>,
     ) -> impl Iterator<Item = &ClientOrderedKey> {
-        self.keys.range(ClientOrderedKey::first_of(client.clone())..)
+        self.keys.range(ClientOrderedKey::first_of(client.clone())..).map(|(key, _)| key)
     }
 
     /// Registrations of a client, after the given one or from the first.
@@ -76,7 +93,7 @@ impl ClientIndex {
     ) -> impl Iterator<Item = &ClientOrderedKey> {
         let first = ClientOrderedKey::first_of(client.clone());
         let from = after.map_or(Bound::Included(&first), Bound::Excluded);
-        let keys = self.keys.range((from, Bound::Unbounded));
+        let keys = self.keys.range((from, Bound::Unbounded)).map(|(key, _)| key);
         keys.take_while(move |key| key.is_of(client))
     }
 
@@ -87,7 +104,10 @@ impl ClientIndex {
         service: &ServiceRef,
     ) -> impl Iterator<Item = &ClientOrderedKey> {
         let first = ClientOrderedKey::first_in(client.clone(), service.clone());
-        self.keys.range(first..).take_while(move |key| key.is_in(client, service))
+        self.keys
+            .range(first..)
+            .map(|(key, _)| key)
+            .take_while(move |key| key.is_in(client, service))
     }
 
     /// All registrations of a client in a service.

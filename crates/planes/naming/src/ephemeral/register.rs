@@ -1,12 +1,13 @@
 //! Registration and deregistration of ephemeral instances.
 
-use super::{Ephemeral, key::RegistrationKey};
+use super::{Ephemeral, key::RegistrationKey, quota_bytes};
 use crate::{
-    ClientId, Instance, InstanceAddress, Refusal, Registration, context::Context,
+    ClientId, Instance, InstanceAddress, Refusal, Registration, Settings, context::Context,
     service_ref::ServiceRef,
 };
 use distro::{Input, RecordState};
 use journal::Kind;
+use plane::Usage;
 use std::sync::Arc;
 
 /// New registrations of a client in a service. They replace all former ones.
@@ -58,27 +59,49 @@ impl Ephemeral {
         if let Some(connection) = connection {
             connection.check_limit(context, added, former.len(), wanted.len())?;
         }
-        let check = |count: usize| {
-            let change = (&*service.namespace, 0, count.saturating_sub(former.len()) as u64);
-            self.by_client.usage.check(context.settings.instances_max as u64, [change])
-        };
-        // Otherwise the clients of a lost node would be refused because of their own orphans.
-        let is_counted = |it: &&Arc<_>| position(it).is_some() || !self.may_return_to(service, it);
-        let room = check(wanted.len()).or_else(|_| check(wanted.iter().filter(is_counted).count()));
-        room.map_err(|quota| Refusal::Full { what: "ephemeral instances", limit: quota as usize })?;
+        let new_addresses = wanted.iter().filter(|address| position(address).is_none());
+        let mut replaced: Vec<&Instance> = former
+            .iter()
+            .filter_map(|key| Some(&*self.registrations.get(key)?.value.instance))
+            .collect();
+        if self.check_quotas(context, service, &instances, &replaced).is_err() {
+            // Otherwise the clients of a lost node would be refused because of their own orphans.
+            replaced.extend(new_addresses.filter_map(|address| self.left_at(service, address)));
+            self.check_quotas(context, service, &instances, &replaced)?;
+        }
         let is_removed = |key: &RegistrationKey| wanted.binary_search(&key.address).is_err();
         let removed = former.into_iter().filter(is_removed).collect();
         Ok(Replacement { instances, addresses, removed })
     }
 
-    /// Whether the address has one listed registration, whose client is not connected here. A second one usually replaces it. If not,
+    /// Checks that the namespace has room for the instances `new` in the place of `replaced`.
+    fn check_quotas(
+        &self,
+        context: &Context,
+        service: &ServiceRef,
+        new: &[Instance],
+        replaced: &[&Instance],
+    ) -> Result<(), Refusal> {
+        let check = |usage: &Usage, total_max: usize, growth: u64, what| {
+            let checked = usage.check(total_max as u64, [(&*service.namespace, 0, growth)]);
+            checked.map_err(|quota| Refusal::Full { what, limit: quota as usize })
+        };
+        let Settings { instances_max, instances_bytes_max, .. } = context.settings;
+        let added = new.len().saturating_sub(replaced.len()) as u64;
+        check(&self.by_client.usage, instances_max, added, "ephemeral instances")?;
+        let before: u64 = replaced.iter().map(|it| quota_bytes(service, it)).sum();
+        let after: u64 = new.iter().map(|it| quota_bytes(service, it)).sum();
+        let growth = after.saturating_sub(before);
+        check(&self.by_client.bytes, instances_bytes_max, growth, "bytes of ephemeral instances")
+    }
+
+    /// The only listed instance at an address, if its client is not connected here. A second one usually replaces it. If not,
     /// a namespace still has at most twice its quota.
-    fn may_return_to(&self, service: &ServiceRef, address: &Arc<InstanceAddress>) -> bool {
+    fn left_at(&self, service: &ServiceRef, address: &Arc<InstanceAddress>) -> Option<&Instance> {
         let mut there = self.at_address(service, address).filter(|(_, it)| it.listed());
-        there
-            .next()
-            .is_some_and(|(key, it)| !self.registrations.owns(it) || self.is_closed_here(key, it))
-            && there.next().is_none()
+        let (key, entry) = there.next()?;
+        let is_left = !self.registrations.owns(entry) || self.is_closed_here(key, entry);
+        (is_left && there.next().is_none()).then_some(&*entry.value.instance)
     }
 
     pub(crate) fn replace(

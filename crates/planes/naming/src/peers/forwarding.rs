@@ -201,7 +201,7 @@ impl Forwarding {
         let is_full = self.pending.len() >= FORWARDS_PENDING_MAX;
         if context.nodes.alive.is_empty()
             || is_full
-            || !request.metadata_within(context.settings.metadata_chars_max)
+            || request.check_lengths(context.settings.metadata_chars_max).is_err()
         {
             return None;
         }

@@ -103,6 +103,12 @@ impl Replicated {
 impl ReplicatedState {
     /// Computes the state changes of a command, without making them.
     fn decide(&self, index: LogIndex, command: Command) -> Decision {
+        let (changes, outcome) = self.decide_command(index, command)?;
+        self.check_quota(&changes)?;
+        Ok((changes, outcome))
+    }
+
+    fn decide_command(&self, index: LogIndex, command: Command) -> Decision {
         match command {
             Command::Register { service, instance } => self.decide_register(service, instance),
             Command::Deregister { service, ip, port } => {
@@ -290,6 +296,7 @@ impl ReplicatedState {
         edit: &Edit,
         revision: Revision,
     ) -> Decision {
+        self.measure_edit(service, &addresses, edit, None)?;
         let (mut changes, mut edited, mut added) = (Vec::new(), Vec::new(), 0);
         let (state, none) = (self.get(service), InstanceOverride::default());
         for address in addresses {

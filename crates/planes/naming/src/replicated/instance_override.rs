@@ -7,7 +7,7 @@
 //! An override holds only values that differ from the registered ones. Consoles send the whole instance with each
 //! change, and would otherwise freeze all of it.
 
-use crate::{Edit, FieldEdit, Instance, limits::METADATA_CHARS_MAX};
+use crate::{Edit, FieldEdit, Instance, Size, limits::METADATA_CHARS_MAX};
 use base::Revision;
 use journal::Kind;
 use serde::{Deserialize, Serialize};
@@ -24,6 +24,12 @@ pub(crate) struct InstanceOverride {
     /// Whether the override never expires. The module `rows` encodes this field.
     #[serde(skip)]
     pub(crate) is_lasting: bool,
+}
+
+impl Size for InstanceOverride {
+    fn size(&self) -> u64 {
+        self.metadata.size()
+    }
 }
 
 impl Edit {

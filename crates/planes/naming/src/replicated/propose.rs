@@ -95,6 +95,8 @@ pub(crate) fn edit_instances(
         Some(instance) => edit.beyond(instance),
         None => edit,
     };
+    let list = views.get(&service).map(|known| &known.view.instances);
+    state.measure_edit(&service, &addresses, &edit, list)?;
     Ok(Command::EditInstances { service, addresses, edit })
 }
 

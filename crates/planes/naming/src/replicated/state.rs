@@ -28,6 +28,8 @@ pub(crate) struct ReplicatedState {
     pub(crate) instances_count: Usage,
     pub(crate) overrides_count: Usage,
     pub(crate) clusters_count: Usage,
+    /// Size of all rows, see [`crate::Size`].
+    pub(crate) bytes: Usage,
     pub(crate) switches: Switches,
 }
 
@@ -135,6 +137,9 @@ impl ReplicatedState {
         }
         let Some((key, _)) = change.touches() else { return };
         let key = key.clone();
+        let sizes = self.row_sizes(&change);
+        self.bytes.add(&key.namespace, sizes.after);
+        self.bytes.remove(&key.namespace, sizes.before);
         let service = self.services.entry(key.clone()).or_default();
         match change {
             StateChange::PutMetadata(_, metadata) => {

@@ -24,7 +24,6 @@ pub(super) fn service(service: &ServiceKey) -> Result<(), Refusal> {
 
 pub(super) fn instance(instance: &Instance) -> Result<(), Refusal> {
     address(&InstanceAddress::of(instance))?;
-    name_fits(LimitedText::InstanceId, instance.instance_id.as_deref().unwrap_or_default())?;
     metadata(&instance.metadata)?;
     weight(instance.weight)
 }

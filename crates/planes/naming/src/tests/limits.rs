@@ -6,7 +6,11 @@ use base::{ConnectionId, Duration, HybridClock, NodeId, Now, RequestId};
 use plane::WORK_PER_WAKE;
 use std::{collections::BTreeMap, sync::Arc};
 
-fn request(conversation: &mut Conversation, from: ConnectionId, request: Request) -> Reply {
+pub(super) fn request(
+    conversation: &mut Conversation,
+    from: ConnectionId,
+    request: Request,
+) -> Reply {
     let id = RequestId(0);
     conversation.naming.step(conversation.now, Input::Request { from, id, request });
     let mut answer = None;

@@ -439,7 +439,10 @@ fn check_indexes(naming: &Naming) {
     let (ephemeral, stored) = (&naming.ephemeral, naming.ephemeral.registrations());
     let keys: BTreeSet<ClientOrderedKey> =
         stored.after(None).map(|(key, _)| ClientOrderedKey::from(key.clone())).collect();
-    assert_eq!(*ephemeral.by_client().keys(), keys);
+    assert!(ephemeral.by_client().keys().eq(&keys));
+    let sizes = stored.after(None).filter(|(_, entry)| entry.listed());
+    let sizes = sizes.map(|(key, entry)| key.service.size() + entry.value.instance.size());
+    assert_eq!(ephemeral.by_client().bytes.total(), sizes.sum::<u64>());
     let counted = stored.after(None).filter(|(_, entry)| entry.listed()).count();
     assert_eq!(ephemeral.by_client().usage.total(), counted as u64);
     let (mut instances, mut subscriptions, mut listed) = (0, 0, 0);
@@ -465,6 +468,12 @@ fn check_indexes(naming: &Naming) {
     assert_eq!(counts.subscriptions, subscriptions);
     assert_eq!(counts.services, listed);
     assert_eq!(counts.address_clients, http_clients.len());
+    let is_foreign = |client: &&ClientId| {
+        let first = stored.after(None).find(|(key, _)| *key.client == **client);
+        first.is_some_and(|(_, entry)| !stored.owns(entry))
+    };
+    let foreign = http_clients.into_iter().filter(is_foreign).count();
+    assert_eq!(counts.responsible_clients, counts.clients - foreign);
     let owned = stored.after(None).filter(|(_, entry)| stored.owns(entry)).count();
     assert_eq!(counts.responsible_instances, owned);
     let is_open =

@@ -1,6 +1,6 @@
 //! Recent versions of the service lists, which show the instances that a service had at a past time.
 
-use naming::{ServiceKey, ServiceView};
+use naming::{ServiceKey, ServiceView, Size};
 use std::{
     collections::{BTreeMap, VecDeque},
     sync::Arc,
@@ -55,7 +55,10 @@ impl PastLists {
         if self.since_ms.is_none() || is_same {
             return;
         }
-        let change = ListChange { at_ms: now_ms, former, bytes: CHANGE_BYTES + bytes };
+        let metadata = former.as_ref().map(|former| &former.metadata);
+        let replaced = metadata.filter(|it| newer.is_none_or(|newer| newer.metadata != **it));
+        let bytes = CHANGE_BYTES + bytes + (key.size() + replaced.size()) as usize;
+        let change = ListChange { at_ms: now_ms, former, bytes };
         self.bytes += change.bytes;
         self.order.push_back(key.clone());
         self.by_service.entry(key.clone()).or_default().push_back(change);
@@ -176,6 +179,17 @@ mod tests {
         assert_eq!(history.at(45), Ok(Some(vec![])));
         assert_eq!(history.at(50), Ok(None));
         assert_eq!(history.at(99), Ok(Some(vec![(4, 1.0)])));
+    }
+
+    #[test]
+    fn replaced_metadata_counts_against_limit() {
+        let mut past = History::new(10).past;
+        let metadata = [("k".into(), "x".repeat(CHANGES_BYTES_MAX).into())].into();
+        let metadata = Some(Arc::new(naming::ServiceMetadata { metadata, ..Default::default() }));
+        let newer = view("web", 20, &[]);
+        let former = Arc::new(ServiceView { metadata, ..ServiceView::clone(&newer) });
+        past.record(20, &key("web"), Some(former), Some(&newer));
+        assert!(past.pop_excess().is_some());
     }
 
     #[test]

@@ -191,6 +191,9 @@ const LIMIT_SETTINGS: &[LimitSetting] = &[
     row!("instances-all" all_instances_max Count 2 * 1, 1_000_000_000 * 1;
         "Ephemeral instances of the cluster, by namespace";
         "507, or 500 over gRPC"; [plane::limits::TABLE_FULL]; "totals_of_the_registry_are_limited"),
+    row!("instances-size-all" all_instances_bytes_max Size 1 * KIB, 1024 * GIB;
+        "Size of the ephemeral instances of the cluster, by namespace";
+        "507, or 500 over gRPC"; [plane::limits::TABLE_FULL]; "ephemeral_instances_have_a_quota_in_bytes"),
     row!("journal-size" journal_bytes_max Size 16 * KIB, 64 * GIB;
         "Size of the journal for `trine explain`";
         "the oldest events are dropped"; []; "journal_drops_oldest_events_at_limit"),

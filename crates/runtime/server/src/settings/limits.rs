@@ -106,6 +106,8 @@ pub struct Limits {
     pub all_subscriptions_max: usize,
     /// Maximum number of ephemeral instances, with a quota for each namespace.
     pub all_instances_max: usize,
+    /// Maximum size of all ephemeral instances, with a quota for each namespace.
+    pub all_instances_bytes_max: usize,
     /// Maximum size of the event journal. Above it, the oldest events are dropped.
     pub journal_bytes_max: usize,
     /// Maximum size of the Raft log since the last checkpoint. Above it, writes are rejected as
@@ -165,6 +167,7 @@ impl Default for Limits {
             instances_max: naming.instances_per_connection_max,
             all_subscriptions_max: naming.subscriptions_max,
             all_instances_max: naming.instances_max,
+            all_instances_bytes_max: naming.instances_bytes_max,
             journal_bytes_max: host.journal_bytes_max,
             log_bytes_max: host.log_bytes_max,
             rendered_bytes_max: host.rendered_bytes_max,
@@ -218,6 +221,7 @@ impl Limits {
     pub(crate) fn for_naming(&self) -> naming::Settings {
         naming::Settings {
             instances_max: self.all_instances_max,
+            instances_bytes_max: self.all_instances_bytes_max,
             subscriptions_max: self.all_subscriptions_max,
             instances_per_connection_max: self.instances_max,
             subscriptions_per_connection_max: self.subscriptions_max,

@@ -125,12 +125,11 @@ impl Problem {
                 "try again in a moment, or add `node=` and the name of this node",
             ),
             Unavailable::OutdatedMember { node, reads, needs } => {
-                let why = format!(
-                    "{node} runs an older version of Trine, which cannot read this change (it reads protocol version {reads}, the change needs {needs})"
-                );
-                let next =
-                    format!("upgrade {node} first; `trine cluster members` shows its address");
-                return Self::new(503, "outdated-member", "nothing was written", why, next);
+                return Self::outdated_member(node, reads, needs);
+            }
+            Unavailable::TooLarge => {
+                let why = "the change is too large for one log entry";
+                return Self::invalid("nothing was written", why, "split or shorten it");
             }
             Unavailable::Revoked => (
                 403,
@@ -144,6 +143,14 @@ impl Problem {
             }
         };
         Self::new(status, code, what, why, next)
+    }
+
+    fn outdated_member(node: base::NodeId, reads: u16, needs: u16) -> Self {
+        let why = format!(
+            "{node} runs an older version of Trine, which cannot read this change (it reads protocol version {reads}, the change needs {needs})"
+        );
+        let next = format!("upgrade {node} first; `trine cluster members` shows its address");
+        Self::new(503, "outdated-member", "nothing was written", why, next)
     }
 
     /// Status 503: the node cannot prove the level that the reader has named.

@@ -160,6 +160,9 @@ pub enum Unavailable {
     /// The request was admitted with outdated users or permissions; nothing was written.
     #[error("the login or the permission has been revoked: nothing was written")]
     Revoked,
+    /// The change does not fit into a log entry; nothing was written.
+    #[error("the change is too large for one log entry: nothing was written; split or shorten it")]
+    TooLarge,
     /// The node is stopping.
     #[error("the node is stopping: nothing was done; use another node")]
     Stopping,
@@ -176,6 +179,7 @@ impl Reply {
             Self::Lock(reply) => reply.limit(),
             // The host counts the requests that it rejects itself. The node rejects only writes as overloaded.
             Self::Unavailable(Unavailable::Overloaded) => Some(limits::WRITES_PENDING),
+            Self::Unavailable(Unavailable::TooLarge) => Some(limits::LOG_ENTRY),
             Self::Unavailable(Unavailable::TooManyQueries) => Some(naming::limits::QUERIES),
             Self::Unavailable(
                 Unavailable::Starting

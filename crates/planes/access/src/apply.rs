@@ -19,6 +19,16 @@ pub const NAMESPACES_MAX: usize = 10_000;
 pub(crate) type Decision = Result<Vec<Edit>, Outcome>;
 
 impl Access {
+    /// Estimated size of the data that `apply` copies, in bytes. Every change copies the maps of the view, but not its texts.
+    #[must_use]
+    pub fn copied_bytes(&self) -> u64 {
+        const ITEM_BYTES: usize = 128;
+        let View { users, roles, permissions, namespaces, .. } = &*self.view;
+        let grants: usize = roles.values().map(BTreeSet::len).sum();
+        let permissions: usize = permissions.values().map(BTreeSet::len).sum();
+        (ITEM_BYTES * (users.len() + grants + permissions + namespaces.len())) as u64
+    }
+
     /// Applies a committed command. Carry out the outputs of `poll` before reporting the outcome: they publish the new view,
     /// which the client needs to read its own write.
     pub fn apply(&mut self, index: LogIndex, command: &Command) -> Applied {

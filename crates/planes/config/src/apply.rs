@@ -1,8 +1,11 @@
 //! Applies committed commands. The result may depend only on the replicated state and the command.
 
 use crate::{
-    Applied, Author, Command, Config, ConfigKey, Entry, Gray, HistoryRow, Operation, Outcome,
-    Output, RolloutState, StampedContent, config::subject, rows,
+    Applied, Author, Command, Config, ConfigKey, Entry, Gray, GrayName, HistoryRow, Operation,
+    Outcome, Output, RolloutCommand, RolloutState, StampedContent,
+    config::{subject, weight_of},
+    gray::gray_weight,
+    many, rows,
 };
 use base::{Deferred, LogIndex, Revision, Row};
 use journal::Kind;
@@ -76,6 +79,36 @@ impl Config {
             Command::RecordPast { versions } => self.apply_past(index.into(), versions),
             Command::ExpireHistory { before_ms } => self.apply_expiry(before_ms),
         }
+    }
+
+    /// Estimated size of the stored data that `apply` would copy into rows for this command, in bytes.
+    #[must_use]
+    pub fn copied_bytes(&self, command: &Command) -> u64 {
+        let formal = |key| self.entry(key).map_or(0, |entry| weight_of(entry));
+        let details = |key| self.entry(key).map_or(0, |it| many::bytes_of(&it.details) as u64);
+        let gray = |key, name: &GrayName| self.gray(key, name).map_or(0, |it| gray_weight(it));
+        let bytes = match command {
+            Command::Publish { changes, .. } => changes
+                .iter()
+                .map(|it| if it.to.is_some() { details(&it.key) } else { formal(&it.key) })
+                .sum(),
+            Command::Remove { key, .. } | Command::Describe { key, .. } => formal(key),
+            Command::RemoveGray { key, name, .. } | Command::PromoteGray { key, name, .. } => {
+                gray(key, name)
+            }
+            Command::PatchGray { patch, .. } => details(&patch.key) + gray(&patch.key, &patch.name),
+            Command::Rollout(RolloutCommand::Start { key, .. }) => details(key),
+            Command::Rollout(
+                RolloutCommand::Continue { key, .. }
+                | RolloutCommand::Unhealthy { key, .. }
+                | RolloutCommand::Stop { key, .. },
+            ) => gray(key, &GrayName::Rollout),
+            Command::PublishGray { .. }
+            | Command::RecordPast { .. }
+            | Command::ExpireHistory { .. } => 0,
+        };
+        // One row is for the current version, and one for the history.
+        2 * bytes
     }
 
     pub(crate) fn set(&mut self, entry: Entry, message: Arc<str>, rows: &mut Vec<Deferred<Row>>) {

@@ -1,8 +1,8 @@
 //! Validation of requests, independent of the state.
 
 use crate::{
-    Author, ConfigKey, Content, Details, GrayName, GrayRule, Refusal, RolloutGuard, RolloutPlan,
-    labels, rollout,
+    Author, Command, ConfigKey, Content, Details, GrayName, GrayRule, Refusal, RolloutCommand,
+    RolloutGuard, RolloutPlan, labels, rollout,
 };
 use std::{sync::Arc, time::Duration};
 
@@ -36,6 +36,8 @@ pub const BETA_ADDRESSES_CHARS_MAX: usize = 32_768;
 
 /// Maximum length of the message in which an author explains a change, in characters. Nacos has the same limit.
 const MESSAGE_CHARS_MAX: usize = 512;
+/// Maximum length of a CAS condition, in characters. An md5 has 32, but a slightly wrong one is reported as a conflict, as in Nacos.
+const CAS_MD5_CHARS_MAX: usize = 128;
 const TAGS_MAX: usize = 5;
 const TAG_CHARS_MAX: usize = 64;
 /// Maximum length of an encrypted data key, in characters: eight times the limit of Nacos.
@@ -62,6 +64,26 @@ pub(crate) fn author(author: &Author) -> Result<(), Refusal> {
     let Author { user, address } = author;
     no_longer_than("src_user", user, 128)?;
     no_longer_than("src_ip", address, 128)
+}
+
+/// Checks the CAS conditions of a command, which enter the log as the client has sent them.
+pub(crate) fn conditions(command: &Command) -> Result<(), Refusal> {
+    let check = |md5: &Option<Arc<str>>| {
+        no_longer_than("casMd5", md5.as_deref().unwrap_or_default(), CAS_MD5_CHARS_MAX)
+    };
+    match command {
+        Command::Publish { changes, .. } => changes.iter().try_for_each(|it| check(&it.cas_md5)),
+        Command::PatchGray { patch, .. } => check(&patch.cas_md5),
+        Command::PublishGray { cas_md5, .. }
+        | Command::PromoteGray { cas_md5, .. }
+        | Command::Rollout(RolloutCommand::Start { cas_md5, .. }) => check(cas_md5),
+        Command::Remove { .. }
+        | Command::RemoveGray { .. }
+        | Command::Rollout(_)
+        | Command::RecordPast { .. }
+        | Command::Describe { .. }
+        | Command::ExpireHistory { .. } => Ok(()),
+    }
 }
 
 pub(crate) fn message(message: &str) -> Result<(), Refusal> {

@@ -261,6 +261,7 @@ impl Config {
             Request::ListenersAt { address } => Ok(reply(self.listeners.at(&address))),
             Request::Listeners { key } => Ok(reply(self.listeners.list(&key))),
         };
+        let answer = answer.and_then(check_proposal);
         self.outputs.push_back(answer.unwrap_or_else(|refusal| reply(Reply::Refused(refusal))));
     }
 
@@ -455,6 +456,13 @@ fn publish_all(
     Ok(Command::Publish { changes, author, at_ms, message: Arc::default() })
 }
 
+fn check_proposal(output: Output) -> Result<Output, Refusal> {
+    if let Output::Propose { command, .. } = &output {
+        check::conditions(command)?;
+    }
+    Ok(output)
+}
+
 /// Validates a request that names an existing gray version.
 fn check_gray(key: &ConfigKey, name: &crate::GrayName, author: &Author) -> Result<(), Refusal> {
     check::key(key)?;
@@ -473,11 +481,10 @@ pub(crate) fn weight_of(entry: &Entry) -> u64 {
 }
 
 /// Quota usage of an entry with this content and these details, in bytes: the lengths of the
-/// content, schema, encrypted data key and tags, plus a fixed 512 bytes for all other fields.
+/// texts, plus a fixed 512 bytes for names, content type and all other fields.
 pub(crate) fn weight(content: &Arc<str>, details: &Details) -> u64 {
     const ENTRY_BYTES: usize = 512;
-    let texts = [content, &details.schema, &details.encrypted_data_key, &details.tags];
-    (ENTRY_BYTES + texts.map(|text| text.len()).iter().sum::<usize>()) as u64
+    (ENTRY_BYTES + content.len() + many::bytes_of(details) - details.content_type.len()) as u64
 }
 
 /// MD5 of a UTF-8 text in lower-case hex, as SDKs compute it to compare contents. Not suitable for secrets.

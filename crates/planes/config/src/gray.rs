@@ -164,6 +164,6 @@ impl Config {
     }
 }
 
-fn gray_weight(gray: &Gray) -> u64 {
+pub(crate) fn gray_weight(gray: &Gray) -> u64 {
     weight_of(&gray.entry) + gray.rule.text().len() as u64
 }

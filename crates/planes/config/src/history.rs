@@ -4,7 +4,7 @@ mod expiry;
 
 use crate::{
     Applied, Command, Config, ConfigKey, GrayName, GrayRule, HistoryRow, Operation, Outcome,
-    Output, rows,
+    Output, config::weight_of, rows,
 };
 use base::{Instant, Revision};
 use expiry::{Change, Expiry};
@@ -31,8 +31,9 @@ pub const HISTORY_REPLY_BYTES_MAX: u64 = 64 << 20;
 /// Time after which `Command::ExpireHistory` is proposed again if it has not been applied.
 const EXPIRY_RETRY: Duration = Duration::from_secs(5);
 
-/// Fixed number of bytes that each row counts against `HISTORY_BYTES_MAX`, in addition to its content, schema and message.
-const ROW_BYTES: u64 = 256;
+/// Bytes that each row counts against `HISTORY_BYTES_MAX` in addition to its entry, rule and message. This also limits the number of rows, and
+/// thus the memory of the index.
+const ROW_BYTES: u64 = 1536;
 
 /// Limits at which history rows are dropped. They must be the same on all nodes and in all program versions that share a
 /// Raft log.
@@ -195,6 +196,6 @@ impl Config {
 }
 
 fn bytes_of(row: &HistoryRow) -> u64 {
-    let details = &row.entry.details;
-    ROW_BYTES + (row.entry.content.len() + details.schema.len() + row.message.len()) as u64
+    let rule = row.gray.as_ref().map_or(0, |rule| rule.text().len());
+    ROW_BYTES + weight_of(&row.entry) + (rule + row.message.len()) as u64
 }

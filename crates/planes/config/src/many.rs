@@ -162,7 +162,7 @@ pub(crate) fn stamp(
     Ok(stamped)
 }
 
-fn bytes_of(details: &Details) -> usize {
+pub(crate) fn bytes_of(details: &Details) -> usize {
     let Details {
         content_type,
         encrypted_data_key,

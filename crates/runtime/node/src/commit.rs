@@ -9,13 +9,10 @@ use crate::{
 };
 use base::{LogIndex, NodeId, ProposalId, Term};
 use journal::{Cause, Kind, Subject};
-use std::collections::VecDeque;
 
 /// Progress of the planes in reading a snapshot.
 #[derive(Default)]
 pub(crate) struct Reload {
-    /// Delayed outputs of consensus that concern the replicated state.
-    held: VecDeque<consensus::Output>,
     pub(crate) has_all_rows: bool,
 }
 
@@ -23,14 +20,33 @@ impl Node {
     /// Handles the next output of consensus. Returns whether there was one.
     pub(crate) fn pump_engine(&mut self) -> bool {
         let Some(output) = self.consensus.as_mut().and_then(consensus::Consensus::poll) else {
-            return false;
+            return self.pump_backlog();
         };
-        match &mut self.reloading {
-            // While the planes reload after a snapshot, hold back the outputs that need their
-            // state. All other outputs pass, so that elections and messages continue.
-            Some(reload) if needs_state(&output) => reload.held.push_back(output),
-            Some(_) | None => self.consensus_output(output),
+        let mut must_wait = self.reloading.is_some();
+        if matches!(output, consensus::Output::Restore { .. }) {
+            for id in self.backlog.skip_entries() {
+                self.step_proposals(proposals::Input::Unknown(id));
+            }
+        } else {
+            must_wait |= self.backlog.is_blocking();
         }
+        // Outputs that need no state always pass, so that elections and messages continue.
+        if must_wait && needs_state(&output) {
+            self.backlog.push(output);
+        } else {
+            self.consensus_output(output);
+        }
+        true
+    }
+
+    /// Handles the next output that was held back, if its time has come. Returns whether there was one.
+    fn pump_backlog(&mut self) -> bool {
+        // The rows of an older entry must not be written over those of a snapshot.
+        if self.installs() {
+            return false;
+        }
+        let Some(output) = self.backlog.pop() else { return false };
+        self.consensus_output(output);
         true
     }
 
@@ -141,21 +157,16 @@ impl Node {
         self.disk(DiskJob::Restore { table: RESTORED_TABLES.start, after: None });
     }
 
-    /// Ends the reload once the views show the whole snapshot, and handles the outputs of consensus that were held back.
+    /// Ends the reload once the views show the whole snapshot. The backlog is applied from then on.
     pub(crate) fn finish_reload(&mut self) {
         let is_switching = self.planes.naming.is_switching();
         let finished = self.reloading.take_if(|reload| reload.has_all_rows && !is_switching);
-        let Some(Reload { mut held, .. }) = finished else { return };
+        if finished.is_none() {
+            return;
+        }
         // The last views must be published before a waiting read is confirmed.
         self.pump_planes();
         self.advanced(self.applied);
-        while let Some(output) = held.pop_front() {
-            self.consensus_output(output);
-            if let Some(next) = &mut self.reloading {
-                // This output has started to restore another snapshot. The remaining outputs wait for its rows.
-                next.held.append(&mut held);
-            }
-        }
     }
 
     pub(crate) fn snapshot_opened(&mut self, to: NodeId, through: Option<LogIndex>) {
@@ -174,6 +185,7 @@ impl Node {
             Err(reason) => return self.halt(Halt::permanent(reason)),
         };
         self.needs_checkpoint |= must_survive_restart(&entry.command);
+        let copied_bytes = entry.command.copied_bytes(self);
         let origin = entry.origin;
         let outcome = self.apply_entry(index, entry);
         // Publish the views before the reply, so a read after the reply returns the written data.
@@ -185,6 +197,10 @@ impl Node {
         }
         self.step_proposals(proposals::Input::Applied { proposal, origin, outcome });
         self.advanced(index);
+        if self.backlog.count(index, copied_bytes) {
+            self.needs_checkpoint = true;
+            self.flush_tables();
+        }
     }
 
     /// Marks all entries up to this index as applied.
@@ -209,7 +225,7 @@ impl Node {
                 return self.record(Kind::Refused(why.into()), Subject::Node);
             }
             consensus::Refusal::TooLarge | consensus::Refusal::Empty => {
-                unreachable!("planes bound their commands below the limit of an entry: {why:?}")
+                unreachable!("`Proposals` checks the size of every entry: {why:?}")
             }
         };
         self.step_proposals(proposals::Input::Failed(id, why));

@@ -70,6 +70,7 @@
 
 mod agreement;
 mod authorization;
+mod backlog;
 mod backup;
 mod clock_watch;
 mod command;
@@ -181,6 +182,7 @@ pub struct Node {
     authorizations: authorization::Authorizations,
     /// Set while the tables are read again after a snapshot.
     reloading: Option<commit::Reload>,
+    backlog: backlog::Backlog,
     /// Requests that wait for replies of other nodes.
     queries: queries::Queries,
     agreements: agreement::Agreements,
@@ -267,9 +269,7 @@ impl Node {
                 self.step_naming(naming::Input::Checked { id, healthy });
             }
             Input::Persisted(id) => self.persisted(id),
-            Input::Checkpointed(applied) => {
-                self.step_consensus(consensus::Input::Checkpointed { applied });
-            }
+            Input::Checkpointed(applied) => self.checkpointed(applied),
             Input::Loaded { id, rows } => {
                 self.planes.config.step(self.now, config::Input::Loaded { id, rows });
             }
@@ -289,6 +289,11 @@ impl Node {
 
     fn step_naming(&mut self, input: naming::Input) {
         self.planes.naming.step(self.now, input);
+    }
+
+    fn checkpointed(&mut self, applied: LogIndex) {
+        self.backlog.checkpointed(applied);
+        self.step_consensus(consensus::Input::Checkpointed { applied });
     }
 
     fn persisted(&mut self, id: consensus::WriteId) {

@@ -66,6 +66,12 @@ pub(crate) trait Plane: ListedPlane {
     /// Protocol version that introduced a command, see `protocol.rs`.
     fn command_protocol(command: &Self::Command) -> u16;
 
+    /// Estimated size of the stored data that `apply_command` would copy into rows and views, in bytes; see `backlog.rs`.
+    /// The default is for planes whose commands copy only a small, fixed amount.
+    fn apply_cost(&self, _: &Self::Command) -> u64 {
+        0
+    }
+
     /// Applies a command. The outcome is `None` if the client must wait for a later command, as a lock waiter does.
     fn apply_command(
         &mut self,

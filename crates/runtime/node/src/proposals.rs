@@ -128,6 +128,8 @@ pub(crate) struct Proposals {
     leader: Option<NodeId>,
     term: Term,
     is_sole_voter: bool,
+    /// Size of the largest entry that consensus accepts.
+    entry_bytes_max: usize,
     /// Term of the last entry applied in this run.
     applied_term: Term,
     /// As origin: writes without an outcome.
@@ -144,13 +146,19 @@ pub(crate) struct Proposals {
 }
 
 impl Proposals {
-    pub(crate) fn new(me: NodeId, generation: HybridTime, len_max: usize) -> Self {
+    pub(crate) fn new(
+        me: NodeId,
+        generation: HybridTime,
+        len_max: usize,
+        entry_bytes_max: usize,
+    ) -> Self {
         Self {
             me,
             generation,
             leader: None,
             term: Term(0),
             is_sole_voter: false,
+            entry_bytes_max,
             applied_term: Term(0),
             pending: Pending::new(len_max, generation),
             peers: BTreeMap::new(),
@@ -258,7 +266,9 @@ impl Proposals {
 
     fn encoded(&mut self, now: Instant, attempt: Attempt, entry: Data) {
         let Attempt { id, waiter, began, refused_in } = attempt;
-        if refused_in.is_none_or(|term| self.term > term) {
+        if entry.len() > self.entry_bytes_max {
+            self.refuse(waiter, Unavailable::TooLarge);
+        } else if refused_in.is_none_or(|term| self.term > term) {
             self.send(now, id, began, waiter, entry);
         } else if self.pending.hold(id, began, waiter, entry).is_err() {
             self.refuse(waiter, Unavailable::Overloaded);
@@ -383,7 +393,8 @@ impl Proposals {
         } else if self.forwarded.len() >= PROPOSALS_MAX {
             Some(ProposalRefusal::Overloaded)
         } else {
-            (!write.is_readable).then_some(ProposalRefusal::Unreadable)
+            let is_valid = write.is_readable && write.entry.len() <= self.entry_bytes_max;
+            (!is_valid).then_some(ProposalRefusal::Unreadable)
         }
     }
 }

@@ -3,6 +3,7 @@
 use crate::{
     DiskJob, Node, Phase, ViewUpdate,
     agreement::Member,
+    backlog::EXPENSIVE_BYTES_MIN,
     planes::Command,
     proposals, reads,
     surface::{Output, ReadStatus},
@@ -84,6 +85,13 @@ impl Node {
         }
         if let Some(why) = self.refusal_of(&command) {
             return self.reply(to, id, Reply::Unavailable(why));
+        }
+        // Changes of users pass, so that an administrator can stop whoever causes the backlog.
+        if self.backlog.is_long()
+            && !matches!(command, Command::Access(_))
+            && command.copied_bytes(self) >= EXPENSIVE_BYTES_MIN
+        {
+            return self.reply(to, id, Reply::Unavailable(Unavailable::Overloaded));
         }
         let waiter = Waiter { to, id };
         let authorization = self.authorizations.take(waiter);
@@ -198,7 +206,10 @@ impl Node {
     }
 
     fn is_sole_voter(&self) -> bool {
-        self.leader == Some(self.id)
+        // A former member may have acknowledged entries that are still in the backlog.
+        let has_applied_all = self.read_status.sole_voter || !self.backlog.is_blocking();
+        has_applied_all
+            && self.leader == Some(self.id)
             && self.consensus.as_ref().is_some_and(|engine| engine.members().is_sole_voter(self.id))
     }
 }

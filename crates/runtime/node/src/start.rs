@@ -3,6 +3,7 @@
 
 use crate::{
     Halt, InitialSecrets, Node, Output, Phase, ReadStatus, RestoredPiece,
+    backlog::Backlog,
     disk_latency::DiskLatency,
     health::Monitor,
     planes::{Command, NodeEvent, PlaneStart, Planes},
@@ -96,11 +97,12 @@ impl Node {
         let mut clock = HybridClock::above(recovered.clock_high_water);
         let id = settings.cluster.identity.node;
         let applied = recovered.log.applied;
+        let entry_bytes_max = (settings.log_bytes_max / 4).min(ENTRY_BYTES_MAX);
         let consensus = consensus::Settings {
             engine: settings.cluster.identity.engine,
             election_timeout: settings.election_timeout,
             log_bytes_max: settings.log_bytes_max,
-            entry_bytes_max: (settings.log_bytes_max / 4).min(ENTRY_BYTES_MAX),
+            entry_bytes_max,
             ..consensus::Settings::new(id, Vec::new(), rng.next_u64())
         };
         let cluster_rng = rng.fork();
@@ -124,9 +126,10 @@ impl Node {
             peers: BTreeSet::new(),
             clocks_ahead: BTreeSet::new(),
             clocks: crate::clock_watch::ClockWatch::default(),
-            proposals: Proposals::new(id, generation, settings.proposals_max),
+            proposals: Proposals::new(id, generation, settings.proposals_max, entry_bytes_max),
             authorizations: crate::authorization::Authorizations::default(),
             reloading: None,
+            backlog: Backlog::default(),
             reads: Reads::new(now.instant, applied),
             queries: crate::queries::Queries::default(),
             agreements: crate::agreement::Agreements::new(now),

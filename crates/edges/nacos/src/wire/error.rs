@@ -227,6 +227,7 @@ impl From<Unavailable> for ApiError {
         let code = match why {
             Unavailable::Starting => return Self::starting(),
             Unavailable::Revoked => return Self::no_right(),
+            Unavailable::TooLarge => 400,
             Unavailable::Overloaded | Unavailable::TooManyQueries => 503,
             Unavailable::NoLeader
             | Unavailable::OutcomeUnknown
@@ -236,6 +237,7 @@ impl From<Unavailable> for ApiError {
         };
         let status = match why {
             Unavailable::DiskFull => StatusCode::INSUFFICIENT_STORAGE,
+            Unavailable::TooLarge => StatusCode::BAD_REQUEST,
             Unavailable::Revoked => StatusCode::FORBIDDEN,
             Unavailable::Starting
             | Unavailable::NoLeader

@@ -10,7 +10,7 @@ use proptest::prelude::*;
 use std::{collections::BTreeMap, sync::Arc};
 use testkit::Tables;
 
-const RETENTION: Retention = Retention { rows_max: 3, bytes_max: 256 * 6 + 5000, pruned_max: 2 };
+const RETENTION: Retention = Retention { rows_max: 3, bytes_max: 2048 * 6 + 5000, pruned_max: 2 };
 const QUOTA: u64 = 3 * 512 + 2500;
 
 #[derive(Clone, Debug)]
@@ -255,7 +255,9 @@ impl Model {
             self.history.remove(oldest.expect("just counted"));
         }
         for _ in 0..RETENTION.pruned_max {
-            let bytes: usize = self.history.iter().map(|row| 256 + row.entry.content.len()).sum();
+            let rule = |row: &HistoryRow| row.gray.as_ref().map_or(0, |rule| rule.text().len());
+            let size = |row: &HistoryRow| 2048 + row.entry.content.len() + rule(row);
+            let bytes: usize = self.history.iter().map(size).sum();
             let age = |(_, row): &(usize, &HistoryRow)| (row.entry.modified_ms, row.revision);
             let oldest = self.history.iter().enumerate().min_by_key(age);
             let Some((at, _)) = oldest else { break };

@@ -56,6 +56,39 @@ fn malformed_request_is_refused_without_proposal() {
 }
 
 #[test]
+fn long_cas_condition_does_not_enter_the_log() {
+    let long = Some("x".repeat(129).into());
+    let mut requests = [
+        publish("a", "v", None),
+        publish_gray("a", GrayRule::Tag("t".into()), "v", None),
+        Request::PromoteGray {
+            key: key("a"),
+            name: GrayName::Beta,
+            cas_md5: long.clone(),
+            author: Author::default(),
+        },
+        Request::PublishMany {
+            changes: vec![crate::Change { key: key("a"), cas_md5: long.clone(), to: None }],
+            author: Author::default(),
+        },
+    ];
+    for request in &mut requests {
+        if let Request::Publish { cas_md5, .. } | Request::PublishGray { cas_md5, .. } = request {
+            cas_md5.clone_from(&long);
+        }
+    }
+    let mut config = Config::new(Settings::default());
+    for request in requests {
+        config
+            .step(Now::START, Input::Request { from: connection("1"), id: RequestId(1), request });
+        let Some(Output::Reply { reply: Reply::Refused(refusal), .. }) = config.poll() else {
+            panic!("not refused");
+        };
+        assert_eq!(refusal.to_string(), "invalid casMd5: more than 128 characters");
+    }
+}
+
+#[test]
 fn unreadable_row_halts_node() {
     let rows = [
         Row { table: 0, key: b"k".to_vec(), value: Some(Vec::new()) },

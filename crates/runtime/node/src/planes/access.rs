@@ -33,6 +33,10 @@ impl Plane for Access {
         }
     }
 
+    fn apply_cost(&self, _: &Command) -> u64 {
+        self.copied_bytes()
+    }
+
     fn apply_command(&mut self, index: LogIndex, command: Command) -> AppliedCommand<Reply> {
         self.apply(index, &command).map(|outcome| Some(Reply::Outcome(outcome)))
     }

@@ -30,6 +30,10 @@ impl Plane for Config {
         }
     }
 
+    fn apply_cost(&self, command: &Command) -> u64 {
+        self.copied_bytes(command)
+    }
+
     fn apply_command(&mut self, index: LogIndex, command: Command) -> AppliedCommand<Reply> {
         self.apply(index, command).map(|outcome| Some(Reply::Outcome(outcome)))
     }

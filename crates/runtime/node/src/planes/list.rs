@@ -69,6 +69,13 @@ macro_rules! planes {
                 }
             }
 
+            /// See `Plane::apply_cost`.
+            pub(crate) fn copied_bytes(&self, node: &Node) -> u64 {
+                match self {
+                    $(Self::$Type(command) => node.planes.$name.apply_cost(command),)*
+                }
+            }
+
             /// Applies the command to its plane.
             pub(crate) fn apply(self, node: &mut Node, index: LogIndex) -> Option<Reply> {
                 match self {

@@ -25,6 +25,7 @@ pub(crate) const COUNTED_LIMITS: &[Limit] = &[
     edge::limits::OUTPUT,
     host::limits::LANE,
     edge::limits::WRITES_PENDING,
+    edge::limits::LOG_ENTRY,
     naming::limits::QUERIES,
     host::limits::PASSWORD_CHECKS,
     access::limits::LOGIN_FAILURES,

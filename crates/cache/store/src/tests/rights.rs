@@ -220,3 +220,20 @@ fn denials_are_logged_for_administrators() {
     );
     assert_eq!(store.ask(operator, "acl log reset\r\nacl log"), "+OK *0 ");
 }
+
+/// The node needs this to refuse a change that was admitted with outdated permissions.
+#[test]
+fn acl_command_names_its_user_and_the_checked_revision() {
+    let mut store = TestStore::new();
+    let mut view = View::clone(store.clients.state.access.as_ref().expect("users"));
+    view.revision = Revision(7);
+    view.roles.insert("bob".into(), [access::ADMINISTRATOR_ROLE.into()].into());
+    store.clients.set_access(view.into());
+    for command in ["ACL SETUSER app +get", "ACL DELUSER app"] {
+        let client = store.log_in("bob");
+        assert_eq!(store.ask(client, command), "");
+        let request = store.clients.state.account_requests.pop_front().expect("a change");
+        let authorization = request.authorization.expect("a user");
+        assert_eq!((&*authorization.user, authorization.checked_at), ("bob", Revision(7)));
+    }
+}

@@ -120,7 +120,8 @@ impl World {
         self.send_request(machine, request, Bytes::copy_from_slice(body.as_bytes()), limit)
     }
 
-    fn send_request(
+    /// Same as [`World::request`], with any headers and body.
+    pub fn send_request(
         &mut self,
         machine: usize,
         request: http::request::Builder,

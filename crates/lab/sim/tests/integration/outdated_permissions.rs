@@ -1,9 +1,11 @@
 //! Writes at a follower whose disk hangs, so that it has not applied the latest changes of users and permissions.
 
 use crate::three_nodes::{cluster, leader_first, secs};
+use host::{Arrival, Sending, StoreMail};
 use http::{Method, StatusCode};
 use serde_json::Value;
 use sim::{Fault, HttpReply, World, WorldSettings};
+use store::{AccountOperation, AccountReply, AccountRequest};
 
 const PASSWORD: &str = "a-long-password";
 const PERMISSION: &str = "/nacos/v1/auth/permissions?role=team&action=rw&resource";
@@ -22,11 +24,13 @@ impl User {
         Self { machine, token: body["accessToken"].as_str().expect("a token").to_owned() }
     }
 
-    /// Sends a request such as `GET /v1/status`. A lagging node may close the connection instead of replying.
+    /// Sends a request such as `GET /v1/status`, with an optional body after the path. A lagging node may close the connection instead of replying.
     fn send(&self, world: &mut World, request: &str) -> Option<HttpReply> {
         let (method, path) = request.split_once(' ').expect("a method and a path");
-        let method = method.parse().expect("a method");
-        world.request_with(self.machine, method, path, Some(&self.token), secs(6))
+        let (path, body) = path.split_once(' ').unwrap_or((path, ""));
+        let request = http::Request::builder().method(method).uri(path);
+        let request = request.header("authorization", format!("Bearer {}", self.token));
+        world.send_request(self.machine, request, body.to_owned().into(), secs(6))
     }
 
     fn succeed(&self, world: &mut World, request: &str) -> String {
@@ -104,5 +108,84 @@ fn only_the_revoked_permission_fails_a_write() {
         let reply = eve.send(&mut world, "POST /nacos/v1/cs/configs?group=used&dataId=a&content=x");
         let reply = reply.expect("a reply");
         assert_eq!(reply.status, status, "{}", reply.text);
+    }
+}
+
+#[test]
+fn former_administrator_changes_no_lock() {
+    let mut world = cluster(3, with_login());
+    let (admin, eve) = users(&mut world, "ROLE_ADMIN");
+    let grant = eve.succeed(&mut world, r#"PUT /v1/locks/held {"owner":"eve","ttl_ms":600000}"#);
+    let token = serde_json::from_str::<Value>(&grant).expect("JSON")["token"].clone();
+    let locks = admin.succeed(&mut world, "GET /v1/locks");
+    for write in [
+        r#"PUT /v1/locks/free {"owner":"eve","ttl_ms":600000}"#.to_owned(),
+        r#"PUT /v1/locks/held {"owner":"other","wait_ms":60000}"#.to_owned(),
+        format!(r#"POST /v1/locks/held {{"token":{token},"ttl_ms":900000}}"#),
+        format!("DELETE /v1/locks/held?token={token}"),
+        "DELETE /v1/locks/held?force=true".to_owned(),
+    ] {
+        slow_down_disk(&mut world, eve.machine, 1);
+        admin.succeed(&mut world, "DELETE /v1/roles/ROLE_ADMIN/users/eve");
+        let reply = eve.send(&mut world, &write).expect("a reply");
+        // The edge would refuse with another text.
+        assert!(reply.text.contains("has been revoked"), "{write}: {}", reply.text);
+        assert_eq!(admin.succeed(&mut world, "GET /v1/locks"), locks, "{write}");
+        admin.succeed(&mut world, "PUT /v1/roles/ROLE_ADMIN/users/eve");
+        world.run(secs(5));
+    }
+}
+
+/// Sends a message to the node of a machine as its store does, and returns the first answer.
+fn ask_as_store(world: &mut World, machine: usize, arrival: Arrival) -> StoreMail {
+    let host = world.host(machine).expect("it runs").clone();
+    let address = ([127, 0, 0, 1], 6379).into();
+    let connection = host.open_for_store(world.clocks(machine), address, address);
+    host.deliver(world.clocks(machine), connection, arrival);
+    world.run(secs(2));
+    match host.take_sending(connection) {
+        Some(Sending::Store(mail)) => mail,
+        other => panic!("no answer: {other:?}"),
+    }
+}
+
+#[test]
+fn acl_command_of_a_former_administrator_changes_nothing() {
+    let mut world = cluster(4, with_login());
+    let (admin, eve) = users(&mut world, "ROLE_ADMIN");
+    // The store keeps this view, and misses the revocation.
+    let StoreMail::Access(view) = ask_as_store(&mut world, eve.machine, Arrival::WatchAccess)
+    else {
+        panic!("no users");
+    };
+    let acl = |world: &mut World, operation| {
+        let request = AccountRequest {
+            client: keyspace::ClientId(1),
+            address: "127.0.0.1:50000".into(),
+            operation,
+            authorization: Some(view.authorization("eve".into())),
+        };
+        match ask_as_store(world, eve.machine, Arrival::CacheAccount(request)) {
+            StoreMail::Account(_, reply) => reply,
+            StoreMail::Access(_) => panic!("this connection does not watch the users"),
+        }
+    };
+    let set_user = |name: &str, rule: &str| AccountOperation::SetUser {
+        name: name.into(),
+        rules: vec![rule.to_owned()],
+        password: None,
+    };
+    let created = acl(&mut world, set_user("app", "+get"));
+    assert!(matches!(created, AccountReply::Changed { users: 1, .. }), "{created:?}");
+    admin.succeed(&mut world, "DELETE /v1/roles/ROLE_ADMIN/users/eve");
+    let roles = admin.succeed(&mut world, "GET /v1/roles");
+    for operation in [
+        set_user("evil", "+@all"),
+        set_user("app", "+@all"),
+        AccountOperation::RemoveUsers(vec!["app".into()]),
+    ] {
+        let revoked = AccountReply::Failed(edge::Unavailable::Revoked.to_string());
+        assert_eq!(acl(&mut world, operation), revoked);
+        assert_eq!(admin.succeed(&mut world, "GET /v1/roles"), roles);
     }
 }

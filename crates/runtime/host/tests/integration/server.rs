@@ -1,0 +1,241 @@
+//! One host in virtual time, which measures the memory and the disk writes of requests.
+
+use base::{Duration, Limit, Now, Rng};
+use bytes::Bytes;
+use edge::{CallId, Login};
+use host::{
+    Arrival, Chunk, DiskWorker, Host, QueuedJob, Sending, Settings, StartedHost, StreamId,
+    TransportId,
+};
+use nacos::{Any, Metadata, Payload};
+use node::DiskJob;
+use serde_json::{Value, json};
+use std::{
+    sync::Arc,
+    task::{Poll, Waker},
+};
+use storage::{Location, MemoryDisk};
+
+const COUNTED_LIMITS: &[Limit] = &[
+    edge::limits::LOG_ENTRY,
+    edge::limits::WRITES_PENDING,
+    naming::limits::INSTANCES,
+    config::limits::CONFIG_DETAILS,
+];
+
+pub enum Call {
+    /// A request line such as `GET /v1/status`, and a form, JSON or a file.
+    Http(String, Bytes),
+    /// The type of a message, and its JSON.
+    Grpc(&'static str, Bytes),
+}
+
+impl Call {
+    pub fn http(line: impl Into<String>, body: impl Into<Bytes>) -> Self {
+        Self::Http(line.into(), body.into())
+    }
+
+    pub fn grpc(kind: &'static str, body: &Value) -> Self {
+        Self::Grpc(kind, body.to_string().into())
+    }
+
+    fn bytes(&self) -> usize {
+        match self {
+            Self::Http(line, body) => line.len() + body.len(),
+            Self::Grpc(_, body) => body.len(),
+        }
+    }
+}
+
+/// The cost of a call, in bytes.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Cost {
+    pub request: usize,
+    /// All allocations, including those that were freed again, but not those of the storage engine.
+    pub memory: usize,
+    pub log: usize,
+    pub rows: usize,
+    /// The most rows that were in memory at once.
+    pub rows_at_once: usize,
+}
+
+pub struct Server {
+    host: Arc<Host>,
+    worker: DiskWorker,
+    now: Now,
+    connections: Vec<TransportId>,
+    /// Disk writes since the last measurement began.
+    pub written: Cost,
+}
+
+impl Server {
+    pub fn start() -> Self {
+        Self::with_limits(host::Limits::default())
+    }
+
+    pub fn with_limits(limits: host::Limits) -> Self {
+        let settings = Settings {
+            bcrypt_cost: 4,
+            disk_kept: true,
+            counted_limits: COUNTED_LIMITS,
+            election_timeout: host::ELECTION_TIMEOUT,
+            auth: false,
+            admin_password: Some("simulated".to_owned()),
+            listen: Vec::new(),
+            version: "test",
+            engine: None,
+            cluster: host::ClusterSettings::alone(),
+            naming: naming::Settings::default(),
+            limits,
+        };
+        let now = Now::START.after(Duration::from_secs(1000));
+        let disk = Location::Memory(MemoryDisk::default());
+        let started = Host::begin(settings, now, Rng::from_seed([1; 32]), disk);
+        let StartedHost { host, worker } = started.expect("an empty disk");
+        let mut server =
+            Self { host, worker, now, connections: Vec::new(), written: Cost::default() };
+        server.settle();
+        assert!(server.host.is_ready());
+        server
+    }
+
+    /// Sends a call on a new connection, which stays open.
+    pub fn send(&mut self, call: Call) -> TransportId {
+        let address = ([127, 0, 0, 1], 8848).into();
+        let connection = self.host.open(self.now, address, address, Login::Open);
+        self.connections.push(connection);
+        let deliver = |arrival| self.host.deliver(self.now, connection, arrival);
+        match call {
+            Call::Http(line, body) => {
+                let request = http_request(&line, body);
+                deliver(Arrival::Http { call: CallId(1), forwarded: None, request });
+            }
+            Call::Grpc(kind, body) => {
+                let setup = json!({"clientVersion": "test"}).to_string().into();
+                deliver(Arrival::StreamOpened);
+                deliver(Arrival::StreamPayload(payload("ConnectionSetupRequest", setup)));
+                let payload = payload(kind, body);
+                deliver(Arrival::Unary { call: CallId(1), forwarded: None, payload });
+            }
+        }
+        connection
+    }
+
+    /// Takes the body of a response. It is an error unless the call has succeeded.
+    pub fn response(&self, connection: TransportId) -> Result<String, String> {
+        match self.host.take_sending(connection) {
+            Some(Sending::Http { response, .. }) => {
+                let text = String::from_utf8_lossy(response.body()).into_owned();
+                if response.status().is_success() { Ok(text) } else { Err(text) }
+            }
+            Some(Sending::Unary { payload, .. }) => {
+                let body = payload.body.expect("a body").value;
+                let text = String::from_utf8_lossy(&body).into_owned();
+                if text.contains(r#""resultCode":200"#) { Ok(text) } else { Err(text) }
+            }
+            other => panic!("no response: {other:?}, {:?}", self.host.halted()),
+        }
+    }
+
+    /// Sends calls at once, all of which must succeed. Returns their responses.
+    pub fn succeed(&mut self, calls: impl IntoIterator<Item = Call>) -> Vec<String> {
+        let connections: Vec<_> = calls.into_iter().map(|call| self.send(call)).collect();
+        self.settle();
+        connections.into_iter().map(|it| self.response(it).expect("a success")).collect()
+    }
+
+    /// Executes a call, including its pushes and disk writes.
+    pub fn measure(&mut self, call: Call) -> (Cost, Result<String, String>) {
+        self.written = Cost { request: call.bytes(), ..Cost::default() };
+        let mut connection = None;
+        let allocated = allocation_counter::measure(|| {
+            connection = Some(self.send(call));
+            self.settle();
+        });
+        let cost = Cost { memory: allocated.bytes_total as usize, ..self.written };
+        (cost, self.response(connection.expect("it was sent")))
+    }
+
+    /// Confirms all service lists that were pushed. Otherwise the next push would wait.
+    pub fn confirm_pushes(&self) {
+        for &connection in &self.connections {
+            while let Poll::Ready(Some(Chunk::Payload(push))) =
+                self.host.poll_stream(self.now, connection, StreamId::Grpc, Waker::noop())
+            {
+                let push = push.body.expect("a body").value;
+                let push: Value = serde_json::from_slice(&push).expect("JSON");
+                let body = json!({"resultCode": 200, "requestId": push["requestId"]});
+                let payload = payload("NotifySubscriberResponse", body.to_string().into());
+                self.host.deliver(self.now, connection, Arrival::StreamPayload(payload));
+            }
+        }
+    }
+
+    /// The limits at which the server has rejected something.
+    pub fn limits_hit(&self) -> Vec<Limit> {
+        let rejections = self.host.counters.rejections();
+        rejections.filter(|(_, count)| *count > 0).map(|(limit, _)| limit).collect()
+    }
+
+    /// Runs for longer than a push can be delayed.
+    pub fn settle(&mut self) {
+        for _ in 0..6 {
+            self.now = self.now.after(Duration::from_millis(100));
+            while self.step() {}
+        }
+    }
+
+    /// Runs one batch of disk jobs, one job of a worker, or the timers. Returns whether there was anything to do.
+    pub fn step(&mut self) -> bool {
+        let mut jobs = self.host.take_disk_jobs();
+        if !jobs.is_empty() {
+            self.count(&mut jobs);
+            let mut done = Vec::new();
+            allocation_counter::opt_out(|| done = self.worker.run(jobs));
+            self.host.disk_done(self.now, done);
+        } else if let Some(work) = self.host.take_work() {
+            self.host.work_done(self.now, work.run());
+        } else if self.host.deadline().is_some_and(|at| at <= self.now.instant) {
+            self.host.wake(self.now);
+        } else {
+            return false;
+        }
+        true
+    }
+
+    /// Counts the bytes of disk jobs. Rows are then dropped to save time, because no test reads them.
+    fn count(&mut self, jobs: &mut [QueuedJob]) {
+        let mut row_bytes = 0;
+        for job in jobs {
+            match job {
+                QueuedJob::Node(DiskJob::Persist { write, .. }) => {
+                    let entries = write.force().entries.iter();
+                    self.written.log += entries.map(|(_, entry)| entry.len()).sum::<usize>();
+                }
+                QueuedJob::Node(DiskJob::Tables { rows, .. }) => {
+                    for row in rows.drain(..).map(base::Deferred::into_value) {
+                        row_bytes += row.key.len() + row.value.map_or(0, |value| value.len());
+                    }
+                }
+                _ => {}
+            }
+        }
+        self.written.rows += row_bytes;
+        self.written.rows_at_once = self.written.rows_at_once.max(row_bytes);
+    }
+}
+
+fn http_request(line: &str, body: Bytes) -> http::Request<Bytes> {
+    let (method, uri) = line.split_once(' ').expect("a method and a path");
+    let is_json = body.starts_with(b"[");
+    let kind = if is_json { "application/json" } else { "application/x-www-form-urlencoded" };
+    let request = http::Request::builder().method(method).uri(uri).header("content-type", kind);
+    request.header("long-pulling-timeout", "30000").body(body).expect("a request")
+}
+
+fn payload(kind: &str, value: Bytes) -> Payload {
+    Payload {
+        metadata: Some(Metadata { r#type: kind.to_owned(), ..Metadata::default() }),
+        body: Some(Any { type_url: String::new(), value }),
+    }
+}

@@ -3,7 +3,7 @@
 use std::{
     fs::{self, DirBuilder, File, OpenOptions},
     io::{self, Read, Write},
-    os::unix::fs::{DirBuilderExt, OpenOptionsExt},
+    os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt},
     path::{Path, PathBuf},
 };
 
@@ -70,6 +70,12 @@ pub trait LogFile: Send {
     /// # Errors
     /// If the disk is full or fails. A part of the bytes may be written.
     fn append(&mut self, bytes: &[u8]) -> io::Result<()>;
+
+    /// Replaces the content by `bytes`, which must not be shorter. Not for files that are appended to.
+    ///
+    /// # Errors
+    /// If the disk is full or fails.
+    fn overwrite(&mut self, bytes: &[u8]) -> io::Result<()>;
 
     /// Waits until all bytes are durable.
     ///
@@ -167,6 +173,10 @@ impl Directory for RealDirectory {
 impl LogFile for File {
     fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.write_all(bytes)
+    }
+
+    fn overwrite(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.write_all_at(bytes, 0)
     }
 
     fn sync(&mut self) -> io::Result<()> {

@@ -75,6 +75,19 @@ pub enum Error {
         /// The command, and why it fails.
         source: LogError,
     },
+    /// A log lacks bytes that were durable, which no crash can cause.
+    #[error(
+        "{file} is cut off or damaged at byte {intact}, but {synced} bytes were durable: writes are missing. No file was \
+         changed. Restore the file, or accept the loss: see \"Repair damaged files\" in the manual"
+    )]
+    Truncated {
+        /// Path in the directory of the store.
+        file: String,
+        /// Length of its valid part.
+        intact: u64,
+        /// Length that it must have at least.
+        synced: u64,
+    },
     /// A log is damaged in a way that recovery does not repair. Recovery only truncates an incomplete end of the last
     /// log.
     #[error("{file} is damaged at byte {offset}: {reason}")]

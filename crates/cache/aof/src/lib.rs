@@ -4,13 +4,14 @@
 //!  appendonlydir/appendonly.aof.manifest       list of the files below
 //!  appendonlydir/appendonly.aof.3.base.rdb     all keys at one moment
 //!  appendonlydir/appendonly.aof.7.incr.aof     the log since that moment
+//!  aof-watermark                               durable length of the last log
 //!  dump.rdb                                    all keys when BGSAVE was last called
 //! ```
 //!
 //! Redis 7 and Valkey can load these files, and [`Recovery`] can load the files of Redis and Valkey. In addition, the
 //! logs that [`LogWriter`] writes have checksums, in lines that Redis skips as comments. The checksums distinguish the
 //! effects of a power failure from other damage. After a power failure, recovery removes the incomplete end of the log.
-//! Recovery refuses a log with any other damage.
+//! Recovery refuses a log with any other damage, and one that is shorter than the manifest or the watermark says.
 //!
 //! The crate has no threads and no clock. The caller decides when to call [`LogWriter::sync`]. To
 //! rewrite the log, the caller writes a new base file with [`BaseWriter`], while commands are still
@@ -27,6 +28,7 @@ mod log_file;
 mod lost_and_found;
 mod manifest;
 mod recovery;
+mod watermark;
 mod writer;
 
 pub use base::{BaseWriter, remove_incomplete_base, remove_incomplete_dump};
@@ -42,6 +44,12 @@ pub const DUMP: &str = "dump.rdb";
 const OLD_LOG: &str = "appendonly.aof";
 /// Path of the manifest. The names of the other files in its directory also begin with `appendonly.aof`.
 const MANIFEST: &str = "appendonlydir/appendonly.aof.manifest";
+
+/// Whether the directory of a store has files from which [`Recovery`] would load keys.
+#[must_use]
+pub fn has_files(directory: &std::path::Path) -> bool {
+    [MANIFEST, OLD_LOG, DUMP].iter().any(|name| directory.join(name).exists())
+}
 
 /// Returns the path of a file in the append-only directory.
 fn listed(name: &str) -> String {

@@ -73,6 +73,10 @@ impl FileReader {
         &self.path
     }
 
+    pub fn salt(&self) -> Option<u32> {
+        self.salt
+    }
+
     pub fn length(&self) -> u64 {
         self.length
     }

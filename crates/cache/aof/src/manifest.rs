@@ -2,6 +2,9 @@
 //!
 //! Files that it does not list are deleted, so it must be complete. Trine therefore begins it with a checksum, in a line that
 //! Redis skips as a comment. A manifest without this line, from Redis or from an operator, is compared with the directory.
+//!
+//! The line of a log ends with `synced LENGTH`, which Redis ignores. These lengths count only below a checksum, so an operator
+//! accepts a shorter log by deleting the first line.
 
 use crate::{Directory, Error, MANIFEST, listed};
 use std::{
@@ -31,15 +34,17 @@ pub(crate) struct Manifest {
 pub(crate) struct Entry {
     pub name: String,
     pub number: u64,
+    /// Bytes of a log that were durable when the manifest was written, if that is known.
+    pub synced: Option<u64>,
 }
 
 impl Entry {
     pub fn base(number: u64) -> Self {
-        Self { name: format!("appendonly.aof.{number}.base.rdb"), number }
+        Self { name: format!("appendonly.aof.{number}.base.rdb"), number, synced: None }
     }
 
     pub fn log(number: u64) -> Self {
-        Self { name: format!("appendonly.aof.{number}.incr.aof"), number }
+        Self { name: format!("appendonly.aof.{number}.incr.aof"), number, synced: None }
     }
 
     /// Path in the directory of the store.
@@ -53,7 +58,11 @@ impl fmt::Display for Manifest {
         for (entry, kind) in
             self.base.iter().map(|base| (base, 'b')).chain(self.logs.iter().map(|log| (log, 'i')))
         {
-            writeln!(formatter, "file {} seq {} type {kind}", entry.name, entry.number)?;
+            write!(formatter, "file {} seq {} type {kind}", entry.name, entry.number)?;
+            if let Some(synced) = entry.synced {
+                write!(formatter, " synced {synced}")?;
+            }
+            writeln!(formatter)?;
         }
         Ok(())
     }
@@ -115,16 +124,21 @@ impl Manifest {
                 continue;
             }
             let words: Vec<&str> = line.split(' ').collect();
-            // Further words are ignored, because Redis 8 appends the replication offset to the
-            // line.
-            let ["file", name, "seq", number, "type", kind, ..] = words[..] else {
+            let ["file", name, "seq", number, "type", kind, ref rest @ ..] = words[..] else {
                 return Err(refuse("it does not have the form `file NAME seq NUMBER type TYPE`"));
             };
             if name.contains(['/', '"']) || name.starts_with('.') {
                 return Err(refuse("the name is not that of a file in this directory"));
             }
             let number = number.parse().map_err(|_| refuse("the number is invalid"))?;
-            let entry = Entry { name: name.to_owned(), number };
+            let synced = match rest {
+                ["synced", length, ..] if text.starts_with(CHECKSUM_LINE) => {
+                    Some(length.parse().map_err(|_| refuse("the length is invalid"))?)
+                }
+                // Redis 8 appends the replication offset.
+                _ => None,
+            };
+            let entry = Entry { name: name.to_owned(), number, synced };
             match kind {
                 "b" if manifest.base.is_none() => manifest.base = Some(entry),
                 "b" => return Err(refuse("there is a second base file")),
@@ -160,6 +174,12 @@ impl Manifest {
             }
         }
         Ok(())
+    }
+
+    /// Records that this many bytes of the log at `path` are durable.
+    pub fn set_synced(&mut self, path: &str, length: u64) {
+        let log = self.logs.iter_mut().find(|log| log.path() == path);
+        log.expect("the log is listed").synced = Some(length);
     }
 
     /// Number for the next base.

@@ -4,6 +4,7 @@ use crate::{
     DUMP, Directory, Error, LogWriter, OLD_LOG, listed,
     log_file::{FileReader, Step},
     manifest::{Entry, Manifest, files_with_content},
+    watermark::Watermark,
 };
 use keyspace::Keyspace;
 use std::{
@@ -112,6 +113,7 @@ impl Recovery {
         };
         let Step::End { intact } = reader.step(keyspace)? else { return Ok(true) };
         let (path, length) = (reader.path().to_owned(), reader.length());
+        let salt = reader.salt();
         self.mark = reader.mark.take();
         self.current = None;
         self.done += length;
@@ -120,6 +122,9 @@ impl Recovery {
         if is_base {
             self.base_length = intact
         } else {
+            self.check_length(&path, salt, intact)?;
+            // `Self::finish` makes it durable before it writes the manifest.
+            self.manifest.set_synced(&path, intact);
             self.log_length += intact;
             self.last_log = Some((path.clone(), intact));
         }
@@ -127,6 +132,23 @@ impl Recovery {
             self.end_incomplete(&path, intact, length)?;
         }
         Ok(true)
+    }
+
+    /// Checks that the valid part of a log has all bytes that are known to have been durable.
+    fn check_length(&self, path: &str, salt: Option<u32>, intact: u64) -> Result<(), Error> {
+        let entry = self.manifest.logs.iter().find(|log| log.path() == path);
+        let Some(mut synced) = entry.and_then(|log| log.synced) else { return Ok(()) };
+        // Only the last log can have grown since the manifest was written.
+        if self.paths.is_empty()
+            && let Some(salt) = salt
+            && let Some(watermark) = Watermark::read(&*self.directory, path, salt)?
+        {
+            synced = synced.max(watermark);
+        }
+        if intact < synced {
+            return Err(Error::Truncated { file: path.to_owned(), intact, synced });
+        }
+        Ok(())
     }
 
     /// Removes an incomplete command from the end of the last file. In an earlier file, an

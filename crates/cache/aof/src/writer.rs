@@ -5,6 +5,7 @@ use crate::{
     base::remove_incomplete_dump,
     block::{BlockLine, MARK_LINE, header},
     manifest::{Entry, Manifest},
+    watermark::Watermark,
 };
 use keyspace::SnapshotWriter;
 use std::sync::Arc;
@@ -14,6 +15,8 @@ const REWRITE_BYTES_MIN: u64 = 64 << 20;
 /// Number of logs above which a rewrite is due, whatever their size. Logs accumulate because each
 /// start of the store begins a new one.
 const LOGS_MAX: usize = 16;
+/// Up to this many bytes of a block are copied behind its first line, which saves a system call.
+const COPIED_BYTES_MAX: usize = 1 << 20;
 
 /// Appends the commands that changed keys to the current log.
 ///
@@ -23,6 +26,7 @@ pub struct LogWriter {
     directory: Arc<dyn Directory>,
     manifest: Manifest,
     log: Log,
+    watermark: Watermark,
     /// Whether the manifest on disk lists the current log. If not, a crash loses that log.
     is_listed: bool,
     /// Bytes of the logs before the current one.
@@ -56,8 +60,8 @@ impl Log {
             Ok(file)
         });
         let file = created.map_err(Error::io(&path))?;
-        manifest.logs.push(entry);
         let length = header.len() as u64;
+        manifest.logs.push(Entry { synced: Some(length), ..entry });
         Ok(Self { file, path, salt, length, synced: length })
     }
 }
@@ -79,8 +83,18 @@ impl LogWriter {
         manifest.store(&*directory)?;
         manifest.remove_others(&*directory)?;
         remove_incomplete_dump(&*directory);
+        let watermark = Watermark::create(&*directory)?;
         let buffer = Vec::new();
-        Ok(Self { directory, manifest, log, is_listed: true, earlier, base_length, buffer })
+        Ok(Self {
+            directory,
+            manifest,
+            log,
+            watermark,
+            is_listed: true,
+            earlier,
+            base_length,
+            buffer,
+        })
     }
 
     /// Begins a new log and a new base after the previous writer has failed. The manifest on disk
@@ -97,9 +111,17 @@ impl LogWriter {
         let mut manifest = Manifest::load(&*directory)?.unwrap_or_default();
         let log = Log::create(&*directory, &mut manifest, salt)?;
         let base = BaseWriter::after(&*directory, &manifest, snapshot)?;
-        let (earlier, base_length, buffer) = (0, 0, Vec::new());
-        let writer =
-            Self { directory, manifest, log, is_listed: false, earlier, base_length, buffer };
+        let watermark = Watermark::create(&*directory)?;
+        let writer = Self {
+            directory,
+            manifest,
+            log,
+            watermark,
+            is_listed: false,
+            earlier: 0,
+            base_length: 0,
+            buffer: Vec::new(),
+        };
         Ok((writer, base))
     }
 
@@ -111,9 +133,13 @@ impl LogWriter {
         self.buffer.clear();
         let Log { file, path, salt, length, synced } = &mut self.log;
         BlockLine::new(*salt, *synced, commands).write(&mut self.buffer);
-        self.buffer.extend_from_slice(commands);
+        let (copied, rest) = commands.split_at(commands.len().min(COPIED_BYTES_MAX));
+        self.buffer.extend_from_slice(copied);
         file.append(&self.buffer).map_err(Error::io(path))?;
-        *length += self.buffer.len() as u64;
+        if !rest.is_empty() {
+            file.append(rest).map_err(Error::io(path))?;
+        }
+        *length += (self.buffer.len() + rest.len()) as u64;
         Ok(())
     }
 
@@ -132,10 +158,11 @@ impl LogWriter {
     /// # Errors
     /// If the disk fails.
     pub fn sync(&mut self) -> Result<(), Error> {
-        let Log { file, path, length, synced, .. } = &mut self.log;
+        let Log { file, path, salt, length, synced } = &mut self.log;
         if synced < length {
             file.sync().map_err(Error::io(path))?;
             *synced = *length;
+            self.watermark.record(path, *salt, *synced)?;
         }
         Ok(())
     }
@@ -188,6 +215,7 @@ impl LogWriter {
         // Sync the current log before starting another, because recovery accepts an incomplete end
         // only in the last log.
         self.sync()?;
+        self.manifest.set_synced(&self.log.path, self.log.synced);
         let log = Log::create(&*self.directory, &mut self.manifest, salt)?;
         if self.is_listed {
             self.manifest.store(&*self.directory)?;
@@ -209,6 +237,7 @@ impl LogWriter {
         // Sync the current log, because it must be durable before the manifest on disk lists it.
         // After `Self::replace`, the manifest below is the first to list it.
         self.sync()?;
+        self.manifest.set_synced(&self.log.path, self.log.synced);
         self.manifest.store(&*self.directory)?;
         (self.is_listed, self.earlier, self.base_length) = (true, 0, length);
         self.manifest.remove_others(&*self.directory)

@@ -28,7 +28,9 @@ pub const CONFIG_FILE: &str = "rewritten.conf";
 const TEMPORARY_FILE: &str = "rewritten.conf.new";
 /// More than all settings together, each at the greatest length of a `CONFIG SET`.
 const FILE_BYTES_MAX: u64 = 256 << 20;
-const HEADER: &str = "# Written by CONFIG REWRITE. These values override the settings of Trine. Delete this file to end that.\n";
+const HEADER: &str = "# Start of CONFIG REWRITE. These values override the settings of Trine. Delete this file to end that.\n";
+/// A file with [`HEADER`] but without this line was truncated. Unlike a checksum, it lets operators edit the values.
+const FOOTER: &str = "# End of CONFIG REWRITE.";
 
 #[derive(Default)]
 pub(crate) struct Config {
@@ -75,6 +77,11 @@ fn read(directory: &dyn Directory) -> io::Result<String> {
     if !text.ends_with('\n') {
         let problem = "it is empty or ends within a line: complete it, or delete it to use only Trine's settings";
         return Err(io::Error::other(problem));
+    }
+    if text.starts_with(HEADER) && !text.lines().any(|line| line == FOOTER) {
+        return Err(io::Error::other(format!(
+            "it is truncated: add the missing values and the line `{FOOTER}`, or delete it to use only Trine's settings"
+        )));
     }
     Ok(text)
 }
@@ -149,7 +156,7 @@ impl StoreState {
             Role::Primary => writeln!(text, "replicaof no one"),
             Role::Leading(_) | Role::Waiting => Ok(()),
         };
-        text
+        format!("{text}{FOOTER}\n")
     }
 }
 

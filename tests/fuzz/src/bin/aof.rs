@@ -107,6 +107,11 @@ impl LogFile for File {
         Ok(())
     }
 
+    fn overwrite(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.files.lock().expect("one thread").insert(self.name.clone(), bytes.to_vec());
+        Ok(())
+    }
+
     fn sync(&mut self) -> io::Result<()> {
         Ok(())
     }

@@ -272,6 +272,13 @@ impl LogFile for SimFile {
         result
     }
 
+    fn overwrite(&mut self, bytes: &[u8]) -> io::Result<()> {
+        let mut state = self.directory.lock();
+        state.change(self.generation)?;
+        state.files[self.file] = FileState { bytes: bytes.to_vec(), durable: 0 };
+        Ok(())
+    }
+
     fn sync(&mut self) -> io::Result<()> {
         let mut state = self.directory.lock();
         state.change(self.generation)?;

@@ -365,6 +365,74 @@ fn base_truncated_at_any_byte_is_refused() {
     }
 }
 
+/// The store was killed, so only the watermark knows the length of the last log.
+#[test]
+fn log_truncated_at_any_byte_is_refused() {
+    let mut machine = machine_with_three_files();
+    // An unfinished rewrite adds a third log.
+    for command in ["bgrewriteaof", "set key4 4"] {
+        machine.run(command);
+        machine.run_disk();
+    }
+    let mut logs = files(&machine);
+    logs.retain(|(path, _)| path.ends_with(".incr.aof"));
+    assert_eq!(logs.len(), 3);
+    for (path, intact) in logs {
+        for length in 0..intact.len() {
+            assert_refused(&mut machine, &path, &intact[..length]);
+        }
+        machine.directory.write(&path, &intact);
+    }
+    machine.restart().expect("intact files");
+}
+
+#[test]
+fn damage_in_last_synced_block_is_not_a_torn_write() {
+    let mut machine = machine_with_log();
+    let mut log = machine.directory.read(LOG);
+    *log.last_mut().expect("a block") ^= 1;
+    assert_refused(&mut machine, LOG, &log);
+}
+
+/// The watermark is never synced, so a power failure can damage it.
+#[test]
+fn damaged_watermark_does_not_stop_the_start() {
+    let mut machine = machine_with_log();
+    machine.directory.damage("aof-watermark", 5);
+    machine.restart().expect("an intact log");
+}
+
+/// Follows "Repair damaged files" in the manual.
+#[test]
+fn operator_can_accept_a_truncated_log() {
+    let mut machine = Machine::new(1);
+    machine.run("set a 1");
+    machine.run_disk();
+    let shorter = machine.directory.read(LOG);
+    machine.run("set a 2");
+    machine.run_disk();
+    assert_refused(&mut machine, LOG, &shorter);
+    let manifest = String::from_utf8(machine.directory.read(MANIFEST)).expect("text");
+    let (_, entries) = manifest.split_once('\n').expect("a checksum line");
+    machine.directory.write(MANIFEST, entries.as_bytes());
+    for _ in 0..2 {
+        assert_eq!(value_of_a(&machine.directory).expect("an accepted loss"), "$1\r\n1\r\n");
+    }
+}
+
+#[test]
+fn block_of_several_writes_is_restored() {
+    let directory = SimDirectory::new(seeded(1));
+    let value = "x".repeat(3 << 20);
+    let mut set = Vec::new();
+    keyspace::write_command(&mut set, ["set", "a", &value].map(str::as_bytes).into_iter());
+    let writer = aof::Recovery::begin(Arc::new(directory.clone())).and_then(|it| it.finish(1));
+    let mut writer = writer.expect("an empty disk");
+    writer.append(&set).expect("room");
+    assert_eq!(writer.length(), directory.read(LOG).len() as u64);
+    assert!(value_of_a(&directory).expect("an intact log").contains(&value));
+}
+
 /// An RDB dump from another server becomes the base of the log. The dump file itself is kept.
 #[test]
 fn dump_without_log_is_loaded() {

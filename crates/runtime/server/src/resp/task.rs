@@ -152,7 +152,11 @@ impl CacheTask {
                 }
                 Err(error) => {
                     let address = self.address;
-                    tracing::error!(%address, %error, "cache not started: free its port, or choose another with --listen-redis");
+                    if error.kind() == std::io::ErrorKind::AddrInUse {
+                        tracing::error!(%address, %error, "cache not started: free its port, or choose another with --listen-redis");
+                    } else {
+                        tracing::error!(%address, %error, "cache not started");
+                    }
                     self.context.state.send_replace(CacheState::Closed);
                 }
             },

@@ -63,6 +63,21 @@ fn damaged_config_file_stops_the_store() {
 }
 
 #[test]
+fn config_file_truncated_at_any_byte_stops_the_store() {
+    let directory = TempDir::new().expect("a directory");
+    let mut machine = Machine::new(setup(&directory, &[]));
+    ask(&mut machine, "config set maxmemory 1gb; replicaof 10.0.0.2 6379; config rewrite");
+    let path = directory.path().join(CONFIG_FILE);
+    let intact = fs::read(&path).expect("written");
+    let setup = setup(&directory, &[]);
+    for length in 0..intact.len() {
+        fs::write(&path, &intact[..length]).expect("written");
+        let mut host = StoreHost::new(Now::START, Rng::from_seed([1; 32]), setup.clone());
+        assert!(matches!(host.poll(Now::START.instant), Some(Output::Failed(_))), "{length}");
+    }
+}
+
+#[test]
 fn refused_command_fails_only_when_it_runs() {
     let mut machine = Machine::new(Setup::default());
     let replies = ask(&mut machine, "multi; debug sleep 0; incr a; exec");

@@ -10,6 +10,9 @@ use std::{
 
 /// File name within the directory of the store, the same as in Redis.
 pub(crate) const NODES_FILE: &str = "nodes.conf";
+/// An empty file that is created once the nodes file is durable. It distinguishes a lost nodes file from keys that come
+/// from another mode or from Redis.
+const MARKER_FILE: &str = "cluster-member";
 /// Interval at which a failed write is repeated.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -19,6 +22,12 @@ pub(in crate::resp) enum NodesFileError {
     Read { path: PathBuf, source: io::Error },
     #[error("{}: {source}. Restore the file, or move the store's directory away and add the store again", path.display())]
     Content { path: PathBuf, source: ContentError },
+    #[error(
+        "{} is missing, but the store has data from a Redis Cluster. No file was changed. Restore the file, or delete \
+         `{MARKER_FILE}` beside it to start a new cluster with these keys",
+        path.display()
+    )]
+    Lost { path: PathBuf },
 }
 
 pub(super) struct NodesFileOnDisk {
@@ -38,6 +47,13 @@ impl NodesFileOnDisk {
             Err(source) if source.kind() == ErrorKind::NotFound => None,
             Err(source) => return Err(NodesFileError::Read { path, source }),
         };
+        // With a new id, the store would claim the slots of its keys, although other stores may serve them.
+        if content.is_none() && aof::has_files(directory) {
+            if directory.join(MARKER_FILE).exists() {
+                return Err(NodesFileError::Lost { path });
+            }
+            tracing::warn!(path = %path.display(), "the store has data but no nodes file: it starts with a new id");
+        }
         Ok(Self { path, content })
     }
 
@@ -70,5 +86,35 @@ fn write(path: &Path, text: &str, sync: bool) -> io::Result<()> {
     }
     let mut file = NewFile::create(path)?;
     file.write_all(text.as_bytes())?;
-    if sync { file.publish() } else { file.publish_soon() }
+    if !sync {
+        return file.publish_soon();
+    }
+    file.publish()?;
+    let marker = path.with_file_name(MARKER_FILE);
+    if !marker.exists() {
+        NewFile::create(&marker)?.publish()?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::fs;
+
+    #[test]
+    fn lost_nodes_file_beside_data_stops_the_start() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let path = |name| directory.path().join(name);
+        let open = || NodesFileOnDisk::open(directory.path());
+        write(&path(NODES_FILE), "", true).expect("written");
+        fs::remove_file(path(NODES_FILE)).expect("it exists");
+        assert!(open().is_ok(), "without data, the store is new");
+
+        fs::write(path(aof::DUMP), "keys").expect("written");
+        assert!(matches!(open(), Err(NodesFileError::Lost { .. })));
+
+        fs::remove_file(path(MARKER_FILE)).expect("it exists");
+        assert!(open().is_ok(), "the keys are imported");
+    }
 }

@@ -12,6 +12,7 @@ use crate::{
     arguments::Arguments,
     call::Call,
     client::Use,
+    databases::Database,
     error::CommandError,
     families,
     key_specs::{self, KeySpec},
@@ -187,6 +188,9 @@ impl Call<'_, '_> {
             self.caller.rights.check(command, self.args)?;
         }
         if command.denies_oom {
+            if self.caller.database != Database::FIRST {
+                self.keyspace.check_other_databases()?;
+            }
             self.check_growth(command)?;
         }
         self.check_repeats(command)?;

@@ -142,6 +142,19 @@ impl Keyspace {
         [(self.databases.selected, &self.keys)].into_iter().chain(others)
     }
 
+    /// Checks that a key may be created outside of database 0. Once a store has reported that it has no such keys, its cache
+    /// can become sharded at any moment, and a new one would be out of reach.
+    pub(crate) fn check_other_databases(&self) -> Result<(), CommandError> {
+        let is_replay = self.is_loading || self.is_replica;
+        if self.awaits_sharding
+            && !is_replay
+            && self.database_sizes().all(|(database, ..)| database == Database::FIRST)
+        {
+            return Err("ERR the cache is about to be sharded: use database 0".into());
+        }
+        Ok(())
+    }
+
     /// The databases that have keys, each with the numbers of all keys and of those with an expiry.
     pub fn database_sizes(&self) -> impl Iterator<Item = (Database, usize, usize)> {
         let used = self.key_maps().filter(|(_, keys)| keys.len() > 0);

@@ -58,6 +58,8 @@ pub struct Keyspace {
     pub(crate) is_writing: bool,
     /// Whether the store has only the keys of some slots. `SORT` then refuses patterns, because they can name keys of any slot.
     pub is_in_cluster: bool,
+    /// Whether the cache may become sharded as soon as only database 0 has keys.
+    pub awaits_sharding: bool,
     /// Unix time of the current turn in milliseconds. Relative expiry times count from this time.
     /// It differs from `now.unix_ms` only while a log is applied: `now.unix_ms` is then 0, so that
     /// no key expires.
@@ -102,6 +104,7 @@ impl Keyspace {
             is_paused: false,
             is_writing: false,
             is_in_cluster: false,
+            awaits_sharding: false,
             clock_ms: now.unix_ms,
             sweep: Sweep::default(),
             trash: Trash::default(),

@@ -324,6 +324,7 @@ impl Store {
         };
         self.state.cluster = Some(member);
         self.state.keyspace.is_in_cluster = !is_standalone;
+        self.state.keyspace.awaits_sharding = !is_standalone;
     }
 
     /// Ends the writes of a turn. Returns the clients that have written in this turn.

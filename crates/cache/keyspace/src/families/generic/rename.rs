@@ -152,5 +152,8 @@ fn database(call: &Call<'_, '_>, number: usize) -> Result<Database, CommandError
 fn check_databases(call: &Call<'_, '_>, error: &'static str) -> Result<(), CommandError> {
     let keyspace = &call.keyspace;
     let is_replay = keyspace.is_loading || keyspace.is_replica;
-    if keyspace.is_in_cluster && !is_replay { Err(error.into()) } else { Ok(()) }
+    if keyspace.is_in_cluster && !is_replay {
+        return Err(error.into());
+    }
+    keyspace.check_other_databases()
 }

@@ -1,8 +1,8 @@
-"""Sends the same random commands to Redis 7.0 and to the cache, in RESP2 and RESP3: `compare.py SERVER [SEED...]`.
+"""Sends the same random commands to Redis 7.2 and to the cache, in RESP2 and RESP3: `compare.py SERVER [SEED...]`.
 
 All replies must be equal byte for byte, except for the order of those in `UNORDERED`, and for `VARYING`. commands.txt has the patterns of the
 commands. TRINE_BIN is the server's binary. `python/run --prepare` installs the client library into python/.venv.
-With Redis 7.2.11 as the server, only streams are compared, including the patterns marked `7.2:`.
+`reference-server` installs SERVER and prints its path.
 """
 
 import pathlib
@@ -16,12 +16,11 @@ from exchange import FAR, start_ours, start_theirs, stop
 
 COMMANDS = 2000
 # Redis returns these elements in the order of a hash table with a random seed.
-UNORDERED = {"KEYS", "SMEMBERS", "SINTER", "SUNION", "SDIFF", "HGETALL", "HKEYS", "HVALS"}
-# Parts of replies about streams that depend on the clock, on the layout of memory, or on the version.
-VARYING = re.compile(
-    rb"(?:idle|inactive|-time|radix-tree-\w+)\r\n:\d+|:\d+(?=\r\n:)"
-    rb"|(?<=Unbalanced ).*"
-)
+UNORDERED = {"KEYS", "SMEMBERS", "SINTER", "SUNION", "SDIFF", "HGETALL", "HKEYS", "HVALS", "COMMAND"}
+# Parts of replies about streams that depend on the clock or on the layout of memory.
+VARYING = re.compile(rb"(?:idle|inactive|-time|radix-tree-\w+)\r\n:\d+|:\d+(?=\r\n:)")
+# The digits of MEMORY STATS. Its names and types remain.
+MEASURED = re.compile(rb"-?\d[-+.e\d]*")
 # Share of the commands that get a key of another type, and of those that get a wrong argument.
 WRONG_TYPE, WRONG_ARGUMENT = 0.05, 0.1
 TYPES = ("string", "list", "set", "zset", "hash", "counters", "places", "stream")
@@ -30,7 +29,7 @@ VALUES = {
     "index": ["0", "1", "2", "5", "-1", "-2", "-100", "100"],
     "count": ["0", "1", "2", "3", "10"],
     "integer": ["0", "1", "-1", "42", "9223372036854775807", "-9223372036854775808"],
-    "score": ["0", "1", "1.5", "-2.25", "0.1", "1e10", "inf", "-inf"],
+    "score": ["0", "1", "1.5", "-2.25", "0.1", "19.99", "1e-7", "1e10", "1e20", "inf", "-inf"],
     "float": ["1", "1.5", "-2.25", "0.1", "3e3"],
     "bound": ["-inf", "+inf", "0", "(1", "1.5", "(0.1"],
     "longitude": ["13.361389", "15.087269", "-73.9733487", "0", "179.5", "-179.5"],
@@ -56,6 +55,9 @@ def draw(rng, patterns):
             name = word.strip("<>") if word.startswith("<") else None
             if name in (*TYPES, "key"):
                 kind = rng.choice(TYPES) if name == "key" or rng.random() < WRONG_TYPE else name
+                # Redis decodes a score that is no geohash differently on each processor.
+                if {kind, name} == {"zset", "places"}:
+                    kind = name
                 word = f"{kind}{rng.randrange(3)}"
             elif name:
                 word = rng.choice(VALUES[name])
@@ -91,11 +93,9 @@ class Connection:
         return line
 
 
-def compare(ours, theirs, protocol, seed, prefix, is_newer):
+def compare(ours, theirs, protocol, seed, prefix):
     """Returns whether all replies are equal. Ends at the first difference, because later ones could be its consequence."""
     lines = pathlib.Path(__file__).with_name("commands.txt").read_text().splitlines()
-    if is_newer:
-        lines = [line.removeprefix("7.2: ") for line in lines]
     patterns = [line.split() for line in lines if line[:1].isalpha() and line.startswith(prefix)]
     rng, names, errors = random.Random(seed), set(), 0
     ours, theirs = Connection(ours, protocol), Connection(theirs, protocol)
@@ -104,6 +104,8 @@ def compare(ours, theirs, protocol, seed, prefix, is_newer):
         found, expected = ours.ask(words), theirs.ask(words)
         if words[0].startswith("X"):
             found, expected = VARYING.sub(b"", found), VARYING.sub(b"", expected)
+        if words[:2] == ["MEMORY", "STATS"]:
+            found, expected = MEASURED.sub(b"", found), MEASURED.sub(b"", expected)
         if found != expected:
             print(f"RESP{protocol}, seed {seed}, command {number}: {words}\n  Redis: {expected}\n  cache: {found}")
             return False
@@ -118,10 +120,11 @@ def main(binary, *seeds):
         trine, ours = start_ours(f"{scratch}/data", scratch)
         other, theirs = start_theirs(binary, scratch, scratch)
         try:
+            version = theirs.info("server")["redis_version"]
+            if not version.startswith("7.2."):
+                sys.exit(f"{binary} is Redis {version}, but the reference is 7.2: use the path that `reference-server` prints")
             # Streams also get runs of their own, because their groups need many commands to fill.
-            is_newer = not theirs.info("server")["redis_version"].startswith("7.0.")
-            prefixes = ["X"] if is_newer else ["", "X"]
-            results = [compare(ours, theirs, protocol, int(seed), prefix, is_newer) for prefix in prefixes for seed in seeds or [1] for protocol in (2, 3)]
+            results = [compare(ours, theirs, protocol, int(seed), prefix) for prefix in ("", "X") for seed in seeds or [1] for protocol in (2, 3)]
         finally:
             stop(trine)
             stop(other)

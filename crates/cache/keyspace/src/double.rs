@@ -1,11 +1,28 @@
-//! Formats floating point numbers like Redis 7.0.
+//! Formats floating point numbers like Redis 7.2.
 
-/// Significant digits. With 17 digits, reading the text returns the same number.
-const DIGITS: i32 = 17;
+/// Whole numbers up to this magnitude are written with all their digits.
+const INTEGER_MAX: f64 = (1_u64 << 62) as f64;
 
-/// Formats a number like `%.17g` in C.
-pub(crate) fn format_double(number: f64) -> String {
-    format_general(number, DIGITS)
+/// Formats a number with the fewest digits from which it can be read back exactly.
+#[must_use]
+pub fn format_double(number: f64) -> String {
+    if number == 0.0 || !number.is_finite() {
+        return number.to_string().to_ascii_lowercase();
+    }
+    if number.fract() == 0.0 && number.abs() <= INTEGER_MAX {
+        return (number as i64).to_string();
+    }
+    let scientific = format!("{number:e}");
+    let (mantissa, exponent) = scientific.split_once('e').expect("the format has an exponent");
+    let exponent: i32 = exponent.parse().expect("an exponent is an integer");
+    let digits = mantissa.bytes().filter(u8::is_ascii_digit).count() as i32;
+    // Redis chooses the notation by the powers of ten of the first and the last digit.
+    let last_exponent = exponent - (digits - 1);
+    if (-3..=3).contains(&exponent) || (-6..=7).contains(&last_exponent) {
+        number.to_string()
+    } else {
+        format!("{mantissa}e{exponent:+}")
+    }
 }
 
 /// Formats a number like `%.Ng` in C, where N is `precision`. Trailing zeros are dropped.
@@ -77,7 +94,7 @@ mod tests {
             (f64::INFINITY, "inf"),
             (f64::NEG_INFINITY, "-inf"),
         ] {
-            assert_eq!(format_double(number), expected);
+            assert_eq!(format_general(number, 17), expected);
         }
     }
 }

@@ -58,9 +58,9 @@ pub enum CommandError {
 impl CommandError {
     /// Creates the `NOPERM` error for a command that the user may not run.
     #[must_use]
-    pub fn no_command_right(name: &str) -> Self {
+    pub fn no_command_right(user: &str, name: &str) -> Self {
         Self::Other(
-            format!("NOPERM this user has no permissions to run the '{name}' command").into(),
+            format!("NOPERM User {user} has no permissions to run the '{name}' command").into(),
         )
     }
 
@@ -82,7 +82,10 @@ impl CommandError {
     pub fn denied_object(reply: &[u8]) -> Option<(&'static str, &[u8])> {
         let text = reply.strip_prefix(b"-NOPERM ")?;
         // A script that fails appends its position. Its call has already been seen.
-        let text = text.strip_suffix(b"'\r\n").or_else(|| text.strip_suffix(b"' command\r\n"))?;
+        if let Some(text) = text.strip_suffix(b"' command\r\n") {
+            return Some(("command", text.rsplit(|it| *it == b'\'').next()?));
+        }
+        let text = text.strip_suffix(b"'\r\n")?;
         let (before, object) = text.split_at(text.iter().position(|it| *it == b'\'')? + 1);
         let is_named = |kind: &&str| before.ends_with(format!(" {kind}s such as '").as_bytes());
         Some((["key", "channel"].into_iter().find(is_named).unwrap_or("command"), object))

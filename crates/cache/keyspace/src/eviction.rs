@@ -20,7 +20,7 @@ const VICTIMS_MAX: usize = 16 * 1024;
 /// Maximum number of keys that one turn evicts after the memory limit was lowered.
 const VICTIMS_PER_TURN: usize = 128;
 
-/// Eviction examines random segments until it has seen this many keys, or `COMPARED_SEGMENTS` segments.
+/// Eviction examines random segments until it has seen this many keys and `Keyspace::eviction_samples`, or `COMPARED_SEGMENTS` segments.
 /// The random policies examine only one segment.
 const COMPARED_KEYS: usize = 16;
 const COMPARED_SEGMENTS: usize = 16;
@@ -262,7 +262,8 @@ impl Keyspace {
                 least = Some((value, segment.key(number).into()));
             }
             compared += segment.len();
-            if compared >= COMPARED_KEYS || matches!(self.eviction, AllKeysRandom | VolatileRandom)
+            if compared >= COMPARED_KEYS.max(self.eviction_samples)
+                || matches!(self.eviction, AllKeysRandom | VolatileRandom)
             {
                 break;
             }

@@ -81,6 +81,8 @@ pub struct Keyspace {
     pub pubsub: PubSub,
     /// The setting `stream-node-max-entries`. Approximate trimming removes whole nodes.
     pub stream_node_entries: usize,
+    /// Minimum number of keys that an eviction compares, like `maxmemory-samples` in Redis.
+    pub eviction_samples: usize,
 }
 
 impl Keyspace {
@@ -117,6 +119,7 @@ impl Keyspace {
             evicted_keys: 0,
             pubsub: PubSub::default(),
             stream_node_entries: 100,
+            eviction_samples: 5,
         };
         keyspace.begin_turn(now);
         keyspace

@@ -44,7 +44,7 @@ pub use arguments::{Arguments, OwnedArguments, Span};
 pub use call::parse_integer;
 pub use client::{Caller, ClientId, Use};
 pub use databases::{DATABASES, Database};
-pub use double::format_general;
+pub use double::{format_double, format_general};
 pub use error::CommandError;
 pub use eviction::EvictionPolicy;
 pub use glob::{PATTERN_BYTES_MAX, check as check_pattern, matches as matches_glob};

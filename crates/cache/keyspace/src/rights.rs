@@ -40,6 +40,8 @@ const ADMINISTRATOR_COMMANDS: [&str; 13] = [
 /// Rights of a user. The default allows only the commands that need no login, such as `AUTH`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Rights {
+    /// Name of the user, for error messages.
+    pub user: Box<str>,
     /// Whether the user may run every command on every key.
     pub is_administrator: bool,
     /// Sets of ACL rules. A command may run if a single selector allows the command and every key or channel that it uses.
@@ -48,7 +50,7 @@ pub struct Rights {
 
 impl From<Selector> for Rights {
     fn from(selector: Selector) -> Self {
-        Self { is_administrator: false, selectors: vec![selector] }
+        Self { selectors: vec![selector], ..Self::default() }
     }
 }
 
@@ -56,7 +58,7 @@ impl Rights {
     /// Returns the rights of an administrator. Clients have them if no login is required.
     #[must_use]
     pub fn all() -> Arc<Self> {
-        Arc::new(Self { is_administrator: true, selectors: Vec::new() })
+        Arc::new(Self { is_administrator: true, ..Self::default() })
     }
 
     /// Whether these rights contain every permission of `other`.
@@ -95,7 +97,7 @@ impl Rights {
         if command.has(Flag::NoAuth) {
             return Ok(());
         }
-        Err(denial.unwrap_or_else(|| CommandError::no_command_right(command.name)))
+        Err(denial.unwrap_or_else(|| CommandError::no_command_right(&self.user, command.name)))
     }
 
     /// Whether the user has the `needed` access to a key. The rules for commands are not checked.

@@ -283,8 +283,10 @@ impl<'a> Call<'_, 'a> {
         let invalid = "ERR timeout is not a float or out of range";
         let seconds = parse_float(self.arg(number)?).ok_or(invalid)?;
         let milliseconds = (seconds * 1000.0).ceil();
-        // As in Redis, a timeout that does not fit into 64 bits counts as negative.
-        if milliseconds < 0.0 || milliseconds >= i64::MAX as f64 {
+        if milliseconds + self.keyspace.now.unix_ms as f64 >= i64::MAX as f64 {
+            return Err("ERR timeout is out of range".into());
+        }
+        if milliseconds < 0.0 {
             return Err("ERR timeout is negative".into());
         }
         Ok((milliseconds > 0.0).then(|| Duration::from_millis(milliseconds as u64)))

@@ -1,7 +1,7 @@
 //! Converts the arguments that scripts pass to commands.
 
 use crate::budget::Budget;
-use keyspace::{OwnedArguments, format_general};
+use keyspace::{OwnedArguments, format_double};
 use mlua::{Lua, MultiValue, Value};
 
 /// Memory of an argument besides its text. Also enough for the digits of a number.
@@ -25,8 +25,10 @@ pub(crate) fn command(values: &MultiValue) -> Result<OwnedArguments, &'static st
     for value in values {
         match value {
             Value::String(text) => command.push(&text.as_bytes()),
-            Value::Integer(number) => command.push(number.to_string().as_bytes()),
-            Value::Number(number) => command.push(format_general(*number, 17).as_bytes()),
+            Value::Integer(number) => command.push(format_double(*number as f64).as_bytes()),
+            // Unlike a score, an argument is never `-0`.
+            Value::Number(0.0) => command.push(b"0"),
+            Value::Number(number) => command.push(format_double(*number).as_bytes()),
             _ => return Err("Lua redis lib command arguments must be strings or integers"),
         }
     }

@@ -17,6 +17,7 @@ mod commands;
 mod config_file;
 mod error_counts;
 mod host;
+mod idle;
 mod inline;
 mod input;
 mod inspect;

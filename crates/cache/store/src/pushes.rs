@@ -33,12 +33,25 @@ impl Store {
         for client in self.state.keyspace.pubsub.take_lost() {
             self.drop_receiver(client);
         }
-        self.state.tracking.enforce_limit();
-        while let Some(Invalidation { client, keys }) = self.state.tracking.messages.pop_front() {
-            self.invalidate(client, &keys, turn);
-        }
+        self.push_invalidations(turn);
         if !self.state.monitors.lines.is_empty() || self.state.monitors.has_gap {
             self.push_monitor_lines(turn);
+        }
+    }
+
+    fn push_invalidations(&mut self, turn: &mut PushTurn) {
+        let script_client = self.state.scripts.client();
+        let tracking = &mut self.state.tracking;
+        tracking.enforce_limit();
+        if tracking.deferred.front().is_some_and(|first| Some(first.client) != script_client) {
+            tracking.messages.append(&mut tracking.deferred);
+        }
+        while let Some(Invalidation { client, keys }) = self.state.tracking.messages.pop_front() {
+            if Some(client) == script_client {
+                self.state.tracking.deferred.push_back(Invalidation { client, keys });
+            } else {
+                self.invalidate(client, &keys, turn);
+            }
         }
     }
 

@@ -86,8 +86,6 @@ pub(crate) struct Scripts {
     /// cannot keep the store from other commands.
     pub gives_way: bool,
     pub running: Option<Running>,
-    /// Whether the last script has called a command that reads keys.
-    pub has_read: bool,
     /// If a script runs for this long, other clients receive `BUSY` errors. Zero means that other clients always wait.
     pub busy_after: Duration,
 }
@@ -105,7 +103,6 @@ impl Scripts {
             last_slow_client: ClientId::default(),
             gives_way: false,
             running: None,
-            has_read: false,
             busy_after: BUSY_AFTER,
         }
     }
@@ -237,7 +234,6 @@ impl Scripts {
     }
 
     pub fn begin(&mut self, client: ClientId, user: Arc<str>, now: Instant, flags: ScriptFlags) {
-        self.has_read = false;
         let started = self.transaction_start.unwrap_or(now);
         self.running = Some(Running {
             client,

@@ -3,12 +3,12 @@
 use crate::{
     accounts::DEFAULT_USER,
     cluster::ClusterView,
-    commands::{self, Context, Origin},
+    commands::{self, Context, Origin, hello::Greeting},
     input::Unhandled,
     scripts::continue_script,
     state::StoreState,
     subscriptions::Subscriptions,
-    tracking::TrackingOptions,
+    tracking::{Invalidation, TrackingOptions},
 };
 use base::{Instant, Now, Reservation};
 use keyspace::{
@@ -58,7 +58,7 @@ pub(crate) enum Waits {
     /// The check of a password by `AUTH`.
     Auth,
     /// The check of a password by `HELLO`. Unlike for `AUTH`, the reply is a description of the server.
-    Hello,
+    Hello(Box<Greeting>),
     /// The commit of an `ACL SETUSER`.
     SetUser,
     /// The commit of an `ACL DELUSER`.
@@ -430,20 +430,20 @@ impl Session {
         }
     }
 
-    /// Adds the keys that a command has read to the table of `CLIENT TRACKING`. If a script has called a read-only command,
-    /// all keys in the arguments of its `EVAL` are added.
+    /// Adds the keys that a command has read to the table of `CLIENT TRACKING`. For a script, the keys of its calls count,
+    /// not those that it declares.
     fn remember_keys(&self, command: &Command, args: Arguments<'_>, state: &mut StoreState) {
-        if !self.tracking.as_ref().is_some_and(|tracking| tracking.remembers_reads())
-            || state.scripts.running.is_some()
-        {
+        let is_tracking = self.tracking.as_ref().is_some_and(|tracking| tracking.remembers_reads());
+        if !is_tracking || !command.has(Flag::ReadOnly) || command.name.starts_with("eval") {
             return;
         }
+        if self.caller.is_script {
+            state.scripts.count_effects(args.size() + args.len() * size_of::<Invalidation>());
+        }
         let client = self.caller.client;
-        let is_script = command.name.starts_with("eval");
-        if if is_script { state.scripts.has_read } else { command.has(Flag::ReadOnly) } {
-            state.report_changes(client);
-            let keys = command.keys_in(args);
-            keys.iter().for_each(|(number, _)| state.tracking.remember(client, &args[*number]));
+        state.report_changes(client);
+        for (number, _) in command.keys_in(args) {
+            state.tracking.remember(client, &args[number]);
         }
     }
 
@@ -478,6 +478,9 @@ impl Session {
     /// Checks whether the connection may send this command now.
     fn admit(&self, args: Arguments<'_>) -> Result<&'static Command, CommandError> {
         let command = commands::resolve(args)?;
+        if !command.accepts(args.len()) {
+            return Err(CommandError::Arity(command.name));
+        }
         if self.transaction.is_some() && command.has(Flag::NoMulti) {
             return Err("ERR Command not allowed inside a transaction".into());
         }
@@ -487,9 +490,6 @@ impl Session {
         }
         if self.user.is_none() && !command.has(Flag::NoAuth) {
             return Err(CommandError::from("NOAUTH Authentication required."));
-        }
-        if !command.accepts(args.len()) {
-            return Err(CommandError::Arity(command.name));
         }
         // Checks the rights when a command is queued, because a missing right must fail the whole
         // transaction, as in Redis. They are checked again when the command runs.
@@ -576,7 +576,6 @@ impl Session {
             } else {
                 self.end_timing(command, args.borrow(), started, state);
                 state.timing.observe(command, args.borrow().len(), &output[start..]);
-                self.remember_keys(command, args.borrow(), state);
             }
         }
         commands::transaction::resume_exec(self, state, output);

@@ -1,11 +1,12 @@
 //! State that all connections of one store share.
 
 use crate::{
-    accounts::AccountRequest,
+    accounts::{AccountRequest, DEFAULT_USER},
     cluster::Member,
     commands::{Denials, Overrides},
     config_file::Config,
     error_counts::ErrorCounts,
+    idle::IdleTimeout,
     migration::{Migration, MigrationRequest, MigrationResult},
     monitor::Monitors,
     pause::{Pause, PauseSource},
@@ -106,6 +107,7 @@ pub(crate) struct StoreState {
     pub logins_due: VecDeque<(Instant, ClientId)>,
     /// Connections that must be closed, for example because of `CLIENT KILL`.
     pub killed: Vec<ClientId>,
+    pub idle: IdleTimeout,
     pub started: Now,
     pub traffic: ClientTraffic,
     /// Asks the operating system for the usage of resources. In simulations, it returns zeros.
@@ -166,6 +168,7 @@ impl StoreState {
             account_requests: VecDeque::new(),
             logins_due: VecDeque::new(),
             killed: Vec::new(),
+            idle: IdleTimeout::default(),
             started: now,
             traffic: ClientTraffic::default(),
             read_usage: Rc::new(ResourceUsage::default),
@@ -265,6 +268,11 @@ impl StoreState {
         let due = self.now.instant.after(LOGIN_TIMEOUT);
         self.logins_due.push_back((due, client));
         due
+    }
+
+    /// Whether this is the default user while authentication is disabled. It has all permissions, and needs no account.
+    pub fn is_open_user(&self, user: &str) -> bool {
+        !self.facts.login && user == DEFAULT_USER
     }
 
     /// Rights of a user. `None` if the user does not exist or is disabled.

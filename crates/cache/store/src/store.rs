@@ -179,6 +179,7 @@ impl Store {
         self.state.now = now;
         self.state.follow_trends();
         self.state.has_pause_ended |= mem::take(&mut self.state.scripts.gives_way);
+        self.state.close_idle_clients();
         self.state.follow_lease();
         if self.state.scripts.running.is_some() {
             self.continue_script(now);
@@ -231,10 +232,19 @@ impl Store {
         let moves =
             self.state.move_deadline().into_iter().chain(self.state.backups.deadline()).min();
         let lease = self.state.lease_deadline();
-        [self.state.keyspace.deadline(), pause, lease, login, self.replication_deadline(), moves]
-            .into_iter()
-            .flatten()
-            .min()
+        let idle = self.state.idle.deadline();
+        [
+            self.state.keyspace.deadline(),
+            idle,
+            pause,
+            lease,
+            login,
+            self.replication_deadline(),
+            moves,
+        ]
+        .into_iter()
+        .flatten()
+        .min()
     }
 
     /// Whether a script is still running. Each turn runs a part of it.
@@ -400,6 +410,9 @@ impl Store {
         let start = self.output.len();
         step(&mut session, &mut self.state, &mut self.scratch, &mut self.output);
         session.count_memory(&mut self.state, &mut self.output);
+        if self.output.len() > start {
+            session.last_active = self.state.now;
+        }
         self.add_output(client, start..self.output.len());
         if session.is_closing() {
             self.replies.push_back((client, Outgoing::CLOSE));

@@ -96,6 +96,8 @@ pub(crate) struct Tracking {
     /// The key that `enforce_limit` removed last. It continues with the next key in sorted order, and wraps around at the end.
     last_forgotten: Box<[u8]>,
     pub messages: VecDeque<Invalidation>,
+    /// Messages for the client of the running script. They follow its reply, which the client would otherwise cache for good.
+    pub deferred: VecDeque<Invalidation>,
     /// Size of the keys that were broadcast since `messages` was empty.
     broadcast_bytes: usize,
 }
@@ -111,6 +113,7 @@ impl Default for Tracking {
             keys_max: KEYS_MAX,
             last_forgotten: Box::default(),
             messages: VecDeque::new(),
+            deferred: VecDeque::new(),
             broadcast_bytes: 0,
         }
     }

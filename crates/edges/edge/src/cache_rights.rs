@@ -77,7 +77,8 @@ pub fn cache_rights(view: &access::View, user: &str) -> Option<Arc<Rights>> {
         let pattern = |(pattern, reads, writes)| (pattern, Use { reads, writes });
         selectors.insert(0, Selector::for_patterns(patterns.into_iter().map(pattern)));
     }
-    (!selectors.is_empty()).then(|| Arc::new(Rights { is_administrator: false, selectors }))
+    (!selectors.is_empty())
+        .then(|| Arc::new(Rights { user: user.into(), is_administrator: false, selectors }))
 }
 
 /// Use of the cache through another protocol than that of Redis.

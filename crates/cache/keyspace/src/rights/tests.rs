@@ -6,7 +6,7 @@ use proptest::prelude::*;
 
 fn rights(selectors: &[&str]) -> Rights {
     let parse = |rules: &&str| Selector::parse(rules).expect("valid rules");
-    Rights { is_administrator: false, selectors: selectors.iter().map(parse).collect() }
+    Rights { selectors: selectors.iter().map(parse).collect(), ..Rights::default() }
 }
 
 /// Whether `rights` allow the command in `line`. Write a subcommand as `command|subcommand`.

@@ -1,8 +1,8 @@
 //! Applies account replies and user updates from the node to the connections of a store.
 
-use super::{AccountReply, DEFAULT_USER, STARTING};
+use super::{AccountReply, STARTING};
 use crate::{
-    Store, commands,
+    Store,
     session::{Session, Waits},
     state::StoreState,
 };
@@ -44,8 +44,7 @@ impl Store {
             let Some(user) = session.user.as_ref().filter(|_| session.store.is_none()) else {
                 continue;
             };
-            // If no login is required, clients start as the default user and keep all rights.
-            if !self.state.facts.login && &**user == DEFAULT_USER {
+            if self.state.is_open_user(user) {
                 continue;
             }
             let rights = known.entry(user.clone()).or_insert_with(|| self.state.rights(user));
@@ -95,8 +94,8 @@ impl Session {
                 }
                 self.caller.rights = rights;
                 self.user = Some(user);
-                if waits == Some(Waits::Hello) {
-                    commands::hello::show_server(self.caller.client, state, &mut reply);
+                if let Some(Waits::Hello(greeting)) = waits {
+                    greeting.accept(self, state, &mut reply);
                 } else {
                     reply.ok();
                 }
@@ -110,7 +109,7 @@ impl Session {
             }
             (AccountReply::Changed { .. }, _) => reply.ok(),
             (AccountReply::Starting, _) => reply.error(&STARTING),
-            (AccountReply::Failed(reason), Some(Waits::Auth | Waits::Hello)) => {
+            (AccountReply::Failed(reason), Some(Waits::Auth | Waits::Hello(_))) => {
                 reply.error(&format_args!("ERR the password cannot be checked: {reason}"));
             }
             (AccountReply::Failed(reason), _) => reply.error(&format_args!("ERR {reason}")),
@@ -126,6 +125,8 @@ fn rights_at_login(state: &StoreState, user: &str, revision: Revision) -> Option
         Some(view) if view.revision >= revision || is_disabled(view) => state.rights(user),
         // The store's view is older than the login, and may not contain the user yet. The login
         // still succeeds; `Store::set_access` sets the rights when the newer view arrives.
-        Some(_) | None => Some(state.rights(user).unwrap_or_default()),
+        Some(_) | None => state
+            .rights(user)
+            .or_else(|| Some(Arc::new(Rights { user: user.into(), ..Rights::default() }))),
     }
 }

@@ -20,9 +20,14 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     }),
 ];
 
+/// All supported commands and subcommands.
+fn supported() -> impl Iterator<Item = &'static Command> {
+    table::all().iter().filter(|command| is_supported(command))
+}
+
 /// All supported commands, without their subcommands.
 fn top_level() -> impl Iterator<Item = &'static Command> {
-    table::all().iter().filter(|command| !command.name.contains('|') && is_supported(command))
+    supported().filter(|command| !command.is_subcommand)
 }
 
 fn is_supported(command: &Command) -> bool {
@@ -90,12 +95,12 @@ fn list(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let value = context.text(4).to_lowercase();
     keyspace::check_pattern(value.as_bytes())?;
     let names: Vec<&str> = match context.args.len() {
-        2 => top_level().map(|command| command.name).collect(),
-        5 if context.is_word(2, "filterby") && context.is_word(3, "aclcat") => top_level()
+        2 => supported().map(|command| command.name).collect(),
+        5 if context.is_word(2, "filterby") && context.is_word(3, "aclcat") => supported()
             .filter(|command| command.categories.contains(&value.as_str()))
             .map(|command| command.name)
             .collect(),
-        5 if context.is_word(2, "filterby") && context.is_word(3, "pattern") => top_level()
+        5 if context.is_word(2, "filterby") && context.is_word(3, "pattern") => supported()
             .filter(|command| keyspace::matches_glob(value.as_bytes(), command.name.as_bytes()))
             .map(|command| command.name)
             .collect(),

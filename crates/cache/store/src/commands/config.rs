@@ -21,7 +21,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
 
 /// Redis settings that clients can change and read, but that have no effect in Trine. Most of them choose how Redis encodes small
 /// collections, and Trine has only one compact encoding. They are accepted because tools and tests set them.
-const WITHOUT_EFFECT: [(&str, &str); 19] = [
+const WITHOUT_EFFECT: [(&str, &str); 21] = [
     ("activerehashing", "yes"),
     ("hash-max-listpack-entries", "512"),
     ("hash-max-listpack-value", "64"),
@@ -37,6 +37,8 @@ const WITHOUT_EFFECT: [(&str, &str); 19] = [
     ("list-max-listpack-size", "-2"),
     ("list-max-ziplist-size", "-2"),
     ("set-max-intset-entries", "512"),
+    ("set-max-listpack-entries", "128"),
+    ("set-max-listpack-value", "64"),
     ("zset-max-listpack-entries", "128"),
     ("zset-max-listpack-value", "64"),
     ("zset-max-ziplist-entries", "128"),
@@ -79,7 +81,7 @@ const fn busy_after(name: &'static str) -> Number {
     }
 }
 
-const NUMBERS: [Number; 11] = [
+const NUMBERS: [Number; 13] = [
     busy_after("busy-reply-threshold"),
     busy_after("lua-time-limit"),
     Number {
@@ -87,6 +89,12 @@ const NUMBERS: [Number; 11] = [
         range: 0..=i64::MAX,
         get: |state| state.timing.latency_after.as_millis() as i64,
         set: |state, value| state.timing.latency_after = Duration::from_millis(value as u64),
+    },
+    Number {
+        name: "maxmemory-samples",
+        range: 1..=i32::MAX as i64,
+        get: |state| state.keyspace.eviction_samples as i64,
+        set: |state, value| state.keyspace.eviction_samples = value as usize,
     },
     Number {
         name: "min-replicas-max-lag",
@@ -139,6 +147,12 @@ const NUMBERS: [Number; 11] = [
         set: |state, value| state.keyspace.stream_node_entries = value as usize,
     },
     Number {
+        name: "timeout",
+        range: 0..=i32::MAX as i64,
+        get: |state| state.idle.timeout.as_secs() as i64,
+        set: |state, value| state.idle.timeout = Duration::from_secs(value as u64),
+    },
+    Number {
         name: "tracking-table-max-keys",
         range: 0..=i64::MAX,
         get: |state| state.tracking.keys_max as i64,
@@ -162,7 +176,6 @@ fn values(state: &StoreState) -> BTreeMap<&'static str, String> {
     values.insert("port", state.facts.port.to_string());
     values.insert("proto-max-bulk-len", keyspace::request::BULK_BYTES_MAX.to_string());
     values.insert("replica-serve-stale-data", yes_no(state.replication.guards.serves_stale));
-    values.insert("timeout", "0".to_owned());
     let sync = state.persistence.sync;
     values.insert("appendonly", yes_no(sync.is_some()));
     values.insert("appendfsync", sync.unwrap_or("no").to_owned());
@@ -191,7 +204,7 @@ fn get(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// `CONFIG SET NAME VALUE...`. If any name or value is refused, no setting is changed.
 fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     if !context.args.len().is_multiple_of(2) {
-        return Err(CommandError::Arity("config|set"));
+        return Err(CommandError::Syntax);
     }
     let pair = |number| (context.text(number).to_lowercase(), context.text(number + 1));
     let pairs = (2..context.args.len()).step_by(2).map(pair).collect();

@@ -1,7 +1,10 @@
 //! `HELLO`, with its options `AUTH` and `SETNAME`.
 
 use super::{Context, Handler, login};
-use crate::{session::Waits, state::StoreState};
+use crate::{
+    session::{Session, Waits},
+    state::StoreState,
+};
 use keyspace::{ClientId, CommandError, Protocol, Reply};
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[("hello", hello)];
@@ -41,20 +44,38 @@ fn hello(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time",
         ));
     }
-    if let Some(name) = name {
-        context.session.name = super::client::check_name(&context.args[name])?;
-    }
-    context.session.caller.protocol = protocol;
+    let name = name.map(|number| super::client::check_name(&context.args[number])).transpose()?;
+    let greeting = Greeting { protocol, name };
     if let Some((user, password)) = login {
-        return login::begin(context, user, password, Waits::Hello);
+        if !context.state.is_open_user(&user) {
+            return login::begin(context, user, password, Waits::Hello(Box::new(greeting)));
+        }
+        login::become_open_user(context.session);
     }
-    let client = context.session.caller.client;
-    show_server(client, context.state, &mut context.reply.with_protocol(protocol));
+    greeting.accept(context.session, context.state, &mut context.reply);
     Ok(())
 }
 
+/// The changes that a `HELLO` requests. They take effect only if its login succeeds.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Greeting {
+    protocol: Protocol,
+    name: Option<Box<[u8]>>,
+}
+
+impl Greeting {
+    /// Applies the changes, and writes the reply to `HELLO`.
+    pub fn accept(self, session: &mut Session, state: &StoreState, reply: &mut Reply<'_>) {
+        session.caller.protocol = self.protocol;
+        if let Some(name) = self.name {
+            session.name = name;
+        }
+        show_server(session.caller.client, state, &mut reply.with_protocol(self.protocol));
+    }
+}
+
 /// Writes the map that describes the server.
-pub(crate) fn show_server(client: ClientId, state: &StoreState, reply: &mut Reply<'_>) {
+fn show_server(client: ClientId, state: &StoreState, reply: &mut Reply<'_>) {
     reply.map(7);
     for (key, value) in [("server", "redis"), ("version", state.facts.redis_version)] {
         reply.bulk(key.as_bytes());

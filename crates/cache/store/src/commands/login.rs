@@ -3,10 +3,10 @@
 use super::{Context, Handler};
 use crate::{
     accounts::{AccountOperation, AccountRequest, DEFAULT_USER},
-    session::Waits,
+    session::{Session, Waits},
 };
 use edge::Password;
-use keyspace::CommandError;
+use keyspace::{CommandError, Rights};
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[("auth", auth)];
 
@@ -17,9 +17,20 @@ fn auth(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?",
         )),
         2 => begin(context, DEFAULT_USER.to_owned(), context.text(1), Waits::Auth),
+        3 if context.state.is_open_user(&context.text(1)) => {
+            become_open_user(context.session);
+            context.reply.ok();
+            Ok(())
+        }
         3 => begin(context, context.text(1), context.text(2), Waits::Auth),
         _ => Err(CommandError::Syntax),
     }
+}
+
+/// Without authentication, the default user accepts any password, like a Redis user with `nopass`.
+pub(super) fn become_open_user(session: &mut Session) {
+    session.user = Some(DEFAULT_USER.into());
+    session.caller.rights = Rights::all();
 }
 
 /// Sends the password to the node. The connection waits for the answer.
@@ -45,9 +56,7 @@ pub(super) fn send_to_node(
     }
     let client = context.session.caller.client;
     let address = context.session.address.clone();
-    // Without authentication, the default user has all permissions and no account.
-    let has_account = |user: &str| context.state.facts.login || user != DEFAULT_USER;
-    let user = context.session.user.clone().filter(|user| has_account(user));
+    let user = context.session.user.clone().filter(|user| !context.state.is_open_user(user));
     let authorization =
         user.zip(context.state.access.as_ref()).map(|(user, view)| view.authorization(user));
     let request = AccountRequest { client, address, operation, authorization };

@@ -1,6 +1,7 @@
 //! `MEMORY`.
 
 use super::{Context, Handler};
+use crate::state::StoreState;
 use keyspace::CommandError;
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
@@ -40,22 +41,84 @@ fn usage(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
+/// A value in the reply to `MEMORY STATS`.
+enum Statistic {
+    Count(usize),
+    /// A difference in bytes, which can be negative.
+    Excess(i64),
+    Ratio(f64),
+    /// The overhead of a database's tables. Trine counts them as part of the dataset.
+    Tables,
+}
+
+/// `MEMORY STATS` has all fields of Redis, because tools read them by name. The values agree with `INFO memory`. Overheads
+/// that Trine does not measure are 0.
 fn statistics(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let keys = context.state.keyspace.len();
-    let dataset = context.state.keyspace.heap_size();
-    let numbers = [
-        ("dataset.bytes", dataset),
-        ("keys.count", keys),
-        ("keys.bytes-per-key", dataset.checked_div(keys).unwrap_or(0)),
-        ("lua.scripts", context.state.scripts.len()),
-        ("tracking.keys", context.state.tracking.counts()[1]),
-    ];
-    context.reply.map(numbers.len());
-    for (name, number) in numbers {
-        context.reply.bulk(name.as_bytes());
-        context.reply.integer(number as i64);
+    let fields = measure(context.state);
+    let reply = &mut context.reply;
+    reply.map(fields.len());
+    for (name, value) in fields {
+        reply.bulk(name.as_bytes());
+        match value {
+            Statistic::Count(count) => reply.integer(count as i64),
+            Statistic::Excess(bytes) => reply.integer(bytes),
+            Statistic::Ratio(ratio) => reply.double(ratio),
+            Statistic::Tables => {
+                reply.map(3);
+                for table in ["main", "expires", "slot-to-keys"] {
+                    reply.bulk(format!("overhead.hashtable.{table}").as_bytes());
+                    reply.integer(0);
+                }
+            }
+        }
     }
     Ok(())
+}
+
+fn measure(state: &StoreState) -> Vec<(String, Statistic)> {
+    use Statistic::{Count, Excess, Ratio, Tables};
+    let keys = state.keyspace.len();
+    let used = state.keyspace.heap_size();
+    let peak = used.max(state.trends.peak_bytes);
+    let resident = state.usage().resident_bytes;
+    let backlog = (state.replication.backlog.end - state.replication.backlog.start()) as usize;
+    let clients = state.connection_memory.used() + state.anonymous_memory.used();
+    let unwritten = state.persistence.status.pending_bytes as usize;
+    let parts = [
+        ("peak.allocated", Count(peak)),
+        ("total.allocated", Count(used)),
+        ("startup.allocated", Count(0)),
+        ("replication.backlog", Count(backlog)),
+        ("clients.slaves", Count(0)),
+        ("clients.normal", Count(clients)),
+        ("cluster.links", Count(0)),
+        ("aof.buffer", Count(unwritten)),
+        ("lua.caches", Count(0)),
+        ("functions.caches", Count(0)),
+    ];
+    let totals = [
+        ("overhead.total", Count(backlog + clients + unwritten)),
+        ("keys.count", Count(keys)),
+        ("keys.bytes-per-key", Count(used.checked_div(keys).unwrap_or(0))),
+        ("dataset.bytes", Count(used)),
+        ("dataset.percentage", Ratio(100.0)),
+        ("peak.percentage", Ratio(100.0 * used as f64 / peak as f64)),
+        ("allocator.allocated", Count(used)),
+        ("allocator.active", Count(used)),
+        ("allocator.resident", Count(used)),
+        ("allocator-fragmentation.ratio", Ratio(1.0)),
+        ("allocator-fragmentation.bytes", Excess(0)),
+        ("allocator-rss.ratio", Ratio(1.0)),
+        ("allocator-rss.bytes", Excess(0)),
+        ("rss-overhead.ratio", Ratio(resident as f64 / used as f64)),
+        ("rss-overhead.bytes", Excess(resident as i64 - used as i64)),
+        ("fragmentation", Ratio(resident as f64 / used as f64)),
+        ("fragmentation.bytes", Excess(resident as i64 - used as i64)),
+    ];
+    let owned = |(name, value): (&str, Statistic)| (name.to_owned(), value);
+    let databases =
+        state.keyspace.database_sizes().map(|(number, ..)| (format!("db.{number}"), Tables));
+    parts.map(owned).into_iter().chain(databases).chain(totals.map(owned)).collect()
 }
 
 fn doctor(context: &mut Context<'_, '_>) -> Result<(), CommandError> {

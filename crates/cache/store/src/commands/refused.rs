@@ -14,13 +14,6 @@ const REASONS: &[(&[&str], &str)] = &[
     (&["acl|load"], "users are replicated, and have no file"),
     (&["shutdown"], "a store ends with its node"),
     (&["debug", "pfdebug", "pfselftest"], "it is not supported"),
-    (
-        &[
-            "acl", "client", "command", "config", "latency", "memory", "object", "pubsub",
-            "sentinel", "slowlog", "xgroup", "xinfo",
-        ],
-        "it needs a subcommand",
-    ),
 ];
 
 /// Returns the reason for refusing a command. `REASONS` has an entry for every command that is not implemented.

@@ -149,7 +149,6 @@ fn admit(
     }
     session.caller.ignores_memory_limit = running.has_written || running.ignores_memory_limit;
     running.has_written |= command.is_write;
-    state.scripts.has_read |= command.has(Flag::ReadOnly);
     Ok(command)
 }
 

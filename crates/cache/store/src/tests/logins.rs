@@ -31,3 +31,24 @@ fn login_at_starting_node_is_answered_with_loading() {
     let loading = "-LOADING the node is starting: try again in a moment\r\n";
     assert_eq!(reply_to_login(AccountReply::Starting), loading);
 }
+
+#[test]
+fn failed_hello_changes_neither_protocol_nor_name() {
+    let mut store = Store::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
+    let client = store.connect("127.0.0.1:50000", "127.0.0.1:7010");
+    store.receive(client, b"hello 3 auth bob wrong setname new\r\nclient getname\r\n");
+    store.end_account_request(client, AccountReply::Wrong);
+    assert!(store.take_output().expect("replies").1.ends_with(b"\r\n$-1\r\n"));
+}
+
+#[test]
+fn default_user_needs_its_password_with_authentication() {
+    for command in ["auth default anything\r\n", "hello 3 auth default anything\r\n"] {
+        let facts = Facts { login: true, ..Facts::default() };
+        let mut store = Store::new(Now::START, Rng::from_seed([1; 32]), facts);
+        let client = store.connect("127.0.0.1:50000", "127.0.0.1:7010");
+        store.receive(client, command.as_bytes());
+        assert_eq!(store.take_output(), None);
+        assert_eq!(store.state.account_requests.len(), 1);
+    }
+}

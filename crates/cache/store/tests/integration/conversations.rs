@@ -1,4 +1,4 @@
-//! Sends commands to a store, and compares its replies with the recorded replies of Redis 7.0.15.
+//! Sends commands to a store, and compares its replies with the recorded replies of Redis 7.2.
 //!
 //! Each step of a test script is an inline command, as typed into `nc`. `b: get x` sends `get x` from a second client.
 //! To record the replies of a real server, start an empty Redis server and set `REDIS` to its address:
@@ -21,7 +21,7 @@ testkit::scripts! {
         channels connections strings transactions
         set numbers ranges subsequences keys expiry scan bits bitfields hyperloglog valkey wrong_types
         sorting scripting script_libraries long_scripts tracking pauses slow_log
-        hashes field_expiry sets collection_events databases
+        hashes field_expiry sets collection_events databases doubles administration
     }
     Conversation::new() => {
         dumps dumps_of_redis_8 dumps_of_valkey slots slot_stats

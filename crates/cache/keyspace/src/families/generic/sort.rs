@@ -203,8 +203,9 @@ fn sort_elements(
         let weight = match by {
             by if options.is_alphabetic => Weight::Text(by),
             None => Weight::Number(0.0),
+            Some(text) if text.is_empty() => Weight::Number(0.0),
             Some(text) => Weight::Number(
-                parse_float(&text)
+                parse_float(text.trim_ascii_start())
                     .ok_or("ERR One or more scores can't be converted into double")?,
             ),
         };
@@ -213,7 +214,7 @@ fn sort_elements(
     weighted.sort_by(|(a, first), (b, second)| {
         let order = match (a, b) {
             (Weight::Number(a), Weight::Number(b)) => {
-                a.total_cmp(b).then_with(|| first.cmp(second))
+                a.partial_cmp(b).expect("no weight is NaN").then_with(|| first.cmp(second))
             }
             (Weight::Text(a), Weight::Text(b)) => a.cmp(b),
             _ => Ordering::Equal,

@@ -7,7 +7,7 @@ use crate::{
 use access::View;
 use edge::UserAcl;
 use keyspace::{
-    CommandError, OwnedArguments, Reply, Selector,
+    CommandError, OwnedArguments, Reply, Rights, Selector,
     command::{self, CATEGORIES},
 };
 use std::sync::Arc;
@@ -112,21 +112,42 @@ pub(super) fn dry_run(context: &mut Context<'_, '_>) -> Result<(), CommandError>
             format!("ERR {kind} '{}' not found", shown(&context.args[number])).into(),
         )
     };
-    if !view.users.contains_key(name.as_str()) {
+    let rights = if context.state.is_open_user(&name) {
+        Rights::all()
+    } else if view.users.contains_key(name.as_str()) {
+        rights_if_enabled(&view, &name)
+    } else {
         return Err(not_found("User", 2));
-    }
+    };
     let call: OwnedArguments = context.args.iter_from(3).collect();
     let command = commands::resolve(call.borrow()).map_err(|_| not_found("Command", 3))?;
     if !command.accepts(call.borrow().len()) {
         return Err(CommandError::Arity(command.name));
     }
-    match edge::cache_rights(&view, &name).unwrap_or_default().check(command, call.borrow()) {
+    match rights.check(command, call.borrow()) {
         Ok(()) => context.reply.ok(),
-        Err(error) => {
-            context.reply.bulk(error.to_string().trim_start_matches("NOPERM ").as_bytes())
-        }
+        Err(denial) => context.reply.bulk(explain_denial(&name, &denial).as_bytes()),
     }
     Ok(())
+}
+
+/// As in Redis, `ACL DRYRUN` ignores `off`, so that rules can be tested before their user is enabled.
+fn rights_if_enabled(view: &View, name: &str) -> Arc<Rights> {
+    edge::cache_rights(view, name).unwrap_or_else(|| {
+        let rules = view.cache_permissions(name).rules;
+        let acls = rules.iter().filter_map(|rules| UserAcl::parse(rules).ok());
+        let selectors = acls.map(|acl| acl.selector).collect();
+        Arc::new(Rights { user: name.into(), is_administrator: false, selectors })
+    })
+}
+
+fn explain_denial(user: &str, denial: &CommandError) -> String {
+    match CommandError::denied_object(format!("-{denial}\r\n").as_bytes()) {
+        Some((kind @ ("key" | "channel"), object)) => {
+            format!("User {user} has no permissions to access the '{}' {kind}", shown(object))
+        }
+        _ => denial.to_string().trim_start_matches("NOPERM ").to_owned(),
+    }
 }
 
 /// Returns the store's copy of the users and permissions.

@@ -204,3 +204,42 @@ fn setting_makes_a_lone_store_answer_as_a_cluster() {
         ask(&mut Machine::new(Setup { facts, ..Setup::default() }), "info; cluster nodes");
     assert!(replies.contains("cluster_enabled:1") && replies.contains("connected 0-16383"));
 }
+
+#[test]
+fn timeout_closes_only_idle_clients() {
+    let mut machine = Machine::new(Setup::default());
+    let [idle, active, blocked, subscriber] = [(); 4].map(|()| machine.connect());
+    assert_eq!(machine.ask(idle, "config set timeout 3"), "+OK");
+    machine.ask(blocked, "blpop list 5");
+    machine.ask(subscriber, "subscribe news");
+    for second in 1..=7 {
+        machine.now = machine.now.after(Duration::from_secs(1));
+        assert!(machine.host.deadline().is_some_and(|due| due <= machine.now.instant));
+        assert_eq!(machine.ask(active, "ping"), "+PONG");
+        assert_eq!(machine.take(idle).contains("closed"), second == 4, "{second}");
+    }
+    assert_eq!(machine.take(blocked), "*-1", "its idle time begins with this reply");
+    assert_eq!(machine.take(subscriber), "");
+}
+
+#[test]
+fn invalidation_follows_the_reply_of_a_slow_script() {
+    let mut machine = Machine::new(Setup::default());
+    let client = machine.connect();
+    machine.ask(client, "hello 3\r\nclient tracking on");
+    let script = "redis.call('get', 'k') for i = 1, 500 do redis.call('incr', 'k') end return 7";
+    assert_eq!(machine.ask(client, &format!("eval \"{script}\" 0")), "");
+    for _ in 0..10 {
+        machine.step(Input::Wake);
+    }
+    assert_eq!(machine.take(client), ":7 >2 $10 invalidate *1 $1 k");
+}
+
+#[test]
+fn memory_stats_has_the_fields_of_redis() {
+    let mut machine = Machine::new(Setup::default());
+    let reply = ask(&mut machine, "select 2; set a 1; memory stats");
+    for part in ["*56 $14 peak.allocated :", "db.2 *6 ", "keys.count :1 "] {
+        assert!(reply.contains(part), "{part}: {reply}");
+    }
+}

@@ -336,3 +336,24 @@ fn diverged_replica_reports_it_and_copies_all_keys() {
     replica.promote(Mode::Single, SECOND);
     assert_eq!(replica.query("lpop b"), "$1 x");
 }
+
+/// The node was restarted with `auto`, but the map still has the single shard.
+#[test]
+fn other_databases_stay_empty_before_sharding() {
+    for (mode, is_rejected) in [(Mode::Auto, true), (Mode::Single, false)] {
+        let mut primary = Machine::member(mode, FIRST);
+        primary.order(view(Mode::Single, FIRST), Duty::Lead(terms()));
+        assert_eq!(primary.query("set b 1"), "+OK");
+        for commands in [
+            "select 1\r\nset a 1",
+            "multi\r\nselect 1\r\nrpush c 1\r\nexec",
+            "eval \"redis.call('select', 1) redis.call('incr', 'a')\" 0",
+            "copy b b db 2",
+            "move b 3",
+            "swapdb 0 4",
+        ] {
+            let reply = primary.query(commands);
+            assert_eq!(reply.contains("about to be sharded"), is_rejected, "{commands}: {reply}");
+        }
+    }
+}

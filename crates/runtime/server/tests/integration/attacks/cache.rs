@@ -51,7 +51,7 @@ async fn redis_clients_log_in_with_accounts_of_the_cluster() {
     target.normal("POST", "/nacos/v1/auth/roles", "role=cache&username=reader").await;
     let mut reader = connect(target.running.redis().expect("open")).await;
     assert_eq!(ask(&mut reader, "auth reader \"a long password\"").await, "+OK");
-    let denied = "-NOPERM this user has no permissions to run the 'get' command";
+    let denied = "-NOPERM User reader has no permissions to run the 'get' command";
     assert_eq!(ask(&mut reader, "get a").await, denied);
     let permission = "role=cache&resource=cache/a*&action=r";
     target.normal("POST", "/nacos/v1/auth/permissions", permission).await;
@@ -66,7 +66,7 @@ async fn redis_clients_log_in_with_accounts_of_the_cluster() {
         ["flushall", "keys *", "script flush", "config set maxmemory 1", "client kill id 1"]
     {
         let reply = ask(&mut reader, command).await;
-        assert!(reply.starts_with("-NOPERM this user has no permissions"), "{command}: {reply}");
+        assert!(reply.starts_with("-NOPERM User reader has no permissions"), "{command}: {reply}");
     }
     assert_eq!(
         ask(&mut reader, "get b").await,

@@ -39,7 +39,7 @@ async fn acl_rules_apply_to_commands_scripts_and_transactions() {
         ("acl whoami", "bob"),
         ("set x 1", "+OK"),
         ("set y 1", "-NOPERM No permissions to access keys"),
-        ("get x", "-NOPERM this user has no permissions to run the 'get' command"),
+        ("get x", "-NOPERM User bob has no permissions to run the 'get' command"),
         ("eval \"return redis.pcall('get', 'x')\" 0", "-NOPERM"),
         ("multi", "+OK"),
         ("set x 2", "+QUEUED"),
@@ -51,10 +51,14 @@ async fn acl_rules_apply_to_commands_scripts_and_transactions() {
     expect(&mut bob, &[("get x", "1"), ("set x 3", "-NOPERM")]).await;
     let steps = [
         ("acl dryrun bob get x", "+OK"),
-        ("acl dryrun bob get y", "No permissions to access keys"),
+        ("acl dryrun bob get y", "User bob has no permissions to access the 'y' key"),
         ("acl list", "*2"),
         ("", "user bob on ~x* -@all +@scripting +@transaction +acl|whoami +get -set"),
         ("", "user nacos on ~* &* +@all"),
+        ("acl setuser ann off ~x* +get", "+OK"),
+        ("acl dryrun ann get x", "+OK"),
+        ("acl dryrun ann get y", "User ann has no permissions to access the 'y' key"),
+        ("acl dryrun ann del x", "User ann has no permissions to run the 'del' command"),
         ("acl deluser bob nobody bob", ":1"),
         ("acl getuser bob", "$-1"),
     ];

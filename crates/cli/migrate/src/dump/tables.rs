@@ -35,7 +35,8 @@ pub(super) struct Tables {
     has_configs: bool,
     /// History rows of each config, ordered by their column `nid`.
     history: BTreeMap<ConfigKey, BTreeMap<u64, HistoryRow>>,
-    tags: BTreeMap<ConfigKey, Vec<String>>,
+    /// Tags by config and by the namespace id in their rows.
+    tags: BTreeMap<(ConfigKey, Arc<str>), Vec<String>>,
     /// Number of gray versions whose rule is neither a list of addresses nor a tag. They are not
     /// copied.
     unknown_grays: usize,
@@ -90,9 +91,8 @@ impl Tables {
             "tenant_info" => self.add_namespace(row)?,
             "config_info" => self.add_config(row)?,
             "config_tags_relation" => {
-                let (tags, tag) =
-                    (self.tags.entry(key(row)?).or_default(), text(row, "tag_name").to_string());
-                // Version 3 can keep each row of the default namespace twice.
+                let tags = self.tags.entry((key(row)?, text(row, "tenant_id"))).or_default();
+                let tag = text(row, "tag_name").to_string();
                 if !tags.contains(&tag) {
                     tags.push(tag);
                 }
@@ -250,7 +250,13 @@ impl Tables {
             inventory.gaps.push(Gap::failure(format!("config {key}"), reason));
         }
         inventory.name_uncopied_details();
-        for (key, tags) in tags {
+        // Of two rows for a config in the default namespace, the server shows only one, with its tags.
+        let hidden_id = if is_of_version_3 == Some(true) { "" } else { PUBLIC_NAMESPACE };
+        for ((key, namespace_id), tags) in tags {
+            let has_two_rows = self.in_empty.contains(&key) && self.in_public.contains(&key);
+            if has_two_rows && *namespace_id == *hidden_id {
+                continue;
+            }
             if let Some(config) = inventory.configs.get_mut(&key) {
                 config.details.tags = tags.join(",").into();
             }
@@ -332,6 +338,16 @@ mod tests {
         let inventory = read_configs(rows, None);
         assert_eq!(inventory.configs.keys().map(|key| &*key.data_id).collect::<Vec<_>>(), ["b"]);
         assert_eq!(failures(&inventory), ["config public/G/a"]);
+    }
+
+    #[test]
+    fn config_with_two_rows_has_the_tags_of_the_visible_one() {
+        let text = "INSERT INTO config_info (data_id, group_id, tenant_id, content) VALUES ('a','G','','1'),('a','G','public','1');\
+            INSERT INTO config_tags_relation (data_id, group_id, tenant_id, tag_name) VALUES ('a','G','','old'),('a','G','public','new');";
+        for (version, tags) in [(2, "old"), (3, "new")] {
+            let inventory = dump::read(text, 0, None, Some(version)).expect("a dump");
+            assert_eq!(&*inventory.configs.values().next().expect("a config").details.tags, tags);
+        }
     }
 
     #[test]

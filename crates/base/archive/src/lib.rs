@@ -20,7 +20,7 @@ use rawzip::{
 };
 use std::{
     collections::BTreeSet,
-    io::{Read, Write},
+    io::{self, Read, Write},
     ops::Range,
     sync::Arc,
 };
@@ -34,6 +34,9 @@ pub const ARCHIVE_RATIO_MAX: usize = 200;
 
 /// Files up to this size have no maximum ratio, because short repetitive texts compress well.
 const RATIO_FREE_BYTES: usize = 64 << 10;
+/// Size of the pieces in which [`pack`] compresses a file that would exceed the maximum ratio. The flush after each piece
+/// writes at least four bytes.
+const FLUSHED_BYTES: usize = 4 * ARCHIVE_RATIO_MAX;
 /// Size of the buffer for decompression.
 const CHUNK_BYTES: usize = 16 << 10;
 /// Modification time of all files: 1980-01-01, the first day that the format supports. The default of `rawzip` is an
@@ -303,7 +306,7 @@ fn name(bytes: &[u8]) -> Result<Arc<str>, ArchiveError> {
         "its name is empty"
     } else if name.chars().any(char::is_control) {
         "its name has control characters"
-    } else if name.starts_with('/') || name.contains(['\\', ':']) && name.get(1..2) == Some(":") {
+    } else if name.starts_with('/') || matches!(name.get(1..3), Some(":/" | ":\\")) {
         "its path is absolute"
     } else if name.contains('\\') {
         "its name has backslashes"
@@ -321,9 +324,14 @@ fn invalid_file(name: &str, reason: &'static str) -> ArchiveError {
     ArchiveError::File { name: name.chars().take(80).collect(), reason }
 }
 
+/// Size that a file may have after decompression.
+fn inflated_bytes_max(packed_bytes: usize) -> usize {
+    packed_bytes.saturating_mul(ARCHIVE_RATIO_MAX).max(RATIO_FREE_BYTES)
+}
+
 /// Decompresses a file to check its size, checksum and ratio. Returns its size, which must be at most `room`.
 fn check(file: &File, bytes: &[u8], room: usize) -> Result<usize, ArchiveError> {
-    let allowed = file.packed.len().saturating_mul(ARCHIVE_RATIO_MAX).max(RATIO_FREE_BYTES);
+    let allowed = inflated_bytes_max(file.packed.len());
     let (mut counted, mut crc, mut first) = (0_usize, Crc::new(), [0; 4]);
     let (mut too_long, mut too_dense) = (false, false);
     let is_valid = inflate_while(file, bytes, &mut |chunk| {
@@ -382,31 +390,60 @@ fn inflate_while(file: &File, bytes: &[u8], take: &mut dyn FnMut(&[u8]) -> bool)
 }
 
 /// Creates an archive of these names and contents. The names are written unchanged, so the caller must choose valid
-/// ones.
+/// ones. No file exceeds [`ARCHIVE_RATIO_MAX`], so that an export can be imported again.
 ///
 /// # Panics
 /// If there are more than [`ARCHIVE_FILES_MAX`] files, or a name is longer than 65 535 bytes.
 #[must_use]
 pub fn pack(files: &[(Arc<str>, Arc<str>)]) -> Bytes {
+    pack_with(files, |content| {
+        let packed = deflate([content])?;
+        if content.len() <= inflated_bytes_max(packed.len()) {
+            return Ok(packed);
+        }
+        deflate(content.chunks(FLUSHED_BYTES))
+    })
+}
+
+/// Like [`pack`], without a limit on the compression ratio. Tests build zip bombs with it.
+#[must_use]
+pub fn pack_densely(files: &[(Arc<str>, Arc<str>)]) -> Bytes {
+    pack_with(files, |content| deflate([content]))
+}
+
+fn pack_with(files: &[(Arc<str>, Arc<str>)], compress: fn(&[u8]) -> io::Result<Vec<u8>>) -> Bytes {
     assert!(files.len() <= ARCHIVE_FILES_MAX, "the caller counts its files");
     let mut archive = ZipArchiveWriter::new(Vec::new());
     for (name, content) in files {
-        add(&mut archive, name, content).expect("a Vec takes any bytes, and names are short");
+        let packed = compress(content.as_bytes()).expect("a Vec takes any bytes");
+        add(&mut archive, name, content, &packed).expect("names are short");
     }
     archive.finish().expect("a Vec takes any bytes").into()
+}
+
+/// Compresses the pieces into one stream, with a flush between them.
+fn deflate<'a>(pieces: impl IntoIterator<Item = &'a [u8]>) -> io::Result<Vec<u8>> {
+    let mut encoder = DeflateEncoder::new(Vec::new(), Compression::fast());
+    for (number, piece) in pieces.into_iter().enumerate() {
+        if number > 0 {
+            encoder.flush()?;
+        }
+        encoder.write_all(piece)?;
+    }
+    encoder.finish()
 }
 
 fn add(
     archive: &mut ZipArchiveWriter<Vec<u8>>,
     name: &str,
     content: &str,
+    packed: &[u8],
 ) -> Result<(), rawzip::Error> {
-    let (mut entry, config) = new_file(archive, name).start()?;
-    let mut writer = config.wrap(DeflateEncoder::new(&mut entry, Compression::fast()));
-    writer.write_all(content.as_bytes())?;
-    let (encoder, verification) = writer.finish()?;
-    encoder.finish()?;
-    entry.finish(verification)?;
+    let mut crc = Crc::new();
+    crc.update(content.as_bytes());
+    let (mut entry, _) = new_file(archive, name).start()?;
+    entry.write_all(packed)?;
+    entry.finish(DataDescriptorOutput::new(crc.sum(), content.len() as u64))?;
     Ok(())
 }
 

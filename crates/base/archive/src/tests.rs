@@ -449,3 +449,12 @@ fn written_name_is_marked_as_utf8() {
     let flags = u16::from_le_bytes([zip[6], zip[7]]);
     assert_eq!(flags & 0x800, 0x800);
 }
+
+#[test]
+fn repetitive_content_is_packed_within_the_ratio() {
+    let files = [("G/zeros".into(), "0".repeat(1 << 20).into())];
+    assert!(Archive::inspect(pack_densely(&files)).is_err());
+    let zip = pack(&files);
+    assert!(zip.len() < 1 << 16, "it is still compressed: {} bytes", zip.len());
+    assert_eq!(Archive::inspect(zip).unwrap().content(0).as_deref(), Some(&*files[0].1));
+}

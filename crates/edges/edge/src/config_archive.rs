@@ -5,7 +5,7 @@ mod metadata;
 
 use crate::{NameRule, Page, TransferContent, TransferItem};
 use archive::{ARCHIVE_FILES_MAX, Archive};
-use config::{ConfigKey, Details, Entry};
+use config::{ConfigKey, Details, DetailsPatch, Entry};
 use metadata::ConfigDescription;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -135,11 +135,11 @@ pub fn archived_configs(
             continue;
         };
         let application = applications.get(&metadata::old_name(&key.group, &key.data_id));
-        let details = Details {
+        let details = DetailsPatch::copy_of(Details {
             app_name: application.map_or("", String::as_str).into(),
             content_type: config::type_by_ending(name).unwrap_or_default().into(),
             ..Details::default()
-        };
+        });
         items.push(TransferItem { key, content: TransferContent::File(number), details });
     }
     Ok((items, unrecognized))
@@ -157,9 +157,11 @@ fn file_names(archive: &Archive) -> Vec<&str> {
 /// all configs is such an outer folder if it also contains the metadata file, or if all configs are in its subfolders.
 /// Otherwise the folder is a group.
 fn outer_folder<'a>(names: &[&'a str]) -> Option<&'a str> {
-    let mut configs = names.iter().filter(|name| !is_tool_file(name));
-    let folder = configs.clone().next()?.split_inclusive('/').next()?;
     let is_metadata = |below: &str| [metadata::METADATA, metadata::OLD_METADATA].contains(&below);
+    // A file outside of all folders, such as a README, cannot be a config.
+    let is_stray = |name: &str| !name.contains('/') && !is_metadata(name);
+    let mut configs = names.iter().filter(|name| !is_tool_file(name) && !is_stray(name));
+    let folder = configs.clone().next()?.split_inclusive('/').next()?;
     let has_metadata = names.iter().any(|name| name.strip_prefix(folder).is_some_and(is_metadata));
     let is_outer = folder.ends_with('/')
         && configs.all(|name| {
@@ -222,13 +224,14 @@ fn read_with_metadata(
             unrecognized.push(Unrecognized::NoFile(name));
             continue;
         };
-        let details = Details {
-            content_type: text("type").into(),
-            encrypted_data_key: text("encryptedDataKey").into(),
-            app_name: text("appName").into(),
-            description: text("desc").into(),
-            tags: text("configTags").into(),
-            ..Details::default()
+        let if_present = |name: &str| description.get(name).map(|text| text.trim().into());
+        let details = DetailsPatch {
+            content_type: Some(text("type").into()),
+            encrypted_data_key: Some(text("encryptedDataKey").into()),
+            app_name: if_present("appName"),
+            description: Some(text("desc").into()),
+            tags: if_present("configTags"),
+            ..Details::default().into()
         };
         items.push(TransferItem { key, content: TransferContent::File(number), details });
     }
@@ -239,15 +242,18 @@ fn read_with_metadata(
     Ok((items, unrecognized))
 }
 
-/// Path of a config in an archive. `.` and `..` would lead to other folders, so they are percent-encoded. No valid name
-/// contains `%`.
+/// Path of a config in an archive. `.`, `..` and a group such as `c:` would lead to other folders, so they are
+/// percent-encoded. No valid name contains `%`.
 fn file_name(group: &str, data_id: &str) -> String {
     let encoded = |part| match part {
         "." => "%2E",
         ".." => "%2E%2E",
         part => part,
     };
-    format!("{}/{}", encoded(group), encoded(data_id))
+    match group.strip_suffix(':') {
+        Some(drive) if drive.len() == 1 => format!("{drive}%3A/{}", encoded(data_id)),
+        Some(_) | None => format!("{}/{}", encoded(group), encoded(data_id)),
+    }
 }
 
 /// Config key of a file; `None` if its path is not a valid group and data id.
@@ -258,10 +264,11 @@ fn key(namespace: &Arc<str>, name: &str) -> Option<ConfigKey> {
         part => part,
     };
     let (group, data_id) = name.split_once('/')?;
-    let (group, data_id) = (decoded(group), decoded(data_id));
+    let group = decoded(group).replace("%3A", ":");
+    let data_id = decoded(data_id);
     let is_valid = !group.is_empty()
         && !data_id.is_empty()
-        && NameRule::GROUP.permits(group)
+        && NameRule::GROUP.permits(&group)
         && NameRule::DATA_ID.permits(data_id);
     is_valid.then(|| ConfigKey {
         namespace: namespace.clone(),
@@ -293,7 +300,13 @@ mod tests {
                 author: config::Author::default(),
             })
         };
-        let items = vec![entry("..", "a"), entry("G", "."), entry("G", "..")];
+        let items = vec![
+            entry("..", "a"),
+            entry("G", "."),
+            entry("G", ".."),
+            entry("x:", "a"),
+            entry("x:y", "a"),
+        ];
         let keys: Vec<ConfigKey> = items.iter().map(|entry| entry.key.clone()).collect();
         let page = Page { count: items.len(), items };
         for format in [ArchiveFormat::Current, ArchiveFormat::Old] {

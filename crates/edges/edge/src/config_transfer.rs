@@ -10,11 +10,11 @@ use crate::{
     Edge, Next, Step, Then,
     ask::{
         Failure,
-        config::{NotPublished, Publish, PublishMany},
+        config::{NotPublished, PatchMany, Publish},
     },
 };
 use archive::Archive;
-use config::{Author, CHANGES_MAX, Change, ConfigKey, Details};
+use config::{Author, CHANGES_MAX, ConfigKey, DetailsPatch, Patch};
 use std::{collections::VecDeque, sync::Arc};
 
 /// Treatment of configs that exist already. Whether a config exists is checked when it is published.
@@ -35,8 +35,8 @@ pub struct TransferItem {
     pub key: ConfigKey,
     /// Its content.
     pub content: TransferContent,
-    /// All other attributes.
-    pub details: Details,
+    /// All other attributes. An overwritten config keeps those that the source does not name.
+    pub details: DetailsPatch,
 }
 
 /// Content of a config, or its file in the archive.
@@ -141,8 +141,8 @@ impl ConfigTransfer {
         cx: &mut E::Context<'_>,
         then: impl Then<E, (Self, Option<Failure>)>,
     ) -> Next<E> {
-        let Some(changes) = self.changes() else { return self.publish_next(cx, then) };
-        Step::try_ask(PublishMany { changes, author: self.author.clone() }, |cx, published| {
+        let Some(patches) = self.changes() else { return self.publish_next(cx, then) };
+        Step::try_ask(PatchMany { patches, author: self.author.clone() }, |cx, published| {
             match published {
                 Ok(Ok(_)) => self.published = std::mem::take(&mut self.remaining).len(),
                 Ok(Err(_)) | Err(Failure::Config(_)) => {}
@@ -191,7 +191,7 @@ impl ConfigTransfer {
 
     /// Changes that publish all configs together, if this is possible. Records configs without suitable content as
     /// failed.
-    fn changes(&mut self) -> Option<Vec<Change>> {
+    fn changes(&mut self) -> Option<Vec<Patch>> {
         if !(2..=CHANGES_MAX).contains(&self.remaining.len()) {
             return None;
         }
@@ -200,7 +200,7 @@ impl ConfigTransfer {
             match item.content.read(self.archive.as_ref()) {
                 Ok(text) => {
                     let (key, to) = (item.key.clone(), Some((text.into(), item.details.clone())));
-                    changes.push(Change { key, cas_md5: self.cas_condition(), to });
+                    changes.push(Patch { key, cas_md5: self.cas_condition(), to });
                     self.remaining.push_back(item);
                 }
                 Err(reason) => self.failed.push(unpublished(&item.key, reason.to_owned())),

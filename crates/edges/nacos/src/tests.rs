@@ -38,6 +38,7 @@ mod freshness;
 mod harness;
 mod http_v2;
 mod http_v3;
+mod lists;
 mod locks;
 mod members;
 mod naming;

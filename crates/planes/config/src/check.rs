@@ -60,6 +60,17 @@ pub(crate) fn key(key: &ConfigKey) -> Result<(), Refusal> {
     no_longer_than("dataId", data_id, 256)
 }
 
+/// SDKs cache a config in the file `GROUP/DATA_ID`, where `.` and `..` would lead to another directory. Only publishes are
+/// checked, so that a stored config with such a name can still be read and removed.
+pub(crate) fn no_dot_names(key: &ConfigKey) -> Result<(), Refusal> {
+    for (what, name) in [("group", &key.group), ("dataId", &key.data_id)] {
+        if matches!(&**name, "." | "..") {
+            return Err(Refusal::DotName { what });
+        }
+    }
+    Ok(())
+}
+
 pub(crate) fn author(author: &Author) -> Result<(), Refusal> {
     let Author { user, address } = author;
     no_longer_than("src_user", user, 128)?;

@@ -1,9 +1,9 @@
 //! State of the plane, with `step` and `poll`.
 
 use crate::{
-    Audience, Author, Command, ConfigKey, Content, Details, Effect, Entry, Grays, HistoryRow,
-    Input, LoadedRows, Output, Refusal, Reply, Request, Rollout, StampedChange, StampedContent,
-    ViewUpdate,
+    Audience, Author, Command, ConfigKey, Content, Details, DetailsPatch, Effect, Entry, Grays,
+    HistoryRow, Input, LoadedRows, Output, Refusal, Reply, Request, Rollout, StampedChange,
+    StampedContent, ViewUpdate,
     check::{self, CONTENT_BYTES_MAX},
     history::{HISTORY_REPLY_BYTES_MAX, HISTORY_ROWS_MAX, History, Retention},
     listeners::{LISTENERS_MAX, Listener, Listeners},
@@ -268,7 +268,7 @@ impl Config {
     fn publish(
         &self,
         key: ConfigKey,
-        (content, details): (Content, Details),
+        (content, details): (Content, DetailsPatch),
         cas_md5: Option<Arc<str>>,
         author: Author,
         at_ms: u64,
@@ -276,8 +276,10 @@ impl Config {
     ) -> Result<Command, Refusal> {
         self.check(&key, &content)?;
         check::message(&message)?;
-        let change = StampedChange::new(key, cas_md5, Some(stamp(content, details, &author)?));
-        let changes = vec![StampedChange { may_create: true, ..change }];
+        let patch = Box::new(details.checked()?);
+        let to = stamp(content, patch.over(Details::default()), &author)?;
+        let change = StampedChange::new(key, cas_md5, Some(to));
+        let changes = vec![StampedChange { may_create: true, patch: Some(patch), ..change }];
         Ok(Command::Publish { changes, author, at_ms, message })
     }
 
@@ -294,6 +296,7 @@ impl Config {
     /// Validates the key and the content. Every kind of publish needs these checks.
     pub(crate) fn check(&self, key: &ConfigKey, content: &Content) -> Result<(), Refusal> {
         check::key(key)?;
+        check::no_dot_names(key)?;
         check::content(content, self.settings.content_bytes_max)
     }
 

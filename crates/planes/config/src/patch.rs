@@ -37,9 +37,38 @@ pub struct DetailsPatch {
     /// Key of the new content; empty for plain text. With `None`, an encrypted content must stay the same, because the stored
     /// key belongs to it.
     pub encrypted_data_key: Option<Arc<str>>,
+    pub usage: Option<Arc<str>>,
+    pub effect: Option<Arc<str>>,
+    pub schema: Option<Arc<str>>,
+}
+
+impl From<Details> for DetailsPatch {
+    /// A patch that replaces every detail.
+    fn from(details: Details) -> Self {
+        Self {
+            content_type: Some(details.content_type),
+            app_name: Some(details.app_name),
+            description: Some(details.description),
+            tags: Some(details.tags),
+            encrypted_data_key: Some(details.encrypted_data_key),
+            usage: Some(details.usage),
+            effect: Some(details.effect),
+            schema: Some(details.schema),
+        }
+    }
 }
 
 impl DetailsPatch {
+    /// A patch that copies the details of another config or version. If that has no application or no tags, the target
+    /// keeps its own, as after a publish that does not name them.
+    #[must_use]
+    pub fn copy_of(details: Details) -> Self {
+        let mut patch = Self::from(details);
+        patch.app_name.take_if(|name| name.is_empty());
+        patch.tags.take_if(|tags| tags.is_empty());
+        patch
+    }
+
     /// Details for the content with this md5, if it replaces `current`.
     ///
     /// # Errors
@@ -58,7 +87,9 @@ impl DetailsPatch {
         Self { encrypted_data_key, ..Self::default() }
     }
 
-    fn over(&self, details: Details) -> Details {
+    /// Returns `details` with the changes of this patch.
+    #[must_use]
+    pub fn over(&self, details: Details) -> Details {
         let or = |new: &Option<Arc<str>>, old| new.clone().unwrap_or(old);
         Details {
             content_type: or(&self.content_type, details.content_type),
@@ -66,12 +97,14 @@ impl DetailsPatch {
             description: or(&self.description, details.description),
             tags: or(&self.tags, details.tags),
             encrypted_data_key: or(&self.encrypted_data_key, details.encrypted_data_key),
-            ..details
+            usage: or(&self.usage, details.usage),
+            effect: or(&self.effect, details.effect),
+            schema: or(&self.schema, details.schema),
         }
     }
 
     /// Checks the lengths and normalizes the content type.
-    fn checked(self) -> Result<Self, Refusal> {
+    pub(crate) fn checked(self) -> Result<Self, Refusal> {
         let Details { content_type, .. } = check::details(self.over(Details::default()))?;
         Ok(Self { content_type: self.content_type.and(Some(content_type)), ..self })
     }
@@ -82,6 +115,9 @@ impl Config {
     pub(crate) fn stamp_patches(&self, patches: Vec<Patch>) -> Result<Vec<StampedChange>, Refusal> {
         let (mut changes, mut all_details) = (Vec::new(), Vec::new());
         for Patch { key, cas_md5, to } in patches {
+            if to.is_some() {
+                check::no_dot_names(&key)?;
+            }
             let (content, details) = to.unzip();
             let details = details.unwrap_or_default().checked()?;
             let to = content.map(|content| (content, details.over(Details::default())));
@@ -171,7 +207,9 @@ impl Config {
     ) -> Applied {
         let Some(gray) = self.gray(&key, &name) else { return without_effect(Outcome::Missing) };
         let to = Some(StampedContent::of(&gray.entry));
-        let mut applied = self.apply_one(StampedChange::new(key.clone(), cas_md5, to), by);
+        let patch = Some(Box::new(DetailsPatch::copy_of(gray.entry.details.clone())));
+        let change = StampedChange { patch, ..StampedChange::new(key.clone(), cas_md5, to) };
+        let mut applied = self.apply_one(change, by);
         match applied.outcome {
             Outcome::Published(Revision(revision)) => {
                 let removed = Kind::GrayRemoved { version: name.to_string().into(), revision };

@@ -18,7 +18,7 @@ pub enum Request {
         content: Content,
         /// CAS condition: the md5 that the config must currently have. Ignored if the config does not exist, as in Nacos.
         cas_md5: Option<Arc<str>>,
-        details: Details,
+        details: DetailsPatch,
         author: Author,
     },
     /// Publish a config as `Publish` does, and also record the author's reason for the change in the history.
@@ -26,7 +26,7 @@ pub enum Request {
         key: ConfigKey,
         content: Content,
         cas_md5: Option<Arc<str>>,
-        details: Box<Details>,
+        details: Box<DetailsPatch>,
         author: Author,
         /// At most 512 characters.
         message: Arc<str>,
@@ -327,6 +327,8 @@ pub enum Refusal {
     ChangesTooLarge { bytes: usize, bytes_max: usize },
     #[error("a past version of {key} is in the future: check the clocks")]
     FutureVersion { key: ConfigKey },
+    #[error("invalid {what}: `.` and `..` are not allowed, choose another name")]
+    DotName { what: &'static str },
     #[error("invalid tag: only letters, digits and _-.: are taken")]
     TagIllegal,
     #[error("invalid betaIps: blank")]
@@ -394,6 +396,7 @@ impl Refusal {
             | Self::ChangedTwice { .. }
             | Self::ContentBlank
             | Self::FutureVersion { .. }
+            | Self::DotName { .. }
             | Self::TagIllegal
             | Self::AddressesBlank
             | Self::InvalidLabelRule(_)

@@ -150,6 +150,7 @@ impl Views {
         let service = self.services.get_mut(key).expect("the caller interned it");
         let version = next_version(context.time.now(), clock, service.view.version);
         let count = instances.len();
+        let is_first_or_last = instances.is_empty() != service.view.instances.is_empty();
         self.instances_count = self.instances_count + count - service.view.instances.len();
         let view =
             Arc::new(ServiceView::new(service.view.key.clone(), version, instances, metadata));
@@ -163,7 +164,7 @@ impl Views {
         service.update_idle_timer(context, key, &mut self.idle);
         self.listed_count += usize::from(is_new);
         context.update_view(ViewUpdate::Service(view));
-        if is_new {
+        if is_new || is_first_or_last {
             self.notify_watchers(context, key);
         }
         let instances = u32::try_from(count).unwrap_or(u32::MAX);

@@ -4,9 +4,9 @@ use super::{Failure, unavailable, wrong_reply};
 use crate::Request::Config as wrap;
 use base::Revision;
 use config::{
-    Audience, Author, Change, ConfigKey, Conflict, Content, Details, GrayName, GrayPatch,
-    HistoryRow, KeyListener, Outcome, PastVersion, Patch, Reply, Request, Rollout, RolloutPlan,
-    RolloutRefusal, RolloutRequest,
+    Audience, Author, Change, ConfigKey, Conflict, Content, Details, DetailsPatch, GrayName,
+    GrayPatch, HistoryRow, KeyListener, Outcome, PastVersion, Patch, Reply, Request, Rollout,
+    RolloutPlan, RolloutRefusal, RolloutRequest,
 };
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ pub enum NotPublished {
 }
 
 requests! {
-    Publish { key: ConfigKey, content: Content, cas_md5: Option<Arc<str>>, details: Details, author: Author }
+    Publish { key: ConfigKey, content: Content, cas_md5: Option<Arc<str>>, details: DetailsPatch, author: Author }
         -> Published { Reply::Outcome(outcome) => published(outcome) }
     PublishMany { changes: Vec<Change>, author: Author } -> Published { Reply::Outcome(outcome) => published(outcome) }
     PatchMany { patches: Vec<Patch>, author: Author } -> Published { Reply::Outcome(outcome) => published(outcome) }
@@ -57,12 +57,12 @@ requests! {
     Listeners { key: ConfigKey } -> Vec<KeyListener> { Reply::Listeners(listeners) => listeners }
     History { key: ConfigKey, before: Option<Revision>, limit: usize } -> Vec<HistoryRow> { Reply::History(rows) => rows }
     PublishWithMessage {
-        key: ConfigKey, content: Content, cas_md5: Option<Arc<str>>, details: Box<Details>, author: Author, message: Arc<str>,
+        key: ConfigKey, content: Content, cas_md5: Option<Arc<str>>, details: Box<DetailsPatch>, author: Author, message: Arc<str>,
     } -> Published { Reply::Outcome(outcome) => published(outcome) }
     PublishGray {
         key: ConfigKey, rule: config::GrayRule, content: Content, cas_md5: Option<Arc<str>>, details: Box<Details>, author: Author,
     } -> Published { Reply::Outcome(outcome) => published(outcome) }
-    Describe { key: ConfigKey, details: Box<config::DetailsPatch>, author: Author } -> Published
+    Describe { key: ConfigKey, details: Box<DetailsPatch>, author: Author } -> Published
         { Reply::Outcome(outcome) => published(outcome) }
     Unlisten { listener: u64, keys: Vec<ConfigKey> } -> () { Reply::Listening(_) => () }
     /// Finds the number of all rows, and the rows of the page.

@@ -152,8 +152,10 @@ enum Row<'a> {
 }
 
 fn list(form: &Form, table: Table) -> Result<Operation, ApiError> {
-    let paging = form.paging(PAGE_SIZE_DEFAULT, usize::MAX)?;
-    let filter = |name| Filter::blurred(form.non_blank(name).unwrap_or_default());
+    let paging = form.paging(PAGE_SIZE_DEFAULT)?;
+    let is_blurred = form.non_blank("search").is_some_and(|it| it.eq_ignore_ascii_case("blur"));
+    let new_filter = if is_blurred { Filter::blurred } else { Filter::accurate };
+    let filter = |name| new_filter(form.non_blank(name).unwrap_or_default());
     let (user, role) = (filter("username"), filter("role"));
     Ok(ListAccounts { table, paging, user, role }.into_operation())
 }

@@ -5,15 +5,12 @@ use crate::{
     wire::{
         error::ApiError,
         form::{self, Form},
-        paging::Paging,
-        response::Response,
+        paging::{self, Paging},
+        response::{JSON, Response},
     },
 };
 use serde::Serialize;
 use std::sync::Arc;
-
-/// Maximum number of entries per page. A larger page size in a request is reduced to this number.
-const PAGE_SIZE_MAX: usize = 500;
 
 #[derive(Debug)]
 pub(super) struct Search {
@@ -42,7 +39,7 @@ impl Search {
         Ok(Self {
             namespace: form::canonical(form.get("namespaceId")),
             name: filter(form.non_blank(name).unwrap_or_default()),
-            paging: form.paging(PAGE_SIZE_MAX, PAGE_SIZE_MAX)?,
+            paging: form.paging(form::V3_PAGE_SIZE_DEFAULT)?,
         })
     }
 
@@ -52,9 +49,10 @@ impl Search {
         mut entries: Vec<T>,
         name: fn(&T) -> &String,
         item: impl Fn(&T) -> I,
-    ) -> Response {
+    ) -> Result<Response, ApiError> {
         entries.retain(|entry| self.name.matches(name(entry)));
         entries.sort_by(|a, b| name(a).cmp(name(b)));
-        Response::json(&self.paging.page(entries.len(), self.paging.of(&entries).map(item)))
+        let page = self.paging.page(entries.len(), self.paging.of(&entries).map(item));
+        paging::encode(JSON, &page)
     }
 }

@@ -156,6 +156,7 @@ pub(crate) fn config_error(refusal: &Refusal) -> ApiError {
         }
         Refusal::DetailTooLong { .. }
         | Refusal::TooManyTags { .. }
+        | Refusal::DotName { .. }
         | Refusal::TagIllegal
         | Refusal::FutureVersion { .. }
         | Refusal::NoChanges

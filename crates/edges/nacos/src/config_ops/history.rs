@@ -13,11 +13,12 @@ use super::{
 };
 use crate::{
     operation::{Guard, Next, Operation, Step, respond},
-    wire::{api::Api, error::ApiError, form::Form, response::Response},
+    wire::{api::Api, error::ApiError, form::Form, paging::Paging, response::Response},
 };
 use base::{Consistency, Revision};
-use config::{ConfigKey, HISTORY_ROWS_MAX, HistoryRow};
+use config::{ConfigKey, HistoryRow};
 use edge::ask;
+use std::sync::Arc;
 
 const PAGE_SIZE_DEFAULT: usize = 100;
 /// Number of history rows to fetch at a time while searching for the content before a change. The
@@ -26,20 +27,50 @@ const PAGE_SIZE_DEFAULT: usize = 100;
 const SEARCH_ROWS: usize = 4;
 
 pub(crate) fn list(form: &Form) -> Result<Operation, ApiError> {
-    let paging = form.paging(PAGE_SIZE_DEFAULT, HISTORY_ROWS_MAX)?;
+    let paging = form.paging(PAGE_SIZE_DEFAULT)?;
     let tenant = tenant_of_form(form).unwrap_or_default().to_owned();
     let key = key_of_form(form)?;
     Ok(Operation::new(Guard::read(resource(&key), Consistency::Linearizable), move |_| {
         let request = ask::config::HistoryPage { key, offset: paging.offset(), limit: paging.size };
         Step::ask(request, move |context, (count, rows)| {
-            respond(if context.transport.api().is_v3() {
-                Response::json(&paging.page(count, rows.iter().map(V3Change::of)))
-            } else {
-                let items = rows.iter().map(|row| history_info(row, &tenant, None));
-                Response::json_utf8(&paging.page(count, items))
-            })
+            let page = HistoryPage { paging, tenant, count, rows: Vec::new() };
+            page.add(rows, context.transport.api())
         })
     }))
+}
+
+/// A page of changes. If their contents are large, the plane returns them in several replies.
+struct HistoryPage {
+    paging: Paging,
+    tenant: String,
+    /// Number of changes on all pages.
+    count: usize,
+    /// The rows so far, without their contents, which a list does not show.
+    rows: Vec<HistoryRow>,
+}
+
+impl HistoryPage {
+    /// Adds the rows of one reply. Then reads the rest of the page, or responds.
+    fn add(mut self, rows: Vec<HistoryRow>, api: Api) -> Next {
+        let oldest = rows.last().map(|row| (row.entry.key.clone(), row.revision));
+        for mut row in rows {
+            row.entry.content = Arc::default();
+            self.rows.push(row);
+        }
+        let missing = self.paging.of(0..self.count).count().saturating_sub(self.rows.len());
+        if let Some((key, revision)) = oldest
+            && missing > 0
+        {
+            let request = ask::config::History { key, before: Some(revision), limit: missing };
+            return Step::ask(request, move |_, rows| self.add(rows, api));
+        }
+        respond(if api.is_v3() {
+            Response::json(&self.paging.page(self.count, self.rows.iter().map(V3Change::of)))
+        } else {
+            let items = self.rows.iter().map(|row| history_info(row, &self.tenant, None));
+            Response::json_utf8(&self.paging.page(self.count, items))
+        })
+    }
 }
 
 /// Query for one change, with the content that it replaced.

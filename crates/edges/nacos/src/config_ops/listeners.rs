@@ -12,11 +12,12 @@ use crate::{
         api::Api,
         error::ApiError,
         form::{self, Form},
+        paging,
         response::Response,
     },
 };
 use access::{PUBLIC_NAMESPACE, Resource};
-use config::{ConfigKey, KeyListener};
+use config::{ConfigKey, KeyListener, LISTENERS_SHOWN_MAX};
 use edge::ask;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -79,6 +80,10 @@ fn of_address(
         });
     }
     Step::ask(ask::config::ListenersAt { address }, move |_, mut md5s| {
+        if md5s.len() >= LISTENERS_SHOWN_MAX {
+            let advice = "ask for the listeners of one config";
+            return Err(paging::too_long(LISTENERS_SHOWN_MAX, "configs", advice));
+        }
         md5s.retain(|(key, _)| namespace.as_ref().is_none_or(|id| *id == key.namespace));
         let md5s = md5s.into_iter().map(|(key, md5)| (group_key(&key), md5));
         respond(response("ip", by_key(md5s, api), api))

@@ -16,7 +16,7 @@ use crate::{
         response::{self, Empty, Response, Transport},
     },
 };
-use config::{CONTENT_TYPES, ConfigKey, Details, GrayRule, LabelRule};
+use config::{CONTENT_TYPES, ConfigKey, Details, DetailsPatch, GrayRule, LabelRule};
 use edge::ask::config::{NotPublished, Publish, PublishGray, PublishWithMessage, Published};
 use http::StatusCode;
 use std::{collections::BTreeMap, sync::Arc};
@@ -26,7 +26,7 @@ struct PublishConfig {
     key: ConfigKey,
     content: Arc<str>,
     cas_md5: Option<Arc<str>>,
-    details: Details,
+    details: DetailsPatch,
     /// Rule that selects the clients of a gray version; `None` publishes the formal version.
     gray: Option<GrayRule>,
     /// Author name that the client sent.
@@ -81,6 +81,9 @@ pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
     let is_editor = form.get("md5").is_some();
     let get = |name: &str| match name {
         "betaIps" => form.header(name).or_else(|| form.get(name).filter(|_| !is_editor)),
+        // v2 spells these names in camel case.
+        "config_tags" => form.get(name).or_else(|| form.get("configTags")),
+        "src_user" => form.get(name).or_else(|| form.get("srcUser")),
         _ => form.get(name),
     };
     Ok(PublishConfig::validate(key, content, form.header("casMd5"), get)?.into_operation())
@@ -129,7 +132,7 @@ impl PublishConfig {
                 )
             }
             Some(rule) => {
-                let details = Box::new(details);
+                let details = Box::new(details.over(Details::default()));
                 Step::ask(PublishGray { key, rule, content, cas_md5, details, author }, confirm)
             }
         }
@@ -177,15 +180,17 @@ impl PublishConfig {
         let content_type = non_blank("type").unwrap_or_default().to_ascii_lowercase();
         let content_type =
             CONTENT_TYPES.iter().find(|known| **known == content_type).unwrap_or(&"text");
-        let details = Details {
-            content_type: (*content_type).into(),
-            encrypted_data_key,
-            app_name: text("appName"),
-            description: text("desc"),
-            tags: text("config_tags"),
-            usage: text("use"),
-            effect: text("effect"),
-            schema: text("schema"),
+        // As in Nacos, only the application and the tags stay if the request does not name them.
+        let if_present = |name| get(name).map(|text| text.trim().into());
+        let details = DetailsPatch {
+            content_type: Some((*content_type).into()),
+            encrypted_data_key: Some(encrypted_data_key),
+            app_name: if_present("appName"),
+            description: Some(text("desc")),
+            tags: if_present("config_tags"),
+            usage: Some(text("use")),
+            effect: Some(text("effect")),
+            schema: Some(text("schema")),
         };
         Ok(Self {
             key,
@@ -221,7 +226,7 @@ pub(crate) fn publish_error(reason: NotPublished) -> ApiError {
             let text = format!("gray config version is over max count :{limit}");
             ApiError::caused(text).with_code(ErrorCode::TooManyGrays)
         }
-        // Only patches and rollouts are refused like this, and Nacos has neither.
+        // This edge always sends the key of a content, and starts no rollouts.
         NotPublished::KeyMissing(_) | NotPublished::RolloutRefused(_) => {
             error(StatusCode::INTERNAL_SERVER_ERROR, format!("nothing was published: {reason:?}"))
         }

@@ -165,6 +165,10 @@ impl QueryConfig {
             (version, Transport::Http { .. }) if self.part == ConfigPart::V3Response => {
                 respond(v3_response(version.as_ref()))
             }
+            // Consoles and scripts test for this empty body before they create a config.
+            (None, Transport::Http { .. }) if self.part == ConfigPart::Details => {
+                respond(Response::Http(response::http(StatusCode::OK, None, "")))
+            }
             (None, Transport::Http { .. }) => respond(not_found()),
             (Some(version), Transport::Grpc { .. }) => {
                 let entry = version.entry();

@@ -8,28 +8,19 @@ use super::{fields::tenant_of_form, v3_format::BasicInfo};
 use crate::{
     operation::{Context, Guard, Next, Operation, check, filter::Filter, respond},
     wire::{
-        error::{ApiError, ErrorFormat},
+        error::ApiError,
         form::{self, Form},
-        paging::Paging,
-        response::Response,
+        paging::{self, Paging},
+        response::{JSON, JSON_UTF8},
     },
 };
 use access::Resource;
 use base::Consistency;
 use config::Entry;
-use http::StatusCode;
 use serde::Serialize;
 use std::sync::Arc;
 
 const PAGE_SIZE_DEFAULT: usize = 100;
-/// Maximum number of configs per page. Requests for larger pages get this size.
-pub(crate) const PAGE_SIZE_MAX: usize = 500;
-/// Maximum total size of the contents on one page. A larger page is refused, because a truncated page could be mistaken for a
-/// complete page.
-pub(crate) const PAGE_BYTES_MAX: usize = 64 << 20;
-/// Maximum number of configs in a list without contents. A longer list is refused, because a truncated list could be mistaken
-/// for a complete list.
-pub(crate) const NAMESPACE_CONFIGS_MAX: usize = 100_000;
 /// Maximum number of tags in a search. The same limit applies to content types. A limit is needed because each tag and type is
 /// compared with every config.
 const CHOICES_MAX: usize = 100;
@@ -61,7 +52,7 @@ enum ResultFormat {
 }
 
 pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-    let blurred = is_blurred(form.non_blank("search").unwrap_or("accurate"))?;
+    let blurred = is_blurred(form.non_blank("search").unwrap_or("blur"))?;
     let required = |name| form.get(name).map(str::trim).ok_or_else(|| ApiError::missing(name));
     read(form, blurred, required("dataId")?, required("group")?)
 }
@@ -74,7 +65,7 @@ pub(crate) fn from_http_v3(form: &Form) -> Result<Operation, ApiError> {
 }
 
 fn read(form: &Form, blurred: bool, data_id: &str, group: &str) -> Result<Operation, ApiError> {
-    let paging = form.paging(PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?;
+    let paging = form.paging(PAGE_SIZE_DEFAULT)?;
     let filter = if blurred { Filter::blurred } else { Filter::accurate };
     let filter_of = |name| filter(form.non_blank(name).unwrap_or_default());
     let list = |name| {
@@ -161,29 +152,27 @@ impl SearchConfigs {
     }
 
     fn run(&self, context: &Context<'_>) -> Next {
-        let (offset, limit) = match self.format {
-            ResultFormat::Page { paging, .. } => (paging.offset(), paging.size),
-            ResultFormat::Names => (0, NAMESPACE_CONFIGS_MAX),
+        let paging = match self.format {
+            ResultFormat::Page { paging, .. } => paging,
+            ResultFormat::Names => Paging::ALL,
         };
         let matches = |entry: &Entry| self.matches(entry);
-        let found = context.views.configs(Some(&self.namespace), &matches, offset, limit);
+        let namespace = Some(&*self.namespace);
+        let found = paging
+            .read(|offset, limit| context.views.configs(namespace, &matches, offset, limit))?;
         let is_v3 = context.transport.api().is_v3();
         let v3_items = found.items.iter().map(|entry| BasicInfo::of(entry));
         match self.format {
             ResultFormat::Page { paging, .. } if is_v3 => {
-                respond(Response::json(&paging.page(found.count, v3_items)))
+                respond(paging::encode(JSON, &paging.page(found.count, v3_items))?)
             }
             ResultFormat::Page { paging, blurred } => self.page(context, &found, paging, blurred),
-            ResultFormat::Names if found.count > found.items.len() => {
-                Err(result_too_large(format!(
-                    "{} configs are more than the limit of {NAMESPACE_CONFIGS_MAX} in one answer: search page by page",
-                    found.count
-                )))
+            ResultFormat::Names if is_v3 => {
+                respond(paging::encode(JSON, &v3_items.collect::<Vec<_>>())?)
             }
-            ResultFormat::Names if is_v3 => respond(Response::json(&v3_items.collect::<Vec<_>>())),
             ResultFormat::Names => {
                 let items: Vec<ConfigItem<'_>> = found.items.iter().map(|e| self.item(e)).collect();
-                respond(Response::json_utf8(&items))
+                respond(paging::encode(JSON_UTF8, &items)?)
             }
         }
     }
@@ -207,11 +196,7 @@ impl SearchConfigs {
         blurred: bool,
     ) -> Next {
         let bytes: usize = found.items.iter().map(|entry| entry.content.len()).sum();
-        if bytes > PAGE_BYTES_MAX {
-            return Err(result_too_large(format!(
-                "a page with {bytes} bytes of content is over the limit of {PAGE_BYTES_MAX}: ask for smaller pages"
-            )));
-        }
+        paging::check_bytes(bytes)?;
         let Some(_room) = context.views.output().reserve(bytes) else {
             return Err(ApiError::no_room());
         };
@@ -221,7 +206,7 @@ impl SearchConfigs {
             let content = Some(&*entry.content);
             ConfigItem { content, encrypted_data_key, last_modified: None, ..self.item(entry) }
         });
-        respond(Response::json_utf8(&paging.page(found.count, items)))
+        respond(paging::encode(JSON_UTF8, &paging.page(found.count, items))?)
     }
 
     fn item<'a>(&'a self, entry: &'a Entry) -> ConfigItem<'a> {
@@ -238,8 +223,4 @@ impl SearchConfigs {
             last_modified: Some(entry.modified_ms),
         }
     }
-}
-
-fn result_too_large(text: String) -> ApiError {
-    ApiError::new(ErrorFormat::Caused, StatusCode::BAD_REQUEST, 400, text)
 }

@@ -12,8 +12,8 @@ use crate::{
         api::Api,
         error::{ApiError, ErrorCode},
         form::{self, Form},
-        paging::Paging,
-        response::Response,
+        paging::{self, Paging},
+        response::{JSON, Response},
         service_info::{self, Host, Selection},
     },
 };
@@ -28,7 +28,6 @@ use std::{
 };
 
 const PAGE_SIZE_DEFAULT: usize = 20;
-const PAGE_SIZE_MAX: usize = 5_000;
 
 #[derive(Clone, Debug)]
 struct ServiceFilter {
@@ -72,8 +71,8 @@ pub(crate) fn services(form: &Form) -> Result<Operation, ApiError> {
         name: filter_of("serviceNameParam"),
         non_empty: form.flag(form.api.name("hasIpCount", "ignoreEmptyService"), false)?,
     };
-    let with_instances = form.flag("withInstances", !form.api.is_v3())?;
-    let paging = form.paging(PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?;
+    let with_instances = form.flag("withInstances", false)?;
+    let paging = form.paging(PAGE_SIZE_DEFAULT)?;
     Ok(CatalogServices { filter, with_instances, paging }.into_operation())
 }
 
@@ -165,17 +164,16 @@ impl CatalogServices {
         let Self { filter, paging, .. } = self;
         let namespace = filter.namespace.as_deref();
         let matches = |view: &ServiceView| filter.matches(view);
-        let page = context.views.services(namespace, &matches, paging.offset(), paging.size);
+        let page = paging
+            .read(|offset, limit| context.views.services(namespace, &matches, offset, limit))?;
         let api = context.transport.api();
         if !self.with_instances {
             let summaries = page.items.iter().map(|view| ServiceSummary::of(view));
             return respond(if api.is_v3() {
-                Response::json(&paging.page(page.count, summaries))
+                paging::encode(JSON, &paging.page(page.count, summaries))?
             } else {
-                Response::json(&SummaryPage {
-                    count: page.count,
-                    service_list: summaries.collect(),
-                })
+                let service_list = summaries.collect();
+                paging::encode(JSON, &SummaryPage { count: page.count, service_list })?
             });
         }
         let grouped_names: Vec<String> =
@@ -183,9 +181,9 @@ impl CatalogServices {
         let services = page.items.iter().zip(&grouped_names);
         let services = services.map(|(view, name)| ServiceWithInstances::of(view, name, api));
         respond(if api.is_v3() {
-            Response::json(&paging.page(page.count, services))
+            paging::encode(JSON, &paging.page(page.count, services))?
         } else {
-            Response::json(&services.collect::<Vec<_>>())
+            paging::encode(JSON, &services.collect::<Vec<_>>())?
         })
     }
 }
@@ -196,28 +194,42 @@ struct CatalogInstances {
     selection: Selection,
     /// Requested page. If it is `None`, the response is a plain list of all instances.
     paging: Option<Paging>,
+    /// The state that the instances on a page must have; `None` for any.
+    healthy: Option<bool>,
+    enabled: Option<bool>,
 }
 
 pub(crate) fn instances(form: &Form) -> Result<Operation, ApiError> {
-    read_instances(form, Some(form.paging(PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?))
+    Ok(CatalogInstances::read(form, Some(form.paging(PAGE_SIZE_DEFAULT)?))?.into_operation())
+}
+
+/// Like v1, with filters. As in Nacos, `healthyOnly=false` selects the unhealthy instances.
+pub(crate) fn instances_v2(form: &Form) -> Result<Operation, ApiError> {
+    let mut query = CatalogInstances::read(form, Some(form.paging(PAGE_SIZE_DEFAULT)?))?;
+    query.healthy = form.boolean("healthyOnly")?;
+    query.enabled = form.boolean("enabledOnly")?;
+    Ok(query.into_operation())
 }
 
 pub(crate) fn all_instances(form: &Form) -> Result<Operation, ApiError> {
-    read_instances(form, None)
-}
-
-fn read_instances(form: &Form, paging: Option<Paging>) -> Result<Operation, ApiError> {
-    let clusters = form::clusters(Some(&form.joined("clusterName")))?;
-    let healthy_only = form.api.is_v3() && form.flag("healthyOnly", false)?;
-    Ok(CatalogInstances {
-        service: form.service()?,
-        selection: Selection { clusters, healthy_only },
-        paging,
-    }
-    .into_operation())
+    Ok(CatalogInstances::read(form, None)?.into_operation())
 }
 
 impl CatalogInstances {
+    fn read(form: &Form, paging: Option<Paging>) -> Result<Self, ApiError> {
+        let clusters = form::clusters(Some(&form.joined("clusterName")))?;
+        let healthy_only = form.api.is_v3() && form.flag("healthyOnly", false)?;
+        let selection = Selection { clusters, healthy_only };
+        Ok(Self { service: form.service()?, selection, paging, healthy: None, enabled: None })
+    }
+
+    fn selected<'a>(&self, view: &'a ServiceView) -> impl Iterator<Item = &'a Instance> {
+        self.selection.for_operators(view).filter(|instance| {
+            self.healthy.is_none_or(|healthy| instance.healthy == healthy)
+                && self.enabled.is_none_or(|enabled| instance.enabled == enabled)
+        })
+    }
+
     fn into_operation(self) -> Operation {
         Operation::new(read_guard(&self.service), move |context| self.run(context))
     }
@@ -244,21 +256,24 @@ impl CatalogInstances {
             return respond(Response::encoded_json(list));
         };
         let grouped_name = self.service.grouped_name();
-        let selected = self.selection.for_operators(&view);
-        let (count, clusters) =
-            (self.selection.for_operators(&view).count(), &self.selection.clusters);
-        if count == 0 && !clusters.is_empty() && !api.is_v3() {
+        let clusters = &self.selection.clusters;
+        let is_empty = self.selection.for_operators(&view).next().is_none();
+        if is_empty && !clusters.is_empty() && !api.is_v3() {
             let text = format!("cluster {} is not found!", clusters.join(","));
             return Err(ApiError::not_found(text));
         }
+        let edge::Page { count, items } = paging.read(|offset, limit| edge::Page {
+            count: self.selected(&view).count(),
+            items: self.selected(&view).skip(offset).take(limit).collect(),
+        })?;
         let list: Vec<_> =
-            paging.of(selected).map(|instance| host(&grouped_name, instance, api)).collect();
+            items.iter().map(|instance| host(&grouped_name, instance, api)).collect();
         respond(if api.is_v3() {
-            Response::json(&paging.page(count, list))
+            paging::encode(JSON, &paging.page(count, list))?
         } else if context.transport.has_envelope() {
-            Response::json(&V2Page { instances: list, count })
+            paging::encode(JSON, &V2Page { instances: list, count })?
         } else {
-            Response::json(&V1Page { list, count })
+            paging::encode(JSON, &V1Page { list, count })?
         })
     }
 }
@@ -281,14 +296,15 @@ fn show_names(context: &Context<'_>, filter: &ServiceFilter, part: &Filter) -> N
     }
     let namespace = filter.namespace.as_deref();
     let matches = |view: &ServiceView| part.matches(&view.key.grouped_name());
-    let page = context.views.services(namespace, &matches, 0, PAGE_SIZE_MAX);
+    let page = Paging::ALL
+        .read(|offset, limit| context.views.services(namespace, &matches, offset, limit))?;
     let mut names: BTreeMap<Arc<str>, Vec<String>> = BTreeMap::new();
     names.extend(filter.namespace.clone().map(|namespace| (namespace, Vec::new())));
     for view in &page.items {
         let names = names.entry(view.key.namespace.clone()).or_default();
         names.push(view.key.grouped_name());
     }
-    respond(Response::json(&Names { names, count: page.count }))
+    respond(paging::encode(JSON, &Names { names, count: page.count })?)
 }
 
 /// Parses the parameter `key`: `namespace##group@@name` or `group@@name`.

@@ -12,6 +12,7 @@ use crate::{
     wire::{
         error::{ApiError, ErrorFormat},
         form::Form,
+        paging::{LIST_ENTRIES_MAX, too_long},
         response::Response,
     },
 };
@@ -24,9 +25,6 @@ use http::StatusCode;
 use naming::{ClientName, InstanceAddress, Refusal, ServiceKey, Subscriber};
 use serde::Serialize;
 use serde_json::value::RawValue;
-
-/// Maximum number of clients in one response. Further clients are omitted.
-pub(crate) const CLIENTS_MAX: usize = 100_000;
 
 pub(crate) fn format_client_id(client: &ClientName) -> String {
     match client {
@@ -59,11 +57,18 @@ fn read_clients(mut clients: Vec<ClientName>) -> Next {
     let after = clients.last().cloned();
     Step::ask(ask::naming::Clients { after }, |context, (page, more)| {
         clients.extend(page);
+        if clients.len() > LIST_ENTRIES_MAX {
+            return Err(too_long(
+                LIST_ENTRIES_MAX,
+                "clients",
+                "ask for the clients of one service",
+            ));
+        }
         // A request from another node (`is_node_read`) needs only the connections, and the
         // registry lists them before all other clients. So paging can stop as soon as a
         // page ends with a client that is not a connection.
         let is_wanted = |last| !context.call.is_node_read() || is_connection(last);
-        if more && clients.len() < CLIENTS_MAX && clients.last().is_some_and(is_wanted) {
+        if more && clients.last().is_some_and(is_wanted) {
             return read_clients(clients);
         }
         list_clients(context, clients)
@@ -78,7 +83,6 @@ fn list_clients(context: &Context<'_>, clients: Vec<ClientName>) -> Next {
     let (connections, others): (Vec<_>, Vec<_>) = clients.into_iter().partition(is_connection);
     let response = move |mut ids: Vec<String>| {
         ids.extend(others.iter().map(format_client_id));
-        ids.truncate(CLIENTS_MAX);
         Response::json(&ids)
     };
     if all_nodes::is_needed(context) {

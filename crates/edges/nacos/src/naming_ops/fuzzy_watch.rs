@@ -108,7 +108,8 @@ fn start(text: Arc<str>, pattern: Pattern, known: ClientState) -> Next {
             return refuse(TOO_MANY_PATTERNS, &refusal_text(refusal));
         }
         watching?;
-        let matches = |view: &naming::ServiceView| pattern.matches(&view.key);
+        // A blank service only waits for its removal from the lists. Other watchers already know it as deleted.
+        let matches = |view: &naming::ServiceView| !view.is_blank() && pattern.matches(&view.key);
         let found =
             context.views.services(Some(&pattern.namespace), &matches, 0, WATCHED_NAMES_MAX + 1);
         let found: Vec<ServiceKey> = found.items.iter().map(|view| view.key.clone()).collect();

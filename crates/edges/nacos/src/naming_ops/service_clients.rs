@@ -9,10 +9,10 @@ use super::{
 };
 use crate::{
     operation::{Context, Next, Operation, Step, all_nodes, respond},
-    wire::{error::ApiError, form::Form, response::Response},
+    wire::{error::ApiError, form::Form, paging::too_long, response::Response},
 };
 use edge::ask;
-use naming::{ClientName, ServiceKey, SubscribingClient};
+use naming::{CLIENTS_OF_SERVICE_MAX, ClientName, ServiceKey, SubscribingClient};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
@@ -63,6 +63,10 @@ impl ListServiceClients {
 
     fn list_publishers(self) -> Next {
         Step::ask(ask::naming::PublishersOf { service: self.service.clone() }, move |_, all| {
+            if all.len() >= CLIENTS_OF_SERVICE_MAX {
+                let advice = "read the instances of the service";
+                return Err(too_long(CLIENTS_OF_SERVICE_MAX, "publishers", advice));
+            }
             let clients = all
                 .iter()
                 .filter(|(_, address)| self.matches(&address.ip, Some(address.port)))
@@ -83,6 +87,10 @@ impl ListServiceClients {
         }
         let (service, is_v3) = (self.service.clone(), context.transport.api().is_v3());
         Step::ask(ask::naming::SubscribingClients { service }, move |_, all| {
+            if all.count > CLIENTS_OF_SERVICE_MAX {
+                let advice = "read ns/service/subscribers, which has pages";
+                return Err(too_long(CLIENTS_OF_SERVICE_MAX, "subscribers", advice));
+            }
             let clients = all.clients.iter().filter_map(
                 |SubscribingClient { connection, subscriber, .. }| {
                     let (ip, port) = subscriber.address.rsplit_once(':').unwrap_or_default();

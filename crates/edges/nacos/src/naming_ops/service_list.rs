@@ -7,7 +7,7 @@ use crate::{
         error::ApiError,
         form::{self, Form},
         json,
-        paging::Paging,
+        paging::{self, Paging},
         request_json::RequestJson,
         response::{Response, Transport},
     },
@@ -19,7 +19,6 @@ use std::sync::Arc;
 
 /// Default number of names per page over HTTP.
 const PAGE_SIZE_DEFAULT: usize = 20;
-pub(crate) const PAGE_SIZE_MAX: usize = 5_000;
 
 #[derive(Debug)]
 struct ListServices {
@@ -43,13 +42,13 @@ pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiErro
     fields.filter()?;
     // Casts from float to integer saturate, so an absurd number results in an empty page.
     let (page, page_size) = (body.page_no.unwrap_or(1.0), body.page_size.unwrap_or(10.0));
-    let paging = Paging::new(page as usize, (page_size as usize).min(PAGE_SIZE_MAX));
+    let paging = Paging::new(page as usize, page_size as usize);
     let (namespace, group) = (fields.namespace(), fields.group());
     Ok(ListServices { namespace, group, paging }.into_operation())
 }
 
 pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-    let paging = form.paging(PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?;
+    let paging = form.paging(PAGE_SIZE_DEFAULT)?;
     let namespace = form::canonical(form.get("namespaceId"));
     Ok(ListServices { namespace, group: form.group(None), paging }.into_operation())
 }
@@ -79,8 +78,10 @@ impl ListServices {
             count: usize,
             services: &'a [Arc<str>],
         }
-        let (offset, limit) = (self.paging.offset(), self.paging.size);
-        let page = context.views.service_names(&self.namespace, &self.group, offset, limit);
+        let page = self.paging.read(|offset, limit| {
+            context.views.service_names(&self.namespace, &self.group, offset, limit)
+        })?;
+        paging::check_bytes(page.items.iter().map(|name| name.len()).sum())?;
         let (count, names) = (page.count, page.items.as_slice());
         respond(match context.transport {
             Transport::Grpc { .. } => context.transport.ok(Grpc { count, service_names: names }),

@@ -100,7 +100,7 @@ struct V3Subscriber<'a> {
 }
 
 pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
-    let paging = form.paging(1_000, usize::MAX)?;
+    let paging = form.paging(1_000)?;
     let of_all_nodes = form.flag("aggregation", true)?;
     Ok(ListSubscribers { service: form.service()?, paging, of_all_nodes }.into_operation())
 }

@@ -47,6 +47,7 @@ pub(super) const ROUTES: &[Route] = &[
     ("GET", "/v1/cs/history/previous", Served(history::previous)),
     ("GET", "/v1/cs/history/configs", Served(search::of_namespace)),
     ("GET", "/v1/cs/listener", Served(listeners::at_address)),
+    ("GET", "/v1/cs/health", Served(probes::config_center)),
     ("GET", "/v1/cs/capacity", Served(capacity::from_http)),
     ("POST", "/v1/cs/capacity", Refused(reason::QUOTAS)),
     ("GET", "/v1/cs/metrics/cluster", Refused(reason::CLIENT_METRICS)),

@@ -27,7 +27,7 @@ pub(super) const ROUTES: &[Route] = &[
     ("PUT", "/v2/ns/ops/switches", Served(switches::set)),
     ("PUT", "/v2/ns/health", Served(health::set)),
     ("PUT", "/v2/ns/health/instance", Served(health::set)),
-    ("GET", "/v2/ns/catalog/instances", Served(catalog::instances)),
+    ("GET", "/v2/ns/catalog/instances", Served(catalog::instances_v2)),
     ("GET", "/v2/ns/client/list", Served(clients::list)),
     ("GET", "/v2/ns/client", Served(clients::details)),
     ("GET", "/v2/ns/client/publish/list", Served(clients::published)),

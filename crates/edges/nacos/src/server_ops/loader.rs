@@ -11,12 +11,12 @@
 
 use super::members;
 use crate::{
-    naming_ops::clients::CLIENTS_MAX,
     operation::{Context, Guard, Next, Operation, Step, respond},
     wire::{
         dates,
         error::{ApiError, ErrorFormat},
         form::Form,
+        paging::{LIST_ENTRIES_MAX, too_long},
         response::Response,
     },
 };
@@ -32,8 +32,13 @@ use std::collections::BTreeMap;
 
 pub(crate) fn current(_: &Form) -> Result<Operation, ApiError> {
     Ok(Operation::new(guard(), |_| {
-        let request = ask::host::Clients { limit: CLIENTS_MAX };
-        Step::ask(request, |_, clients| respond(connections(&clients)))
+        let request = ask::host::Clients { limit: LIST_ENTRIES_MAX + 1 };
+        Step::ask(request, |_, clients| {
+            if clients.len() > LIST_ENTRIES_MAX {
+                return Err(too_long(LIST_ENTRIES_MAX, "clients", "loader/cluster counts them"));
+            }
+            respond(connections(&clients))
+        })
     }))
 }
 

@@ -16,6 +16,8 @@ enum Probe {
     Readiness,
     /// `actuator/health` of Spring.
     Actuator,
+    /// `/v1/cs/health`.
+    ConfigCenter,
 }
 
 pub(crate) fn liveness(_: &Form) -> Result<Operation, ApiError> {
@@ -28,6 +30,10 @@ pub(crate) fn readiness(_: &Form) -> Result<Operation, ApiError> {
 
 pub(crate) fn actuator(_: &Form) -> Result<Operation, ApiError> {
     Ok(Probe::Actuator.into_operation())
+}
+
+pub(crate) fn config_center(_: &Form) -> Result<Operation, ApiError> {
+    Ok(Probe::ConfigCenter.into_operation())
 }
 
 impl Probe {
@@ -44,6 +50,10 @@ impl Probe {
             (Self::Liveness, _) => response::http(StatusCode::OK, Some(response::TEXT), ok_text),
             (Self::Readiness, None) => response::http(status, Some(response::TEXT), ok_text),
             (Self::Readiness, Some(unmet)) => response::http(status, Some(response::TEXT), unmet),
+            (Self::ConfigCenter, None) => response::http(status, Some(response::TEXT), "UP"),
+            (Self::ConfigCenter, Some(unmet)) => {
+                response::http(status, Some(response::TEXT), format!("DOWN:{unmet}"))
+            }
             (Self::Actuator, None) => {
                 response::http(status, Some(response::JSON), r#"{"status":"UP"}"#)
             }

@@ -41,7 +41,12 @@ impl Credential {
         };
         let tokens =
             [with_scheme("bearer"), form.header("accessToken"), form.non_blank("accessToken")];
-        match Self::from_values(tokens, |name| form.get(name)) {
+        // Headers come first, because the parameters of the same names can describe a user to create.
+        let header = |name: &str| std::str::from_utf8(form.headers.get(name)?.as_bytes()).ok();
+        let in_headers =
+            header("username").is_some_and(|user| !user.is_empty()) && header("password").is_some();
+        let get = |name: &str| if in_headers { header(name) } else { form.get(name) };
+        match Self::from_values(tokens, get) {
             // Prometheus and curl use basic authentication.
             Self::None => with_scheme("basic").and_then(Self::from_basic).unwrap_or(Self::None),
             credential => credential,

@@ -143,7 +143,7 @@ impl Driver {
     fn upload(&mut self, query: &str, files: &[(&str, &str)]) -> (u16, String) {
         let files: Vec<_> = files.iter().map(|&(name, text)| (name.into(), text.into())).collect();
         let head = b"--xx\r\ncontent-disposition: form-data; name=file; filename=a.zip\r\n\r\n";
-        let body = [head, &*pack(&files), b"\r\n--xx--\r\n"].concat();
+        let body = [head, &*archive::pack_densely(&files), b"\r\n--xx--\r\n"].concat();
         let request = http::Request::post(format!("{SKILLS}/upload?{query}"))
             .header("content-type", "multipart/form-data; boundary=xx");
         let response = self.send(request.body(body.into()).unwrap());
@@ -288,7 +288,7 @@ fn invalid_mcp_server_changes_nothing() {
         server("m", "a/b"),
         server("m", "latest"),
         server("", "1"),
-        server("m", "1").replace("mcp-sse", "ftp"),
+        server("m", "1").replace(DIRECT, "endpointSpecification={}"),
         server("m", "1").replace("DIRECT", "OTHER"),
         server("m", "1").replace(":80", ":65536"),
         server("m", "1").replace(DIRECT, ""),
@@ -310,7 +310,10 @@ fn released_mcp_server_gets_endpoints_of_connection() {
     let found = driver.grpc("QueryMcpServerRequest", &json!({"mcpName": "a/b"}));
     let found = &found["mcpServerDetailInfo"];
     assert_eq!(found["backendEndpoints"], json!([{"address": "10.0.0.7", "port": 81}]));
-    assert_eq!(driver.data("GET /nacos/v3/client/ai/mcp?mcpName=a/b"), *found);
+    let over_http = driver.data("GET /nacos/v3/client/ai/mcp?mcpName=a/b");
+    for field in ["id", "versionDetail", "allVersions", "protocol", "backendEndpoints"] {
+        assert_eq!(over_http[field], found[field], "{field}");
+    }
 
     // Creates version 2. The endpoint that was registered for version 1 can still be deregistered.
     assert_eq!(driver.data(&format!("POST /nacos/v3/client/ai/mcp | {}", server("a/b", "2"))), id);
@@ -484,4 +487,27 @@ fn unsafe_skill_is_refused() {
         assert!(status == 400 && body.contains(reason), "{reason}: {status} {body}");
     }
     assert_eq!(driver.configs(), [""; 0]);
+}
+
+/// `nacos-mcp-router` reads a server, and sends all of it back with the tools that it has found.
+#[test]
+fn queried_mcp_server_can_be_sent_back() {
+    let mut driver = Driver::new(Login::Open);
+    let parts = r#"serverSpecification={"version":"1"}&toolSpecification={"tools":[]}"#;
+    driver.data(&format!("POST {MCP} | mcpName=m&{parts}"));
+    let query = format!("GET {MCP}?mcpName=m");
+    let detail = driver.data(&query);
+    for field in ["description", "remoteServerConfig"] {
+        assert_eq!(detail.get(field), Some(&Value::Null), "{field}");
+    }
+    driver.data(&format!("PUT {MCP} | serverSpecification={detail}&endpointSpecification={{}}"));
+    assert_eq!(driver.data(&query).get("toolSpec"), None, "the update had no tools");
+}
+
+#[test]
+fn mcp_server_can_have_any_protocol() {
+    let mut driver = Driver::new(Login::Open);
+    driver.data(&format!("POST {MCP} | {}", server("m", "1").replace("mcp-sse", "sse")));
+    assert_eq!(driver.data(&format!("GET {MCP}?mcpName=m"))["protocol"], "sse");
+    assert_eq!(driver.instances(), ["mcp-endpoints@@m::1 10.0.0.5"]);
 }

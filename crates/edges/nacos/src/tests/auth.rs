@@ -184,3 +184,16 @@ fn token_that_ends_while_call_waits_for_freshness_is_refused() {
     assert!(transcript.starts_with("ask q1 Fresh"), "{transcript}");
     assert!(transcript.contains("token expired!"), "{transcript}");
 }
+
+#[test]
+fn user_and_password_are_accepted_as_headers() {
+    let request = |rest: &str| {
+        run_with_login(&format!(
+            "user ann ROLE_ADMIN\nremember ann pw\nhttp GET /nacos/v1/auth/users{rest}"
+        ))
+    };
+    assert!(request(" userName=ann password=pw").contains("http 1 200"));
+    assert!(request("?username=bob&password=x userName=ann password=pw").contains("http 1 200"));
+    assert!(request(" userName=ann password=wrong").starts_with("ask q1"), "it must be verified");
+    assert!(request(" userName=ann").contains("http 1 403"));
+}

@@ -157,8 +157,8 @@ fn v3_client_registry_responses_match_recording() {
         200 application/json | {"code":21003,"message":"instance not found","data":null}
         400 application/json | {"code":10000,"message":"parameter missing","data":"Required parameter 'ip' type String is not present"}
         400 application/json | {"code":10000,"message":"parameter missing","data":"Required parameter 'serviceName' type String is not present"}
-        400 - | Param 'port' is illegal, the value should be between 0 and 65535.
-        400 - | Param 'cluster' is illegal, illegal characters should not appear in the param.
+        400 application/json | {"code":20002,"message":"parameter validate error","data":"Param 'port' is illegal, the value should be between 0 and 65535."}
+        400 application/json | {"code":20002,"message":"parameter validate error","data":"Param 'cluster' is illegal, illegal characters should not appear in the param."}
         400 application/json | {"code":21001,"message":"weight error","data":"instance format invalid: The weights range from 0.0 to 10000.0"}
         400 application/json | {"code":30000,"message":"server error","data":"errCode: 400, errMsg: Current service DEFAULT_GROUP@@f3 is ephemeral service, can't register persistent instance. "}
         200 application/json | {"code":0,"message":"success","data":"ok"}

@@ -70,7 +70,7 @@ fn query_returns_published_encrypted_data_key() {
         &mut test,
         r#"unary ConfigPublishRequest {"dataId":"cipher-a","group":"G","content":"x","additionMap":{"encryptedDataKey":"key+1/="}}"#,
     );
-    assert!(output.contains(r#"encrypted_data_key: "key+1/=""#), "{output}");
+    assert!(output.contains(r#"encrypted_data_key: Some("key+1/=")"#), "{output}");
     let mut entry = entry("public/G/cipher-a 1 text x");
     entry.details.encrypted_data_key = "key+1/=".into();
     test.views.configs.insert(entry.key.clone(), entry.into());

@@ -119,7 +119,7 @@ fn weights_and_thresholds_are_written_as_floats() {
         "GET /nacos/v2/ns/instance/list?serviceName=s",
         "GET /nacos/v3/client/ns/instance/list?serviceName=s",
         "GET /nacos/v1/ns/catalog/instances?serviceName=s&pageNo=1&pageSize=1",
-        "GET /nacos/v1/ns/catalog/services?pageNo=1&pageSize=1",
+        "GET /nacos/v1/ns/catalog/services?withInstances=true&pageNo=1&pageSize=1",
     ] {
         let response = registry.http(page);
         assert!(response.contains(r#""weight":8.0"#), "{page}: {response}");

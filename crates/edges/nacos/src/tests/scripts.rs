@@ -28,6 +28,9 @@ testkit::scripts! {
         v2_service_response_contains_clusters
         cluster_and_switch_responses_match_recording
         config_catalog_omits_content
+        absent_parameters_have_the_defaults_of_nacos
+        history_page_is_completed_after_short_reply
+        scripts_get_the_responses_of_nacos
         listeners_are_listed_by_address_and_by_key
         config_watch_sends_initial_names_then_changes
         config_watch_after_reconnect_sends_only_difference

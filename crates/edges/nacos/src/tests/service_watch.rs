@@ -59,8 +59,8 @@ fn service_watch_sends_each_change_once() {
         let messages_after = transcript.lines().filter(|line| line.starts_with("c1 stream "));
         messages_after.map(str::to_owned).collect::<Vec<_>>()
     };
-    let create_g1 = "c99 http POST /nacos/v1/ns/service?serviceName=g1";
-    let remove_g1 = "c99 http DELETE /nacos/v1/ns/service?serviceName=g1";
+    let create_g1 = "c99 http POST /nacos/v1/ns/instance?ip=a&port=1&serviceName=g1";
+    let remove_g1 = "c99 http DELETE /nacos/v1/ns/instance?ip=a&port=1&serviceName=g1";
     assert_eq!(messages_after(&mut registry, create_g1), [change_message(2, "g1", "ADD")]);
     // While this message is unconfirmed, the service is removed, created and removed again. Only its final state is
     // sent.
@@ -76,9 +76,9 @@ fn service_watch_sends_each_change_once() {
             .is_empty()
     );
     // Names that do not match the pattern are not sent, nor are changes of existing services.
-    let others = "c99 http POST /nacos/v1/ns/service?serviceName=x1
-        c99 http POST /nacos/v1/ns/service?serviceName=g1&groupName=OTHER
-        c99 http POST /nacos/v1/ns/service?serviceName=g1&namespaceId=other";
+    let others = "c99 http POST /nacos/v1/ns/instance?ip=a&port=1&serviceName=x1
+        c99 http POST /nacos/v1/ns/instance?ip=a&port=1&serviceName=g1&groupName=OTHER
+        c99 http POST /nacos/v1/ns/instance?ip=a&port=1&serviceName=g1&namespaceId=other";
     assert!(messages_after(&mut registry, others).is_empty());
     // An unconfirmed message is sent five times in total.
     assert_eq!(messages_after(&mut registry, create_g1), [change_message(4, "g1", "ADD")]);
@@ -87,6 +87,7 @@ fn service_watch_sends_each_change_once() {
         assert_eq!(messages_after(&mut registry, &format!("wait {delay}")), Vec::<String>::new());
         assert_eq!(messages_after(&mut registry, "wait 1"), [change_message(request, "g1", "ADD")]);
         registry.run("c1 unary HealthCheckRequest {}");
+        registry.http("PUT /nacos/v1/ns/instance/beat?ip=a&port=1&serviceName=g1");
     }
     assert!(messages_after(&mut registry, "wait 15000").is_empty());
     // A cancelled watch sends nothing more.
@@ -94,9 +95,34 @@ fn service_watch_sends_each_change_once() {
     let transcript = registry.run(&format!("c1 {cancel}"));
     assert!(transcript.contains(r#""resultCode":200"#), "{transcript}");
     assert!(
-        messages_after(&mut registry, "c99 http POST /nacos/v1/ns/service?serviceName=g2")
-            .is_empty()
+        messages_after(
+            &mut registry,
+            "c99 http POST /nacos/v1/ns/instance?ip=a&port=1&serviceName=g2"
+        )
+        .is_empty()
     );
+}
+
+#[test]
+fn service_is_deleted_for_watchers_with_last_instance() {
+    let mut registry = Registry::new();
+    create(&mut registry, "g1");
+    let instance = |verb, service, port| {
+        format!("c99 http {verb} /nacos/v1/ns/instance?serviceName={service}&ip=a&port={port}")
+    };
+    for (verb, service, port) in
+        [("POST", "g1", 1), ("POST", "g1", 2), ("POST", "g2", 3), ("DELETE", "g2", 3)]
+    {
+        registry.run(&instance(verb, service, port));
+    }
+    let initial = registry.run(&format!("c1 setup\nc1 {WATCH}"));
+    assert!(initial.contains("@@g1") && !initial.contains("@@g2"), "{initial}");
+    for id in 1..=2 {
+        registry.run(&format!(r#"c1 stream NamingFuzzyWatchSyncResponse {{"requestId":"{id}"}}"#));
+    }
+    assert!(!registry.run(&instance("DELETE", "g1", 1)).contains("c1 stream"));
+    let last = registry.run(&instance("DELETE", "g1", 2));
+    assert!(last.contains(&change_message(3, "g1", "DELETE")), "{last}");
 }
 
 /// After a reconnect the client sends the names that it holds, and gets the difference.
@@ -166,10 +192,13 @@ fn service_watch_over_name_limit_sends_first_500_names() {
     );
     assert!(!transcript.contains("g500"));
     // At the limit of 500 names, a new service is not reported. A removal is reported, and makes room for another name.
-    create(&mut registry, "g501");
+    let transcript =
+        registry.run("c99 http POST /nacos/v1/ns/instance?ip=a&port=1&serviceName=g501");
+    assert!(!transcript.contains("g501"), "{transcript}");
     let transcript = registry.run("c99 http DELETE /nacos/v1/ns/service?serviceName=g000");
     assert!(transcript.contains(&change_message(7, "g000", "DELETE")), "{transcript}");
-    let transcript = registry.run("c99 http POST /nacos/v1/ns/service?serviceName=g502");
+    let transcript =
+        registry.run("c99 http POST /nacos/v1/ns/instance?ip=a&port=1&serviceName=g502");
     assert!(transcript.contains(&change_message(8, "g502", "ADD")), "{transcript}");
 }
 

@@ -67,6 +67,7 @@ impl TransferDriver {
                 if cas_md5.is_some() && self.exist.contains(&data_id) {
                     return parse_reply("conflict");
                 }
+                let details = details.over(config::Details::default());
                 let config::Details { content_type, app_name, description, tags, .. } = &details;
                 let details_text =
                     [content_type, app_name, description, tags, &details.encrypted_data_key];
@@ -76,22 +77,21 @@ impl TransferDriver {
                     .push(format!("{key} = {} [{details_text}] by {}", &*content, author.user));
                 parse_reply("published")
             }
-            edge::Request::Config(config::Request::PublishMany { changes, author }) => {
+            edge::Request::Config(config::Request::PatchMany { patches: changes, author }) => {
                 self.batch_requests += 1;
                 let named =
-                    |names: &[&str], change: &config::Change| names.contains(&&*change.key.data_id);
+                    |names: &[&str], change: &config::Patch| names.contains(&&*change.key.data_id);
                 if changes.iter().any(|change| named(&self.refused, change)) {
                     return parse_reply("too-large");
                 }
-                let exists = |change: &config::Change| {
-                    change.cas_md5.is_some() && named(&self.exist, change)
-                };
+                let exists =
+                    |change: &config::Patch| change.cas_md5.is_some() && named(&self.exist, change);
                 if let Some(at) = changes.iter().position(exists) {
                     let conflict = config::Conflict { at, current_md5: "x".into() };
                     let outcome = config::Outcome::Conflicts(vec![conflict]);
                     return edge::Reply::Config(config::Reply::Outcome(outcome));
                 }
-                for config::Change { key, cas_md5, to } in changes {
+                for config::Patch { key, cas_md5, to } in changes {
                     let (content, details) = to.expect("nothing is removed");
                     let author = author.clone();
                     let one = config::Request::Publish { key, content, cas_md5, details, author };
@@ -396,6 +396,7 @@ fn import_ignores_outer_folder() {
             &["G/a.yml = 1 [json"],
         ),
         (&[("x/.meta.yml", "G.a~yml.app=shop"), ("x/G/a.yml", "1")], &["G/a.yml = 1 [yaml,shop"]),
+        (&[("README", "0"), ("x/G/a.yml", "1")], &["G/a.yml = 1 [yaml"]),
         // Here the top-level folder is a group, so it is not removed from the paths.
         (&[("G/a.yml", "1"), ("G/b", "2")], &["G/a.yml = 1 [yaml", "G/b = 2 ["]),
         (&[("G/a.yml", "1"), ("G/deeper/b", "2")], &["G/a.yml = 1 [yaml"]),

@@ -93,8 +93,8 @@ impl ErrorCode {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ErrorFormat {
-    /// Error from the parameter filter (module `check`). Over HTTP it is plain text; over gRPC the text gets the prefix
-    /// `Param check invalid:`.
+    /// Error from the parameter filter (module `check`). It is plain text in v1 and v2, and has the envelope in v3. Over gRPC
+    /// the text gets the prefix `Param check invalid:`.
     Filter,
     Plain,
     /// `caused: …;`, the format of the config center.

@@ -31,7 +31,7 @@ const CLUSTER_NAMES_MAX: usize = 100;
 /// Initial capacity of the parameter list; enough for most requests.
 const PARAMETERS_USUAL: usize = 16;
 /// Default number of entries per page in all lists of v3.
-const V3_PAGE_SIZE_DEFAULT: usize = 100;
+pub(crate) const V3_PAGE_SIZE_DEFAULT: usize = 100;
 /// Name of the multipart field that contains an uploaded archive.
 pub(crate) const ARCHIVE_PART: &str = "file";
 
@@ -191,7 +191,7 @@ impl Form {
 
     /// Reads the paging parameters `pageNo` and `pageSize`. The default page size is `size_default` in v1 and v2, and
     /// `V3_PAGE_SIZE_DEFAULT` in v3.
-    pub(crate) fn paging(&self, size_default: usize, size_max: usize) -> Result<Paging, ApiError> {
+    pub(crate) fn paging(&self, size_default: usize) -> Result<Paging, ApiError> {
         let size_default = if self.api.is_v3() { V3_PAGE_SIZE_DEFAULT } else { size_default };
         let number = |name, default| match self.non_blank(name).map(str::parse::<i64>) {
             None => Ok(default),
@@ -204,7 +204,7 @@ impl Form {
                 "Param '{name}' is illegal, the value should be a number."
             ))),
         };
-        Ok(Paging::new(number("pageNo", 1)?, number("pageSize", size_default)?.min(size_max)))
+        Ok(Paging::new(number("pageNo", 1)?, number("pageSize", size_default)?))
     }
 }
 

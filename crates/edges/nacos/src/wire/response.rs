@@ -323,6 +323,9 @@ impl Transport {
             {
                 Response::Http(envelope_error(error, *form))
             }
+            Self::Http { .. } if error.format == ErrorFormat::Filter && self.api().is_v3() => {
+                Response::Http(envelope_error(error, true))
+            }
             Self::Http { envelope: Envelope::Result { .. } | Envelope::Errors { .. }, .. }
                 if error.format == ErrorFormat::Filter =>
             {

@@ -130,3 +130,42 @@ fn removed_namespace_with_content_stays_listed() {
     call(&mut world, 0, Method::DELETE, config, "");
     assert_eq!(call(&mut world, 2, Method::GET, "/v1/namespaces", "")["count"], 1);
 }
+
+/// Bug: a publish through the Nacos API erased the application and the tags unless it repeated them.
+#[test]
+fn nacos_publish_keeps_absent_application_and_tags() {
+    let mut world = cluster(1, WorldSettings::default());
+    let mut post = |path: &str, body: &str| {
+        call(&mut world, 0, Method::POST, path, body);
+        let show = "/nacos/v1/cs/configs?show=all&dataId=a&group=G";
+        let config = call(&mut world, 1, Method::GET, show, "");
+        ["content", "appName", "configTags", "desc"].map(|field| config[field].clone())
+    };
+    for (path, tags) in [
+        ("/nacos/v1/cs/configs?dataId=a&group=G", "config_tags"),
+        ("/nacos/v2/cs/config?dataId=a&group=G", "configTags"),
+        ("/nacos/v3/admin/cs/config?dataId=a&groupName=G", "configTags"),
+        ("/nacos/v3/console/cs/config?dataId=a&groupName=G&changeMessage=why", "configTags"),
+    ] {
+        let all = format!("content=1&appName=shop&{tags}=t&desc=d");
+        assert_eq!(post(path, &all), ["1", "shop", "t", "d"], "{path}");
+        assert_eq!(post(path, "content=2"), ["2", "shop", "t", ""], "{path}");
+        assert_eq!(post(path, "content=3&appName="), ["3", "", "t", ""], "{path}");
+        assert_eq!(post(path, &format!("content=4&{tags}=")), ["4", "", "", ""], "{path}");
+    }
+}
+
+#[test]
+fn config_named_like_a_directory_can_only_be_removed() {
+    let mut world = cluster(1, WorldSettings::default());
+    for (method, path, status) in [
+        (Method::POST, "/nacos/v1/cs/configs?dataId=..&group=G&content=x", 400),
+        (Method::POST, "/nacos/v1/cs/configs?dataId=a&group=.&content=x&tag=blue", 400),
+        (Method::PUT, "/v1/configs/a?group=..", 400),
+        (Method::POST, "/nacos/v1/cs/configs?dataId=a..b&group=G&content=x", 200),
+        (Method::DELETE, "/nacos/v1/cs/configs?dataId=..&group=G", 200),
+    ] {
+        let reply = world.request_json(0, method, path, "x", secs(5)).expect("a reply");
+        assert_eq!(reply.status, status, "{path}: {}", reply.text);
+    }
+}

@@ -45,7 +45,9 @@ fn single(change: &Change) -> Command {
     let Change { key, cas_md5, to } = change.clone();
     let author = Author::default();
     let request = match to {
-        Some((content, details)) => Request::Publish { key, content, cas_md5, details, author },
+        Some((content, details)) => {
+            Request::Publish { key, content, cas_md5, details: details.into(), author }
+        }
         None => Request::Remove { key, author },
     };
     match ask(&mut config, request) {

@@ -115,7 +115,7 @@ fn equal_publishes_leave_history_and_revision() {
         key: key("app"),
         content: content.into(),
         cas_md5: None,
-        details: Details::default(),
+        details: Details::default().into(),
         author: Author::default(),
     };
     for request in [publish("one"), publish("two"), beta("three", Some("10.0.0.1"))] {
@@ -149,4 +149,14 @@ fn promotion_publishes_the_newest_gray_content() {
     node.run(beta("two", Some("10.0.0.1")));
     assert!(matches!(node.run(promote()), Outcome::Published(_)));
     assert!(node.0.grays.is_empty());
+}
+
+#[test]
+fn promoted_version_without_tags_keeps_those_of_config() {
+    let mut node = Node::new();
+    node.run(patch("one", tags("a")));
+    node.run(super::scripts::publish_gray("app", GrayRule::Beta("10.0.0.1".into()), "two", None));
+    node.run(promote());
+    assert_eq!(*node.0.formal_md5(&key("app")), md5_hex("two"));
+    assert_eq!(&*node.details().tags, "a");
 }

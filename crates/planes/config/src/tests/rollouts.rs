@@ -179,7 +179,7 @@ fn rollout_keeps_details_that_have_changed_since_its_start() {
     simulation.run(Step::Start(2, vec![100]));
     let mut request = publish("a", "1", None);
     if let Request::Publish { details, .. } = &mut request {
-        details.description = "changed".into();
+        details.description = Some("changed".into());
     }
     simulation.request(request);
     simulation.observe(&[]);

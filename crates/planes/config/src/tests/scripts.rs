@@ -41,7 +41,7 @@ pub(super) fn publish(data_id: &str, content: &str, cas: Option<&str>) -> Reques
         key: key(data_id),
         content: content.into(),
         cas_md5: cas.map(Into::into),
-        details: Details::default(),
+        details: Details::default().into(),
         author: Author { user: "ann".into(), address: "10.0.0.1".into() },
     }
 }

@@ -1,4 +1,5 @@
-//! Watches: connections that are notified when services that match a pattern are listed or removed.
+//! Watches: connections that are notified when services that match a pattern are listed or removed, get their first
+//! instance or lose their last one.
 //!
 //! A notification contains only the service key. The watcher then reads the view, which has the same or a newer state.
 //! So repeated or outdated notifications are harmless.
@@ -51,8 +52,7 @@ impl Views {
         self.watchers.unwatch(from, pattern);
     }
 
-    /// Notifies the watchers of a service. Must be called after the service was added to the lists or removed from
-    /// them.
+    /// Notifies the watchers of a service. Must be called after its view was updated.
     pub(super) fn notify_watchers(&mut self, context: &mut Context, service: &ServiceKey) {
         self.watchers.announce(service);
         self.continue_notifying(context);

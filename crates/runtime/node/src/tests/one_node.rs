@@ -84,7 +84,7 @@ impl OneNode {
             key: config_key(key),
             content: content.into(),
             cas_md5: cas_md5.map(Into::into),
-            details: config::Details::default(),
+            details: config::DetailsPatch::default(),
             author: config::Author::default(),
         }));
     }

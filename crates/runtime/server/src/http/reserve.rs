@@ -22,7 +22,7 @@ const REJECTION: &[u8] =
 
 /// Whether this path is served beyond the connection limits.
 pub(super) fn serves(path: &str) -> bool {
-    let nacos_probes = ["/health/liveness", "/health/readiness", "/actuator/health"];
+    let nacos_probes = ["/health/liveness", "/health/readiness", "/actuator/health", "/cs/health"];
     super::plain::PROBES.contains(&path)
         || metrics::serves(path)
         || nacos::serves(path) && nacos_probes.iter().any(|probe| path.ends_with(probe))

@@ -56,6 +56,7 @@ fn parse_change(planned: PlannedChange) -> Result<ParsedChange, Problem> {
         description: planned.description,
         tags: planned.tags,
         encrypted_data_key: planned.encrypted_data_key,
+        ..DetailsPatch::default()
     };
     put::check_type(&update)?;
     Ok(ParsedChange { key, content, cas_md5: cas_md5.map(Arc::from), update })

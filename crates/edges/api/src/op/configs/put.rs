@@ -23,7 +23,14 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let (content_type, app_name): (Option<Arc<str>>, _) = (text("type"), text("app"));
     let (description, tags) = (text("description"), text("tags"));
     let encrypted_data_key = text("encrypted_data_key");
-    let details = DetailsPatch { content_type, app_name, description, tags, encrypted_data_key };
+    let details = DetailsPatch {
+        content_type,
+        app_name,
+        description,
+        tags,
+        encrypted_data_key,
+        ..DetailsPatch::default()
+    };
     check_type(&details)?;
     let cas_md5 = required_md5(&request.headers)?;
     let content = std::str::from_utf8(&request.body).map_err(|error| {

@@ -1,7 +1,7 @@
 //! Lists the MCP servers of a namespace, ordered by name: `GET ai/mcp/list` of the admin and console APIs.
 
 use super::{
-    model::{Object, object},
+    model::{Object, object, with_nulls},
     server::Server,
 };
 use crate::{
@@ -15,7 +15,7 @@ pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
     let search = Search::from_http(form, "mcpName", Filter::accurate)?;
     Ok(Operation::new(Server::list_guard(&search.namespace), move |context| {
         let servers = Server::all(context, &search.namespace)?;
-        respond(search.page(servers, |server| &server.index.name, item))
+        respond(search.page(servers, |server| &server.index.name, item)?)
     }))
 }
 
@@ -27,5 +27,5 @@ fn item(server: &Server) -> Object {
         "version": latest.map(|latest| &latest.version),
         "versionDetail": latest,
     })));
-    item
+    with_nulls(item)
 }

@@ -151,6 +151,19 @@ impl Index {
     }
 }
 
+/// Adds the optional fields of a server that are not set, as null. Nacos does so over HTTP, and clients index them without a check.
+pub(super) fn with_nulls(mut server: Object) -> Object {
+    for field in ["description", "repository", "localServerConfig", "remoteServerConfig"] {
+        server.entry(field).or_insert(Value::Null);
+    }
+    if let Some(Value::Object(remote)) = server.get_mut("remoteServerConfig") {
+        for field in ["serviceRef", "exportPath"] {
+            remote.entry(field).or_insert(Value::Null);
+        }
+    }
+    server
+}
+
 /// Converts a struct to a JSON object, and omits the fields that are null.
 pub(super) fn object(value: &impl Serialize) -> Object {
     let Ok(Value::Object(mut fields)) = serde_json::to_value(value) else {

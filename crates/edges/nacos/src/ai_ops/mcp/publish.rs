@@ -34,9 +34,18 @@ use std::{
     sync::Arc,
 };
 
-/// Protocol of servers that run as a local process, and so have no endpoints.
+/// Protocol of servers that run as a local process, and so have no endpoints. As in Nacos, any other name is accepted
+/// as a remote protocol.
 const STDIO: &str = "stdio";
-const PROTOCOLS: [&str; 6] = [STDIO, "mcp-sse", "mcp-streamable", "http", "https", "dubbo"];
+/// Fields that a query adds to a specification. Clients send them back with an update, but a stored copy would go stale.
+const DERIVED_FIELDS: [&str; 6] = [
+    "namespaceId",
+    "allVersions",
+    "backendEndpoints",
+    "frontendEndpoints",
+    "toolSpec",
+    "resourceSpec",
+];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Mode {
@@ -54,6 +63,7 @@ enum Mode {
 #[serde(rename_all = "camelCase", default)]
 struct Body {
     namespace_id: Option<String>,
+    mcp_name: Option<String>,
     server_specification: Option<Specification>,
     tool_specification: Option<Object>,
     resource_specification: Option<Object>,
@@ -61,9 +71,11 @@ struct Body {
     create_draft: Option<bool>,
 }
 
-#[derive(Debug, Deserialize)]
+/// Clients send `{}` for a server without endpoints.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
 struct EndpointSpecification {
-    r#type: String,
+    r#type: Option<String>,
     #[serde(deserialize_with = "json::texts")]
     data: BTreeMap<Arc<str>, Arc<str>>,
 }
@@ -104,6 +116,7 @@ pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiErro
 fn from_http(form: &Form, mode: Mode) -> Result<Operation, ApiError> {
     let body = Body {
         namespace_id: form.get("namespaceId").map(str::to_owned),
+        mcp_name: form.non_blank("mcpName").map(str::to_owned),
         server_specification: json_parameter(form, "serverSpecification")?,
         tool_specification: json_parameter(form, "toolSpecification")?,
         resource_specification: json_parameter(form, "resourceSpecification")?,
@@ -119,17 +132,18 @@ fn from_body(mut body: Body, mode: Mode) -> Result<Operation, ApiError> {
         return Err(ApiError::unsupported(text));
     }
     let specification = body.server_specification.take();
-    let specification = specification.ok_or_else(|| ApiError::required("serverSpecification"))?;
+    let mut specification =
+        specification.ok_or_else(|| ApiError::required("serverSpecification"))?;
+    specification.other.retain(|field, _| !DERIVED_FIELDS.contains(&field.as_str()));
+    if specification.name.is_empty() {
+        specification.name = body.mcp_name.take().unwrap_or_default();
+    }
     let target = Target::named(body.namespace_id.as_deref(), Some(&specification.name))?;
     let detailed = specification.version_detail.as_ref().map(|detail| &detail.version);
     let version = detailed.filter(|it| !it.is_empty()).or(specification.version.as_ref());
     let version = version.ok_or_else(|| ApiError::required("versionDetail.version"))?.clone();
     store::check_version(&version)?;
     check::service(&format!("{}::{version}", specification.name))?;
-    if !PROTOCOLS.contains(&specification.protocol.as_deref().unwrap_or(STDIO)) {
-        let text = format!("the protocol is unknown: use one of {}", PROTOCOLS.join(", "));
-        return Err(ApiError::plain(text));
-    }
     Ok(PublishMcpServer { mode, target, version, specification, body }.into_operation())
 }
 
@@ -169,7 +183,7 @@ impl PublishMcpServer {
     /// Returns the service that holds the endpoints. If the request gives an address (type `DIRECT`), also returns the
     /// instance to register in that service. Returns `None` for a server without endpoints.
     fn backend(&self, server: &Server) -> Result<Option<(ServiceRef, Option<Instance>)>, ApiError> {
-        if self.specification.protocol.as_deref().unwrap_or(STDIO) == STDIO {
+        if self.specification.protocol.as_deref().unwrap_or(STDIO).eq_ignore_ascii_case(STDIO) {
             return Ok(None);
         }
         let own = server.own_service(&self.version);
@@ -184,7 +198,7 @@ impl PublishMcpServer {
         let field = |name: &str| data.get(name).map(|it| it.trim()).filter(|it| !it.is_empty());
         let required = |name| field(name).ok_or_else(|| ApiError::required(name));
         let transport_protocol = field("transportProtocol").map(str::to_owned);
-        match r#type.to_ascii_uppercase().as_str() {
+        match r#type.as_deref().unwrap_or_default().to_ascii_uppercase().as_str() {
             "DIRECT" => {
                 let direct = instance(required("address")?, required("port")?.parse().ok(), false)?;
                 Ok(Some((ServiceRef { transport_protocol, ..own }, Some(direct))))

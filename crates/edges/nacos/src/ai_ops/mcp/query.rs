@@ -2,7 +2,7 @@
 //! the admin, console and client APIs.
 
 use super::{
-    model::{Object, object},
+    model::{Object, object, with_nulls},
     server::{RESOURCES, TOOLS, Target, endpoints},
 };
 use crate::{
@@ -52,7 +52,7 @@ impl QueryMcpServer {
     fn run(&self, context: &Context<'_>) -> Next {
         let detail = self.detail(context)?;
         respond(match context.transport {
-            Transport::Http { .. } => Response::json(&detail),
+            Transport::Http { .. } => Response::json(&with_nulls(detail)),
             Transport::Grpc { .. } => context.transport.ok(json!({"mcpServerDetailInfo": detail})),
         })
     }

@@ -182,8 +182,8 @@ fn entry(
 /// address is not a valid host.
 fn remote(specification: &Specification, endpoint: &Endpoint) -> Option<Value> {
     let kind = match specification.front_protocol.as_deref()? {
-        "mcp-sse" => "sse",
-        "mcp-streamable" => "streamable-http",
+        "mcp-sse" | "sse" => "sse",
+        "mcp-streamable" | "streamable-http" => "streamable-http",
         _ => return None,
     };
     let Endpoint { protocol, address, port, path, headers } = endpoint;

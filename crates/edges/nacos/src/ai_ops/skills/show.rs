@@ -61,6 +61,6 @@ impl ShowSkills {
         };
         let entries = store::group(context, &self.key.namespace, INDEX_GROUP)?;
         let skills: Vec<Index> = entries.iter().filter_map(|entry| Index::of(entry).ok()).collect();
-        Ok(search.page(skills, |index| &index.name, |index| self.item(index)))
+        search.page(skills, |index| &index.name, |index| self.item(index))
     }
 }

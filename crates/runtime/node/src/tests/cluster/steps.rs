@@ -42,7 +42,7 @@ impl Subject for Cluster {
                     key: config_key(key),
                     content: content.into(),
                     cas_md5: None,
-                    details: config::Details::default(),
+                    details: config::DetailsPatch::default(),
                     author: config::Author::default(),
                 };
                 self.ask(id, Request::Config(request));

@@ -23,7 +23,7 @@ async fn import(target: &Target, headers: &str, archive: &[u8]) -> Reply {
 fn archive(files: &[(&str, &str)]) -> Vec<u8> {
     let files: Vec<(std::sync::Arc<str>, std::sync::Arc<str>)> =
         files.iter().map(|(name, content)| ((*name).into(), (*content).into())).collect();
-    archive::pack(&files).to_vec()
+    archive::pack_densely(&files).to_vec()
 }
 
 #[tokio::test]

@@ -18,6 +18,7 @@ const OPEN: &[&str] = &[
     "/nacos/v3/console/health/liveness",
     "/nacos/v3/console/health/readiness",
     "/nacos/actuator/health",
+    "/nacos/v1/cs/health",
     "/nacos/v1/ns/operator/metrics",
     "/nacos/v1/ns/ops/metrics",
     "/nacos/v2/ns/operator/metrics",

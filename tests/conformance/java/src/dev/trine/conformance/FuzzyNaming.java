@@ -3,10 +3,6 @@ package dev.trine.conformance;
 import com.alibaba.nacos.api.naming.NamingService;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
-import java.net.URLEncoder;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -72,20 +68,6 @@ final class FuzzyNaming {
         });
     }
 
-    /** Removes an empty service at once; by itself it goes after a minute, and the SDK cannot ask for more. */
-    private static void remove(String service) throws Exception {
-        StringBuilder query = new StringBuilder("serviceName=" + service);
-        for (String credential : List.of("username", "password")) {
-            String value = Suite.env("TRINE_" + credential.replace("name", "").toUpperCase());
-            query.append('&').append(credential).append('=').append(URLEncoder.encode(value, StandardCharsets.UTF_8));
-        }
-        HttpRequest.Builder request = HttpRequest.newBuilder().DELETE();
-        HttpResponse<String> answer = Suite.send(request, "/nacos/v1/ns/service?" + query);
-        if (answer.statusCode() != 200) {
-            throw new Suite.Unmet("remove: " + answer.statusCode() + " " + answer.body());
-        }
-    }
-
     /** Shows that a watcher is told what there is, what comes, and what goes. */
     static void run() throws Exception {
         Class<?> type;
@@ -114,7 +96,6 @@ final class FuzzyNaming {
             Naming.registerAt(other, prefix + "-c", 8001);
             names.await(Set.of(prefix + "-a", prefix + "-b", prefix + "-c"));
             other.deregisterInstance(prefix + "-a", "10.1.2.3", 8001);
-            remove(prefix + "-a");
             names.await(Set.of(prefix + "-b", prefix + "-c"));
         } catch (InvocationTargetException thrown) {
             throw new Suite.Unmet("the SDK answered " + thrown.getCause());

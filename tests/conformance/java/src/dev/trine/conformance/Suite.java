@@ -7,19 +7,9 @@ import com.alibaba.nacos.api.exception.NacosException;
 import com.alibaba.nacos.api.naming.NamingFactory;
 import com.alibaba.nacos.api.naming.NamingService;
 import java.io.IOException;
-import java.io.InputStream;
 import java.net.InetSocketAddress;
 import java.net.Socket;
-import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.security.KeyStore;
-import java.security.cert.Certificate;
-import java.security.cert.CertificateFactory;
 import java.time.Duration;
 import java.util.Properties;
 import java.util.concurrent.ExecutionException;
@@ -27,8 +17,6 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import javax.net.ssl.SSLContext;
-import javax.net.ssl.TrustManagerFactory;
 
 /**
  * The conformance suite of nacos-client: the unchanged official client against a running server.
@@ -282,28 +270,6 @@ public final class Suite {
 
     static ConfigService config(String addresses) throws NacosException {
         return ConfigFactory.createConfigService(settings(addresses, env("TRINE_PASSWORD")));
-    }
-
-    /** For requests past the SDK. */
-    static HttpResponse<String> send(HttpRequest.Builder request, String path) throws Exception {
-        HttpClient.Builder client = HttpClient.newBuilder();
-        String scheme = "http://";
-        if (!env(AUTHORITY).isEmpty()) {
-            scheme = "https://";
-            KeyStore trusted = KeyStore.getInstance(KeyStore.getDefaultType());
-            trusted.load(null, null);
-            try (InputStream file = Files.newInputStream(Path.of(env(AUTHORITY)))) {
-                Certificate authority = CertificateFactory.getInstance("X.509").generateCertificate(file);
-                trusted.setCertificateEntry("servers", authority);
-            }
-            TrustManagerFactory managers = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-            managers.init(trusted);
-            SSLContext context = SSLContext.getInstance("TLS");
-            context.init(null, managers.getTrustManagers(), null);
-            client.sslContext(context);
-        }
-        URI uri = URI.create(scheme + checkAddress() + path);
-        return client.build().send(request.uri(uri).build(), HttpResponse.BodyHandlers.ofString());
     }
 
     /** Runs the shell command of a variable of the contract. */

@@ -1000,6 +1000,8 @@ export interface components {
             to?: string;
         };
         ShardLosses: {
+            done: boolean;
+            epoch: number;
             unacknowledged: number;
         };
         ShardPrimary: {

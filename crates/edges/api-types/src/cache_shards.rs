@@ -214,7 +214,11 @@ pub struct ShardPromotion {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(JsonSchema))]
 pub struct ShardLosses {
-    /// Number of those that no operator has acknowledged.
+    /// The request covers the losses up to this epoch.
+    pub epoch: u64,
+    /// Whether those are acknowledged. If not, repeat the request with `epoch`.
+    pub done: bool,
+    /// Number of all its losses that no operator has acknowledged.
     pub unacknowledged: usize,
 }
 

@@ -98,6 +98,14 @@ pub(crate) fn member(text: &str, views: &dyn Views) -> Result<NodeId, Problem> {
     named.or_else(|| node_id(text)).ok_or_else(|| no_member(text))
 }
 
+/// Like [`member`], for a route whose node no plane checks. A mistyped name such as `n9` has the form of an id.
+pub(crate) fn current_member(text: &str, views: &dyn Views) -> Result<NodeId, Problem> {
+    let node = member(text, views)?;
+    let is_listed =
+        views.cluster().is_some_and(|view| view.members.iter().any(|it| it.node == node));
+    if is_listed { Ok(node) } else { Err(no_member(text)) }
+}
+
 pub(crate) fn no_member(name: &str) -> Problem {
     let next = "`trine cluster members` lists all members";
     Problem::not_found(format!("there is no member {name:.80}"), next)

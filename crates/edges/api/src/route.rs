@@ -351,7 +351,7 @@ pub(crate) static ROUTES: &[Route] = &[
         .body::<ShardPromotion>(r#"{"accept_loss": true}"#)
         .returns::<ShardChange>(),
     route(Method::POST, "/v1/cache/shards/{}/acknowledge-loss", op::cache::shards::acknowledge_loss)
-        .summary("Begin to end the warning about the data loss of a shard; repeat until none is left")
+        .summary("Begin to end the warning about the oldest data loss of a shard")
         .returns::<ShardLosses>(),
     route(Method::POST, "/v1/cache/moves", op::cache::shards::begin_move)
         .summary("Begin the next move that brings slots to a shard; repeat until the shard has them")

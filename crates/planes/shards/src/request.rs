@@ -21,8 +21,9 @@ pub enum Request {
     },
     /// Promote the best store that answers, although only a silent store can have all keys of the failed shard.
     AcceptLoss(ShardId),
-    /// End the warning about the losses of a shard. The caller repeats this until the map shows it.
-    AcknowledgeLoss(ShardId),
+    /// End the warning about the losses of a shard up to an epoch, or else about the oldest one: a store may be waiting to
+    /// set the keys of the next loss aside. The caller repeats this with the returned epoch until the map shows it.
+    AcknowledgeLoss(ShardId, Option<Epoch>),
     /// Memory and CPU time of the shards that have reported. Only voters know them.
     Loads,
     /// Begin the next move that brings slots to a shard. The caller repeats this until the shard has them all.
@@ -125,7 +126,7 @@ impl Shards {
             Request::HandOver { shard, to } => self.request_handover(shard, to),
             Request::Switch { is_adoption } => self.request_switch(is_adoption),
             Request::AcceptLoss(shard) => self.accept_loss(shard),
-            Request::AcknowledgeLoss(shard) => self.acknowledge_loss(shard),
+            Request::AcknowledgeLoss(shard, epoch) => self.acknowledge_loss(shard, epoch),
         };
         result.map_or_else(Reply::Refused, Reply::Begun)
     }
@@ -203,10 +204,11 @@ impl Shards {
         Ok(self.map.version)
     }
 
-    fn acknowledge_loss(&mut self, shard: ShardId) -> Result<Epoch, Refusal> {
+    fn acknowledge_loss(&mut self, shard: ShardId, epoch: Option<Epoch>) -> Result<Epoch, Refusal> {
         self.leader.ok_or(Refusal::NoLeader)?;
-        let seen = self.map.version;
-        if self.map.open_losses().any(|loss| loss.shard == shard) {
+        let oldest = self.map.open_losses().find(|loss| loss.shard == shard).map(|loss| loss.epoch);
+        let seen = epoch.or(oldest).unwrap_or(self.map.version);
+        if oldest.is_some_and(|oldest| oldest <= seen) {
             self.propose(Command::AcknowledgeLoss { shard, seen });
         } else if !self.map.shards.contains_key(&shard)
             && self.map.losses.iter().all(|loss| loss.shard != shard)

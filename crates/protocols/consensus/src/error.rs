@@ -41,7 +41,7 @@ pub enum Error {
     },
     /// The log on disk is inconsistent, so the node must not take part.
     #[error(
-        "the log on disk is inconsistent at index {index}: {why}. If the other nodes of the cluster are running, start this node with an empty data directory and the same settings"
+        "the log on disk is inconsistent at index {index}: {why}. If the other nodes of the cluster are running, start this node with an empty data directory (but keep `cache*`) and the same settings"
     )]
     Log {
         /// Index of the first problem.
@@ -71,7 +71,7 @@ pub enum MessageFault {
 pub enum HaltReason {
     /// The disk has lost entries that this node had acknowledged to the leader.
     #[error(
-        "this node had acknowledged the log up to entry {commit}, according to {leader}, but the log on its disk ends at entry {last}: the data directory is an old copy, or the disk has lost durable writes. If the other nodes of the cluster are running, start this node with an empty data directory and the same settings: it copies all data from them and takes over its old vote"
+        "this node had acknowledged the log up to entry {commit}, according to {leader}, but the log on its disk ends at entry {last}: the data directory is an old copy, or the disk has lost durable writes. If the other nodes of the cluster are running, start this node with an empty data directory (but keep `cache*`) and the same settings: it copies all data from them and takes over its old vote"
     )]
     LogLost {
         /// Leader that reported the loss.

@@ -34,7 +34,7 @@ pub enum Error {
     /// The node must stop, because it must neither vote nor lead with this data. With an empty data
     /// directory it joins as a new node, copies the data from the others and replaces the old node.
     #[error(
-        "{what} is corrupt ({where_}); the node does not start with this data. If the other members are running, start the node with an empty data directory and the same settings: it copies their data and replaces the old node. These settings must include `join`, or it forms a new, empty cluster. If it is the only member, restore a backup"
+        "{what} is corrupt ({where_}); the node does not start with this data. If the other members are running, start the node with an empty data directory (but keep `cache*`) and the same settings: it copies their data and replaces the old node. These settings must include `join`, or it forms a new, empty cluster. If it is the only member, restore a backup"
     )]
     Corrupt {
         /// The damaged file or record.

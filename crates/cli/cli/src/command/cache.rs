@@ -95,7 +95,7 @@ pub(crate) enum Verb {
         #[arg(long, required = true)]
         accept_loss: bool,
     },
-    /// End the warning about a shard's data loss; a later loss may then replace the files in `lost+found`
+    /// End the warning about a shard's oldest data loss; a later loss may then replace the files in `lost+found`
     AcknowledgeLoss {
         /// Number of the shard, as shown by `trine cluster warnings`
         shard: u16,

@@ -61,10 +61,18 @@ pub(super) async fn acknowledge_loss(client: &Client, id: u16) -> Result<(), Fai
     let call =
         Call::new(Method::POST, &["v1", "cache", "shards", &id.to_string(), "acknowledge-loss"]);
     let deadline = tokio::time::Instant::now() + CHANGE_TIMEOUT;
+    let first: ShardLosses = client.call(call.clone()).await?;
+    let call = call.with("epoch", Some(first.epoch));
     while tokio::time::Instant::now() < deadline {
         let losses: ShardLosses = client.call(call.clone()).await?;
-        if losses.unacknowledged == 0 {
-            output::result(&losses, &format!("shard {id} has no unacknowledged loss"));
+        if losses.done {
+            let text = match losses.unacknowledged {
+                0 => format!("all losses of shard {id} are acknowledged"),
+                later => format!(
+                    "acknowledged the oldest loss of shard {id}; later losses: {later}. Look at `lost+found` again before you acknowledge the next"
+                ),
+            };
+            output::result(&losses, &text);
             return Ok(());
         }
         tokio::time::sleep(POLL_INTERVAL).await;

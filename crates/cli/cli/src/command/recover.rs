@@ -79,7 +79,7 @@ pub(crate) fn run(format: Format, args: &Args) -> Result<(), Failure> {
         return Ok(());
     }
     output::message(&format!(
-        "done: {} is the only voter of the new cluster {cluster}. Next: start it with `trine server --data {}` as before. Then start other nodes with empty data directories, and with the cluster secret or a new join token",
+        "done: {} is the only voter of the new cluster {cluster}. Next: start it with `trine server --data {}` as before. On the other nodes, empty the data directory except for `cache*`, which may hold the only copy of some keys. Start them with their former names, and the cluster secret or a new join token",
         recovery.node, recovery.data
     ));
     Ok(())

@@ -97,6 +97,7 @@ const QUERY: &[QueryParameter] = &[
         "encrypted_data_key",
         "Key of an encrypted content; empty for plain text. Required if the content replaces an encrypted one",
     ),
+    number("epoch", "Acknowledge the losses up to this epoch, from an earlier response"),
     flag(
         "force",
         "Whether to release a lock that another client holds, or to remove a node although other voters do not answer",

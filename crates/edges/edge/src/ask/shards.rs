@@ -17,7 +17,7 @@ requests! {
         { Reply::Begun(version) => Ok(version), Reply::Refused(why) => Err(why) }
     Switch { is_adoption: bool } -> Result<Epoch, Refusal>
         { Reply::Begun(version) => Ok(version), Reply::Refused(why) => Err(why) }
-    AcknowledgeLoss { shard: ShardId } [Request::AcknowledgeLoss(shard)] -> Result<Epoch, Refusal>
+    AcknowledgeLoss { shard: ShardId, epoch: Option<Epoch> } [Request::AcknowledgeLoss(shard, epoch)] -> Result<Epoch, Refusal>
         { Reply::Begun(version) => Ok(version), Reply::Refused(why) => Err(why) }
     AcceptLoss { shard: ShardId } [Request::AcceptLoss(shard)] -> Result<Epoch, Refusal>
         { Reply::Begun(epoch) => Ok(epoch), Reply::Refused(why) => Err(why) }

@@ -196,9 +196,9 @@ fn lost_keys_are_kept_until_the_loss_is_acknowledged() {
     accept_loss(&mut world, primary, replica);
     assert_eq!((&copies(&world), open_losses(&world)), (&first, 2));
 
-    world.request_shards(replica, Request::AcknowledgeLoss(0));
+    world.request_shards(replica, Request::AcknowledgeLoss(0, None));
     world.heal_cache();
-    assert_eq!((copies(&world).len(), open_losses(&world)), (1, 0));
+    assert_eq!((copies(&world).len(), open_losses(&world)), (1, 1));
     assert_ne!(copies(&world), first);
     finish(world);
 }

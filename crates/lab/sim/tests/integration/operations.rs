@@ -188,6 +188,7 @@ fn ok_to_stop_guards_the_quorum_and_the_last_copy() -> ProcedureResult {
     let mut operator = Operator::install(9, large_cache(Acks::Primary), 3)?;
     assert!(operator.is_ok_to_stop(&[0]));
     assert!(!operator.is_ok_to_stop(&[0, 1]));
+    assert!(!operator.is_ok_to_stop(&[8]), "there is no n9");
     for store in [1, 4] {
         operator.world.fill_store_disk(store, true);
     }

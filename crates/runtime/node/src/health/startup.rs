@@ -57,7 +57,7 @@ impl Startup {
         let registry = "waits for the instances of the other nodes";
         let vote = "waits for its vote: until then, a restart of another node could end all writes";
         let links = "cannot connect to a running voter: until then, a restart of another node could end all writes";
-        let cache = "waits for its stores to catch up: until then, a restart of another node could stop a shard";
+        let cache = "waits for its stores to start and catch up: until then, a restart of another node could stop a shard";
         let has_registry = self.serves_registry && !self.awaits_registry;
         vec![
             check("cluster", "belongs to one", unless(self.is_member, cluster)),

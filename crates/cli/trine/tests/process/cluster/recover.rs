@@ -71,7 +71,9 @@ fn node_with_corrupt_disk_rejoins_with_empty_one() {
     let (_, code, log) = cluster.wait_exit(&[2]);
     assert!(code == 1 && log.contains("log-4a is corrupt"), "{log}");
     assert!(
-        log.contains("start the node with an empty data directory and the same settings"),
+        log.contains(
+            "start the node with an empty data directory (but keep `cache*`) and the same settings"
+        ),
         "{log}"
     );
     load.wait_for(WRITES);

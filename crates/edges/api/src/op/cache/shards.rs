@@ -140,12 +140,17 @@ pub(crate) fn promote(request: &mut HttpRequest) -> Result<Plan, Problem> {
 
 pub(crate) fn acknowledge_loss(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let shard = shard(request)?;
+    let epoch = request.params.take_as("epoch", "a number")?.map(base::LogIndex);
     Ok(plan(Action::Write, move |_| {
-        Step::ask(ask::shards::AcknowledgeLoss { shard }, move |cx, answer| {
-            answer.map_err(|why| refusal("the loss was not acknowledged", why))?;
+        Step::ask(ask::shards::AcknowledgeLoss { shard, epoch }, move |cx, answer| {
+            let epoch = answer.map_err(|why| refusal("the loss was not acknowledged", why))?;
             let view = cx.views.shards();
-            let open = view.map.open_losses().filter(|loss| loss.shard == shard);
-            json(&ShardLosses { unacknowledged: open.count() })
+            let open = || view.map.open_losses().filter(|loss| loss.shard == shard);
+            json(&ShardLosses {
+                epoch: epoch.0,
+                done: open().all(|loss| loss.epoch > epoch),
+                unacknowledged: open().count(),
+            })
         })
     }))
 }

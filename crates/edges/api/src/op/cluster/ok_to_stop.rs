@@ -23,7 +23,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
             let why = "the check needs the answers of all nodes";
             return Err(Problem::invalid("nothing was checked", why, "leave `node` out"));
         }
-        let stopping = nodes.split(',').map(|name| names::member(name, cx.views));
+        let stopping = nodes.split(',').map(|name| names::current_member(name, cx.views));
         let stopping = stopping.collect::<Result<BTreeSet<NodeId>, Problem>>()?;
         all_nodes::read_merged(cx, "/v1/cluster/redundancy".into(), move |cx, answers| {
             let reasons = objections(cx, &stopping, &answers);

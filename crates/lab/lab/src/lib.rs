@@ -17,6 +17,7 @@
 //! scene      what runs: a `sim::World` with nodes or stores, or bare `gossip` cores. It reads their state through
 //!            `inspect`, and their messages through the tap of the world. No protocol knows the lab
 //! recorder   collects the events, and drops those that change nothing
+//! session    turns the timed actions of the sandbox into a story, and plays it with the fields of all nodes and messages
 //! compare    writes a story for each protocol and fault, plays it with several seeds, and measures the traces
 //! ```
 //!
@@ -38,6 +39,7 @@ mod compare;
 mod play;
 mod recorder;
 mod scene;
+mod session;
 mod state;
 mod stories;
 mod story;
@@ -45,6 +47,7 @@ pub mod trace;
 
 pub use compare::{Cell, Column, Comparison, Network, Row, Side, Span, Spread, compare};
 pub use play::{EVENTS_MAX, TIME_MAX};
+pub use session::{Action, Session};
 pub use stories::{STORIES, StoryFile, StorySummary, UnknownStory, find_story};
 pub use story::{Story, StoryError, TEXT_BYTES_MAX};
 pub use trace::Trace;

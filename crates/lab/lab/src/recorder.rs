@@ -2,7 +2,7 @@
 
 use crate::{
     state::NodeState,
-    trace::{Client, Event, EventKind, Fate, Message, Node, Outcome, Process, Time},
+    trace::{Client, Event, EventKind, Fate, Handling, Message, Node, Outcome, Process, Time},
 };
 use base::{Duration, Instant};
 use std::collections::{BTreeMap, VecDeque};
@@ -192,6 +192,7 @@ impl Recorder {
             reply,
             round,
             duplicate: false,
+            handling: Handling::default(),
             term,
             previous,
             awaited: Vec::new(),
@@ -205,6 +206,30 @@ impl Recorder {
     pub(crate) fn in_flight(&mut self, number: u64) -> Option<&mut Message> {
         let event = &mut self.events[*self.in_flight.get(&number)?];
         if let EventKind::Message(message) = &mut event.kind { Some(message) } else { None }
+    }
+
+    /// Adds to the record of a message that has just been sent.
+    pub(crate) fn set_handling(&mut self, number: u64, handling: Handling) {
+        self.in_flight(number).expect("it has just been sent").handling = handling;
+    }
+
+    /// The messages that can be dropped now, with their numbers, oldest first.
+    pub(crate) fn droppable(&self) -> impl Iterator<Item = (u64, &Message)> {
+        self.in_flight.iter().filter_map(|(number, position)| {
+            let EventKind::Message(message) = &self.events[*position].kind else { return None };
+            // The page counts these messages, too, and a trace has whole microseconds.
+            let travels = message.end.0.as_micros() > self.time().0.as_micros();
+            (travels && !message.handling.reliable).then_some((*number, message))
+        })
+    }
+
+    /// Notes that the step `drop` has removed a message.
+    pub(crate) fn dropped(&mut self, number: u64) {
+        let now = self.time();
+        let message = self.in_flight(number).expect("it is droppable");
+        message.fate = Fate::Lost;
+        message.handling.dropped = Some(now);
+        self.in_flight.remove(&number);
     }
 
     /// Notes that a message has not passed.
@@ -230,6 +255,7 @@ impl Recorder {
             let kind = EventKind::Message(Message {
                 end,
                 fate: Fate::Arrived,
+                handling: Handling { reliable: true, ..message.handling },
                 awaited: Vec::new(),
                 ..message
             });

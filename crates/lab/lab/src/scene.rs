@@ -2,6 +2,7 @@
 
 mod auto;
 mod cluster;
+mod fields;
 mod logs;
 mod registry;
 mod stores;
@@ -35,6 +36,12 @@ pub(crate) trait Scene {
 
     /// Only a stopped machine is started, and only a running one is changed otherwise.
     fn change_process(&mut self, machine: usize, change: ProcessChange);
+
+    /// Loses the message in flight that has this number in the recorder.
+    fn drop_message(&mut self, number: u64);
+
+    /// Only for a running node that has an election timer.
+    fn expire_election_timer(&mut self, machine: usize);
 
     /// Sends a request, whose values are all given.
     fn send(&mut self, request: &Request, routine: bool);

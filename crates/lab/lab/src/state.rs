@@ -2,6 +2,7 @@
 
 use crate::trace::{
     EventKind, Health, Listing, Liveness, LogEntry, Node, Process, Protocol, Record, Role, Time,
+    Variables,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -12,9 +13,10 @@ use std::{
 pub(crate) struct NodeState {
     pub(crate) process: Process,
     has_slow_disk: bool,
+    variables: Variables,
     pub(crate) role: Option<Role>,
     is_non_voter: bool,
-    timer: Option<Time>,
+    pub(crate) timer: Option<Time>,
     pub(crate) log: BTreeMap<u64, LogEntry>,
     pub(crate) commit: u64,
     /// Indexes of the committed entries that have no effect.
@@ -55,6 +57,7 @@ impl NodeState {
             EventKind::Voter { votes } => replace(&mut self.is_non_voter, !votes) == *votes,
             EventKind::Hash { key, hash, .. } => put(&mut self.hashes, key, Some(hash)),
             EventKind::Member { about, state } => put(&mut self.members, about, state.as_ref()),
+            EventKind::Variables(new) => replace(&mut self.variables, new.clone()) != *new,
             EventKind::Timer { until, .. } => replace(&mut self.timer, *until) != *until,
             EventKind::Append(entry) => put(&mut self.log, &entry.index, Some(entry)),
             EventKind::Truncate { index, .. } => !self.log.split_off(index).is_empty(),

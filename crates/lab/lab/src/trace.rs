@@ -2,7 +2,7 @@
 
 use base::{Duration, Engine};
 use serde::{Serialize, Serializer};
-use std::fmt;
+use std::{collections::BTreeMap, fmt};
 
 /// Version of the JSON form. Readers skip unknown kinds of events, so new kinds need no new version.
 pub const FORMAT: u32 = 2;
@@ -246,6 +246,8 @@ pub enum EventKind {
         slow: bool,
     },
     Role(Role),
+    /// In the sandbox: all variables of the node, whenever one of them changes.
+    Variables(Variables),
     /// Whether the node counts towards a majority. Without this event, it does.
     Voter {
         votes: bool,
@@ -359,6 +361,32 @@ pub struct Message {
     /// Times at which an `until` has found it. The pictures of those passages show it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub awaited: Vec<Time>,
+    #[serde(flatten)]
+    pub handling: Handling,
+}
+
+/// A name and its value. A name occurs once for each element of a list.
+pub type Field = (&'static str, String);
+
+/// The facts that a reader needs to inspect or drop a message.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct Handling {
+    /// Recorded only in the sandbox.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub fields: Vec<Field>,
+    /// Whether it cannot be dropped: it is a part of a byte stream, or TCP retransmits it after a partition.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub reliable: bool,
+    /// Time of the step `drop` that has removed it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dropped: Option<Time>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct Variables {
+    pub fields: Vec<Field>,
+    /// The node's variables about other nodes. All rows have the same names.
+    pub peers: BTreeMap<Node, Vec<Field>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]

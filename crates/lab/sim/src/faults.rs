@@ -65,6 +65,8 @@ pub enum Fault {
     HangDisk(Duration),
     /// The node prepares a clean stop: it hands over its leadership and its clients, see `host::Host::leave`.
     Leave,
+    /// The node's election timer expires early.
+    ElectionTimeout,
     /// A client disappears permanently.
     ClientDies {
         client: usize,
@@ -145,6 +147,12 @@ impl World {
             Fault::Leave => {
                 let state = &self.machines[machine];
                 state.host().into_iter().for_each(|host| host.leave(state.now(self.now)));
+            }
+            Fault::ElectionTimeout => {
+                let state = &self.machines[machine];
+                if let Some(host) = state.host() {
+                    host.expire_election_timer(state.now(self.now));
+                }
             }
             Fault::ClientDies { client, silent } => {
                 self.with_client(client, |client, _| Client::die(client, silent));

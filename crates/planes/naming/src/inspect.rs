@@ -31,6 +31,10 @@ pub struct InspectedMessage {
     pub name: &'static str,
     /// IPs of the instances that it is about.
     pub ips: Vec<Arc<str>>,
+    /// The versions that it carries or lists, each with the IP of its instance.
+    pub versions: Vec<(Arc<str>, Version)>,
+    /// The checksums of a `Digest`.
+    pub digests: Vec<Summary>,
 }
 
 impl Naming {
@@ -74,7 +78,25 @@ impl PeerMessage {
             | PeerBody::ConnectionClosed(_)
             | PeerBody::RebuildViews => return None,
         };
-        Some(InspectedMessage { name, ips })
+        let digests = match &self.0 {
+            PeerBody::Registrations(Message::Digest { summaries }) => summaries.clone(),
+            _ => Vec::new(),
+        };
+        Some(InspectedMessage { name, ips, versions: self.versions(), digests })
+    }
+
+    fn versions(&self) -> Vec<(Arc<str>, Version)> {
+        let of_record = |record: &Record<_, _>| (ip_of(&record.key), record.version);
+        match &self.0 {
+            PeerBody::Registrations(Message::Delta { records, .. }) => {
+                records.iter().map(of_record).collect()
+            }
+            PeerBody::Registrations(Message::Versions { versions, .. }) => {
+                versions.iter().map(|(key, version)| (ip_of(key), *version)).collect()
+            }
+            PeerBody::ForwardReply(reply) => reply.records.iter().map(of_record).collect(),
+            _ => Vec::new(),
+        }
     }
 }
 

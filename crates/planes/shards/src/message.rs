@@ -83,6 +83,17 @@ impl Message {
         }
     }
 
+    /// The shard epochs that it claims, confirms or gives up, for tools that show the protocol at work.
+    #[must_use]
+    pub fn epochs(&self) -> Vec<Epoch> {
+        match &self.body {
+            Body::Renew { claims, .. } => claims.iter().map(|claim| claim.epoch).collect(),
+            Body::Confirm { grants, .. } => grants.iter().map(|grant| grant.epoch).collect(),
+            Body::Release { epoch, .. } | Body::HandOver { epoch, .. } => vec![*epoch],
+            _ => Vec::new(),
+        }
+    }
+
     /// Whether it contains shards of the map, which compress well.
     #[must_use]
     pub fn is_map(&self) -> bool {

@@ -41,6 +41,8 @@ pub struct Inspection {
     pub commit: LogIndex,
     /// Last index up to which the log is on the node's disk.
     pub durable: LogIndex,
+    /// The variables that differ between the engines.
+    pub variables: crate::Variables,
     /// Durable entries from the requested index on, except compacted ones. Multi-Paxos can have gaps.
     pub entries: Vec<InspectedEntry>,
 }

@@ -68,6 +68,16 @@ impl Message {
         }
     }
 
+    /// The fields of the message, except its entries.
+    #[must_use]
+    pub fn fields(&self) -> Vec<crate::Field> {
+        match &self.0 {
+            Body::Raft(message) => message.fields(),
+            Body::Paxos(message) => message.fields(),
+            Body::Zab(message) => message.fields(),
+        }
+    }
+
     /// The content, if this is a message of Raft.
     pub fn as_raft_mut(&mut self) -> Option<&mut raft::Message> {
         match &mut self.0 {

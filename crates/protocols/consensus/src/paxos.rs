@@ -41,6 +41,7 @@
 
 mod acceptor;
 mod election;
+mod fields;
 mod inspect;
 mod invariants;
 mod learner;
@@ -200,6 +201,12 @@ impl Protocol for Paxos {
     fn tick(&mut self) {
         self.log.tick_transfers();
         self.tick_election();
+    }
+
+    fn expire_election_timer(&mut self) {
+        if self.commander.is_none() {
+            self.time_out();
+        }
     }
 
     /// The next heartbeat reveals lost messages, see `phase2.rs`.

@@ -35,6 +35,8 @@ pub(crate) trait Protocol: Send {
     /// Handles a message. An error means that the message was dropped.
     fn receive(&mut self, from: NodeId, message: Message) -> Result<(), MessageFault>;
     fn tick(&mut self);
+    /// See [`Input::ElectionTimeout`].
+    fn expire_election_timer(&mut self);
     fn unreachable(&mut self, peer: NodeId);
     fn transfer_leadership(&mut self, to: NodeId);
     /// Compacts the log, at most up to the applied index of a checkpoint.
@@ -94,6 +96,7 @@ pub(crate) fn step(engine: &mut dyn Protocol, now: Now, input: Input) {
                 engine.transfer_leadership(to);
             }
         }
+        Input::ElectionTimeout => engine.expire_election_timer(),
         Input::Wake => wake(engine),
     }
 }

@@ -33,6 +33,7 @@
 //! If some nodes of that majority are down, there may be no leader until they return.
 //! `tests/copies.rs` tests these rules with random schedules.
 
+mod fields;
 mod gate;
 mod inspect;
 mod members;
@@ -138,6 +139,13 @@ impl Protocol for Raft {
         if self.is_leader() || !self.replica.writes.has_unpersisted_log() {
             self.raw.tick();
             self.pin_election_timeout();
+        }
+    }
+
+    fn expire_election_timer(&mut self) {
+        if !self.is_leader() {
+            self.raw.raft.election_elapsed = self.raw.raft.randomized_election_timeout();
+            self.tick();
         }
     }
 

@@ -68,6 +68,8 @@ pub enum Input {
         /// Designated next leader.
         to: NodeId,
     },
+    /// The election timer expires early. A leader ignores this. Only simulations use it; safety never depends on the timer.
+    ElectionTimeout,
     /// The deadline has passed.
     Wake,
 }

@@ -38,6 +38,7 @@
 mod broadcast;
 mod discovery;
 mod election;
+mod fields;
 mod history;
 mod inspect;
 mod invariants;
@@ -281,6 +282,12 @@ impl Protocol for Zab {
             State::Looking(_) => self.tick_election(),
             State::Following(_) => self.tick_follower(),
             State::Leading(_) => self.tick_leader(),
+        }
+    }
+
+    fn expire_election_timer(&mut self) {
+        if matches!(self.state, State::Following(_)) {
+            self.look();
         }
     }
 

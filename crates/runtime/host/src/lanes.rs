@@ -150,6 +150,7 @@ fn lane(input: &Input) -> Lane {
         | Input::DiskFull(_)
         | Input::DiskPending(_)
         | Input::Stopping
+        | Input::ElectionTimeout
         | Input::IdentityKept
         | Input::StoreReport(..)
         | Input::StoreLoad(..)

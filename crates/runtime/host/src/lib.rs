@@ -343,6 +343,12 @@ impl Host {
         self.left.load(std::sync::atomic::Ordering::Relaxed)
     }
 
+    /// Lets the election timer expire now. Only simulations call this.
+    pub fn expire_election_timer(&self, now: Now) {
+        self.push_input(node::Input::ElectionTimeout);
+        self.run(now, &[]);
+    }
+
     /// Returns the generated password of the first administrator. Only the first call can return it, so call this method
     /// when the node is ready.
     ///

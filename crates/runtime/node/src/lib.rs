@@ -260,6 +260,7 @@ impl Node {
             Input::Stopping => self.health.set_stopping(),
             Input::HandOverPrimaries(limit) => self.step_shards(shards::Input::HandOverAll(limit)),
             Input::Leave => self.leave(),
+            Input::ElectionTimeout => self.step_consensus(consensus::Input::ElectionTimeout),
             Input::SnapshotOpened { to, through } => self.snapshot_opened(to, through),
             Input::SnapshotSent { to, ok } => {
                 self.step_consensus(consensus::Input::SnapshotSent { to, ok });

@@ -167,6 +167,8 @@ pub enum Input {
     /// Prepare to stop: hand over the shards of the cache, transfer leadership, hand over the registrations of HTTP clients, and notify the other members.
     /// `Output::Left` follows.
     Leave,
+    /// See [`consensus::Input::ElectionTimeout`].
+    ElectionTimeout,
     /// The deadline has passed.
     Wake,
 }

@@ -30,6 +30,7 @@ impl Routes {
                 Ok(json!({ "stories": stories }).to_string())
             }
             ("POST", "runs") => self.simulator.run(request.json()?).await,
+            ("POST", "sessions") => self.simulator.replay(request.json()?).await,
             ("POST", "comparisons") => self.simulator.compare(request.json()?).await,
             _ => Err(request.not_found()),
         }

@@ -1,13 +1,17 @@
 //! Runs the simulator for the page of the lab, away from the threads of the nodes.
 
-use lab::{Network, Story, TIME_MAX};
+use lab::{Network, Session, Story, TIME_MAX};
 use serde::Deserialize;
 use server::LabError;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
-use tokio::sync::{Mutex, Semaphore, oneshot};
+use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore, oneshot};
 
 /// Maximum number of stories that play at once. Further requests wait.
 const RUNS_MAX: usize = 2;
+/// Maximum number of requests that wait for a run. Further ones are rejected.
+const WAITING_MAX: usize = 16;
+/// Real time after which the replay of a sandbox session is cancelled.
+const REPLAY_TIME_MAX: Duration = Duration::from_secs(30);
 
 /// Body of `POST /v1/lab/runs`: the name of a story of the program, or the text of any.
 #[derive(Debug, Deserialize)]
@@ -38,19 +42,46 @@ pub(super) struct CompareRequest {
 
 pub(super) struct Simulator {
     runs: Arc<Semaphore>,
+    waiting: Semaphore,
     /// There are six comparisons, and each always gives the same result. The lock lets one run at a time.
     comparisons: Arc<Mutex<BTreeMap<CompareRequest, String>>>,
 }
 
 impl Default for Simulator {
     fn default() -> Self {
-        Self { runs: Arc::new(Semaphore::new(RUNS_MAX)), comparisons: Arc::default() }
+        Self {
+            runs: Arc::new(Semaphore::new(RUNS_MAX)),
+            waiting: Semaphore::new(WAITING_MAX),
+            comparisons: Arc::default(),
+        }
     }
 }
 
 impl Simulator {
+    /// Waits until another run may start.
+    async fn admit(&self) -> Result<OwnedSemaphorePermit, LabError> {
+        let _place = self.waiting.try_acquire().map_err(|_| {
+            overloaded(format!("{WAITING_MAX} runs are already waiting"), "try again later")
+        })?;
+        Ok(Arc::clone(&self.runs).acquire_owned().await.expect("it is never closed"))
+    }
+
+    pub(super) async fn replay(&self, session: Session) -> Result<String, LabError> {
+        let permit = self.admit().await?;
+        let replay = on_thread(move |is_wanted| {
+            let _permit = permit;
+            let trace = session.play_while(is_wanted).map_err(invalid)?;
+            Ok(serde_json::to_string(&trace).expect("a trace has text keys"))
+        });
+        // The timeout drops the receiver, which ends the run.
+        tokio::time::timeout(REPLAY_TIME_MAX, replay).await.unwrap_or_else(|_| {
+            let why = format!("the replay took more than {REPLAY_TIME_MAX:?}");
+            Err(overloaded(why, "start a new session, or use a release build"))
+        })
+    }
+
     pub(super) async fn run(&self, request: RunRequest) -> Result<String, LabError> {
-        let permit = Arc::clone(&self.runs).acquire_owned().await.expect("it is never closed");
+        let permit = self.admit().await?;
         on_thread(move |is_wanted| {
             let trace = request.into_story(is_wanted)?.play_while(is_wanted);
             drop(permit);
@@ -103,6 +134,10 @@ impl RunRequest {
     }
 }
 
+fn overloaded(why: String, next: &'static str) -> LabError {
+    LabError::new(503, "overloaded", "nothing was played", why, next)
+}
+
 fn invalid(why: impl ToString) -> LabError {
     LabError::new(
         400,
@@ -131,4 +166,25 @@ async fn on_thread(
         );
         Err(LabError::new(500, "story-failed", "the simulation has failed", why, next))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::task::{Context, Poll, Waker};
+
+    #[test]
+    fn full_queue_rejects_runs_until_a_client_leaves() {
+        let simulator = Simulator::default();
+        let mut context = Context::from_waker(Waker::noop());
+        let _running = simulator.runs.try_acquire_many(RUNS_MAX as u32).unwrap();
+        let mut waiting: Vec<_> = (0..WAITING_MAX).map(|_| Box::pin(simulator.admit())).collect();
+        for request in &mut waiting {
+            assert!(request.as_mut().poll(&mut context).is_pending());
+        }
+        let mut ask = || Box::pin(simulator.admit()).as_mut().poll(&mut context);
+        assert!(matches!(ask(), Poll::Ready(Err(_))));
+        waiting.pop();
+        assert!(ask().is_pending());
+    }
 }

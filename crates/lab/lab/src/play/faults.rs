@@ -38,6 +38,14 @@ impl Player<'_> {
                     .for_each(|(from, to)| self.scene.set_latency(from, to, *latency));
             }
             Fault::SlowDisk(node, time) => self.set_disk_time(machine(node), Some(*time)),
+            Fault::Drop { from, to, name, ordinal } => {
+                self.drop_message(*from, *to, name, *ordinal)?
+            }
+            Fault::Timeout(nodes) => {
+                for node in nodes {
+                    self.expire_election_timer(*node)?;
+                }
+            }
             Fault::Process(nodes, change) => {
                 let machines: BTreeSet<usize> = nodes.iter().map(machine).collect();
                 machines
@@ -45,6 +53,38 @@ impl Player<'_> {
                     .try_for_each(|machine| self.change_process(machine, *change))?;
             }
         }
+        Ok(())
+    }
+
+    fn drop_message(
+        &mut self,
+        from: Node,
+        to: Node,
+        name: &str,
+        ordinal: usize,
+    ) -> Result<(), String> {
+        let recorder = self.scene.recorder();
+        let on_link: Vec<_> =
+            recorder.droppable().filter(|(_, it)| it.from == from && it.to == to).collect();
+        let Some(&(number, _)) = on_link.iter().filter(|(_, it)| it.name == name).nth(ordinal - 1)
+        else {
+            let names: Vec<_> = on_link.iter().map(|(_, message)| message.name).collect();
+            let names = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
+            return Err(format!(
+                "no such message travels from {from} to {to}; those that can be dropped now: {names}"
+            ));
+        };
+        recorder.dropped(number);
+        self.scene.drop_message(number);
+        Ok(())
+    }
+
+    fn expire_election_timer(&mut self, node: Node) -> Result<(), String> {
+        let state = &self.scene.recorder().states[&node];
+        if state.process != Process::Up || state.timer.is_none() {
+            return Err(format!("{node} has no running election timer: choose a follower"));
+        }
+        self.scene.expire_election_timer(self.setup.machine(node));
         Ok(())
     }
 

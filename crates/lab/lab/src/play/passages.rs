@@ -3,7 +3,7 @@
 
 use super::Played;
 use crate::{
-    story::{Step, Story},
+    story::{Setup, Step, Story},
     trace::{
         Event, EventKind, Health, Listing, Node, Outcome, Passage, Process, Protocol, Text, Time,
     },
@@ -12,6 +12,8 @@ use base::Duration;
 
 /// Maximum number of passages with stock sentences. The last passage covers the rest.
 const STOCK_MAX: usize = 40;
+/// The same for a sandbox session, which lists the sentences as its history.
+const SESSION_STOCK_MAX: usize = 500;
 const STATES_BYTES_MAX: usize = 90;
 /// Events within this time share a passage, which has the sentence of the last one.
 const SAME_MOMENT: Duration = Duration::from_micros(500);
@@ -45,7 +47,7 @@ pub(super) fn cut(story: &Story, played: &[Played], events: &[Event]) -> Vec<Pas
         return passages;
     }
     let mut stock =
-        stock_sentences(story.setup.protocol, events, passages.last().map(|passage| passage.at));
+        stock_sentences(&story.setup, events, passages.last().map(|passage| passage.at));
     if stock.last().is_none_or(|(at, _)| *at < begin) {
         stock.push((begin, last_sentence(story, played)));
     }
@@ -79,12 +81,13 @@ fn last_sentence(story: &Story, played: &[Played]) -> Text {
     }
 }
 
-fn stock_sentences(protocol: Protocol, events: &[Event], after: Option<Time>) -> Vec<(Time, Text)> {
+fn stock_sentences(setup: &Setup, events: &[Event], after: Option<Time>) -> Vec<(Time, Text)> {
+    let len_max = if setup.is_session { SESSION_STOCK_MAX } else { STOCK_MAX };
     let mut sentences: Vec<(Time, Text)> = Vec::new();
     for event in events.iter().filter(|event| !event.routine && Some(event.at) > after) {
-        let Some(say) = sentence(protocol, event, events) else { continue };
+        let Some(say) = sentence(setup.protocol, event, events) else { continue };
         sentences.pop_if(|(at, _)| event.at.0 <= at.0 + SAME_MOMENT);
-        if sentences.last().is_none_or(|(_, last)| *last != say) && sentences.len() < STOCK_MAX {
+        if sentences.last().is_none_or(|(_, last)| *last != say) && sentences.len() < len_max {
             sentences.push((event.at, say));
         }
     }

@@ -132,6 +132,7 @@ impl Cluster {
             self.observe_claim(node, slots);
         }
         self.observe_lease(node, lease);
+        self.observe_shard_variables(store);
     }
 
     /// Labels the bytes between the two primaries of a move; `None` for other stores.

@@ -88,6 +88,12 @@ impl Cluster {
         let mut cluster = Self {
             setup, world, recorder, machines, names, cut, leaving, http_calls, http_calls_made: 0, timers, logs, registry, stores, auto,
         };
+        // The variables of the first node already name the others.
+        for (index, machine) in cluster.machines.iter().enumerate() {
+            cluster
+                .names
+                .extend(cluster.world.host(*machine).map(|host| (host.id(), Node::new(index))));
+        }
         for machine in 0..cluster.setup.machines {
             cluster.set_latency(machine, machine, LOOPBACK_TIME);
             cluster.observe_node(machine);
@@ -149,8 +155,12 @@ impl Cluster {
         for tapped in self.world.take_tapped() {
             match tapped {
                 Tapped::Sent { number, message, arrives } => {
+                    let mut handling = self.handling(&message);
                     if let Some((ends, label, bytes)) = self.label(message) {
+                        // These end the stream of a snapshot's rows.
+                        handling.reliable |= matches!(label.name, "Snapshot" | "SNAP");
                         self.recorder.sent(number, ends, label, bytes, arrives);
+                        self.recorder.set_handling(number, handling);
                     }
                 }
                 Tapped::Held(number) => self.recorder.stopped(number, Fate::Held),
@@ -203,6 +213,7 @@ impl Cluster {
         let shows_log = self.setup.protocol.is_consensus();
         let inspection =
             host.inspect(if shows_log { self.first_open(node) } else { LogIndex(u64::MAX) });
+        self.observe_variables(node, &inspection);
         if let Some(consensus) = inspection.consensus.filter(|_| shows_log) {
             self.observe_log(node, &consensus);
         }
@@ -366,6 +377,14 @@ impl Scene for Cluster {
             ProcessChange::Pause(time) => self.world.plan_on(there, now, Fault::Pause(time)),
         }
         self.observe();
+    }
+
+    fn drop_message(&mut self, number: u64) {
+        self.world.drop_tapped(number);
+    }
+
+    fn expire_election_timer(&mut self, machine: usize) {
+        self.world.plan_on(self.machines[machine], self.world.now(), Fault::ElectionTimeout);
     }
 
     fn send(&mut self, Request { client, operation }: &Request, routine: bool) {

@@ -72,7 +72,7 @@ impl Logs {
         Label { term, previous, ..label(message.name, weight).carrying(&values) }
     }
 
-    fn entry(&self, entry: &InspectedEntry) -> LogEntry {
+    pub(super) fn entry(&self, entry: &InspectedEntry) -> LogEntry {
         let value = entry.data.as_deref().and_then(|data| self.value(data));
         let internal = value.is_none() && entry.data.as_ref().is_none_or(|data| !data.is_empty());
         let (ballot, counter) = (entry.ballot.map(|ballot| ballot.0), entry.counter);

@@ -24,7 +24,7 @@ const HASH_SCALE: u64 = u64::MAX / 10_000 + 1;
 #[derive(Default)]
 pub(super) struct Registry {
     /// Names of the instances, by their IPs.
-    instances: BTreeMap<String, String>,
+    pub(super) instances: BTreeMap<String, String>,
     /// Registrations that send beats, by the ids of their calls.
     beating: BTreeMap<usize, Registration>,
     dead: BTreeSet<String>,
@@ -39,7 +39,7 @@ impl Registry {
     }
 
     /// Converts the timestamp in a version to the time of the story.
-    fn version(&self, version: distro::Version) -> Version {
+    pub(super) fn version(&self, version: distro::Version) -> Version {
         let since_ms = version.incarnation.at.unix_ms().saturating_sub(self.start_unix_ms);
         Version { since: Time(Duration::from_millis(since_ms)), seq: version.seq }
     }
@@ -325,7 +325,7 @@ impl Cluster {
     }
 
     pub(super) fn label_registry(&self, message: &naming::InspectedMessage) -> Option<Label> {
-        let naming::InspectedMessage { name, ips } = message;
+        let naming::InspectedMessage { name, ips, .. } = message;
         let instances: Vec<String> =
             ips.iter().map(|ip| self.registry.instances[&**ip].clone()).collect();
         Some(match *name {

@@ -18,7 +18,7 @@ const REDIRECTS_MAX: usize = 3;
 pub(super) struct Stores {
     /// The name of each store of the world.
     pub(super) nodes: Vec<Node>,
-    names: BTreeMap<StoreId, Node>,
+    pub(super) names: BTreeMap<StoreId, Node>,
     /// The slots that each store claims, and the end of its lease.
     claims: BTreeMap<Node, (SlotSet, Option<Time>)>,
     /// By client and slot: the owner that a redirect has named.
@@ -134,6 +134,7 @@ impl Cluster {
             self.world.read_bus(store, |bus| (bus.nodes(), bus.candidacy(), bus.write_lease()));
         let Some((members, candidacy, lease)) = state else { return };
         let node = self.stores.nodes[store];
+        self.observe_bus_variables(node, &members);
         for NodeDescription { id, flags, primary, config_epoch, slots, .. } in members {
             let about = self.stores.names[&id];
             if about != node {
@@ -225,7 +226,7 @@ impl Cluster {
     }
 }
 
-fn health(flags: NodeFlags) -> Health {
+pub(super) fn health(flags: NodeFlags) -> Health {
     match (flags.any(NodeFlags::FAIL), flags.any(NodeFlags::PFAIL)) {
         (true, _) => Health::Fail,
         (false, true) => Health::Pfail,

@@ -1,5 +1,6 @@
 //! Gossip: bare `gossip` cores that exchange datagrams. Whole nodes are not needed here, and a thousand would not fit.
 
+mod fields;
 mod members;
 
 use super::{Scene, around};
@@ -27,6 +28,8 @@ pub(super) struct Swarm {
     cut: BTreeSet<(usize, usize)>,
     latencies: BTreeMap<(usize, usize), Duration>,
     messages_sent: u64,
+    /// Numbers of the messages that the step `drop` has removed.
+    dropped: BTreeSet<u64>,
     news: Option<News>,
 }
 
@@ -118,6 +121,7 @@ impl Swarm {
             cut,
             latencies,
             messages_sent: 0,
+            dropped: BTreeSet::new(),
             news: None,
         };
         swarm.nodes.resize_with(setup.machines, SwarmNode::default);
@@ -143,6 +147,9 @@ impl Swarm {
     }
 
     fn carry_out(&mut self, index: usize) {
+        if self.setup.is_session {
+            self.observe_variables(index);
+        }
         if self.setup.detail == Detail::High {
             self.observe_members(index);
         }
@@ -209,6 +216,9 @@ impl Swarm {
         self.messages_sent += 1;
         let (number, ends) = (self.messages_sent, (Node::new(from), Node::new(to)));
         self.recorder.sent(number, ends, Label { round, ..label }, message.encoded_len(), end);
+        if self.setup.is_session {
+            self.recorder.set_handling(number, fields::handling(&message));
+        }
         if self.cut.contains(&(from, to)) || self.rng.below(100) < self.setup.loss_percent {
             return self.recorder.stopped(number, Fate::Lost);
         }
@@ -274,6 +284,7 @@ impl Scene for Swarm {
                 self.step(index, Input::Wake)
             }
             Delivery::Wake => {}
+            Delivery::Message { number, .. } if self.dropped.contains(&number) => {}
             Delivery::Message { number, from, message } => {
                 self.receive(index, number, from, message)
             }
@@ -324,6 +335,14 @@ impl Scene for Swarm {
             }
             ProcessChange::Pause(time) => self.nodes[index].paused_until = now.after(time),
         }
+    }
+
+    fn drop_message(&mut self, number: u64) {
+        self.dropped.insert(number);
+    }
+
+    fn expire_election_timer(&mut self, _: usize) {
+        unreachable!("gossip has no elections")
     }
 
     fn send(&mut self, request: &Request, _: bool) {

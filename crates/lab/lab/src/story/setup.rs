@@ -53,6 +53,8 @@ pub(crate) struct Setup {
     /// Share of the gossip messages that get lost.
     pub(crate) loss_percent: u64,
     pub(crate) detail: Detail,
+    /// Whether the run is a sandbox session, whose trace has the fields of nodes and messages.
+    pub(crate) is_session: bool,
     /// Whether a step has acted. From then on, `set` would come too late.
     pub(super) has_begun: bool,
     pub(super) has_sweep: bool,
@@ -74,6 +76,7 @@ impl Default for Setup {
             fanout: None,
             loss_percent: 0,
             detail: Detail::Normal,
+            is_session: false,
             has_begun: false,
             has_sweep: false,
             names: BTreeSet::new(),

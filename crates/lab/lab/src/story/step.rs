@@ -6,7 +6,7 @@ use super::{
     words::{self, ANY_TIME, Words},
 };
 use crate::{
-    play::{MILESTONES, TIME_MAX},
+    play::{EVENTS_MAX, MILESTONES, TIME_MAX},
     trace::{Client, Node, Protocol},
 };
 use base::Duration;
@@ -19,12 +19,13 @@ const WRITES_MAX: usize = 4;
 const SWEEP_NODES_MAX: u64 = 1500;
 const SWEEP_SIZE_MAX: u64 = 1000;
 
-const COMMON: [&str; 13] = [
+const COMMON: [&str; 14] = [
     "cluster", "set", "until", "show", "measure", "split", "cut", "heal", "slow", "stop", "kill",
-    "start", "pause",
+    "start", "pause", "drop",
 ];
 const OF_CLIENTS: [&str; 6] = ["client", "write", "read", "every", "count", "slow-disk"];
 const OF_REGISTRY: [&str; 5] = ["register", "deregister", "list", "call", "crash"];
+const OF_CONSENSUS: [&str; 1] = ["timeout"];
 const OF_AUTO: [&str; 2] = ["move", "load"];
 const OF_GOSSIP: [&str; 2] = ["announce", "sweep"];
 
@@ -68,6 +69,15 @@ pub(crate) enum Fault {
     Slow(Option<Node>, Duration),
     SlowDisk(Node, Duration),
     Process(Vec<Node>, ProcessChange),
+    /// Loses one message in flight. `ordinal` counts from 1, among those with these ends and this name, oldest first.
+    Drop {
+        from: Node,
+        to: Node,
+        name: String,
+        ordinal: usize,
+    },
+    /// The election timers of these nodes expire.
+    Timeout(Vec<Node>),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -230,9 +240,8 @@ impl Step {
 
 fn verbs(protocol: Protocol) -> Vec<&'static str> {
     match protocol {
-        Protocol::Consensus(_) | Protocol::Distro => {
-            [&COMMON[..], &OF_CLIENTS, &OF_REGISTRY].concat()
-        }
+        Protocol::Consensus(_) => [&COMMON[..], &OF_CLIENTS, &OF_REGISTRY, &OF_CONSENSUS].concat(),
+        Protocol::Distro => [&COMMON[..], &OF_CLIENTS, &OF_REGISTRY].concat(),
         Protocol::Slots => [&COMMON[..], &OF_CLIENTS].concat(),
         Protocol::Auto => [&COMMON[..], &OF_CLIENTS, &OF_AUTO].concat(),
         Protocol::Gossip => [&COMMON[..], &OF_GOSSIP].concat(),
@@ -264,6 +273,15 @@ impl Fault {
             "stop" => Self::Process(words.nodes(nodes)?, ProcessChange::Stop),
             "kill" => Self::Process(words.nodes(nodes)?, ProcessChange::Kill),
             "start" => Self::Process(words.nodes(nodes)?, ProcessChange::Start),
+            "timeout" => Self::Timeout(words.nodes(nodes)?),
+            "drop" => {
+                let from = words.node(nodes)?;
+                let to = words.node(&other_than(from))?;
+                let name = words.name("a type of message")?;
+                let ordinal =
+                    words.optional(|words| words.number("a position", 1..=EVENTS_MAX as u64))?;
+                Self::Drop { from, to, name, ordinal: ordinal.unwrap_or(1) as usize }
+            }
             "pause" => {
                 let node = words.node(nodes)?;
                 Self::Process(vec![node], ProcessChange::Pause(words.duration(ANY_TIME)?))

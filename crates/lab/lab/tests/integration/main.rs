@@ -2,4 +2,5 @@
 
 mod comparison;
 mod playing;
+mod sessions;
 mod stories;

@@ -2,7 +2,7 @@
 //!
 //! As with TCP, a connection neither loses nor reorders messages. Messages that hit a cut wait in
 //! order, and arrive when the cut is mended, unless the connection is closed before. Datagrams that
-//! hit a cut are lost.
+//! hit a cut are lost. Only [`World::drop_tapped`] removes a single message from a connection.
 
 use crate::{
     cache::CacheEvent,
@@ -48,6 +48,8 @@ pub(crate) struct Network {
     pub(crate) ip_changes: BTreeMap<usize, u8>,
     /// Messages that wait for a cut to be mended, by direction.
     pub(crate) blocked: BTreeMap<Channel, BlockedChannel>,
+    /// Tap numbers of the messages in flight that will not arrive.
+    dropped: BTreeSet<u64>,
 }
 
 pub(crate) struct BlockedChannel {
@@ -105,6 +107,12 @@ impl World {
         self.network.latencies.get(&(from, to)).copied().unwrap_or(self.settings.latency)
     }
 
+    /// Loses a message in flight, by its number in [`Tapped::Sent`]. Its connection stays open, so it must not be a part of
+    /// a replication stream.
+    pub fn drop_tapped(&mut self, number: u64) {
+        self.network.dropped.insert(number);
+    }
+
     /// Holds an event back if its bytes cannot travel now; otherwise returns it.
     pub(crate) fn hold_back(&mut self, event: QueuedEvent) -> Option<QueuedEvent> {
         let Some((channel, from, to)) = self.channel_of(&event) else { return Some(event) };
@@ -116,6 +124,16 @@ impl World {
         )
         | QueuedEvent::Cache(CacheEvent::Packet { tapped: Some(number), .. }) = event
         {
+            if self.network.dropped.remove(&number) {
+                if let QueuedEvent::Machine(
+                    _,
+                    MachineEvent::Peer(PeerLinkEvent::Frame { link, lane, .. }),
+                ) = event
+                {
+                    self.forget_frame(link, lane);
+                }
+                return None;
+            }
             self.tap.report(if passes { Tapped::Arrived(number) } else { Tapped::Held(number) });
         }
         if passes {

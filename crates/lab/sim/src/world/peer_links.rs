@@ -376,6 +376,13 @@ impl World {
         host.link_opened(self.machines[from].now(self.now), dial, introduction, secret);
     }
 
+    /// Frees the place of a dropped frame in the send window, so that the link does not time out.
+    pub(super) fn forget_frame(&mut self, link: u64, lane: Lane) {
+        if let Some(peer) = self.peer_links.get_mut(&link) {
+            peer.lanes[lane_index(lane)].in_flight.pop_front();
+        }
+    }
+
     fn receive_frame(&mut self, machine: usize, link: u64, lane: Lane, bytes: Bytes) {
         let Some(peer) = self.peer_links.get_mut(&link) else { return };
         let (from, generation) = (peer.from, peer.to_generation);

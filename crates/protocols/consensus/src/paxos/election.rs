@@ -110,9 +110,13 @@ impl Paxos {
         }
         self.election.has_lease &= self.election.elapsed < self.replica.settings.election_ticks();
         if self.ticks_left() == 0 {
-            self.step_down();
-            self.ask_for_pre_votes();
+            self.time_out();
         }
+    }
+
+    pub(super) fn time_out(&mut self) {
+        self.step_down();
+        self.ask_for_pre_votes();
     }
 
     /// A node without a vote asks, too, but only to find voters that need its help.

@@ -33,6 +33,7 @@ impl Paxos {
             election_timeout_max: 2 * replica.settings.election_timeout,
             commit: LogIndex(self.log.commit()),
             durable: LogIndex(durable),
+            variables: self.variables(),
             entries,
         }
     }

@@ -37,7 +37,7 @@ pub(super) struct Commander {
 
 #[derive(Clone, Debug)]
 pub(super) struct Follower {
-    window: Window,
+    pub(super) window: Window,
     /// End of the contiguous slots in the follower's newest reply.
     pub(super) contiguous: Slot,
     /// Highest slot up to which the follower has ever acknowledged its log on disk.

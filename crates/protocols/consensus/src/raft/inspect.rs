@@ -36,6 +36,7 @@ impl Raft {
             election_timeout_max: 2 * replica.settings.election_timeout,
             commit: LogIndex(raft.raft_log.committed),
             durable: LogIndex(durable),
+            variables: self.variables(),
             entries: entries.map(|entry| (&LogEntry::from_engine(entry)).into()).collect(),
         }
     }

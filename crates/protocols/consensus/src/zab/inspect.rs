@@ -43,6 +43,7 @@ impl Zab {
             election_timeout_max: replica.settings.election_timeout,
             commit: LogIndex(self.log.commit()),
             durable: LogIndex(durable),
+            variables: self.variables(),
             entries,
         }
     }

@@ -5,11 +5,11 @@ use crate::trace::{EventKind, Liveness, Node, Process};
 use base::NodeId;
 use gossip::{Body, Member, Message, State, Update};
 
-fn node_of(id: NodeId) -> Node {
+pub(super) fn node_of(id: NodeId) -> Node {
     Node::new(id.0 as usize - 1)
 }
 
-fn liveness(member: &Member) -> Liveness {
+pub(super) fn liveness(member: &Member) -> Liveness {
     match member.state {
         State::Alive => Liveness::Alive,
         State::Suspect => Liveness::Suspect,

@@ -4,6 +4,7 @@ import { format, router } from '../lib/router.svelte'
 import type { Setup } from './trace'
 
 export const COMPARE = 'compare'
+export const SANDBOX = 'sandbox'
 export const SIZES = [3, 5, 7]
 export const NETWORKS = ['lan', 'wan'] as const
 

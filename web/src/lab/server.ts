@@ -4,10 +4,10 @@ import { type Source, SourceError } from './source'
 import { t } from './text'
 import type { Comparison, StorySummary } from './trace'
 
-async function request<T>(path: string, body?: object): Promise<T> {
+export async function request<T>(path: string, body?: object, signal?: AbortSignal): Promise<T> {
   try {
     // A comparison can take minutes.
-    const response = await send(body ? 'POST' : 'GET', `v1/lab/${path}`, { body, isLong: true })
+    const response = await send(body ? 'POST' : 'GET', `v1/lab/${path}`, { body, signal, isLong: true })
     return (await response.json()) as T
   } catch (error) {
     const { status, code, what, where, why, next } = problemOf(error)

@@ -184,7 +184,7 @@ function discOf(recording: Recording, node: NodeState, { now, since }: State, { 
   const role = node.role?.role
   const isUp = node.process === 'up'
   const left = timeLeft(node, now)
-  const isActive = recording.trace.panel === 'spread' ? node.learned !== undefined : role === 'leader' || (role === 'peer' && recording.trace.panel !== 'members') || (role === 'primary' && left > 0)
+  const isActive = recording.trace.panel === 'spread' || recording.trace.panel === 'members' ? node.learned !== undefined : role === 'leader' || role === 'peer' || (role === 'primary' && left > 0)
   const look = [recording.hue(node.id), isUp ? !recording.isPlain && role : 'down', isUp && isActive && 'filled'].filter(Boolean).join(' ')
   return { ...places[node.id], id: node.id, look, timer: isUp && node.timer && !recording.isPlain ? left : undefined, hasNews: node.learned !== undefined && node.learned.at > since }
 }

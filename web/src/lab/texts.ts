@@ -3,6 +3,7 @@
 export const texts = {
   'frame.lab': ['Lab', '实验室'],
   'frame.stories': ['Stories', '故事'],
+  'frame.sandbox': ['Sandbox', '沙盒'],
   'frame.console': ['Console', '控制台'],
   'frame.skip': ['Skip to content', '跳到正文'],
   'frame.theme': ['Light or dark', '浅色或深色'],

@@ -18,6 +18,7 @@ export type Role = 'leader' | 'follower' | 'candidate' | 'pre-candidate' | 'peer
 export type Phase = 'phase 1' | 'recovery' | 'election' | 'discovery' | 'synchronization' | 'exports' | 'imports' | 'holds'
 export type Outcome = 'ok' | 'stale' | 'refused' | 'unknown'
 export type Link = [from: string, to: string]
+export type Field = [name: string, value: string]
 export type SlotRange = [first: number, last: number]
 
 /** The time at which the owner took a record, and the number of its change. */
@@ -50,10 +51,18 @@ interface Fields {
     previous?: [index: number, term: number]
     /** Times at which the story has waited for it. */
     awaited?: number[]
+    /** Only in the sandbox. */
+    fields?: Field[]
+    /** Whether it cannot be dropped. */
+    reliable?: boolean
+    /** Time at which it was dropped. */
+    dropped?: number
   }
   request: { id: number; client: string; node: string; text: string }
   answer: { id: number; outcome: Outcome; text?: string }
   process: { node: string; state: 'up' | 'paused' | 'stopped' }
+  /** Only in the sandbox. `peers` has the node's variables about other nodes. */
+  variables: { node: string; fields: Field[]; peers: Record<string, Field[]> }
   disk: { node: string; slow: boolean }
   role: { node: string; role: Role; phase?: Phase; term?: number; votes?: number; needs?: number; of?: string }
   voter: { node: string; votes: boolean }

@@ -1,16 +1,18 @@
 <script lang="ts">
   import '../drawing.css'
   import '../lab.css'
+  import type { Component } from 'svelte'
   import { router } from '../../lib/router.svelte'
   import Compare from '../compare/Compare.svelte'
-  import { COMPARE, compareLink, currentSetup } from '../links'
+  import { COMPARE, compareLink, currentSetup, SANDBOX } from '../links'
   import { type Contents, type Source, SourceError } from '../source'
   import { t } from '../text'
   import Loaded from './Loaded.svelte'
   import Side from './Side.svelte'
   import Story from './Story.svelte'
 
-  let { source }: { source: Source } = $props()
+  /** The sandbox needs a server, so a standalone file does not contain it. */
+  let { source, Sandbox }: { source: Source; Sandbox?: Component } = $props()
 
   let contents = $state.raw<Contents>()
   const name = $derived(router.route.parts[0] || (contents?.stories[0]?.story ?? COMPARE))
@@ -35,12 +37,14 @@
 
 <a class="skip" href="#main" onclick={skip}>{t('frame.skip')}</a>
 <div class={['frame lab', { alone: isAlone }]}>
-  <Side {contents} current={name} {isAlone} />
+  <Side {contents} current={name} {isAlone} hasSandbox={Sandbox !== undefined} />
   <main id="main" tabindex="-1">
     <Loaded load={async () => (contents = await source.contents())}>
       {#snippet children({ stories })}
         {#key JSON.stringify([name, fault, protocol, nodes, network])}
-          {#if !isComparison}
+          {#if Sandbox && name === SANDBOX}
+            <Sandbox />
+          {:else if !isComparison}
             <Loaded load={() => source.story(name)} waiting={t('frame.running')}>
               {#snippet children(trace)}<Story {trace} {source} isBuiltIn={source.branch !== undefined} />{/snippet}
             </Loaded>

@@ -2,6 +2,7 @@
 <script lang="ts">
   import type { Snippet } from 'svelte'
   import type { Player } from '../player.svelte'
+  import { saveStory } from '../save'
   import { t } from '../text'
 
   interface Props {
@@ -34,11 +35,7 @@
     input.value = ''
   }
 
-  function save() {
-    const url = URL.createObjectURL(new Blob([trace.text], { type: 'text/plain' }))
-    Object.assign(document.createElement('a'), { href: url, download: file }).click()
-    URL.revokeObjectURL(url)
-  }
+  const save = () => saveStory(file, trace.text)
 </script>
 
 <section class="script" hidden={!isOpen}>

@@ -3,14 +3,15 @@
   import Icon from '../../components/Icon.svelte'
   import { preferences } from '../../lib/preferences.svelte'
   import { distinct } from '../geometry'
-  import { COMPARE, storyLink } from '../links'
+  import { COMPARE, SANDBOX, storyLink } from '../links'
   import type { Contents } from '../source'
   import { local, t } from '../text'
 
-  let { contents, current, isAlone }: { contents?: Contents; current: string; isAlone: boolean } = $props()
+  let { contents, current, isAlone, hasSandbox }: { contents?: Contents; current: string; isAlone: boolean; hasSandbox: boolean } = $props()
 
   const entries = $derived([
     ...(contents?.stories ?? []).map(({ story, group, topic, title }) => ({ story, group, text: local(topic ?? title) })),
+    ...(hasSandbox ? [{ story: SANDBOX, group: 'intro' as const, text: t('frame.sandbox') }] : []),
     ...(contents?.hasComparison ? [{ story: COMPARE, group: 'choosing' as const, text: t('compare.name') }] : []),
   ])
   const groups = $derived(distinct(entries.map(({ group }) => group)).map((group) => ({

@@ -56,7 +56,7 @@ impl<'a> Words<'a> {
     }
 
     pub(super) fn one_of<'v>(&mut self, what: &str, valid: &[&'v str]) -> Result<&'v str, String> {
-        let all = if valid.len() > 24 { String::new() } else { format!(" ({})", valid.join(", ")) };
+        let all = if valid.len() > 30 { String::new() } else { format!(" ({})", valid.join(", ")) };
         let word = self.next(&format!("{what}{all}"))?;
         valid.iter().copied().find(|valid| *valid == word).ok_or_else(|| {
             let nearest = nearest(word, valid.iter().copied());

@@ -17,6 +17,9 @@ use std::sync::Arc;
 /// Default user name. `AUTH` uses it when the client sends only a password.
 pub const DEFAULT_USER: &str = "default";
 
+/// Stands for the client in a request that the store makes for itself. No connection has this id.
+pub(crate) const STORE_ITSELF: ClientId = ClientId(0);
+
 /// Error for a command that needs the users before the node has loaded them.
 pub(crate) const STARTING: &str = "LOADING the node is starting: try again in a moment";
 

@@ -158,7 +158,7 @@ pub(crate) struct Replication {
     pub link: Option<Link>,
     link_requests: VecDeque<LinkRequest>,
     /// User and password with which this store logs in to its primary.
-    login: Option<(String, String)>,
+    pub login: Option<(String, String)>,
     /// Whether a full synchronisation has begun and the store's files on disk still contain the old keys.
     pub replaces_files: bool,
     pub counts: SyncCounts,

@@ -91,7 +91,7 @@ pub enum Veto {
     #[error("it has {0} replicas, and the planner would remove some: set --cache-replicas {0}")]
     MoreReplicas(u32),
     #[error(
-        "it has no login for a primary: set --cache-primary-user to a user who may read `cache/*`, and --cache-primary-password-file"
+        "it has no valid login for a primary: set --cache-primary-user to a user who may read `cache/*`, and put its password into --cache-primary-password-file"
     )]
     NoLogin,
     #[error("its bus would refuse {0}: add the addresses of all nodes to `bus_allow` in [cache]")]

@@ -1,6 +1,6 @@
 //! Applies account replies and user updates from the node to the connections of a store.
 
-use super::{AccountReply, STARTING};
+use super::{AccountReply, STARTING, STORE_ITSELF};
 use crate::{
     Store,
     session::{Session, Waits},
@@ -16,6 +16,9 @@ const FEWER_RIGHTS: &str = "NOPERM a subscriber or replica cannot change to a us
 impl Store {
     /// Handles the reply to an `AccountRequest`, and continues with the client's next commands.
     pub fn end_account_request(&mut self, client: ClientId, reply: AccountReply) {
+        if client == STORE_ITSELF {
+            return self.state.end_login_check(&reply);
+        }
         if let AccountReply::Changed { view, .. } = &reply {
             self.set_access(view.clone());
         }

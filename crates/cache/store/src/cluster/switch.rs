@@ -16,11 +16,13 @@ use super::{
 };
 use crate::{
     Store,
+    accounts::{AccountOperation, AccountReply, AccountRequest, STORE_ITSELF},
     pause::{Pause, PauseSource},
     role::Role,
     state::StoreState,
 };
 use base::{Instant, LogIndex, Now};
+use edge::Password;
 use shards::{BusMember, Consent, Mode, Order, Position, Report, StoreName, Switch, Veto};
 use slots::{Bus, NodeDescription, NodeFlags, SlotSet};
 use std::{mem, sync::Arc};
@@ -49,6 +51,14 @@ pub(crate) struct Switcher {
     order: Option<Order>,
     wants_report: bool,
     answer: Option<Answer>,
+    login_check: Option<LoginCheck>,
+}
+
+/// The node's check of the password with which the store will log in to a primary after a release.
+struct LoginCheck {
+    switch: LogIndex,
+    /// `None` until the node has replied.
+    result: Option<Result<(), Veto>>,
 }
 
 struct Answer {
@@ -71,6 +81,7 @@ impl Switcher {
             order: None,
             wants_report: true,
             answer: None,
+            login_check: None,
         }
     }
 
@@ -95,6 +106,7 @@ impl Switcher {
     pub fn take_order(&mut self, order: &Order, now: Instant) -> bool {
         let map = &order.view.map;
         self.answer.take_if(|it| map.switches.open().is_none_or(|open| open.id != it.switch));
+        self.login_check.take_if(|it| map.switches.open().is_none_or(|open| open.id != it.switch));
         self.order = Some(order.clone());
         self.wants_report = true;
         let SwitchState::Map(since) = self.state else { return false };
@@ -220,6 +232,38 @@ impl StoreState {
         })
     }
 
+    /// Asks the node to check the password for primaries, once for each release.
+    fn begin_login_check(&mut self) {
+        let Some(switcher) = self.switcher().filter(|it| it.login_check.is_none()) else { return };
+        let Some(release) = switcher.question().filter(|it| !it.is_adoption) else { return };
+        let Some((user, password)) = self.replication.login.clone() else { return };
+        let check = LoginCheck { switch: release.id, result: None };
+        if let Some(switcher) = self.switcher_mut() {
+            switcher.login_check = Some(check);
+        }
+        self.account_requests.push_back(AccountRequest {
+            client: STORE_ITSELF,
+            // A failure must not count against the address of a client.
+            address: "0.0.0.0:0".into(),
+            operation: AccountOperation::Login { user, password: Password(password) },
+            authorization: None,
+        });
+    }
+
+    /// Records the node's reply about the password for primaries.
+    pub fn end_login_check(&mut self, reply: &AccountReply) {
+        let Some(check) = self.switcher_mut().and_then(|it| it.login_check.as_mut()) else {
+            return;
+        };
+        check.result = Some(match reply {
+            AccountReply::Right { .. } => Ok(()),
+            AccountReply::Wrong => Err(Veto::NoLogin),
+            AccountReply::Changed { .. } | AccountReply::Starting | AccountReply::Failed(_) => {
+                Err(Veto::Silent)
+            }
+        });
+    }
+
     fn consent(&self, switcher: &Switcher, switch: &Switch) -> Result<Consent, Veto> {
         let NodeDescription { id, mut address, hostname, primary, mut slots, .. } =
             switcher.myself();
@@ -231,6 +275,9 @@ impl StoreState {
             let rights = self.replication.user().and_then(|user| self.rights(user));
             if self.facts.login && !rights.is_some_and(|it| it.allow_reading_all_keys(b"psync")) {
                 return Err(Veto::NoLogin);
+            }
+            if let Some(Err(veto)) = switcher.login_check.as_ref().and_then(|check| check.result) {
+                return Err(veto);
             }
             let ip = |store: &StoreName| shard.topology.node(*store).address.ip;
             let refused = switch.stores.iter().filter_map(ip).find(|ip| !switcher.bus.allows(*ip));
@@ -261,6 +308,7 @@ impl Store {
                 || matches!(it.state, SwitchState::Map(_))
                     && it.is_loaded
                     && it.question().is_some()
+                    && it.login_check.as_ref().is_none_or(|check| check.result.is_some())
         };
         self.state.switcher().is_some_and(is_due)
             && !self.is_running_script()
@@ -332,6 +380,7 @@ impl Store {
 
     /// Answers the open switch. Called after the log of a turn is written. `sync` makes it durable, and returns its end.
     pub(crate) fn answer_switch(&mut self, holds_replies: bool, sync: impl FnOnce() -> u64) {
+        self.state.begin_login_check();
         let Some(switcher) = self.state.switcher() else { return };
         let Some(switch) = switcher.question() else { return };
         if holds_replies || !self.awaits_quiet() {

@@ -27,6 +27,7 @@ struct Machine {
     report: shards::Report,
     dials: usize,
     answer: Option<edge::CacheReply>,
+    account_request: Option<crate::AccountRequest>,
 }
 
 impl Machine {
@@ -44,6 +45,7 @@ impl Machine {
             report: shards::Report::default(),
             dials: 0,
             answer: None,
+            account_request: None,
         };
         while machine.host.deadline().is_some_and(|due| due <= machine.now.instant) {
             machine.step(Input::Wake);
@@ -75,6 +77,7 @@ impl Machine {
                         Output::Disk(job) => self.jobs.push(job),
                         Output::Primary(LinkRequest::Connect(..)) => self.dials += 1,
                         Output::Answer(_, reply) => self.answer = Some(reply),
+                        Output::Account(request) => self.account_request = Some(request),
                         Output::ToPrimary(bytes) => self.to_primary.extend(bytes),
                         Output::Encode(encoding) => self.encoding = Some(encoding),
                         Output::Node(ToNode::Report(report)) => self.report = report,

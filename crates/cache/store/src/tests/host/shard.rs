@@ -1,14 +1,15 @@
 //! The stores of one shard, with orders that the test gives in place of their nodes.
 
 use super::Machine;
-use crate::{Input, Membership, Setup, tests::terms};
-use base::{LogIndex, NodeId};
+use crate::{AccountReply, BusHost, Input, Membership, Setup, tests::terms};
+use base::{LogIndex, NodeId, Now, Rng};
 use keyspace::ClientId;
 use shards::{
     Acks, Cause, Duty, Leading, Map, NodeStores, NodeView, Order, Policy, Primary, Shard,
-    StoreName, View,
+    StoreName, Switch, Veto, View,
 };
-use std::{mem, sync::Arc};
+use slots::{Bus, NodeAddress};
+use std::{mem, sync::Arc, task::Waker};
 
 const FIRST: StoreName = StoreName { node: NodeId(1), number: 1 };
 const SECOND: StoreName = StoreName { node: NodeId(2), number: 1 };
@@ -355,5 +356,41 @@ fn other_databases_stay_empty_before_sharding() {
             let reply = primary.query(commands);
             assert_eq!(reply.contains("about to be sharded"), is_rejected, "{commands}: {reply}");
         }
+    }
+}
+
+#[test]
+fn wrong_password_for_primaries_vetoes_a_release() {
+    let address = NodeAddress { ip: None, port: 1, plain_port: 0, bus_port: 2 };
+    let mut bus =
+        Bus::new(slots::Settings::new(address), None, Now::START, Rng::from_seed([2; 32]));
+    bus.seal(Now::START, 0);
+    let bus = BusHost::new(Now::START.instant, bus, Vec::new(), Waker::noop().clone());
+    let cluster = Some((Membership::Bus(bus.shared().clone(), FIRST), Default::default()));
+    let primary_login = Some(("replica".to_owned(), "secret".to_owned()));
+    let mut machine = Machine::new(Setup { cluster, primary_login, ..Setup::default() });
+    let right = AccountReply::Right { user: "replica".into(), revision: base::Revision::default() };
+    for (number, reply, is_vetoed) in [(1, AccountReply::Wrong, true), (2, right, false)] {
+        let mut releasing = view(Mode::Auto, FIRST);
+        Arc::make_mut(&mut releasing.map).switches.last = Some(Switch {
+            id: LogIndex(number),
+            cache: "default".into(),
+            is_adoption: false,
+            stores: [FIRST].into(),
+            outcome: None,
+        });
+        let order = Order {
+            number,
+            run: machine.report.run,
+            view: Arc::new(releasing),
+            duty: Duty::Wait,
+            mode: Some(shards::Mode::Releasing),
+        };
+        machine.step(Input::Order(Box::new(order)));
+        assert!(machine.report.switch.is_none(), "the store waits for its node");
+        let request = machine.account_request.take().expect("a password check");
+        machine.step(Input::Account(request.client, reply));
+        let answer = machine.report.switch.take().expect("an answer");
+        assert_eq!(answer.1 == Err(Veto::NoLogin), is_vetoed);
     }
 }

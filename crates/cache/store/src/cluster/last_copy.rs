@@ -29,7 +29,12 @@ pub(super) fn set_aside_slots(map: &Map, files: Position, slots: &SlotSet) -> Op
 
 fn copy_named(prefix: &str, map: &Map, files: Position) -> SetAside {
     let name = format!("{prefix}{}-{}", files.epoch.0, files.offset);
-    SetAside { name, protected: map.open_losses().map(prefix_of).collect() }
+    SetAside { name, protected: protected(map) }
+}
+
+/// Beginnings of the names of the copies that must not be deleted yet.
+pub(crate) fn protected(map: &Map) -> Vec<String> {
+    map.open_losses().map(prefix_of).collect()
 }
 
 fn prefix_of(loss: &Loss) -> String {

@@ -360,6 +360,10 @@ impl Log {
         let overwritten = self.stored.filter(|_| self.has_other_keys);
         let map = store.state.shard().map(|shard| &shard.topology.view.map);
         let aside = map.zip(overwritten).and_then(|(map, files)| last_copy::set_aside(map, files));
+        // The last attempt may have failed at the copy of a loss that is acknowledged by now.
+        if let Some((request, map)) = self.dropped_slots.as_mut().zip(map) {
+            request.protected = last_copy::protected(map);
+        }
         let aside = self.dropped_slots.as_deref().cloned().or(aside);
         self.push(Job::Replace(Box::new(store.snapshot(SaveRequest::Base)), aside), outputs);
     }

@@ -1,11 +1,11 @@
 //! The stores of one shard, with orders that the test gives in place of their nodes.
 
 use super::Machine;
-use crate::{AccountReply, BusHost, Input, Membership, Setup, tests::terms};
+use crate::{AccountReply, BusHost, DiskOutput, Input, Membership, Persist, Setup, tests::terms};
 use base::{LogIndex, NodeId, Now, Rng};
 use keyspace::ClientId;
 use shards::{
-    Acks, Cause, Duty, Leading, Map, NodeStores, NodeView, Order, Policy, Primary, Shard,
+    Acks, Cause, Duty, Leading, Loss, Map, NodeStores, NodeView, Order, Policy, Primary, Shard,
     StoreName, Switch, Veto, View,
 };
 use slots::{Bus, NodeAddress};
@@ -392,5 +392,49 @@ fn wrong_password_for_primaries_vetoes_a_release() {
         machine.step(Input::Account(request.client, reply));
         let answer = machine.report.switch.take().expect("an answer");
         assert_eq!(answer.1 == Err(Veto::NoLogin), is_vetoed);
+    }
+}
+
+#[test]
+fn acknowledged_copy_makes_room_for_dropped_slots() {
+    let directory = super::directory();
+    let earlier = directory.path().join("lost+found/keys-of-shard-0-before-2-1-0");
+    std::fs::create_dir_all(&earlier).expect("created");
+    let files = Arc::new(aof::RealDirectory::new(directory.path()).expect("a directory"));
+    let cluster = Some((Membership::Shards(FIRST), Default::default()));
+    let mut machine = Machine::new(Setup {
+        cluster,
+        files: Some((files, Persist::Everysec)),
+        ..Setup::default()
+    });
+    machine.order(view(Mode::Auto, FIRST), Duty::Lead(terms()));
+    assert_eq!(machine.query("set b 1"), "+OK");
+    let mut worker = machine.worker.take().expect("the keys are loaded");
+    for is_acknowledged in [false, true] {
+        // The slot of `b` belongs to the other shard, and no move explains that.
+        let mut recovered = view(Mode::Auto, FIRST);
+        let map = Arc::make_mut(&mut recovered.map);
+        map.version = LogIndex(3 + u64::from(is_acknowledged));
+        for (shard, slots) in map.shards.values_mut().zip([(0, 99), (100, 16383)]) {
+            Arc::make_mut(shard).slots = vec![slots];
+        }
+        let epoch = LogIndex(2);
+        map.losses.push(Loss {
+            shard: 0,
+            lineage: 1,
+            epoch,
+            kept: None,
+            unix_ms: 0,
+            is_acknowledged,
+        });
+        machine.order(recovered, Duty::Lead(terms()));
+        worker.step(machine.now, mem::take(&mut machine.jobs));
+        while let Some(output) = worker.poll() {
+            if let DiskOutput::Report(report) = output {
+                machine.step(Input::Disk(report));
+            }
+        }
+        assert_eq!(earlier.exists(), !is_acknowledged);
+        machine.pass(6000);
     }
 }

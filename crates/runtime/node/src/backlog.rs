@@ -7,7 +7,7 @@
 //!
 //! Entries also wait here while the planes read a snapshot.
 
-use base::{LogIndex, ProposalId};
+use base::{LogIndex, NodeId, ProposalId};
 use consensus::Output;
 use std::collections::VecDeque;
 
@@ -29,9 +29,21 @@ pub(crate) struct Backlog {
 }
 
 impl Backlog {
-    /// Whether a new output must wait.
-    pub(crate) fn is_blocking(&self) -> bool {
+    fn is_blocking(&self) -> bool {
         self.paused_at.is_some() || !self.outputs.is_empty()
+    }
+
+    /// Whether a new output that concerns the state must wait. A confirmed read does not: it waits for its index anyway, and
+    /// nothing would limit the number of reads here while a full disk prolongs a pause.
+    pub(crate) fn delays(&self, output: &Output) -> bool {
+        self.is_blocking() && !matches!(output, Output::ReadReady { .. })
+    }
+
+    /// Whether another node may have applied a waiting entry, and answered its client. Even for a sole voter, that can be a
+    /// learner or a former member.
+    pub(crate) fn may_hide_writes(&self, was_sole_voter: bool, learners: &[NodeId]) -> bool {
+        let is_alone = was_sole_voter && learners.is_empty();
+        self.is_blocking() && !is_alone
     }
 
     pub(crate) fn is_long(&self) -> bool {
@@ -104,6 +116,21 @@ mod tests {
         backlog.checkpointed(LogIndex(2));
         assert!(backlog.is_blocking(), "later entries must not overtake");
         assert!(matches!(backlog.pop(), Some(Output::Apply { .. })));
+    }
+
+    #[test]
+    fn reads_do_not_pile_up_during_a_pause() {
+        let read = Output::ReadReady { id: base::RequestId(1), index: LogIndex(2) };
+        assert!(!paused().delays(&read));
+        assert!(paused().delays(&Output::Checkpoint));
+    }
+
+    #[test]
+    fn learner_can_be_ahead_of_a_paused_sole_voter() {
+        assert!(paused().may_hide_writes(true, &[NodeId(2)]));
+        assert!(paused().may_hide_writes(false, &[]));
+        assert!(!paused().may_hide_writes(true, &[]));
+        assert!(!Backlog::default().may_hide_writes(false, &[NodeId(2)]));
     }
 
     #[test]

@@ -28,7 +28,7 @@ impl Node {
                 self.step_proposals(proposals::Input::Unknown(id));
             }
         } else {
-            must_wait |= self.backlog.is_blocking();
+            must_wait |= self.backlog.delays(&output);
         }
         // Outputs that need no state always pass, so that elections and messages continue.
         if must_wait && needs_state(&output) {

@@ -206,11 +206,12 @@ impl Node {
     }
 
     fn is_sole_voter(&self) -> bool {
-        // A former member may have acknowledged entries that are still in the backlog.
-        let has_applied_all = self.read_status.sole_voter || !self.backlog.is_blocking();
-        has_applied_all
-            && self.leader == Some(self.id)
-            && self.consensus.as_ref().is_some_and(|engine| engine.members().is_sole_voter(self.id))
+        let Some(members) = self.consensus.as_ref().map(consensus::Consensus::members) else {
+            return false;
+        };
+        self.leader == Some(self.id)
+            && members.is_sole_voter(self.id)
+            && !self.backlog.may_hide_writes(self.read_status.sole_voter, &members.learners)
     }
 }
 

@@ -170,7 +170,8 @@ const LIMIT_SETTINGS: &[LimitSetting] = &[
     row!("config-content" config_content_bytes_max Size 1 * 1, 10 * MIB;
         "Size of a config";
         "413, nothing is stored"; [config::limits::CONFIG_CONTENT]; "oversized_config_is_refused_over_http_and_grpc"),
-    row!("instance-metadata" metadata_chars_max Count 0 * 1, 65_536 * 1;
+    // A character takes up to six bytes, and a message with 64 instances must fit into `host::FRAME_BYTES_MAX`.
+    row!("instance-metadata" metadata_chars_max Count 0 * 1, 32_768 * 1;
         "Length of the metadata of an instance, in characters";
         "400 with the message of Nacos"; [naming::limits::INSTANCE_METADATA]; "oversized_instance_metadata_is_refused"),
     row!("listeners" listeners_max Count 1 * 1, 10_000 * 1;

@@ -49,6 +49,7 @@ fn invalid_limit_value_is_explained() {
         ("limits-head-timeout", "5", "units ms, s, m, h"),
         ("limits-calls", "many", "not a whole number"),
         ("limits-calls", "0", "from 1 to"),
+        ("limits-instance-metadata", "65536", "from 0 to 32768"),
         ("limits-connection-bodies", "1MiB", "the largest body (10MiB) must fit"),
         ("limits-bodies", "16MiB", "--limits-connection-bodies"),
         ("limits-config-body", "1MiB", "--limits-config-body"),

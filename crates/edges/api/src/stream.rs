@@ -41,8 +41,8 @@ pub(crate) enum Watch {
     Namespaces {
         /// Whether the list may have changed since the last event.
         changed: bool,
-        /// List sent last.
-        sent: Option<Vec<api_types::Namespace>>,
+        /// Md5 of the list that was sent last. The list itself can be too long to keep for each watch.
+        sent: Option<String>,
     },
     /// Progress of a task.
     Task(RunningTask),
@@ -176,11 +176,12 @@ impl Watch {
                 }
                 let access = views.access();
                 let newest = list::all(views);
-                if sent.as_ref() == Some(&newest) {
+                let md5 = config::md5_hex(&serde_json::to_string(&newest).expect("plain data"));
+                if sent.as_ref() == Some(&md5) {
                     return None;
                 }
                 let event = ids.encode(ServerEvent::new("namespaces", &newest), access.revision.0);
-                *sent = Some(newest);
+                *sent = Some(md5);
                 Some(output.count(event))
             }
             Self::Task(_) => None,

@@ -115,13 +115,13 @@ pub trait Views {
     /// Ids of the namespaces that contain a config or a service.
     fn occupied_namespaces(&self) -> BTreeSet<Arc<str>>;
     /// The namespaces that lists show besides the default one: those that were created, and those that have content. The
-    /// latter have no properties, and there are at most [`access::NAMESPACES_MAX`] of them.
+    /// latter have no properties.
     fn listed_namespaces(&self) -> BTreeMap<Arc<str>, Option<access::Namespace>> {
         let created = self.access().namespaces.clone().into_iter();
         let mut listed: BTreeMap<_, _> = created.map(|(id, known)| (id, Some(known))).collect();
         let mut others = self.occupied_namespaces();
         others.retain(|id| **id != *access::PUBLIC_NAMESPACE && !listed.contains_key(id));
-        listed.extend(others.into_iter().take(access::NAMESPACES_MAX).map(|id| (id, None)));
+        listed.extend(others.into_iter().map(|id| (id, None)));
         listed
     }
 

@@ -8,6 +8,7 @@ use crate::{
         api::Api,
         error::{ApiError, ErrorCode},
         form::{Form, canonical},
+        paging,
         response::Response,
     },
 };
@@ -107,6 +108,10 @@ impl ListNamespaces {
             r#type: if api.is_v3() { 1 } else { 2 },
         }));
         let id = match self {
+            Self::All if all.len() > paging::LIST_ENTRIES_MAX => {
+                let advice = "read it in pages from /v1/namespaces";
+                return Err(paging::too_long(paging::LIST_ENTRIES_MAX, "entries", advice));
+            }
             Self::All => return respond(context.transport.data(all)),
             Self::Exists(id) => return respond(Response::json(&exists(id))),
             Self::Count(id) => return respond(Response::json(&u8::from(exists(id)))),

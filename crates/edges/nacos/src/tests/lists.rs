@@ -35,6 +35,16 @@ fn large_page_is_not_shortened() {
 }
 
 #[test]
+fn all_namespaces_with_content_are_listed() {
+    let mut test = TestSession::new(Login::Open);
+    for number in 0..=access::NAMESPACES_MAX {
+        test.command(&format!("config team{number}/G/a 1 text x"));
+    }
+    let response = run_script(&mut test, "http GET /nacos/v1/console/namespaces");
+    assert_eq!(response.matches(r#""namespace":"team"#).count(), access::NAMESPACES_MAX + 1);
+}
+
+#[test]
 fn list_that_a_plane_has_shortened_is_an_error() {
     let listened = |number| (config_key(&format!("public/G/{number}")), Arc::default());
     let keys = (0..config::LISTENERS_SHOWN_MAX).map(listened).collect();

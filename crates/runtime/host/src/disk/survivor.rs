@@ -19,7 +19,7 @@ use node::{
     OfflineState, RESTORED_TABLES,
     consensus::{self, LogSummary},
 };
-use std::ops::Bound;
+use std::{collections::BTreeMap, ops::Bound};
 use storage::{Disk, Location, Range};
 
 /// Disk of a stopped node that belongs to a cluster of several nodes. The disk stays locked while this value exists.
@@ -136,14 +136,14 @@ impl Survivor {
     /// The rows that the rest of the log and the removal of the other nodes change.
     fn final_rows(&self, index: LogIndex) -> Result<Vec<Row>, RecoverError> {
         let mut state = self.load_state()?;
-        let mut rows = Vec::new();
+        let mut rows = BTreeMap::new();
         if self.log.applied < self.log_summary.last {
             for (index, entry) in consensus::surviving_entries(self.log.clone())? {
-                rows.extend(state.apply(index, &entry).map_err(RecoverError::State)?);
+                keep_newest(&mut rows, state.apply(index, &entry).map_err(RecoverError::State)?);
             }
         }
-        rows.extend(state.continue_without(index, &self.forgotten()));
-        Ok(rows)
+        keep_newest(&mut rows, state.continue_without(index, &self.forgotten()));
+        Ok(rows.into_values().collect())
     }
 
     fn load_state(&self) -> Result<OfflineState, RecoverError> {
@@ -162,6 +162,13 @@ impl Survivor {
         }
         state.finish_restore().map_err(RecoverError::State)?;
         Ok(state)
+    }
+}
+
+/// Replaces the rows with the same table and key. Thousands of short entries can each rewrite the same large config.
+fn keep_newest(rows: &mut BTreeMap<(u8, Vec<u8>), Row>, changed: Vec<Row>) {
+    for row in changed {
+        rows.insert((row.table, row.key.clone()), row);
     }
 }
 

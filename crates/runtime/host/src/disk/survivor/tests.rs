@@ -134,3 +134,12 @@ fn recovery_crash_leaves_old_or_new_cluster() {
     }
     assert!(outcomes.iter().all(|count| *count > 5), "{outcomes:?}");
 }
+
+#[test]
+fn replaced_rows_do_not_stay_in_memory() {
+    let row = |table: u8, value: Option<Vec<u8>>| Row { table, key: vec![1], value };
+    let mut rows = BTreeMap::new();
+    keep_newest(&mut rows, vec![row(1, Some(vec![7])), row(2, Some(vec![8]))]);
+    keep_newest(&mut rows, vec![row(1, None)]);
+    assert_eq!(Vec::from_iter(rows.into_values()), [row(1, None), row(2, Some(vec![8]))]);
+}

@@ -147,7 +147,8 @@ impl Views for TestViews {
         self.grays.get(key).cloned()
     }
     fn config_count(&self, namespace: &str) -> usize {
-        self.configs.keys().filter(|key| *key.namespace == *namespace).count()
+        let first = ConfigKey { namespace: namespace.into(), group: "".into(), data_id: "".into() };
+        self.configs.range(first..).take_while(|(key, _)| *key.namespace == *namespace).count()
     }
     fn occupied_namespaces(&self) -> std::collections::BTreeSet<Arc<str>> {
         let services = self.services.keys().map(|key| key.namespace.clone());

@@ -78,7 +78,8 @@ pub enum Error {
     /// A log lacks bytes that were durable, which no crash can cause.
     #[error(
         "{file} is cut off or damaged at byte {intact}, but {synced} bytes were durable: writes are missing. No file was \
-         changed. Restore the file, or accept the loss: see \"Repair damaged files\" in the manual"
+         changed. In a copy of a running store, delete `aof-watermark`. Otherwise restore the file, or \
+         accept the loss: see \"Repair damaged files\" in the manual"
     )]
     Truncated {
         /// Path in the directory of the store.

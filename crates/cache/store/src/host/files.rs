@@ -200,7 +200,9 @@ impl Files {
         let Self::Open(log) = self else { return Durability::default() };
         // After a disk error, writes are refused, so replies need not wait. The exception is a turn that has changed keys
         // before it learned of the error: these changes are lost with any policy.
-        let must_be_durable = if log.has_failed { log.has_changed } else { log.is_always };
+        // While a primary's files are set aside, `everysec` could lose far more than a second.
+        let waits_for_fsync = log.is_always || log.dropped_slots.is_some();
+        let must_be_durable = if log.has_failed { log.has_changed } else { waits_for_fsync };
         let holds_replies = must_be_durable && log.confirms_changes && log.durable < log.end;
         let awaited = if holds_replies { log.end } else { 0 };
         Durability { awaited, durable: log.durable, has_failed: log.has_failed }

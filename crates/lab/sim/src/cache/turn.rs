@@ -154,10 +154,10 @@ impl World {
                 let bytes = reply.bytes().to_vec();
                 self.send_reply(store, client, bytes);
             }
-            Output::Close(client) => self.write_socket(store, client, Packet::Close),
+            Output::Close(client) => self.write_socket(store, client, Packet::Close, STEP_TIME_MAX),
             Output::Abort(client) => {
                 self.process(store).unsent.remove(&client);
-                self.write_socket(store, client, Packet::Close);
+                self.write_socket(store, client, Packet::Close, STEP_TIME_MAX);
             }
             Output::Primary(request) => self.follow_primary(store, request),
             Output::ToPrimary(bytes) => {
@@ -252,8 +252,10 @@ impl World {
             self.plan_store(store, STEP_TIME_MAX, StoreEvent::Writable(client));
         }
         let packets = if is_snapshot { SNAPSHOT_PACKETS } else { 1 };
+        // Only a snapshot is slow. The output behind it must be able to catch up.
+        let delay_max = if is_snapshot { SNAPSHOT_INTERVAL_MAX } else { STEP_TIME_MAX };
         for packet in bytes.chunks(bytes.len().div_ceil(packets)) {
-            self.write_socket(store, client, Packet::Bytes(packet.to_vec()));
+            self.write_socket(store, client, Packet::Bytes(packet.to_vec()), delay_max);
         }
     }
 
@@ -265,9 +267,16 @@ impl World {
             .map(|(link, _)| *link)
     }
 
-    fn write_socket(&mut self, store: usize, client: ClientId, packet: Packet) {
+    /// In a congested socket, the packet leaves up to `delay_max` after the one before it.
+    fn write_socket(
+        &mut self,
+        store: usize,
+        client: ClientId,
+        packet: Packet,
+        delay_max: Duration,
+    ) {
         match self.process(store).unsent.get_mut(&client) {
-            Some(unsent) => unsent.push_back(packet),
+            Some(unsent) => unsent.push_back((packet, delay_max)),
             None => self.leave_socket(store, client, packet),
         }
     }
@@ -288,13 +297,10 @@ impl World {
         let Some(mut unsent) = self.process(store).unsent.remove(&client) else { return };
         let (packet, is_all) = (unsent.pop_front(), unsent.is_empty());
         self.process(store).host.step(now, Input::Sent { client, is_all });
-        packet.into_iter().for_each(|packet| self.leave_socket(store, client, packet));
+        packet.into_iter().for_each(|(packet, _)| self.leave_socket(store, client, packet));
         if !is_all {
-            // Only a snapshot is slow. The output behind it must be able to catch up.
-            let is_slow =
-                matches!(unsent.front(), Some(Packet::Bytes(bytes)) if !bytes.starts_with(b"*"));
-            let delay =
-                self.random_up_to(if is_slow { SNAPSHOT_INTERVAL_MAX } else { STEP_TIME_MAX });
+            let (_, delay_max) = unsent[0];
+            let delay = self.random_up_to(delay_max);
             self.process(store).unsent.insert(client, unsent);
             self.plan_store(store, delay, StoreEvent::Writable(client));
         }

@@ -76,11 +76,11 @@ macro_rules! bugs {
 bugs! {
     log_write_acked_early: "log-write-acked-early" by "durable" from 3;
     fsync_error_ignored: "fsync-error-ignored" by "linear" from 24;
-    row_checksum_ignored: "row-checksum-ignored" by "sound" from 43;
+    row_checksum_ignored: "row-checksum-ignored" by "sound" from 27;
     warm_start_not_written: "warm-start-not-written" by "living" from 3;
     warm_start_changes_lost: "warm-start-changes-lost" by "living" from 3;
     warm_start_read_late: "warm-start-read-late" by "living" from 3;
-    table_writes_lost: "table-writes-lost" by "persistent" from 11;
+    table_writes_lost: "table-writes-lost" by "persistent" from 55;
     clock_mark_ignored: "clock-mark-ignored" by "versions" from 1;
     config_view_late: "config-view-late" by "listen" from 1;
     cas_checked_early: "cas-checked-early" by "linear" from 30;

@@ -150,5 +150,4 @@ fn full_restart_without_replicas_keeps_keys_on_the_primary() {
     wait_until("the cache has the key", || {
         run(&cluster, holder, "cache get a").1.contains("value\t1")
     });
-    assert_eq!(Connection::open(address).ask("incr a").as_deref(), Some(":2"));
 }

@@ -55,12 +55,12 @@ pub(super) struct Process {
     pub commands: Vec<String>,
     /// Unread packets in the sockets of clients, of the primary, and of the bus.
     pub inbox: VecDeque<(u64, Packet)>,
-    pub primary_inbox: VecDeque<(Packet, Duration)>,
+    pub primary_inbox: VecDeque<Packet>,
     pub bus_inbox: VecDeque<(u64, Packet)>,
     pub clients: BTreeMap<u64, ClientId>,
     pub primary: Option<u64>,
     pub bus_links: BTreeMap<LinkId, u64>,
-    /// Output that the socket of a client has not accepted yet.
+    /// Output that the socket of a client has not accepted yet, with the longest delay of each packet.
     pub unsent: BTreeMap<ClientId, VecDeque<(Packet, Duration)>>,
     /// Connections to the node, each with whether it stays open after a message.
     accounts: Vec<(TransportId, bool)>,

@@ -6,8 +6,8 @@ use crate::{
 };
 use std::{cell::RefCell, fs, io, os::unix::fs::PermissionsExt, path::PathBuf, process::Command};
 
-/// The function in which the host holds the lock of the node.
-const STEP: &str = "host::drive::<impl host::Host>::drive";
+/// The function in which the host holds the lock of the node, as rustc's two mangling schemes name it.
+const STEP: [&str; 2] = ["host::drive::<impl host::Host>::drive", "<host::Host>::drive"];
 
 pub(crate) struct Callgrind {
     folder: tempfile::TempDir,
@@ -28,7 +28,8 @@ impl Callgrind {
             return Err(Problem::NoCluster);
         };
         let folder = data_folder()?;
-        let steps = by_step.then(|| format!("--toggle-collect='{STEP}' --dump-after='{STEP}'"));
+        let options = STEP.map(|name| format!("--toggle-collect='{name}' --dump-after='{name}'"));
+        let steps = by_step.then(|| options.join(" "));
         let script = format!(
             "#!/bin/sh\nexec valgrind --tool=callgrind --instr-atstart=no --fair-sched=yes --separate-threads=yes {} --callgrind-out-file='{}/count.%p' '{}' \"$@\"\n",
             steps.unwrap_or_default(),

@@ -74,7 +74,8 @@ pub(crate) async fn of_steps(source: &ServerSource) -> Result<Vec<Row>, Problem>
     let mut rows = vec![
         row(LARGE, "instances", service(counter, LARGE as u16, 0).await?)?,
         row(SUBSCRIBERS, "subscribers", service(counter, 10, SUBSCRIBERS).await?)?,
-        row(LARGE, "queried instances", registry::queries(counter, LARGE).await?)?,
+        // One batch less, because the Nacos API rejects a list of 10 000 publishers.
+        row(LARGE - 100, "queried instances", registry::queries(counter, LARGE - 100).await?)?,
         row(LARGE, "checked instances", registry::checker(counter, LARGE).await?)?,
         row(LARGE, "guarded instances", rollout(counter, LARGE).await?)?,
         row(1_000_000, "bytes of a gray version", gray(counter, 1_000_000).await?)?,

@@ -11,8 +11,6 @@ use http::Method;
 use serde_json::Value;
 use std::time::{Duration, Instant};
 
-/// Number of publishers that a node lists for one service.
-const PUBLISHERS_MAX: usize = 10_000;
 /// Time within which the checks of all instances have failed.
 const CHECKS_TIMEOUT: Duration = Duration::from_secs(900);
 
@@ -33,7 +31,7 @@ pub(super) async fn queries(counter: &Callgrind, hosts: usize) -> Result<Vec<u64
     let work = async {
         let http = &mut Http::open(server.api).await?;
         let publishers = "/nacos/v2/ns/client/service/publisher/list?serviceName=large";
-        verify_len(&list(http, publishers, "data").await?, hosts.min(PUBLISHERS_MAX))?;
+        verify_len(&list(http, publishers, "data").await?, hosts)?;
         verify_len(&list(http, &own("large/instances"), "items").await?, hosts)?;
         verify_len(&list(http, &own("pushed/subscribers"), "items").await?, subscribers.len())?;
         list(http, "/nacos/v1/ns/service/subscribers?serviceName=pushed", "subscribers").await?;

@@ -84,7 +84,8 @@ pub(crate) async fn of_steps(source: &ServerSource) -> Result<Vec<Row>, Problem>
     rows.push(row(config::LARGEST_BYTES, "bytes of a config", steps)?);
     let steps = content(counter, &source.cluster().await?.nodes, REPLICATED_BYTES_MAX).await?;
     rows.push(row(REPLICATED_BYTES_MAX, "bytes of a config, three nodes", steps)?);
-    rows.push(row(LARGE, "listeners", listeners(counter, LARGE).await?)?);
+    // Under Valgrind, the connections of 10 000 listeners time out.
+    rows.push(row(SUBSCRIBERS, "listeners", listeners(counter, SUBSCRIBERS).await?)?);
     Ok(rows)
 }
 
@@ -121,18 +122,22 @@ async fn service(counter: &Callgrind, hosts: u16, subscribers: usize) -> Result<
     counter.count(&[server.pid], work).await
 }
 
-/// A config is published, fetched by every hundredth listener, and inspected.
+/// A config is inspected and published, and all its listeners are notified.
 async fn listeners(counter: &Callgrind, count: usize) -> Result<Vec<u64>, Problem> {
     let (server, mut listeners) = (counter.source.server().await?, Vec::new());
+    config::publish_http(&mut Http::open(server.api).await?, "listened", "first").await?;
     for _ in 0..count {
         listeners.push(listen::listen(&server).await?);
     }
     let work = async {
-        config::publish_http(&mut Http::open(server.api).await?, "listened", "a").await?;
-        for listener in listeners.iter_mut().step_by(100) {
-            listen::fetch(listener, "a").await?;
+        let http = &mut Http::open(server.api).await?;
+        config::inspect(http, "listened").await?;
+        config::publish_http(http, "listened", "a").await?;
+        // A read would time out behind so many pushes under Valgrind.
+        for listener in &mut listeners {
+            listen::await_notification(listener, PUSH_TIMEOUT).await?;
         }
-        config::inspect(&mut Http::open(server.api).await?, "listened").await
+        Ok(())
     };
     counter.count(&[server.pid], work).await
 }

@@ -106,15 +106,23 @@ pub(super) async fn listen(server: &Server) -> Result<Listener, WrongReply> {
 
 /// Waits for the notification and reads the config. Returns the time at which the content arrived.
 pub(super) async fn fetch(listener: &mut Listener, content: &str) -> Result<Instant, WrongReply> {
+    await_notification(listener, REPLY_TIMEOUT).await?;
+    config::read_grpc(&mut listener.client, "listened", content).await?;
+    Ok(Instant::now())
+}
+
+pub(super) async fn await_notification(
+    listener: &mut Listener,
+    limit: Duration,
+) -> Result<(), WrongReply> {
     loop {
-        let event = match tokio::time::timeout(REPLY_TIMEOUT, listener.events.recv()).await {
+        let event = match tokio::time::timeout(limit, listener.events.recv()).await {
             Ok(Some(event)) => event,
             Ok(None) => return Err(WrongReply::new("a listener's stream ended")),
-            Err(_) => return Err(WrongReply(format!("no notification within {REPLY_TIMEOUT:?}"))),
+            Err(_) => return Err(WrongReply(format!("no notification within {limit:?}"))),
         };
         if event.kind() == "ConfigChangeNotifyRequest" {
-            config::read_grpc(&mut listener.client, "listened", content).await?;
-            return Ok(Instant::now());
+            return Ok(());
         }
     }
 }

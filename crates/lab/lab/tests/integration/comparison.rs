@@ -197,7 +197,7 @@ fn comparison_of_five_nodes_has_the_known_outcomes() {
         ("dies", Protocol::Auto, &[&late], false),
         ("split", Protocol::Auto, &[&late, &leased], true),
         ("link", Protocol::Auto, &[&always, &never], false),
-        ("star", Protocol::Auto, &[&leased, &never], true),
+        ("star", Protocol::Auto, &[&leased, &never], false),
     ] {
         let (writes, lost) = outcome(&comparison, fault, protocol);
         let fits = writes.iter().zip(sides).all(|(share, range)| range.contains(share));

@@ -13,7 +13,7 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           description: Its clients use the other nodes. Another loss may stop the writes of configs.
           command: trine cluster members
-          runbook: docs/runbooks/node-lost.md
+          runbook: docs/operate/runbooks/node-lost.md
 
       - alert: TrineNodeNotReady
         expr: trine_ready{job="trine"} == 0 unless on (job, instance) trine_health_state{job="trine", state="lagging"} == 1
@@ -24,7 +24,7 @@ groups:
           summary: "{{ $labels.instance }} runs, but serves no clients"
           description: It is still reading its disk, or waits for other nodes.
           command: curl 'http://NODE:8848/readyz?verbose'
-          runbook: docs/runbooks/node-lost.md
+          runbook: docs/operate/runbooks/node-lost.md
 
       # A node with a full disk lags, too: TrineDiskFull reports that.
       - alert: TrineNodeLagging
@@ -36,7 +36,7 @@ groups:
           summary: "{{ $labels.instance }} does not keep up with the cluster"
           description: Its disk hangs, or it cannot hear the leader. Clients that stay on it read outdated configs.
           command: trine cluster warnings
-          runbook: docs/runbooks/node-lagging.md
+          runbook: docs/operate/runbooks/node-lagging.md
 
       - alert: TrineNoLeader
         expr: max by (job) (trine_raft_is_leader{job="trine"}) == 0
@@ -47,7 +47,7 @@ groups:
           summary: The cluster has no leader
           description: Changes of configs, users and locks are refused. Applications can still register and find services.
           command: trine cluster members
-          runbook: docs/runbooks/majority-lost.md
+          runbook: docs/operate/runbooks/majority-lost.md
 
       - alert: TrineDiskFull
         expr: trine_disk_full{job="trine"} == 1
@@ -58,7 +58,7 @@ groups:
           summary: The disk of {{ $labels.instance }} is full
           description: The node refuses writes until there is space. If it is the leader, the leadership moves.
           command: trine status
-          runbook: docs/runbooks/disk-full.md
+          runbook: docs/operate/runbooks/disk-full.md
 
       # An fsync that never returns is missing from the histogram.
       - alert: TrineFsyncSlow
@@ -71,7 +71,7 @@ groups:
           summary: The disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} for an fsync
           description: Config changes and cache writes wait for it. A slower disk causes elections and failovers.
           command: iostat -x 1
-          runbook: docs/runbooks/disk-full.md
+          runbook: docs/operate/runbooks/disk-full.md
 
       # While a node is down, all links to it are, too: TrineNodeDown reports that.
       - alert: TrineLinkDown
@@ -83,7 +83,7 @@ groups:
           summary: "{{ $labels.instance }} cannot connect to {{ $labels.peer }}"
           description: Both run. Clients of the two nodes may see different instances.
           command: trine cluster perspectives
-          runbook: docs/runbooks/wrong-lists.md
+          runbook: docs/operate/runbooks/wrong-lists.md
 
       - alert: TrineListsDiffer
         expr: trine_registry_lag_seconds{job="trine"} > 60
@@ -94,7 +94,7 @@ groups:
           summary: "{{ $labels.instance }} and {{ $labels.peer }} list different instances"
           description: They usually agree within seconds.
           command: trine cluster verify
-          runbook: docs/runbooks/wrong-lists.md
+          runbook: docs/operate/runbooks/wrong-lists.md
 
       - alert: TrineClockWrong
         expr: increase(trine_clock_skew_rejected_total{job="trine"}[5m]) > 0
@@ -104,7 +104,7 @@ groups:
           summary: "{{ $labels.instance }} receives times that are more than a day ahead"
           description: The clock of this node or of another one is wrong. Logins fail, and clients may keep old lists.
           command: journalctl -u trine --grep 'clocks differ'
-          runbook: docs/runbooks/clock-wrong.md
+          runbook: docs/operate/runbooks/clock-wrong.md
 
       # Limits of the server's capacity. The others count faulty or idle clients.
       - alert: TrineRefusesRequests
@@ -116,7 +116,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses requests at the limit `{{ $labels.limit }}`"
           command: trine cluster load
-          runbook: docs/runbooks/refused-requests.md
+          runbook: docs/operate/runbooks/refused-requests.md
 
       - alert: TrineFilesRunOut
         expr: process_open_fds{job="trine"} / process_max_fds{job="trine"} > 0.8
@@ -127,7 +127,7 @@ groups:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its open files"
           description: Each client connection needs one. At the limit, new connections are refused.
           command: trine cluster members
-          runbook: docs/runbooks/refused-requests.md
+          runbook: docs/operate/runbooks/refused-requests.md
 
       - alert: TrineLoginsFail
         expr: sum by (job, instance) (rate(trine_auth_failures_total{job="trine", reason=~"wrong_password|too_many_failures"}[5m])) > 0.1
@@ -138,7 +138,7 @@ groups:
           summary: Clients of {{ $labels.instance }} log in with a wrong password
           description: An application has an old password, or somebody guesses passwords.
           command: journalctl -u trine --grep 'login refused'
-          runbook: docs/runbooks/password-lost.md
+          runbook: docs/operate/runbooks/password-lost.md
 
       # Lower the threshold if your certificates are renewed later than this.
       - alert: TrineCertificateExpiring
@@ -150,7 +150,7 @@ groups:
           summary: The certificate for {{ $labels.used_by }} on {{ $labels.instance }} expires within 14 days
           description: After that, new TLS connections fail.
           command: journalctl -u trine --grep 'TLS certificate'
-          runbook: docs/runbooks/certificate-expiring.md
+          runbook: docs/operate/runbooks/certificate-expiring.md
 
       - alert: TrineCacheRestarted
         expr: increase(trine_cache_restarts_total{job="trine"}[10m]) > 0
@@ -160,7 +160,7 @@ groups:
           summary: The cache of {{ $labels.instance }} has restarted
           description: The reason is a bug in Trine, which the log names. Keys that were not on disk are gone.
           command: journalctl -u trine --grep 'cache restarted'
-          runbook: docs/cache/operation.md
+          runbook: docs/operate/cache/monitor.md
 
       - alert: TrineCacheDiskFailing
         expr: trine_cache_disk_failing{job="trine"} > 0
@@ -171,7 +171,7 @@ groups:
           summary: The cache of {{ $labels.instance }} cannot write to its disk
           description: Commands that change keys are refused until it can. The log names the reason.
           command: trine cache info
-          runbook: docs/runbooks/disk-full.md
+          runbook: docs/operate/runbooks/disk-full.md
 
       # The median, because a partitioned node sees shards down that work for all other nodes.
       - alert: TrineShardDown
@@ -183,7 +183,7 @@ groups:
           summary: A cache shard has no primary
           description: Its keys can be neither read nor written. A failover would have ended within seconds.
           command: trine cache shards
-          runbook: docs/runbooks/shard-down.md
+          runbook: docs/operate/runbooks/shard-down.md
 
       - alert: TrineCacheDown
         expr: trine_cache_cluster_down{job="trine"} == 1 unless on (job) quantile by (job) (0.5, trine_cache_shards_down{job="trine"}) > 0
@@ -194,7 +194,7 @@ groups:
           summary: Store {{ $labels.store }} of {{ $labels.instance }} rejects commands
           description: It is partitioned from most nodes, or its Redis Cluster has slots without a working owner.
           command: trine cluster warnings
-          runbook: docs/runbooks/shard-down.md
+          runbook: docs/operate/runbooks/shard-down.md
 
       - alert: TrineCacheDataLoss
         expr: max by (job) (trine_cache_unacknowledged_losses{job="trine"}) > 0
@@ -204,4 +204,4 @@ groups:
           summary: A cache shard may have lost acknowledged writes
           description: A store that was not in sync has become its primary. The alert stays until an operator acknowledges the loss.
           command: trine cluster warnings
-          runbook: docs/runbooks/data-loss.md
+          runbook: docs/operate/runbooks/data-loss.md

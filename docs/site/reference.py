@@ -122,7 +122,7 @@ def main() -> int:
     for name, rows in [("settings", settings()), ("metrics", metrics()), ("errors", errors())]:
         print(f"{len(rows)} {name}")
         for folder in ["docs", "docs/zh"]:
-            failures += check_page(ROOT / folder / f"{name}.md", name, rows, folder == "docs", write)
+            failures += check_page(ROOT / folder / "reference" / f"{name}.md", name, rows, folder == "docs", write)
     print("\n".join(failures) or "all tables are correct")
     return 1 if failures else 0
 

@@ -1,4 +1,4 @@
-//! Rejects project jargon as the whole name of a type, function, field, variant or module. `docs/glossary.md` lists the
+//! Rejects project jargon as the whole name of a type, function, field, variant or module. `docs/reference/glossary.md` lists the
 //! standard terms to use instead. Comments, strings and local variables are not checked.
 //!
 //! The lists are in `snake_case`, and also match `CamelCase`.
@@ -104,7 +104,7 @@ pub fn check(workspace: &Workspace) -> Vec<Finding> {
                 line: ident.span().start().line,
                 what: format!("the private name `{ident}`"),
                 why: "only readers of this code know what it means",
-                what_to_do: "use the word of the field, as in docs/glossary.md",
+                what_to_do: "use the word of the field, as in docs/reference/glossary.md",
             }));
         }
     }

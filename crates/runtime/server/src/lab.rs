@@ -45,7 +45,7 @@ pub struct LabRequest {
 pub struct LabError(Box<Problem>);
 
 impl LabError {
-    /// Creates an error. `code` is one of `docs/errors.md`.
+    /// Creates an error. `code` is one of `docs/reference/errors.md`.
     pub fn new(
         status: u16,
         code: &str,

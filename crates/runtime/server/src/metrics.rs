@@ -284,7 +284,8 @@ fn write_journal(page: &mut Page, gauges: &Gauges) {
 }
 
 fn write_rejections(page: &mut Page, gauges: &Gauges, host: &Host) {
-    let rejected = page.counter("trine_rejected", "Rejections, by limit: see docs/limits.md");
+    let rejected =
+        page.counter("trine_rejected", "Rejections, by limit: see docs/reference/limits.md");
     for (limit, count) in host.counters.rejections() {
         let by_datagram =
             if limit == nacos::limits::UDP_SUBSCRIBERS { gauges.udp_refused } else { 0 };

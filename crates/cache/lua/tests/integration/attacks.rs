@@ -122,7 +122,7 @@ fn hostile_scripts_end_with_an_error() {
     );
 }
 
-/// See the table of advisories in `docs/attacks.md`.
+/// See the table of advisories in `docs/contributing/attacks.md`.
 #[test]
 fn scripts_of_redis_advisories_do_no_harm() {
     check(

@@ -316,7 +316,7 @@ fn commands_of_the_manual_succeed() {
     let old = OldServer::start(Version::V2, Size { configs: 2, services: 1 });
     let server = Server::logged_in();
     let dump = concat!(env!("CARGO_MANIFEST_DIR"), "/../migrate/tests/nacos-2.5.sql");
-    let manual = include_str!("../../../../../docs/migration.md");
+    let manual = include_str!("../../../../../docs/operate/migrate.md");
     let commands = manual.lines().filter(|line| {
         ["trine migrate", "trine config"].iter().any(|start| line.starts_with(start))
     });

@@ -1,6 +1,6 @@
 //! SDK versions that need long to register their instances again after they have lost their node.
 
-/// Starts of the `clientVersion` that these SDKs send in their connection setup. `docs/guarantees.md` names them, too.
+/// Starts of the `clientVersion` that these SDKs send in their connection setup. `docs/reference/guarantees.md` names them, too.
 const SLOW_SDKS: [&str; 1] = [
     // `nacos-sdk-python` 3 registers again only on a timer of 30 s, which a reconnect does not shorten.
     "Nacos-Python-Client:v3.",

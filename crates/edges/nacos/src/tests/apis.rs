@@ -397,7 +397,7 @@ fn table() -> String {
 #[test]
 fn compatibility_page_shows_counts_of_api_list() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).unwrap();
-    let path = root.join("docs/compatibility.md");
+    let path = root.join("docs/reference/compatibility.md");
     let text = std::fs::read_to_string(&path).unwrap();
     let (before, rest) = text.split_once(BEGIN).expect("the page has a place for the table");
     let (_, after) = rest.split_once(END).expect("the place has an end");

@@ -72,7 +72,7 @@ pub(crate) fn check(history: &History) -> Findings {
             continue; // The client ignores the older list.
         }
         if older && moved && clocks_differ && disconnected() {
-            // A known limit, not a violation: see "Clocks during a partition" in `docs/faults.md`.
+            // A known limit, not a violation: see "Clocks during a partition" in `docs/contributing/faults.md`.
             *received = ReceivedLists::default();
             findings.counts.excused += 1;
         } else if older && !(same && moved) {

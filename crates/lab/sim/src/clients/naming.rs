@@ -82,7 +82,7 @@ impl NamingClient {
     }
 
     /// Drops all lists, as if the client had restarted. New lists can look older than the dropped lists, because the
-    /// restored disk has lost the latest time of the server's hybrid clock. See "Known limits" in `docs/faults.md`.
+    /// restored disk has lost the latest time of the server's hybrid clock. See "Known limits" in `docs/contributing/faults.md`.
     pub(crate) fn disk_restored(&mut self) {
         self.lists.clear();
     }

@@ -1,4 +1,4 @@
-//! The procedures of `docs/operations.md` and of the runbooks. Each fails if it does not finish, or breaks a guarantee.
+//! The procedures of `docs/operate` and of the runbooks. Each fails if it does not finish, or breaks a guarantee.
 
 use super::{Operator, ProcedureResult, REPLY_TIMEOUT, node_name};
 use crate::Fault;

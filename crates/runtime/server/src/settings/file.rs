@@ -96,9 +96,9 @@ impl<'de> DeserializeSeed<'de> for KeyOf {
         let found = known.iter().copied().find(|known| *known == key);
         found.ok_or_else(|| match self.0 {
             // The message begins like that of serde, because `unknown_key` extracts the key from it.
-            "limits" => {
-                de::Error::custom(format!("unknown field `{key}`: docs/limits.md lists all limits"))
-            }
+            "limits" => de::Error::custom(format!(
+                "unknown field `{key}`: docs/reference/limits.md lists all limits"
+            )),
             _ => de::Error::unknown_field(&key, known),
         })
     }
@@ -200,7 +200,10 @@ mod tests {
     fn unknown_limit_is_reported_with_line_and_suggestion() {
         let error = file("[limits]\ncalls = 7\nconfig_contents = \"1MiB\"\n").expect_err("unknown");
         assert!(error.contains("line 3"), "{error}");
-        assert!(error.contains("`config_contents`: docs/limits.md lists all limits"), "{error}");
+        assert!(
+            error.contains("`config_contents`: docs/reference/limits.md lists all limits"),
+            "{error}"
+        );
         assert!(error.ends_with("did you mean `config_content`?"), "{error}");
     }
 

@@ -1,5 +1,5 @@
 //! Settings under `[limits]`. One table defines the flags, environment variables, file keys, checks and
-//! `docs/limits.md`.
+//! `docs/reference/limits.md`.
 
 use super::limits::DESCRIPTORS_RESERVED;
 use crate::{Limits, SettingsError};

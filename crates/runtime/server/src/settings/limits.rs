@@ -1,4 +1,4 @@
-//! Limits on the resources that clients can use, all in one place. The table in `limit_table`, and `docs/limits.md`,
+//! Limits on the resources that clients can use, all in one place. The table in `limit_table`, and `docs/reference/limits.md`,
 //! list the response at each limit and its metric.
 
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Settings that a reload applies while the server runs. `docs/operations.md` has the same table.
+//! Settings that a reload applies while the server runs. `docs/operate/change-settings.md` has the same table.
 
 use crate::Settings;
 use edge::Reloaded;
@@ -204,7 +204,8 @@ mod tests {
 
     #[test]
     fn manual_lists_settings_that_reload_applies() {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/operations.md");
+        let path =
+            Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/operate/change-settings.md");
         let text = fs::read_to_string(&path).expect("the manual");
         let (before, rest) = text.split_once(MARKS.0).expect("a table begins");
         let (_, after) = rest.split_once(MARKS.1).expect("it ends");

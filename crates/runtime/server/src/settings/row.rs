@@ -75,7 +75,7 @@ macro_rules! settings {
             /// Cluster secret taken from the token key in the Nacos settings. It has no flag and no key.
             #[arg(skip)]
             pub cluster_secret: Option<membership::Secret>,
-            /// Limits: see docs/limits.md.
+            /// Limits: see docs/reference/limits.md.
             #[command(flatten)]
             pub limits: super::limit_table::LimitFlags,
         }

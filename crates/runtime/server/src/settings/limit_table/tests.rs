@@ -2,7 +2,7 @@ use super::*;
 use crate::metrics::COUNTED_LIMITS;
 use std::{collections::BTreeSet, fs, path::Path};
 
-/// Start and end of the table in `docs/limits.md`.
+/// Start and end of the table in `docs/reference/limits.md`.
 const MARKS: (&str, &str) = ("<!-- limits -->\n", "<!-- /limits -->");
 
 fn with(flag: &str, value: &str) -> Result<Limits, String> {
@@ -92,12 +92,12 @@ fn tests_named_by_limits_exist() {
 #[test]
 fn tests_named_by_attacks_document_exist() {
     let last_cell = |row: &str| row.trim_end_matches(" |").rsplit(" | ").next().map(str::to_owned);
-    named_tests_exist("attacks.md", "| attack", last_cell, 40);
+    named_tests_exist("contributing/attacks.md", "| attack", last_cell, 40);
 }
 
 #[test]
 fn tests_named_by_faults_document_exist() {
-    named_tests_exist("faults.md", "| fault", |row| Some(row.to_owned()), 50);
+    named_tests_exist("contributing/faults.md", "| fault", |row| Some(row.to_owned()), 50);
 }
 
 /// Checks that every row of the document's tables names at least one test, and that all named tests exist.
@@ -126,7 +126,7 @@ fn named_tests_exist(
 }
 
 fn document() -> std::path::PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/limits.md")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/reference/limits.md")
 }
 
 fn read_all(directory: &Path, sources: &mut String) {

@@ -1,4 +1,4 @@
-//! Table of all Nacos setting names that Trine recognizes. `docs/nacos-settings.md` shows it.
+//! Table of all Nacos setting names that Trine recognizes. `docs/reference/nacos-settings.md` shows it.
 
 use super::{API_PORT, Auth, NacosSettings, PEER_PORT_OFFSET};
 
@@ -199,7 +199,7 @@ pub(super) const NAMES: &[Name] = &[
     Name {
         names: &["nacos.remote.server.rpc.tls.enableTls"],
         apply: Some(|_, value| {
-            let problem = "Trine does not read the TLS settings of Nacos: remove them, and see docs/operations.md";
+            let problem = "Trine does not read the TLS settings of Nacos: remove them, and see docs/deploy/tls.md";
             if is_true(value)? { Err(problem.to_owned()) } else { Ok(()) }
         }),
         effect: "`true` is refused, so that no client is without TLS by mistake",

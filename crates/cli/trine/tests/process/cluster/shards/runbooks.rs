@@ -1,4 +1,4 @@
-//! Follows the pages in `docs/runbooks` step by step, and counts configs, instances and keys before and after.
+//! Follows the pages in `docs/operate/runbooks` step by step, and counts configs, instances and keys before and after.
 //!
 //! Each step begins at the first moment that the manual allows.
 

@@ -1,4 +1,4 @@
-//! Checks that every path and type in back-ticks in ARCHITECTURE.md exists.
+//! Checks that every path and type in back-ticks in the architecture pages exists.
 //!
 //! A path contains `/` (but not as its first character, which marks an HTTP route) or ends with
 //! `.rs`. It is relative to the root, or the end of one file's path (`src/push.rs`), with `*` for
@@ -11,18 +11,36 @@ use proc_macro2::{TokenStream, TokenTree};
 use std::collections::{BTreeMap, BTreeSet};
 use syn::visit::{self, Visit};
 
-const PAGE: &str = "ARCHITECTURE.md";
+/// The overview, and the pages that hold its details.
+const PAGES: &[&str] = &[
+    "ARCHITECTURE.md",
+    "crates/README.md",
+    "crates/base/README.md",
+    "crates/cache/README.md",
+    "crates/cli/README.md",
+    "crates/edges/README.md",
+    "crates/lab/README.md",
+    "crates/planes/README.md",
+    "crates/protocols/README.md",
+    "crates/runtime/README.md",
+    "docs/contributing/dependencies.md",
+    "docs/contributing/invariants.md",
+];
 
 pub fn check(workspace: &Workspace) -> Vec<Finding> {
-    let Some(text) = workspace.files.get(PAGE) else { return Vec::new() };
     let declared = declared(workspace);
+    PAGES.iter().flat_map(|page| check_page(workspace, &declared, page)).collect()
+}
+
+fn check_page(workspace: &Workspace, declared: &Declared, page: &str) -> Vec<Finding> {
+    let Some(text) = workspace.files.get(page) else { return Vec::new() };
     let mut findings = Vec::new();
     for (line, span) in spans(text) {
         if span.contains(char::is_whitespace) {
             continue;
         }
         let exists = if span.contains("::") {
-            type_exists(&declared, span)
+            type_exists(declared, span)
         } else if is_path(span) {
             alternatives(span).iter().all(|path| path_exists(workspace, path))
         } else {
@@ -30,7 +48,7 @@ pub fn check(workspace: &Workspace) -> Vec<Finding> {
         };
         if !exists {
             findings.push(Finding {
-                path: PAGE.to_owned(),
+                path: page.to_owned(),
                 line,
                 what: format!("`{span}` does not exist"),
                 why: "readers rely on the names of this page",
@@ -244,7 +262,7 @@ mod tests {
             ("crates/a/Cargo.toml", "[package]\nname = \"a\""),
             ("crates/a/src/lib.rs", lib),
             ("crates/a/src/push.rs", "pub struct Queue; pub use other::Thing;"),
-            (PAGE, page),
+            (PAGES[0], page),
         ];
         found(check, &files).len()
     }

@@ -96,7 +96,7 @@ pub fn check(workspace: &Workspace) -> Vec<Finding> {
                 line: 1,
                 what: format!("the crate `{}` has no layer", manifest.name),
                 why: "a crate without a layer could import anything",
-                what_to_do: "give it a row in xtask/src/tidy/layers.rs and in ARCHITECTURE.md",
+                what_to_do: "give it a row in xtask/src/tidy/layers.rs and in its folder's README.md",
             });
             continue;
         };

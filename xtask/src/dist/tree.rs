@@ -24,6 +24,7 @@ const TREES: &[&str] = &[
     "deploy/prometheus",
     "docs",
     ":(exclude)docs/site",
+    "examples",
 ];
 
 /// Completion scripts, with the names that the shells expect.

@@ -58,6 +58,16 @@ pub(crate) fn of_responses(
     of_cluster(cx, responses).map(Some).map_err(|_| nodes)
 }
 
+/// Whether one store serves a cluster on loopback, as in `trine dev`. No layout would survive the loss of that machine.
+fn is_local_trial(cx: &Context<'_>, status: &CacheStatus) -> bool {
+    let is_local = |member: &membership::Member| {
+        let peer = member.peer.as_ref().and_then(|peer| peer.as_str().parse().ok());
+        peer.is_some_and(|peer: std::net::SocketAddr| peer.ip().is_loopback())
+    };
+    status.stores.len() == 1
+        && cx.views.cluster().is_some_and(|view| view.members.iter().all(is_local))
+}
+
 /// Adds the warnings about the cache. `responses` are the responses of all nodes to `GET /v1/cache`.
 pub(crate) fn add_warnings(cx: &Context<'_>, responses: Responses, warnings: &mut Warnings) {
     let has_peers = cx.views.cluster().is_some_and(|view| view.members.len() > 1);
@@ -68,7 +78,7 @@ pub(crate) fn add_warnings(cx: &Context<'_>, responses: Responses, warnings: &mu
             // A store without a node runs outside this cluster, so on another machine.
             let is_spread = has_peers || status.stores.iter().any(|store| store.node.is_none());
             // The mode `auto` has other rules: see `Warning::of_shards`.
-            if is_spread && !is_auto(cx) {
+            if is_spread && !is_auto(cx) && !is_local_trial(cx, &status) {
                 warnings.items.extend(Warning::of_layout(&status.stores));
             }
             warnings.silent.extend(status.silent);

@@ -378,6 +378,7 @@ impl Host {
     /// Updates a view, and notifies the sessions and tasks that wait for its changes.
     fn publish(&self, now: Now, update: ViewUpdate, ready: &mut Ready) {
         let of_access = matches!(update, ViewUpdate::Access(_));
+        let of_health = matches!(update, ViewUpdate::Health(_));
         let of_cluster =
             if let ViewUpdate::Cluster(view) = &update { Some(view.clone()) } else { None };
         let turned = matches!(&update, ViewUpdate::ReadStatus(new)
@@ -397,7 +398,7 @@ impl Host {
         if of_access {
             self.notify_access_watchers(ready);
         }
-        if turned || renamed {
+        if turned || renamed || of_health {
             self.state_signal.raise();
         }
         if cache_moved {

@@ -7,7 +7,7 @@ use crate::{
     peer::{Dialer, TcpDialer, Tls},
     resp::CacheListener,
     server::random_seed,
-    settings::cluster::{Advertise, PEER_PORT, format_address},
+    settings::cluster::{PEER_PORT, format_address},
     settings::stores::StoreNumber,
     udp::Udp,
 };
@@ -234,14 +234,8 @@ impl BoundServer {
     pub(crate) async fn cluster_settings(&self) -> Result<host::ClusterSettings, StartError> {
         let settings = &self.settings.cluster;
         let listen = self.peer().or(self.settings.listen.peer);
-        let detect = || async {
-            let host = detect_own_ip(listen, &settings.join).await.to_string();
-            Advertise { host, port: None }
-        };
-        let Advertise { host, port } = match &settings.advertise {
-            Some(advertise) => advertise.clone(),
-            None => detect().await,
-        };
+        let host = advertised_host(&self.settings).await;
+        let port = settings.advertise.as_ref().and_then(|advertise| advertise.port);
         let listen_port = listen.map(|address| address.port()).filter(|port| *port != 0);
         let port = port.or(listen_port).unwrap_or(PEER_PORT);
         let address = |host: &str, port| {
@@ -250,15 +244,8 @@ impl BoundServer {
                 problem: format!("{host}: {error}"),
             })
         };
-        let api = self.api.as_ref().map(|listener| match listener.address.ip() {
-            // An API on a loopback address is not reachable at the advertised host, so the loopback address is used.
-            ip if ip.is_loopback() => address(&ip.to_string(), listener.address.port()),
-            // The detected host belongs to the peer listener, which may use another interface.
-            ip if !ip.is_unspecified() && settings.advertise.is_none() => {
-                address(&ip.to_string(), listener.address.port())
-            }
-            _ => address(&host, listener.address.port()),
-        });
+        let api = self.api.as_ref().map(|listener| listener.address);
+        let api = api.map(|api| address(&api_host(&self.settings, api.ip(), &host), api.port()));
         let shards = self.node_stores(&host).await?;
         Ok(host::ClusterSettings {
             name: settings.name.clone(),
@@ -284,16 +271,7 @@ impl BoundServer {
         else {
             return Ok(None);
         };
-        let mut ip =
-            bus.announced_ip.or(Some(first.address.ip()).filter(|ip| !ip.is_unspecified()));
-        if ip.is_none() {
-            // A name of a starting pod may not resolve yet.
-            let resolved = lookup_host((host, 0)).await.ok().and_then(|mut all| all.next());
-            ip = Some(match resolved {
-                Some(address) => address.ip(),
-                None => detect_own_ip(None, &self.settings.cluster.join).await,
-            });
-        }
+        let ip = Some(store_ip(&self.settings, first.address.ip(), host).await);
         let port = |(listener, number): (&CacheListener, _)| {
             bus.of_store(number).announced_port.unwrap_or(listener.address.port())
         };
@@ -312,6 +290,35 @@ impl BoundServer {
         let too_long = StartError::System { resource: "a host name for the cache", problem };
         // Stores with buses also work unannounced. They only cannot be adopted.
         if stores.fit() || has_bus { Ok(stores.fit().then_some(stores)) } else { Err(too_long) }
+    }
+}
+
+/// Host at which other nodes reach this one.
+pub(crate) async fn advertised_host(settings: &Settings) -> String {
+    match &settings.cluster.advertise {
+        Some(advertise) => advertise.host.clone(),
+        None => detect_own_ip(settings.listen.peer, &settings.cluster.join).await.to_string(),
+    }
+}
+
+/// Host at which clients reach an API that listens on `listen`. `host` is the advertised host of the node.
+pub(crate) fn api_host(settings: &Settings, listen: IpAddr, host: &str) -> String {
+    // A detected host belongs to the peer listener, which may use another interface.
+    let has_own_interface = !listen.is_unspecified() && settings.cluster.advertise.is_none();
+    // An API on a loopback address is not reachable at the advertised host.
+    if listen.is_loopback() || has_own_interface { listen.to_string() } else { host.to_owned() }
+}
+
+/// IP address at which clients reach stores that listen on `listen`. `host` is the advertised host of the node.
+pub(crate) async fn store_ip(settings: &Settings, listen: IpAddr, host: &str) -> IpAddr {
+    let specific = Some(listen).filter(|ip| !ip.is_unspecified());
+    if let Some(ip) = settings.cache.bus.announced_ip.or(specific) {
+        return ip;
+    }
+    match lookup_host((host, 0)).await.ok().and_then(|mut all| all.next()) {
+        Some(address) => address.ip(),
+        // A name of a starting pod may not resolve yet.
+        None => detect_own_ip(None, &settings.cluster.join).await,
     }
 }
 

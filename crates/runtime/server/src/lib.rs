@@ -20,6 +20,7 @@
 
 mod accept;
 mod bind;
+mod check;
 mod clock;
 mod health_checks;
 mod http;
@@ -54,6 +55,7 @@ pub use self::tls::{
     acceptor::{Plaintext, TlsSettings},
 };
 pub use bind::{BoundServer, bind, bind_cluster};
+pub use check::check;
 pub use edge::ListenerKind;
 pub use lab::{LabError, LabFuture, LabListener, LabNode, LabRequest, LabRoutes};
 pub use log_queue::LogQueue;

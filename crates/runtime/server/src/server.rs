@@ -414,6 +414,23 @@ impl RunningServer {
         }
     }
 
+    /// Whether `/readyz` reports the node as ready. It serves some requests earlier: see [`Self::is_ready`].
+    #[must_use]
+    pub fn passes_readiness_probe(&self) -> bool {
+        self.host.health().is_ready
+    }
+
+    /// Waits until `/readyz` reports the node as ready.
+    pub async fn readiness_probe_passed(&self) {
+        loop {
+            let changed = self.state_changed.notified();
+            if self.passes_readiness_probe() {
+                return;
+            }
+            changed.await;
+        }
+    }
+
     /// Waits until the node has caught up as a member. Never returns if it was removed before its start.
     pub async fn membership_confirmed(&self) {
         loop {

@@ -2,14 +2,16 @@
 
 use super::shutdown::drain_in_batches;
 use crate::{
-    Auth, Flags, LogLevel, Settings, clock::Clock, http::connection::SharedState, phase::Phase,
-    resp::StoreSettings, settings::live, tls::reload::Reload, waker,
+    Auth, Flags, LogLevel, Settings, check::log_uncovered_addresses, clock::Clock,
+    http::connection::SharedState, phase::Phase, resp::StoreSettings, settings::live, spawn::spawn,
+    tls::reload::Reload, waker,
 };
 use base::Rng;
 use edge::Reloaded;
 use host::Host;
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 use tokio::sync::{Notify, watch};
+use tracing::Instrument;
 
 /// After some reloads, all clients are asked to reconnect. These requests are spread over at most
 /// this time, or less if there are few clients.
@@ -47,6 +49,8 @@ impl Reloader {
         let (requested, waker) = waker::notify_one();
         self.host.reloads.signal.listen(waker);
         loop {
+            // A task of its own, so that a slow DNS server delays no reload.
+            spawn(log_uncovered_addresses(self.settings.clone()).in_current_span());
             tokio::select! {
                 biased;
                 () = Phase::Draining.reached(&mut phase) => return,

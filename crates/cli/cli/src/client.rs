@@ -13,7 +13,7 @@ pub(crate) use download::Download;
 pub(crate) use events::{Event, EventStream};
 pub(crate) use server::Server;
 pub(crate) use tls::TlsOptions;
-pub(crate) use token::{Login, remove as remove_login, store as store_login};
+pub(crate) use token::{Login, remembered_servers, remove as remove_login, store as store_login};
 
 use crate::{
     options::GlobalOptions,
@@ -137,17 +137,20 @@ pub(crate) struct Client {
 
 impl Client {
     pub(crate) fn new(global: &GlobalOptions) -> Result<Self, Failure> {
-        let login = token::load(&global.server)?;
+        let servers = global.servers()?;
+        let login = token::load(&servers)?;
         let token = match &global.token_file {
             Some(path) => Some(token::read_token(path)?),
             None => login.as_ref().map(|login| login.token.token.clone()),
         };
-        Self::with_login(global, login, token)
+        Self::with_login(global, servers, login, token)
     }
 
     /// A client without a token.
     pub(crate) fn anonymous(global: &GlobalOptions) -> Result<Self, Failure> {
-        Self::with_login(global, token::load(&global.server)?, None)
+        let servers = global.servers()?;
+        let login = token::load(&servers)?;
+        Self::with_login(global, servers, login, None)
     }
 
     /// A client for nodes that need neither a login nor TLS. It tries them in order, from the one at `first`.
@@ -164,12 +167,12 @@ impl Client {
 
     fn with_login(
         global: &GlobalOptions,
+        servers: Vec<Server>,
         stored: Option<Login>,
         token: Option<String>,
     ) -> Result<Self, Failure> {
         let stored = stored.map(|login| login.tls).unwrap_or_default();
         let tls_options = global.tls.clone().or(stored);
-        let servers = global.server.clone();
         let uses_tls = servers.iter().any(|server| server.uses_tls);
         if uses_tls && let Some(plain) = servers.iter().find(|server| !server.uses_tls) {
             return Err(lacks_tls(plain));
@@ -236,6 +239,14 @@ impl Client {
         serde_json::from_slice(&body).map_err(|error| {
             unexpected_reply(&error.to_string()).at(format!("{request} at {}", self.server()))
         })
+    }
+
+    /// Like `call`, but returns `None` if the object does not exist.
+    pub(crate) async fn find<T: DeserializeOwned>(&self, call: Call) -> Result<Option<T>, Failure> {
+        match self.call(call).await {
+            Err(failure) if failure.exit == Exit::NotFound => Ok(None),
+            result => result.map(Some),
+        }
     }
 
     /// Sends a request and returns the body of the reply. Prints a note if the data may be old.
@@ -329,10 +340,13 @@ impl Client {
         Connection::open(host, port, tls).await.map_err(failure_of)
     }
 
-    /// Adds `--server` to each `trine` command in an error's advice, unless this server is the
-    /// default.
+    /// Adds `--server` to each `trine` command in an error's advice, unless the command would use
+    /// the same servers without it.
     fn with_server(&self, advice: &str) -> String {
-        if self.servers == [Server::default()] {
+        let remembered = remembered_servers().unwrap_or_default();
+        if self.servers == remembered
+            || remembered.is_empty() && self.servers == [Server::default()]
+        {
             return advice.to_owned();
         }
         advice.replace("`trine ", &format!("`trine --server {} ", self.server()))

@@ -1,4 +1,4 @@
-//! Client commands. Most send requests to a running server. `cluster recover`, `user reset`, `backup verify` and
+//! Client commands. Most send requests to a running server. `init`, `cluster recover`, `user reset`, `backup verify` and
 //! `backup restore` work on local files instead.
 
 mod agreement;
@@ -15,6 +15,7 @@ mod config_archive;
 mod config_gray;
 mod config_listeners;
 mod config_plan;
+mod config_rollback;
 mod config_rollout;
 mod data_directory;
 mod drain;
@@ -23,6 +24,7 @@ mod explain;
 pub(crate) mod faults;
 mod follow;
 mod health;
+mod init;
 mod instance;
 pub(crate) mod lab;
 mod load;
@@ -60,13 +62,15 @@ use std::process::ExitCode;
 #[derive(Debug, Subcommand)]
 #[expect(private_interfaces, reason = "only clap creates commands")]
 pub enum Command {
+    /// Write the settings, secrets and certificates for a new cluster
+    Init(init::Args),
     /// Show the status of a node
     Status,
     /// Check whether a node is ready: exit code 0 or 1, no login required
     Health(health::Args),
-    /// Log in and store the token for this server
+    /// Log in, and remember the servers, the CA and the token for later commands
     Login(login::LoginArgs),
-    /// Remove the stored token for this server
+    /// Forget the token and the servers of a login
     Logout,
     /// Show who is logged in, and what this user may do
     Whoami,
@@ -109,7 +113,7 @@ pub enum Command {
     /// Save the state of the cluster in a file, check such a file, and restore it
     #[command(subcommand)]
     Backup(backup::Verb),
-    /// Explain the state of an instance, config, lock, or a key or slot of the cache
+    /// Explain the state of a service, instance, config, lock, or a key or slot of the cache
     #[command(subcommand)]
     Explain(explain::Target),
     /// Print events of a node as they happen: instances, configs, locks, connections
@@ -135,6 +139,7 @@ pub(crate) async fn run(
         Command::Lock(verb) => return lock::run(&Client::new(global)?, format, verb).await,
         // The commands from here to `Login` need no token, so an unreadable `--token-file` must not stop them.
         Command::Completion(args) => completion::run(program(), &args),
+        Command::Init(args) => init::run(&args),
         Command::Man(args) => man::run(program(), &args),
         Command::Openapi => {
             output::text(api::OPENAPI);
@@ -143,14 +148,8 @@ pub(crate) async fn run(
         Command::Logout => login::logout(global),
         Command::Health(args) => health::run(global, args).await,
         Command::Login(args) => login::login(global, args).await,
-        Command::Reload | Command::Cache(cache::Verb::Restart { .. })
-            if global.server.len() > 1 =>
-        {
-            Err(Failure::usage(
-                "nothing was done",
-                "--server names several nodes, and this command changes only the node that receives it",
-                "name one node",
-            ))
+        Command::Cache(verb @ cache::Verb::Restart { .. }) => {
+            cache::run(&client_of_one_node(global)?, format, verb).await
         }
         Command::Status => status::run(&Client::new(global)?, format).await,
         Command::Service(verb) => service::run(&Client::new(global)?, format, verb).await,
@@ -169,10 +168,22 @@ pub(crate) async fn run(
         Command::Cluster(cluster::Verb::Recover(args)) => recover::run(format, &args),
         Command::Cluster(verb) => cluster::run(&Client::new(global)?, format, verb).await,
         Command::Migrate(args) => migrate::run(global, args).await,
-        Command::Reload => reload::run(&Client::new(global)?, format).await,
+        Command::Reload => reload::run(&client_of_one_node(global)?, format).await,
         Command::Backup(verb) => backup::run(global, verb).await,
         Command::Events(args) => follow::run(&Client::new(global)?, format, &args).await,
         Command::Explain(target) => explain::run(&Client::new(global)?, format, target).await,
     };
     result.map(|()| Exit::Done.into())
+}
+
+/// Client for a command that changes only the node that receives it.
+fn client_of_one_node(global: &GlobalOptions) -> Result<Client, Failure> {
+    if global.servers()?.len() == 1 {
+        return Client::new(global);
+    }
+    let source = if global.server.is_empty() { "the last login" } else { "--server" };
+    let why = format!(
+        "{source} names several nodes, and this command changes only the node that receives it"
+    );
+    Err(Failure::usage("nothing was done", why, "name one node with --server"))
 }

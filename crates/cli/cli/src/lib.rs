@@ -7,6 +7,7 @@ mod demo;
 mod options;
 mod output;
 mod problem;
+mod progress;
 
 pub use command::{Command, faults::FaultVerb, lab::StoryVerb};
 pub use demo::Demo;
@@ -26,7 +27,9 @@ pub fn run(program: fn() -> clap::Command, global: &GlobalOptions, command: Comm
 #[must_use]
 pub fn run_fault(global: &GlobalOptions, verb: FaultVerb) -> ExitCode {
     run_to_end(global, async {
-        command::faults::run(&client::Client::new(global)?, global.output, verb).await?;
+        // The last login is usually for another cluster than that of `trine dev`.
+        let client = client::Client::new(&global.with_local_default())?;
+        command::faults::run(&client, global.output, verb).await?;
         Ok(Exit::Done.into())
     })
 }
@@ -35,6 +38,12 @@ pub fn run_fault(global: &GlobalOptions, verb: FaultVerb) -> ExitCode {
 #[must_use]
 pub fn run_story(global: &GlobalOptions, verb: StoryVerb) -> ExitCode {
     run_to_end(global, async { command::lab::run(global.output, verb).map(|()| Exit::Done.into()) })
+}
+
+/// URLs of the servers that `trine login` has made the default. Empty if the stored logins cannot be read.
+#[must_use]
+pub fn remembered_servers() -> Vec<String> {
+    client::remembered_servers().unwrap_or_default().iter().map(ToString::to_string).collect()
 }
 
 fn run_to_end(

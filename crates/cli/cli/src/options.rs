@@ -1,8 +1,9 @@
 //! Options that several commands have in common.
 
 use crate::{
-    client::{Server, TlsOptions},
+    client::{self, Server, TlsOptions},
     output::Format,
+    problem::Failure,
 };
 use clap::Args;
 use std::{path::PathBuf, time::Duration};
@@ -12,8 +13,8 @@ use std::{path::PathBuf, time::Duration};
 #[command(next_help_heading = "Server connection")]
 pub struct GlobalOptions {
     /// Address of the server, with http:// or https://; the default port is 8848. Several nodes of one cluster, separated
-    /// by commas, are tried in this order
-    #[arg(long, global = true, env = "TRINE_SERVER", default_values_t = [Server::default()], value_delimiter = ',', value_name = "URL")]
+    /// by commas, are tried in this order; default: those of the last `trine login`, or http://127.0.0.1:8848
+    #[arg(long, global = true, env = "TRINE_SERVER", value_delimiter = ',', value_name = "URL")]
     pub(crate) server: Vec<Server>,
     /// File with a login token; default: the token stored by `trine login`
     #[arg(long, global = true, env = "TRINE_TOKEN_FILE", value_name = "FILE")]
@@ -35,6 +36,24 @@ pub struct GlobalOptions {
 }
 
 impl GlobalOptions {
+    /// The given servers, or else those of the last login, or else the local one. Never empty.
+    pub(crate) fn servers(&self) -> Result<Vec<Server>, Failure> {
+        if !self.server.is_empty() {
+            return Ok(self.server.clone());
+        }
+        let remembered = client::remembered_servers()?;
+        Ok(if remembered.is_empty() { vec![Server::default()] } else { remembered })
+    }
+
+    /// The same options, for a command that ignores the servers of the last login.
+    pub(crate) fn with_local_default(&self) -> Self {
+        let mut options = self.clone();
+        if options.server.is_empty() {
+            options.server.push(Server::default());
+        }
+        options
+    }
+
     /// Whether all output must be JSON.
     #[must_use]
     pub fn is_json(&self) -> bool {

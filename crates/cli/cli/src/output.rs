@@ -1,6 +1,9 @@
 //! Output as tables or JSON.
 
-use crate::problem::{Exit, Failure};
+use crate::{
+    problem::{Exit, Failure},
+    progress,
+};
 use clap::ValueEnum;
 use comfy_table::{Table, presets::UTF8_FULL_CONDENSED};
 use serde::Serialize;
@@ -24,7 +27,7 @@ pub(crate) fn set_format(format: Format) {
     let _ = FORMAT.set(format);
 }
 
-fn format() -> Format {
+pub(crate) fn format() -> Format {
     FORMAT.get().copied().unwrap_or(Format::Table)
 }
 
@@ -94,7 +97,8 @@ pub(crate) fn line(line: &str) {
 /// only closed the pipe, as `| head` does.
 pub(crate) fn text(text: &str) {
     let mut out = io::stdout().lock();
-    let Err(error) = out.write_all(text.as_bytes()).and_then(|()| out.flush()) else { return };
+    let write = || out.write_all(text.as_bytes()).and_then(|()| out.flush());
+    let Err(error) = progress::suspend(write) else { return };
     if error.kind() == io::ErrorKind::BrokenPipe {
         std::process::exit(Exit::Done.code().into());
     }
@@ -111,7 +115,7 @@ pub(crate) fn message(text: &str) {
         return eprintln!("{}", serde_json::json!({ "message": text }));
     }
     let lines: Vec<String> = text.split('\n').map(replace_control_characters).collect();
-    eprintln!("{}", lines.join("\n"));
+    progress::suspend(|| eprintln!("{}", lines.join("\n")));
 }
 
 /// Reports the result of a command that has no other output: `data` as JSON, or else `text` as a message.

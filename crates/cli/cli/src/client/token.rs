@@ -20,6 +20,9 @@ pub(crate) struct Login {
     pub(crate) token: Token,
     #[serde(flatten)]
     pub(crate) tls: TlsOptions,
+    /// Position of the server among those of the last login, which commands use by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    default_position: Option<usize>,
 }
 
 type Logins = BTreeMap<String, Login>;
@@ -44,8 +47,24 @@ pub(super) fn load(servers: &[Server]) -> Result<Option<Login>, Failure> {
     Ok(servers.iter().find_map(|server| logins.remove(&server.to_string())))
 }
 
-/// Saves the login for this server, and returns the path of the file.
-pub(crate) fn store(server: &Server, login: Login) -> Result<PathBuf, Failure> {
+/// Servers of the last login, in their order, except those that were logged out.
+pub(crate) fn remembered_servers() -> Result<Vec<Server>, Failure> {
+    let Some(path) = path() else { return Ok(Vec::new()) };
+    let mut servers = BTreeMap::new();
+    for (url, login) in read(&path)? {
+        if let Some(position) = login.default_position {
+            servers.insert(position, url.parse().map_err(|why: String| unusable(&path, &why))?);
+        }
+    }
+    Ok(servers.into_values().collect())
+}
+
+/// Saves a login for these servers, and makes them the default. Returns the path of the file.
+pub(crate) fn store(
+    servers: &[Server],
+    token: &Token,
+    tls: &TlsOptions,
+) -> Result<PathBuf, Failure> {
     let path = path().ok_or_else(|| {
         Failure::usage(
             "the login token cannot be stored",
@@ -54,7 +73,14 @@ pub(crate) fn store(server: &Server, login: Login) -> Result<PathBuf, Failure> {
         )
     })?;
     let mut logins = read(&path)?;
-    logins.insert(server.to_string(), Login { tls: login.tls.absolute(), ..login });
+    for login in logins.values_mut() {
+        login.default_position = None;
+    }
+    for (position, server) in servers.iter().enumerate() {
+        let tls = tls.clone().absolute();
+        let login = Login { token: token.clone(), tls, default_position: Some(position) };
+        logins.insert(server.to_string(), login);
+    }
     write(&path, &logins)?;
     Ok(path)
 }
@@ -122,6 +148,7 @@ mod tests {
                 expires_at: String::new(),
             },
             tls: TlsOptions { ca_file: Some("/ca.pem".into()), ..TlsOptions::default() },
+            default_position: None,
         };
         assert!(read(&path).expect("absent is empty").is_empty());
         let logins = Logins::from([("a".to_owned(), login("x")), ("b".to_owned(), login("y"))]);

@@ -12,6 +12,7 @@ use crate::{
     options::{ConsistencyOption, GlobalOptions},
     output::{self, Format, Rows},
     problem::{Exit, Failure},
+    progress::Bar,
 };
 use base::{Engine, Now, Rng};
 use clap::{
@@ -125,7 +126,7 @@ pub(crate) async fn run(global: &GlobalOptions, verb: Verb) -> Result<(), Failur
     match verb {
         Verb::Create(args) => create(&Client::new(global)?, format, &args).await,
         Verb::Verify { file } => {
-            let summary = host::verify_backup(open(&file)?)
+            let summary = host::verify_backup(open(&file, "checking")?)
                 .map_err(|why| failure("the backup cannot be restored", &file, &why))?;
             let report = Report::new(&file, &summary);
             output::write(format, &report, || report.rows());
@@ -183,11 +184,12 @@ fn restore(format: Format, args: &RestoreArgs) -> Result<(), Failure> {
     let RestoreArgs { file, data, consensus } = args;
     let place = Location::Directory(data.clone());
     let mut rng = Rng::from_seed(random()?);
-    let (summary, node) = host::restore_backup(open(file)?, place, *consensus, now(), &mut rng)
-        .map_err(|why| {
-            let place = if matches!(why, RestoreError::Disk(_)) { data } else { file };
-            failure("the backup was not restored", place, &why)
-        })?;
+    let (summary, node) =
+        host::restore_backup(open(file, "restoring")?, place, *consensus, now(), &mut rng)
+            .map_err(|why| {
+                let place = if matches!(why, RestoreError::Disk(_)) { data } else { file };
+                failure("the backup was not restored", place, &why)
+            })?;
     let data = data.display().to_string();
     let restored = Restored {
         data: data.clone(),
@@ -275,11 +277,18 @@ fn is_standard_stream(file: &Path) -> bool {
     file == Path::new("-")
 }
 
-fn open(file: &Path) -> Result<Box<dyn Read>, Failure> {
+/// Opens a backup, and shows a progress bar with this label while it is read.
+fn open(file: &Path, label: &str) -> Result<Box<dyn Read>, Failure> {
     if is_standard_stream(file) {
-        return Ok(Box::new(io::stdin()));
+        return Ok(Box::new(Bar::of_bytes(label, None).track(io::stdin())));
     }
-    Ok(Box::new(open_file(file)?))
+    let file = open_file(file)?;
+    Ok(Box::new(Bar::of_bytes(label, size(&file)).track(file)))
+}
+
+/// Size of a regular file in bytes.
+fn size(file: &File) -> Option<u64> {
+    file.metadata().ok().filter(|metadata| metadata.is_file()).map(|metadata| metadata.len())
 }
 
 fn open_file(file: &Path) -> Result<File, Failure> {

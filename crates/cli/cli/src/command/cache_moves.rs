@@ -8,8 +8,9 @@ use crate::{
     client::{Call, Client},
     output,
     problem::{Exit, Failure},
+    progress::Bar,
 };
-use api_types::{CachePlan, CacheShards, SlotMove, SlotMoveStart};
+use api_types::{CachePlan, CacheShard, CacheShards, SlotMove, SlotMoveStart};
 use http::Method;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -136,6 +137,11 @@ pub(super) async fn run_drain(client: &Client, node: &str, cancel: bool) -> Resu
     Ok(())
 }
 
+fn has_store_on(shard: &CacheShard, node: &str) -> bool {
+    shard.primary.iter().any(|primary| runs_on(&primary.store, node))
+        || shard.replicas.iter().any(|replica| runs_on(&replica.store, node))
+}
+
 /// Begins a drain and waits for its end, or cancels it. `node` is a name or an id.
 pub(super) async fn drain(
     client: &Client,
@@ -147,18 +153,16 @@ pub(super) async fn drain(
     let mut progress =
         Progress { client, call: Call::new(method, &["v1", "cache", "drains", node]), seen: None };
     let mut steps = Vec::new();
+    let bar = Bar::of_items(&format!("slots that have left {name}"));
+    let mut total = 0;
     loop {
         let (map, _) = progress.next().await?;
-        let mut stores = map.shards.iter().flat_map(|shard| {
-            shard
-                .replicas
-                .iter()
-                .map(|it| &it.store)
-                .chain(shard.primary.iter().map(|it| &it.store))
-        });
-        if map.draining.contains(&name) == is_draining
-            && !(is_draining && stores.any(|it| runs_on(it, &name)))
-        {
+        let shards: Vec<_> = map.shards.iter().filter(|shard| has_store_on(shard, &name)).collect();
+        let ranges = shards.iter().flat_map(|shard| &shard.slots);
+        let remaining: usize = ranges.map(|[first, last]| usize::from(last - first) + 1).sum();
+        total = remaining.max(total);
+        bar.set(total - remaining, total);
+        if map.draining.contains(&name) == is_draining && (!is_draining || shards.is_empty()) {
             return Ok(map);
         }
         // Most steps are over before they could be shown. One that lasts explains the wait.

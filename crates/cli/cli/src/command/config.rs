@@ -3,7 +3,7 @@
 use super::{
     config_apply::{self, ApplyArgs},
     config_archive::{self, ExportArgs, ImportArgs},
-    config_gray, config_listeners, config_plan, config_rollout, service, watch,
+    config_gray, config_listeners, config_plan, config_rollback, config_rollout, service, watch,
 };
 use crate::{
     client::{Call, Client},
@@ -70,6 +70,14 @@ pub(crate) enum Verb {
     /// unhealthy
     #[command(subcommand)]
     Rollout(config_rollout::Verb),
+    /// Publish an earlier content again, as a new revision; also restores the content of a deleted config
+    Rollback {
+        #[command(flatten)]
+        config: ConfigArgs,
+        /// Revision from `trine config history`; default: the last one with another content, so a second rollback undoes the first
+        #[arg(long, value_name = "REVISION")]
+        to: Option<u64>,
+    },
     /// Remove a config
     Delete(ConfigArgs),
     /// Show each change of a config, until interrupted
@@ -103,9 +111,9 @@ pub(crate) enum Verb {
 pub(crate) struct ConfigArgs {
     /// Data id of the config
     #[arg(value_name = "DATA_ID")]
-    name: String,
+    pub(super) name: String,
     #[command(flatten)]
-    scope: ScopeOptions,
+    pub(super) scope: ScopeOptions,
 }
 
 /// Content and metadata to publish.
@@ -180,6 +188,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::Import(args) => config_archive::import(client, format, args).await,
         Verb::Gray(verb) => config_gray::run(client, format, verb).await,
         Verb::Rollout(verb) => config_rollout::run(client, format, verb).await,
+        Verb::Rollback { config, to } => config_rollback::run(client, &config, to).await,
         Verb::Delete(config) => {
             let written: WriteResult = client.call(config.call(Method::DELETE, &[])).await?;
             service::print_write_result(format, &written, "removed", "there was nothing to remove");
@@ -292,13 +301,27 @@ async fn print_revision(
     call: Call,
     revision: u64,
 ) -> Result<(), Failure> {
+    let change = read_revision(client, call, revision).await?;
+    match format {
+        Format::Json => output::json(&change),
+        Format::Table => print_content(change.content.as_deref().unwrap_or_default()),
+    }
+    Ok(())
+}
+
+/// Reads one change with its content. `call` asks for the history of the config.
+pub(super) async fn read_revision(
+    client: &Client,
+    call: Call,
+    revision: u64,
+) -> Result<ConfigChange, Failure> {
     let call = call
         .with("content", Some(true))
         .with("limit", Some(1))
         .with("before", revision.checked_add(1));
     let history: ConfigHistory = client.call(call).await?;
     let change = history.changes.into_iter().next().filter(|change| change.revision == revision);
-    let change = change.ok_or_else(|| {
+    change.ok_or_else(|| {
         Failure::new(
             Exit::NotFound,
             "not-found",
@@ -306,12 +329,7 @@ async fn print_revision(
             "the revision belongs to another config, or is older than the history",
             "run `trine config history DATA_ID` to list its revisions",
         )
-    })?;
-    match format {
-        Format::Json => output::json(&change),
-        Format::Table => print_content(change.content.as_deref().unwrap_or_default()),
-    }
-    Ok(())
+    })
 }
 
 /// Prints the content byte for byte, so that `trine config get x > file` is exact. On a terminal, a missing final line

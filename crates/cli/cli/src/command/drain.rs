@@ -6,10 +6,14 @@ use crate::{
     options::duration,
     output::{self, Format},
     problem::{Exit, Failure},
+    progress::Bar,
 };
 use api_types::{Drain, DrainEvent, DrainResult, DrainState, DrainingSubscriber, Problem};
 use http::Method;
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 /// Maximum number of subscribers and nodes that an error lists.
 const NAMED_MAX: usize = 10;
@@ -43,6 +47,8 @@ pub(crate) async fn run(client: &Client, format: Format, args: &Args) -> Result<
     let call = args.instance.call(Method::POST, &["drain"]).json(&options);
     let mut stream = client.events(call).await?;
     let mut callers = BTreeMap::new();
+    let mut confirmed = BTreeSet::new();
+    let bar = Bar::of_items("callers that have confirmed");
     while let Some(event) = stream.next().await? {
         if event.name == "end" {
             return Err(Failure::of(data::<Problem>(&event)?));
@@ -56,11 +62,17 @@ pub(crate) async fn run(client: &Client, format: Format, args: &Args) -> Result<
                 if format == Format::Table {
                     output::line(&format!("{}  {}", state(caller.state), name(&caller)));
                 }
+                if caller.state == DrainState::Confirmed {
+                    confirmed.insert(caller.connection.clone());
+                } else {
+                    confirmed.remove(&caller.connection);
+                }
                 if caller.state == DrainState::Reconnected {
                     callers.remove(&caller.connection);
                 } else {
                     callers.insert(caller.connection.clone(), caller);
                 }
+                bar.set(confirmed.len(), callers.len());
             }
             DrainEvent::Settling(settling) => {
                 output::message(&format!(

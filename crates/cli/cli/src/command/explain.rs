@@ -1,6 +1,10 @@
-//! `trine explain instance|config|lock|key|slot`: explains the current state of one object.
+//! `trine explain service|instance|config|lock|key|slot`: explains the current state of one object.
 
-use super::events;
+mod missing_config;
+mod service;
+mod similar;
+
+use super::{events, service::ServiceArgs};
 use crate::{
     client::{Call, Client},
     options::{ConsistencyOption, PastOption, ScopeOptions},
@@ -9,11 +13,26 @@ use crate::{
 };
 use api_types::{Cause, EventGap, Explanation, Finding};
 use clap::Subcommand;
+use missing_config::Hints;
 use std::io::IsTerminal;
+
+/// Maximum number of clients or instances that an explanation names.
+const NAMED_MAX: usize = 10;
+
+/// The output of `-o json`.
+#[derive(serde::Serialize)]
+struct Report<'a> {
+    #[serde(flatten)]
+    explanation: &'a Explanation,
+    #[serde(flatten)]
+    hints: Option<Hints>,
+}
 
 /// Objects that can be explained.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Target {
+    /// Explain which instances of a service get traffic, why the others do not, and who subscribes to it
+    Service(ServiceArgs),
     /// Explain why an instance is listed or missing
     Instance {
         /// Service of the instance
@@ -30,7 +49,7 @@ pub(crate) enum Target {
         #[command(flatten)]
         consistency: ConsistencyOption,
     },
-    /// Explain the state of a config
+    /// Explain the state of a config; for a missing one, show its listeners and similar names
     Config {
         /// Data id of the config
         data_id: String,
@@ -64,6 +83,7 @@ pub(crate) enum Target {
 
 pub(crate) async fn run(client: &Client, format: Format, target: Target) -> Result<(), Failure> {
     let call = match &target {
+        Target::Service(args) => return service::run(client, format, args).await,
         Target::Instance { service, address, cluster, scope, past, consistency } => {
             Call::get(&["v1", "services", service, "instances", address, "explain"])
                 .query(scope.query())
@@ -83,9 +103,17 @@ pub(crate) async fn run(client: &Client, format: Format, target: Target) -> Resu
         Target::Key { key } => Call::get(&["v1", "cache", "keys", key, "explain"]),
         Target::Slot { slot } => Call::get(&["v1", "cache", "slots", &slot.to_string(), "explain"]),
     };
-    let explanation: Explanation = client.call(call).await?;
+    let mut explanation: Explanation = client.call(call).await?;
+    let hints = match &target {
+        Target::Config { data_id, scope, past, .. } if !explanation.exists && past.at.is_none() => {
+            let hints = Hints::read(client, data_id, scope).await?;
+            hints.append_to(&mut explanation.sentence);
+            Some(hints)
+        }
+        _ => None,
+    };
     match format {
-        Format::Json => output::json(&explanation),
+        Format::Json => output::json(&Report { explanation: &explanation, hints }),
         Format::Table => {
             if !explanation.history.events.is_empty() {
                 output::write(format, &explanation, || events::rows(&explanation.history.events));
@@ -111,6 +139,20 @@ pub(crate) async fn run(client: &Client, format: Format, target: Target) -> Resu
         Cause::Slot(_) => output::require_answers(&explanation.history.silent),
         _ => Ok(()),
     })
+}
+
+/// Lists the first names, and counts the rest. `None` if there are no names.
+fn enumerate(mut names: impl Iterator<Item = String>) -> Option<String> {
+    let first: Vec<_> = names.by_ref().take(NAMED_MAX).collect();
+    match names.count() {
+        0 if first.is_empty() => None,
+        0 => Some(first.join(", ")),
+        more => Some(format!("{} and {more} more", first.join(", "))),
+    }
+}
+
+fn client_name(address: &str, application: &str) -> String {
+    if application.is_empty() { address.to_owned() } else { format!("{address} ({application})") }
 }
 
 fn print_advice(finding: &Finding) {

@@ -24,7 +24,8 @@ pub(crate) struct Args {
 /// Runs the health check. Every failure has exit code 1, because container engines reserve the
 /// other codes.
 pub(crate) async fn run(global: &GlobalOptions, args: Args) -> Result<(), Failure> {
-    let mut global = global.clone();
+    // A health check is about the local node, whatever cluster the user has logged in to.
+    let mut global = global.with_local_default();
     let mut servers = std::mem::take(&mut global.server);
     if servers == [Server::default()] {
         let port = args.port.map(Server::local);

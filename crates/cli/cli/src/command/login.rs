@@ -2,7 +2,7 @@
 
 use super::password;
 use crate::{
-    client::{self, Call, Client, Login},
+    client::{self, Call, Client},
     options::GlobalOptions,
     output::{self, Format},
     problem::Failure,
@@ -37,18 +37,22 @@ pub(crate) async fn login(global: &GlobalOptions, args: LoginArgs) -> Result<(),
         output::json(&token);
     }
     let result = format!("logged in as {} until {}", token.username, token.expires_at);
-    let login = Login { token, tls: client.tls_options() };
-    let mut path = PathBuf::new();
-    for node in global.server.iter().chain(&also) {
-        path = client::store_login(node, login.clone())?;
-    }
+    let servers = [client.servers(), &also].concat();
+    let path = client::store_login(&servers, &token, &client.tls_options())?;
     output::message(&format!("{result}; the token is in {}", path.display()));
+    if servers != [client::Server::default()] {
+        let urls: Vec<_> = servers.iter().map(ToString::to_string).collect();
+        output::message(&format!(
+            "commands use {} by default, until `trine logout`",
+            urls.join(",")
+        ));
+    }
     Ok(())
 }
 
 pub(crate) fn logout(global: &GlobalOptions) -> Result<(), Failure> {
     let mut changed = false;
-    for server in &global.server {
+    for server in &global.servers()? {
         changed |= client::remove_login(server)?;
     }
     let text = if changed { "logged out" } else { "there was no login for this server" };

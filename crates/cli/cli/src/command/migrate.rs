@@ -68,10 +68,11 @@ pub(crate) async fn run(global: &GlobalOptions, args: Args) -> Result<(), Failur
 
 async fn copy(global: &GlobalOptions, args: &CopyArgs) -> Result<(), Failure> {
     let client = Arc::new(Client::new(global)?);
-    let mut progress = Progress::new(global.output);
+    let mut progress = Progress::default();
     let source = source::read(global, &client, &args.source, &mut progress).await?;
     let inventory = &source.inventory;
     let target = target::read(&client, inventory, &mut progress).await?;
+    progress.clear();
     let plan = compare(inventory, &target);
     let mut report = Report::new(&source, plan);
     let planned = report.plan.iter().filter(|difference| copies(difference, args.overwrite));
@@ -89,6 +90,7 @@ async fn copy(global: &GlobalOptions, args: &CopyArgs) -> Result<(), Failure> {
         };
         let inventory = again.as_ref().unwrap_or(inventory);
         let target = target::read(&client, inventory, &mut progress).await?;
+        progress.clear();
         report.finish(&planned, compare(inventory, &target), copied, &inventory.gaps);
         passwords::explain(&client, &planned, &report.differences).await?;
     }

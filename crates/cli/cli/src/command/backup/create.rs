@@ -8,6 +8,7 @@ use crate::{
     client::{Call, Client},
     command::recover::random,
     problem::{Exit, Failure},
+    progress::Bar,
 };
 use api_types::CacheExport;
 use std::{collections::BTreeSet, io::Write, path::Path};
@@ -43,6 +44,7 @@ impl<'a> Backup<'a> {
         state: Call,
         caches: &BTreeSet<String>,
     ) -> Result<(BackupHeader, Option<SavedKeys>, u64), Failure> {
+        let bar = Bar::of_bytes("saving the cluster state", None);
         let mut download = self.client.download_parts(state).await?;
         while let Some(chunk) = download.next().await? {
             let mut chunk = chunk.to_vec();
@@ -50,6 +52,7 @@ impl<'a> Backup<'a> {
                 KeyWriter::announce(&mut chunk, self.bytes);
             }
             self.write(&chunk)?;
+            bar.advance(chunk.len());
         }
         if !caches.is_empty() {
             self.decoder.finish_state().map_err(|error| incomplete(&error))?;
@@ -116,6 +119,8 @@ impl<'a> Backup<'a> {
             .with("snapshot", Some(u64::from_le_bytes(random()?)))
             .with("first_slot", Some(first))
             .with("last_slot", Some(last));
+        let label = format!("saving keys of {store}, from slot {first} of {}", keyspace::SLOTS);
+        let bar = Bar::of_bytes(&label, None);
         let mut part = 0_u64;
         loop {
             let CacheExport { slots, keys, commands, last } =
@@ -127,6 +132,7 @@ impl<'a> Backup<'a> {
                     keys,
                 })?;
             }
+            bar.advance(commands.0.len());
             self.write_keys(&KeyPart::Commands(commands.0))?;
             if last {
                 return self.write_keys(&KeyPart::End).map(|()| slots);

@@ -1,11 +1,12 @@
 //! `trine backup restore-keys`.
 
-use super::{failure, open_file, owners, rewrite::Rewriter, target::Target};
+use super::{failure, open_file, owners, rewrite::Rewriter, size, target::Target};
 use crate::{
     client::Client,
     command::recover::random,
     output,
     problem::{Exit, Failure},
+    progress::Bar,
 };
 use host::RestoreError;
 use serde::Serialize;
@@ -50,10 +51,11 @@ struct Reader<'a> {
     path: &'a Path,
     file: &'a File,
     decoder: BackupDecoder,
+    bar: Bar,
 }
 
 impl<'a> Reader<'a> {
-    fn new(path: &'a Path, mut file: &'a File) -> Result<Self, Failure> {
+    fn new(path: &'a Path, mut file: &'a File, label: &str) -> Result<Self, Failure> {
         file.rewind().map_err(|error| {
             Failure::usage(
                 NOT_RESTORED,
@@ -61,7 +63,12 @@ impl<'a> Reader<'a> {
                 "name a regular file",
             )
         })?;
-        Ok(Self { path, file, decoder: BackupDecoder::default() })
+        Ok(Self {
+            path,
+            file,
+            decoder: BackupDecoder::default(),
+            bar: Bar::of_bytes(label, size(file)),
+        })
     }
 
     fn next(&mut self) -> Result<Option<KeyPart>, Failure> {
@@ -79,6 +86,7 @@ impl<'a> Reader<'a> {
             if self.file.take(CHUNK_BYTES).read_to_end(&mut chunk)? == 0 {
                 return Ok(self.decoder.finish().map(|()| None)?);
             }
+            self.bar.advance(chunk.len());
             self.decoder.push(&chunk);
         }
     }
@@ -142,7 +150,7 @@ fn choose(
 
 pub(super) async fn restore(client: &Client, args: &Args) -> Result<(), Failure> {
     let (path, file) = (&args.file, open_file(&args.file)?);
-    let saved = Reader::new(path, &file)?.check()?;
+    let saved = Reader::new(path, &file, "checking")?.check()?;
     let from = choose(
         &saved.caches.keys().cloned().collect(),
         args.from.as_deref(),
@@ -171,7 +179,9 @@ pub(super) async fn restore(client: &Client, args: &Args) -> Result<(), Failure>
             return Err(Failure::new(Exit::Conflict, "not-empty", NOT_RESTORED, why, next));
         }
         let result = async {
-            Reader::new(path, &file)?.send(&saved, &from, &mut target, id).await?;
+            Reader::new(path, &file, "restoring keys")?
+                .send(&saved, &from, &mut target, id)
+                .await?;
             target.close().await
         };
         match result.await {

@@ -8,6 +8,7 @@ use super::{
 use crate::{
     output::{self, Format, Rows},
     problem::{Exit, Failure},
+    progress::Bar,
 };
 use migrate::{Difference, Gap, Inventory, Item, State};
 use serde::Serialize;
@@ -19,21 +20,24 @@ use std::{
 /// Maximum number of missing items of one kind that the plan lists on the terminal. JSON contains all of them.
 const NAMED_MAX: usize = 10;
 
-/// Progress on a terminal, on one line.
-pub(super) struct Progress {
-    is_shown: bool,
-}
+/// Progress bar of the current phase, with its label.
+#[derive(Default)]
+pub(super) struct Progress(Option<(String, Bar)>);
 
 impl Progress {
-    pub(super) fn new(format: Format) -> Self {
-        Self { is_shown: format == Format::Table && io::stderr().is_terminal() }
+    pub(super) fn show(&mut self, verb: &str, what: &str, done: usize, total: usize) {
+        let label = format!("{verb} {what}");
+        let bar = match self.0.take() {
+            Some((current, bar)) if current == label => bar,
+            Some(_) | None => Bar::of_items(&label),
+        };
+        bar.set(done, total);
+        self.0 = (done < total).then_some((label, bar));
     }
 
-    pub(super) fn show(&mut self, verb: &str, what: &str, done: usize, total: usize) {
-        if self.is_shown && (done == total || done.is_multiple_of(10)) {
-            let end = if done == total { "\n" } else { "" };
-            eprint!("\r{verb} {what}: {done} of {total}{end}");
-        }
+    /// Removes the bar of a phase that had fewer items than announced.
+    pub(super) fn clear(&mut self) {
+        self.0 = None;
     }
 }
 

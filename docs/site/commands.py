@@ -87,7 +87,7 @@ class Server:
             "PATH": f"{folder}/bin:{os.environ['PATH']}",
             "HOME": str(folder),
             "LANG": "C.UTF-8",
-            "TERM": "xterm",
+            "TERM": "dumb",  # no progress bars
             "NO_COLOR": "1",
             "TRINE_SERVER": f"http://127.0.0.1:{ports[0]}",
         }
@@ -105,7 +105,8 @@ class Server:
                 self.process.kill()
                 raise RuntimeError(f"trine dev did not start:\n{log.read_text()}")
             time.sleep(0.1)
-        return [port for kind in ("nacos", "redis", "lab") for port in re.findall(rf"{kind} +(?:http://)?127\.0\.0\.1:(\d+)", log.read_text())]
+        lines = [re.search(rf"^  {kind} .*", log.read_text(), re.M)[0] for kind in ("nacos", "redis", "lab")]
+        return re.findall(r"127\.0\.0\.1:(\d+)", " ".join(lines))
 
     def run(self, script: str) -> tuple[int, str]:
         """Runs a script in a terminal. Returns its exit code and output, both with the ports of the pages."""

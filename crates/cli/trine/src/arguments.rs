@@ -1,7 +1,11 @@
 //! The command line of the binary.
 
+mod help;
+#[cfg(test)]
+mod reference;
+
 use crate::{lab, serve};
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use cli::{EXIT_CODES, GlobalOptions};
 
 const AFTER_EXIT_CODES: &str = "
@@ -25,6 +29,8 @@ pub(crate) struct Cli {
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Start a cluster on loopback to try out, without a login
+    ///
+    /// It also accepts the settings that `trine server --help` lists.
     Dev(serve::Dev),
     /// Run a node
     Server(serve::Server),
@@ -34,6 +40,16 @@ pub(crate) enum Command {
     /// Commands for a running server.
     #[command(flatten)]
     Client(cli::Command),
+}
+
+/// Definition of the command line, with its complete help.
+pub(crate) fn program() -> clap::Command {
+    help::complete(Cli::command())
+}
+
+/// Parses the arguments of this process.
+pub(crate) fn parse() -> Result<Cli, clap::Error> {
+    Cli::from_arg_matches(&program().try_get_matches()?)
 }
 
 /// Whether a command line that cannot be parsed contains `-o json`, in any spelling.
@@ -49,11 +65,11 @@ pub(crate) fn asks_for_json(words: impl Iterator<Item = std::ffi::OsString>) -> 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use clap::{CommandFactory, error::ErrorKind};
+    use clap::error::ErrorKind;
 
     #[test]
     fn command_line_definition_is_consistent() {
-        Cli::command().debug_assert();
+        program().debug_assert();
     }
 
     #[test]
@@ -198,7 +214,7 @@ mod tests {
 
     #[test]
     fn dev_help_shows_defaults_of_dev() {
-        let mut cli = Cli::command();
+        let mut cli = program();
         let dev = cli.find_subcommand_mut("dev").expect("a command");
         let help = dev.render_help().to_string();
         let help = help.split_whitespace().collect::<Vec<_>>().join(" ");

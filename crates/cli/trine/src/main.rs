@@ -6,12 +6,11 @@ mod arguments;
 mod lab;
 mod serve;
 
-use arguments::{Cli, Command};
-use clap::{CommandFactory, Parser};
+use arguments::Command;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    let arguments = match Cli::try_parse() {
+    let arguments = match arguments::parse() {
         Ok(arguments) => arguments,
         Err(error) if error.use_stderr() && arguments::asks_for_json(std::env::args_os()) => {
             let why = error.render().to_string();
@@ -29,6 +28,6 @@ fn main() -> ExitCode {
         Command::Dev(dev) => serve::dev(dev),
         Command::Server(server) => serve::server(server),
         Command::Lab(verb) => lab::run(&arguments.global, verb),
-        Command::Client(command) => cli::run(Cli::command, &arguments.global, command),
+        Command::Client(command) => cli::run(arguments::program, &arguments.global, command),
     }
 }

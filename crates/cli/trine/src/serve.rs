@@ -1,6 +1,7 @@
 //! `trine dev`, `trine server` and `trine lab serve`: commands that serve until a stop signal.
 
 mod banner;
+mod check;
 mod dev;
 mod lab;
 mod logs;
@@ -48,7 +49,6 @@ pub fn use_json() {
 #[derive(Debug, clap::Args)]
 #[command(
     mut_arg("data", |arg| arg.help("Store all data in this directory [default: keep it in memory]")),
-    mut_arg("name", |arg| arg.help("Show the first node under this name [default: n1]")),
     mut_arg("listen_api", |arg| arg.help(
         "Serve HTTP and gRPC clients on this loopback address [default: 127.0.0.1:8848]"
     )),
@@ -81,6 +81,9 @@ pub struct Server {
     /// File with settings in TOML, or application.properties of Nacos
     #[arg(short = 'f', long = "file", value_name = "FILE", env = "TRINE_FILE")]
     file: Option<PathBuf>,
+    /// Validate the settings, secrets and certificates, and exit; opens no listener and writes nothing
+    #[arg(long)]
+    check: bool,
     #[command(flatten)]
     flags: Flags,
 }
@@ -130,6 +133,9 @@ pub fn server(server: Server) -> ExitCode {
             return fail(INVALID_SETTINGS, "the settings are invalid", &error.to_string());
         }
     };
+    if server.check {
+        return run(check::run(&settings, &unused));
+    }
     let default_level = LogLevel::Info;
     let set_level = logs::start(settings.log_format, settings.log_level.unwrap_or(default_level));
     let set_log_level = Box::new(move |level: Option<LogLevel>| {
@@ -199,7 +205,9 @@ async fn serve(settings: Settings, source: SettingsSource, rejoin: Option<JoinEp
         running.ready().await;
         tokio::join!(running.cache_decided(), running.named());
         if running.is_ready() {
-            banner::server(&settings, &running, started.elapsed());
+            banner::server(&settings, &running);
+            running.readiness_probe_passed().await;
+            banner::server_ready(started.elapsed());
         }
         std::future::pending::<Infallible>().await
     };

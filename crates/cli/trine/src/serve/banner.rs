@@ -18,7 +18,7 @@ macro_rules! print_line {
     }};
 }
 
-/// Prints the start message of `trine dev`: addresses, password, warnings, and a command to try. There is at least one node.
+/// Prints the start message of `trine dev`, with the addresses that a developer needs. There is at least one node.
 pub(super) fn dev(
     settings: &[Settings],
     nodes: &[&RunningServer],
@@ -32,33 +32,47 @@ pub(super) fn dev(
     if super::IS_JSON.load(Ordering::Relaxed) {
         return print_json(nodes, password, Some(lab));
     }
-    if let [node] = nodes {
-        print_line!("\n  trine {version}  one node, {}", data_location(first.data.as_deref()));
-        print_listeners(first, node);
+    if let [_] = nodes {
+        print_line!("\n  trine {version}  one node, {}\n", data_location(first.data.as_deref()));
     } else {
         let data = data_location(first.data.as_deref().and_then(Path::parent));
-        print_line!("\n  trine {version}  {} nodes in this process, {data}", nodes.len());
-        for (node, settings) in nodes.iter().zip(settings) {
-            print_line!("  node {}", node.name());
-            print_listeners(settings, node);
-        }
+        print_line!("\n  trine {version}  {} nodes in this process, {data}\n", nodes.len());
     }
-    print_engine(nodes[0].engine());
-    print_password(password);
-    if first.auth == Auth::Off {
-        print_line!("  login     off: every user of this machine has full access");
-    }
-    if nodes.len() > 1 {
-        let addresses: Vec<String> =
-            nodes.iter().filter_map(|node| node.api).map(|api| api.to_string()).collect();
-        print_line!("  servers   {}   (server address for SDKs)", addresses.join(","));
+    let url = nodes[0].api.map(|api| format!("{}://{api}", scheme(first)));
+    if let Some(url) = &url {
+        print_line!("  console   {url}/");
     }
     print_line!("  lab       {}   (watch Raft, Distro and gossip, and break them)", lab_page(lab));
-    print_line!("  ready in {} ms.   Try:  {}\n", elapsed.as_millis(), example(nodes[0]));
+    print_addresses("nacos", nodes.iter().filter_map(|node| node.api), "Nacos clients");
+    print_addresses("redis", nodes.iter().filter_map(|node| node.redis()), "Redis clients");
+    print_addresses("dns", nodes.iter().filter_map(|node| node.dns), "resolvers");
+    print_addresses("metrics", nodes.iter().filter_map(|node| node.metrics), "Prometheus");
+    if nodes[0].engine() != Engine::Raft {
+        print_engine(nodes[0].engine());
+    }
+    print_password(password);
+    if first.auth == Auth::Off {
+        print_line!("  login     not needed on this machine");
+    }
+    // Otherwise a command that is meant for this trial could change a production cluster.
+    let remembered = cli::remembered_servers();
+    if !remembered.is_empty() && url.is_some_and(|url| !remembered.contains(&url)) {
+        let servers = remembered.join(",");
+        print_line!("  note      commands go to {servers}: use --server, or `trine logout`");
+    }
+    print_line!("\n  ready in {} ms. Press Ctrl-C to stop.\n", elapsed.as_millis());
 }
 
-/// Prints the start message of `trine server`: like `dev`, without advice for beginners.
-pub(super) fn server(settings: &Settings, running: &RunningServer, elapsed: Duration) {
+fn print_addresses(label: &str, addresses: impl Iterator<Item = SocketAddr>, users: &str) {
+    let addresses: Vec<_> = addresses.map(|address| address.to_string()).collect();
+    if !addresses.is_empty() {
+        print_line!("  {label:<9} {}   (for {users})", addresses.join(","));
+    }
+}
+
+/// Prints the start message of `trine server`. It does not wait for readiness, because the operator may need the generated
+/// password to find out why the node is not ready.
+pub(super) fn server(settings: &Settings, running: &RunningServer) {
     if super::IS_JSON.load(Ordering::Relaxed) {
         let password = running.take_generated_password();
         return print_json(&[running], password.as_deref(), None);
@@ -75,7 +89,16 @@ pub(super) fn server(settings: &Settings, running: &RunningServer, elapsed: Dura
             "  login     not required for services, configs and locks: `trine user anonymous` lists clients without one"
         ),
     }
-    print_line!("  ready in {} ms", elapsed.as_millis());
+    if !running.passes_readiness_probe() {
+        print_line!("  starting  /readyz?verbose shows what the node waits for");
+    }
+}
+
+/// Completes the start message of `trine server`, once `/readyz` succeeds.
+pub(super) fn server_ready(elapsed: Duration) {
+    if !super::IS_JSON.load(Ordering::Relaxed) {
+        print_line!("  ready in {} ms", elapsed.as_millis());
+    }
 }
 
 /// Prints the start message of `trine lab serve`.
@@ -130,7 +153,7 @@ fn data_location(data: Option<&Path>) -> String {
 }
 
 fn print_listeners(settings: &Settings, running: &RunningServer) {
-    let scheme = if settings.tls.is_some() { "https" } else { "http" };
+    let scheme = scheme(settings);
     if let Some(api) = running.api {
         print_line!("  nacos     {api}   (HTTP, and gRPC on the same port)");
         print_line!("  api       {scheme}://{api}/v1   /livez   /readyz");
@@ -172,11 +195,6 @@ fn print_password(password: Option<&str>) {
     }
 }
 
-fn example(running: &RunningServer) -> String {
-    let address =
-        running.api.map_or_else(|| "127.0.0.1:8848".to_owned(), |a: SocketAddr| a.to_string());
-    format!(
-        "curl -X POST 'http://{address}/nacos/v1/ns/instance?serviceName=demo&ip=10.0.0.1&port=80'\n\
-         \x20           (removed after 30 s, because curl sends no beats)"
-    )
+fn scheme(settings: &Settings) -> &'static str {
+    if settings.tls.is_some() { "https" } else { "http" }
 }

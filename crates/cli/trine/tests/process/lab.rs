@@ -106,3 +106,16 @@ fn server_has_no_route_of_the_lab() {
     }
     assert!(server.fails(3, "lab kill n1").contains("only `trine dev` has faults"));
 }
+
+#[test]
+fn fresh_dev_has_a_short_banner_and_no_warning() {
+    let dev = start_dev("");
+    let banner = dev.printed();
+    let labels: Vec<_> = banner.lines().filter_map(|line| line.split_whitespace().next()).collect();
+    assert_eq!(labels, ["trine", "console", "lab", "nacos", "redis", "login", "ready"]);
+    for node in dev.addresses("nacos") {
+        assert_eq!(send(node, "GET", "/readyz", "", "").0, 200);
+    }
+    let has_no_warning = || dev.json("cluster warnings")["items"] == serde_json::json!([]);
+    crate::harness::wait_until("there is no warning", has_no_warning);
+}

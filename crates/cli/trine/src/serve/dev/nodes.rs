@@ -97,7 +97,7 @@ impl Nodes {
     pub(super) async fn ready(&self) -> Result<(), host::Halt> {
         let all_ready = async {
             for server in self.running() {
-                server.ready().await;
+                server.readiness_probe_passed().await;
                 tokio::join!(server.cache_decided(), server.named());
             }
         };

@@ -43,12 +43,13 @@ impl Server {
         Self { process, home: home.clone(), name: name.to_owned(), banner: String::new() }
     }
 
+    /// Waits until the server answers clients. It may still be catching up.
     pub fn wait_ready(&mut self) {
         let file = self.home.path(&format!("{}.out", self.name));
         self.banner = wait_for(&format!("{} is ready", self.name), || {
             let code = self.process.exit_code();
             let banner = fs::read_to_string(&file).expect("plain text");
-            let is_ready = banner.lines().any(|line| line.trim_start().starts_with("ready"));
+            let is_ready = banner.contains("\n  ready") || banner.contains("\n  starting");
             assert!(is_ready || code.is_none(), "{} has ended with {code:?}", self.name);
             is_ready.then_some(banner)
         });
@@ -68,7 +69,7 @@ impl Server {
 
     /// Addresses that the banner shows for a listener: `nacos`, `grpc`, `redis`, `peers` or `metrics`.
     pub fn addresses(&self, listener: &str) -> Vec<SocketAddr> {
-        let parts = self.after(listener).flat_map(|url| url.split('/'));
+        let parts = self.after(listener).flat_map(|url| url.split(['/', ',']));
         parts.filter_map(|part| part.parse().ok()).collect()
     }
 
@@ -78,7 +79,8 @@ impl Server {
 
     /// URL of the API, without a path.
     pub fn url(&self) -> &str {
-        self.after("api").next().expect("the banner shows it").trim_end_matches("/v1")
+        let url = self.after("api").chain(self.after("console")).next();
+        url.expect("the banner shows it").trim_end_matches("/v1").trim_end_matches('/')
     }
 
     /// Password that the server has generated for its administrator.
@@ -93,6 +95,16 @@ impl Server {
     #[track_caller]
     pub fn wait_logged(&self, text: &str) {
         wait_until(&format!("`{text}` is logged"), || self.log().contains(text));
+    }
+
+    /// Standard output so far.
+    pub fn printed(&self) -> String {
+        fs::read_to_string(self.home.path(&format!("{}.out", self.name))).expect("plain text")
+    }
+
+    #[track_caller]
+    pub fn wait_printed(&self, text: &str) {
+        wait_until(&format!("`{text}` is printed"), || self.printed().contains(text));
     }
 
     /// Opens a connection to the API.

@@ -5,6 +5,13 @@ use crate::harness::{Server, http::exchange, redis, wait_until};
 use serde_json::{Value, json};
 use std::{io::ErrorKind, net::SocketAddr, net::TcpStream};
 
+fn assert_ports_refuse(ports: [SocketAddr; 3]) {
+    for port in ports {
+        let error = TcpStream::connect(port).expect_err("it is closed");
+        assert_eq!(error.kind(), ErrorKind::ConnectionRefused, "{port}");
+    }
+}
+
 /// A `trine dev`. Its commands go to the address of n1, as they do by default. Nodes have the numbers of their names.
 struct Dev(Server);
 
@@ -71,12 +78,12 @@ impl Dev {
         self.call(node, "GET", "/v1/services/web", "").is_some_and(|list| list.contains(ip))
     }
 
-    fn assert_ports_refuse(&self, node: usize) {
-        for listener in ["nacos", "grpc", "peers"] {
-            let error =
-                TcpStream::connect(self.0.addresses(listener)[node - 1]).expect_err(listener);
-            assert_eq!(error.kind(), ErrorKind::ConnectionRefused);
-        }
+    /// Addresses of a running node for HTTP, gRPC and peers.
+    fn ports(&self, node: usize) -> [SocketAddr; 3] {
+        let status = self.call(node, "GET", "/v1/status", "").expect("the node runs");
+        let status: Value = serde_json::from_str(&status).expect("JSON");
+        ["api", "grpc", "peer"]
+            .map(|kind| serde_json::from_value(status["listen"][kind].clone()).expect(kind))
     }
 }
 
@@ -130,8 +137,9 @@ fn stopped_node_says_goodbye_and_returns_on_its_ports() {
         dev.wait_state(other, node, "alive");
         wait_until("the goodbye has a link", || dev.member(node, other)["linked"] == true);
         let id = dev.member(other, node)["id"].clone();
+        let ports = dev.ports(node);
         assert_eq!(dev.lab(&format!("stop n{node}"))["nodes"][node - 1]["state"], "stopped");
-        dev.assert_ports_refuse(node);
+        assert_ports_refuse(ports);
         dev.wait_state(other, node, "left");
         dev.publish(other, content);
         assert_eq!(dev.lab(&format!("start n{node}"))["nodes"][node - 1]["state"], "running");
@@ -145,8 +153,9 @@ fn stopped_node_says_goodbye_and_returns_on_its_ports() {
 /// In the second fault all nodes are down, so only their disks have the config.
 fn kill_and_start(options: &str) -> Dev {
     let dev = Dev::start(options);
+    let ports = dev.ports(1);
     assert_eq!(dev.lab("kill n1")["nodes"][0]["state"], "killed");
-    dev.assert_ports_refuse(1);
+    assert_ports_refuse(ports);
     dev.wait_state(2, 1, "down");
     dev.publish(2, "kept");
     let (status, body) = send(dev.0.address("lab"), "GET", "/v1/configs/a?group=g", "", "");

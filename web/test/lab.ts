@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
-import type { Page } from 'playwright-core'
+import type { Page, Response } from 'playwright-core'
 import { BINARY } from './cluster'
 
 export const SERVE = 'lab serve --listen 127.0.0.1:0'
@@ -27,9 +27,10 @@ export function startLab(command: string): Promise<Lab> {
   })
 }
 
-/** Result of the next request to a route of the lab, which `act` causes. */
+/** Result of the next POST to a route of the lab, which `act` causes. */
 export async function answerTo<T>(page: Page, route: string, act: () => Promise<unknown>): Promise<T> {
-  const [response] = await Promise.all([page.waitForResponse(`**/v1/lab/${route}`, { timeout: 280_000 }), act()])
+  const isAnswer = (response: Response) => response.url().endsWith(`/v1/lab/${route}`) && response.request().method() === 'POST'
+  const [response] = await Promise.all([page.waitForResponse(isAnswer, { timeout: 280_000 }), act()])
   if (!response.ok()) throw new Error(`${route}: ${response.status()} ${await response.text()}`)
   return response.json()
 }

@@ -181,10 +181,13 @@ test('file plays without a server, and shows hostile text and failures', async (
   expect(await violations(page)).toEqual([])
 })
 
-// The unoptimised build needs minutes for a comparison.
-test.runIf(process.env.CI_FULL)('comparison gives advice, and opens a cell as a story', async () => {
+test('comparison gives advice, and opens a cell as a story', async () => {
   const page = await open(`${lab.url}#/lab/${STORY}`, WIDTHS[0], 2400)
-  const { faults, protocols } = await answerTo<Comparison>(page, 'comparisons', () => page.goto(`${lab.url}#/lab/compare?nodes=3`))
+  await atStep(page, 0)
+  const link = page.getByRole('list', { name: 'Start here' }).getByRole('link', { name: 'Compare the protocols' })
+  const { faults, protocols } = await answerTo<Comparison>(page, 'comparisons', () => link.click())
+  await expect.poll(() => page.locator('.matrix a').count(), POLL).toBe(faults.length * (protocols.length - 1))
+  await page.getByLabel('stale-read fallback').check()
   await expect.poll(() => page.locator('.matrix a').count(), POLL).toBe(faults.length * protocols.length)
   for (const [at, answer] of ['No', 'Yes', 'Yes'].entries()) await button(answer).nth(at).click()
   expect(await page.locator('.advice').textContent()).toContain('Distro')
@@ -197,6 +200,7 @@ test.runIf(process.env.CI_FULL)('comparison gives advice, and opens a cell as a 
   await page.getByRole('heading', { name: cell.title.en }).waitFor()
   await page.getByRole('link', { name: 'Back to the comparison' }).click()
   await page.getByRole('heading', { name: `Measures: ${fault.name.en}` }).waitFor()
+  expect(await page.getByLabel('stale-read fallback').isChecked()).toBe(true)
 
   for (const width of WIDTHS) {
     await page.setViewportSize({ width, height: 2400 })
@@ -207,9 +211,19 @@ test.runIf(process.env.CI_FULL)('comparison gives advice, and opens a cell as a 
   }
 })
 
+// A debug build needs minutes for these two.
+test.runIf(process.env.CI_FULL)('comparison that is not recorded shows its progress', async () => {
+  const page = await open(`${lab.url}#/lab/${STORY}`)
+  const { failures } = await answerTo<Comparison>(page, 'comparisons', async () => {
+    await page.goto(`${lab.url}#/lab/compare?nodes=3`)
+    await page.getByText(/Simulating 3 nodes on a LAN: \d+ of \d+ runs/).waitFor()
+  })
+  expect(failures).toEqual([])
+})
+
 test.runIf(process.env.CI_FULL)('file of the comparison contains its cells', async () => {
   const file = join(folder, 'comparison.html')
-  run('compare', '--nodes', '3', '--html', file)
+  run('compare', '--html', file)
   const page = await open(pathToFileURL(file).href)
   await page.locator('.matrix').waitFor()
   const cells = await page.locator('.matrix a').evaluateAll((links) => links.map((link) => (link as HTMLAnchorElement).href))

@@ -18,9 +18,15 @@ export function readingLink(name?: 'page' | 'source') {
   return format({ ...router.route, query })
 }
 
+/** Whether the comparison includes Trine's stale-read fallback. */
+export const showsStaleReads = () => router.route.query.get('reads') === 'stale'
+
 /** Link to the comparison, or to a cell with the ids of its fault and protocol. */
-export const compareLink = ({ nodes, network }: Setup, ...cell: string[]) =>
-  format({ page: 'lab', parts: [COMPARE, ...cell], query: new URLSearchParams({ nodes: String(nodes), network }) })
+export function compareLink({ nodes, network }: Setup, ...cell: string[]) {
+  const query = new URLSearchParams({ nodes: String(nodes), network })
+  if (showsStaleReads()) query.set('reads', 'stale')
+  return format({ page: 'lab', parts: [COMPARE, ...cell], query })
+}
 
 export function currentSetup(): Setup {
   const { query } = router.route

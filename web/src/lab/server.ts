@@ -2,7 +2,7 @@ import { problemOf, send } from '../api/client'
 import { t as consoleText } from '../lib/text'
 import { type Source, SourceError } from './source'
 import { t } from './text'
-import type { Comparison, StorySummary } from './trace'
+import type { Comparison, Progress, StorySummary } from './trace'
 
 export async function request<T>(path: string, body?: object, signal?: AbortSignal): Promise<T> {
   try {
@@ -35,6 +35,7 @@ export const server: Source = {
     comparisons.set(key, comparison)
     return comparison
   },
+  progress: async () => (await request<{ running: Progress | null }>('comparisons')).running,
   cell: ({ story, text }) => request('runs', { story, text }),
   open: (story, text) => request('runs', { story, text }),
   branch: ({ story, text, seed }, at, line) => request('runs', { story, text, seed, then: { at, line } }),

@@ -1,4 +1,4 @@
-import type { Comparison, Run, Setup, StorySummary, Trace } from './trace'
+import type { Comparison, Progress, Run, Setup, StorySummary, Trace } from './trace'
 
 export interface Contents {
   stories: StorySummary[]
@@ -12,6 +12,7 @@ export interface Source {
   contents(): Promise<Contents>
   story(name: string): Promise<Trace>
   comparison(setup: Setup): Promise<Comparison>
+  progress?(): Promise<Progress | null>
   cell(run: Run): Promise<Trace>
   /** Plays the text of a story. Only a server can run stories. */
   open?(story: string, text: string): Promise<Trace>

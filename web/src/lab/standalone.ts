@@ -8,9 +8,16 @@ import { router } from '../lib/router.svelte'
 import Standalone from './components/Standalone.svelte'
 import { type Source, SourceError } from './source'
 import { t } from './text'
-import type { Comparison, Trace } from './trace'
+import type { Comparison, StorySummary, Trace } from './trace'
 
-const { traces, comparison } = JSON.parse(document.getElementById('lab-data')!.textContent) as { traces: Trace[]; comparison: Comparison | null }
+interface Data {
+  traces: Trace[]
+  comparison: Comparison | null
+  /** Only on the manual's site, where each trace is a file `NAME.json` beside the page. */
+  stories?: StorySummary[]
+}
+
+const { traces, comparison, stories } = JSON.parse(document.getElementById('lab-data')!.textContent) as Data
 const cells = new Set(comparison?.faults.flatMap(({ runs }) => Object.values(runs).map((run) => run?.story)))
 
 async function present<T>(value: T | null | undefined, name: string): Promise<T> {
@@ -18,10 +25,15 @@ async function present<T>(value: T | null | undefined, name: string): Promise<T>
   return value
 }
 
-const story = (name: string) => present(traces.find((trace) => trace.story === name), name)
+async function download(name: string): Promise<Trace | undefined> {
+  const response = await fetch(`${encodeURIComponent(name)}.json`)
+  return response.ok ? response.json() : undefined
+}
+
+const story = async (name: string) => present(stories ? await download(name) : traces.find((trace) => trace.story === name), name)
 
 const source: Source = {
-  contents: async () => ({ stories: traces.filter((trace) => !cells.has(trace.story)), hasComparison: Boolean(comparison), hasConsole: false }),
+  contents: async () => ({ stories: stories ?? traces.filter((trace) => !cells.has(trace.story)), hasComparison: Boolean(comparison), hasConsole: false }),
   story,
   comparison: () => present(comparison, t('compare.name')),
   cell: (run) => story(run.story),

@@ -149,7 +149,7 @@ export interface Spread {
 export type Trouble = [from: number, until: number, state: 'refused' | 'stale']
 
 export interface Run {
-  sides: { write: Trouble[]; read: Trouble[]; writes: Spread; reads: Spread; stale: Spread; staleness: Spread }[]
+  sides: { write: Trouble[]; read: Trouble[]; writes: Spread; reads: Spread; stale: Spread; pause: Spread; staleness: Spread }[]
   lost: Spread
   /** `null` if the nodes never agreed. */
   agree: Spread | null
@@ -173,8 +173,9 @@ export interface Fault {
 
 export interface Protocol {
   id: string
-  name: string
-  holds: Pair
+  name: Pair
+  detail: Pair
+  is_stale_fallback: boolean
   /** Milliseconds. */
   latency: Spread
   messages: Spread
@@ -187,12 +188,17 @@ export interface Setup {
   network: 'lan' | 'wan'
 }
 
+/** Simulated runs of a comparison that is being computed. */
+export interface Progress extends Setup {
+  done: number
+  total: number
+}
+
 export interface Comparison extends Setup {
   seeds: number[]
   length: number
   from: number
   until: number
-  say?: Pair | null
   protocols: Protocol[]
   faults: Fault[]
   failures: string[]

@@ -3,19 +3,27 @@
 //! Each cell is a story (`compare/faults.rs`), played with several seeds. All figures come from what its clients were told, and
 //! from its trace (`compare/measures.rs`).
 
+mod contenders;
 mod faults;
 mod measures;
+mod results;
+mod summary;
+
+pub use results::{Costs, Effects, Results, Side, Span, Spread, Trouble};
 
 use crate::{
     Story,
     play::{Run, TIME_MAX},
-    trace::{Protocol, Text, Trace},
+    trace::{Text, Trace},
 };
-use base::{Duration, Engine};
+use base::Duration;
+use contenders::{CONTENDERS, Contender};
 use faults::Scenario;
 use serde::Serialize;
-use std::sync::Mutex;
+use std::{collections::BTreeMap, sync::Mutex};
 
+/// The size and network of the comparison whose results ship with the program.
+const RECORDED: (usize, Network) = (5, Network::Lan);
 const SEEDS: [u64; 3] = [1, 2, 3];
 /// A run lasts at least this long. The fault lasts from `FROM` to `UNTIL`.
 const LENGTH: Duration = Duration::from_secs(14);
@@ -24,55 +32,15 @@ const UNTIL: Duration = Duration::from_secs(9);
 /// Each client writes and reads at this interval.
 const INTERVAL: Duration = Duration::from_millis(250);
 
-/// A protocol in the comparison.
-struct Contender {
-    id: Protocol,
-    /// Its word in `cluster`.
-    word: &'static str,
-    name: &'static str,
-    holds: [&'static str; 2],
-    /// A key that `n1` is in charge of, in clusters of all sizes.
-    key: &'static str,
+/// Number of simulated runs that have ended, out of all.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct Progress {
+    pub done: usize,
+    pub total: usize,
 }
 
-impl Contender {
-    const fn consensus(engine: Engine) -> Self {
-        Self {
-            id: Protocol::Consensus(engine),
-            word: engine.name(),
-            name: engine.title(),
-            holds: ["a config", "一项配置"],
-            key: "value",
-        }
-    }
-}
-
-const CONTENDERS: [Contender; 6] = [
-    Contender::consensus(Engine::Raft),
-    Contender::consensus(Engine::Paxos),
-    Contender::consensus(Engine::Zab),
-    Contender {
-        id: Protocol::Distro,
-        word: "distro",
-        name: "Distro",
-        holds: ["an instance", "一个实例"],
-        key: "X",
-    },
-    Contender {
-        id: Protocol::Slots,
-        word: "slots",
-        name: "Slots",
-        holds: ["a cache key", "一个缓存键"],
-        key: "hello",
-    },
-    Contender {
-        id: Protocol::Auto,
-        word: "auto",
-        name: "Auto",
-        holds: ["a cache key", "一个缓存键"],
-        key: "hello",
-    },
-];
+/// Called before the first run and after each one, by one thread at a time.
+type Report<'a> = &'a (dyn Fn(Progress) + Sync);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -98,21 +66,21 @@ pub struct Comparison {
     pub faults: Vec<Row>,
     /// Failures of the runs.
     pub failures: Vec<String>,
+    /// The measurements alone, for recording.
+    #[serde(skip)]
+    pub results: Results,
 }
 
-/// A protocol, and the costs of one write at the node in charge, without faults.
+/// A protocol with its settings.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Column {
-    pub id: Protocol,
-    pub name: &'static str,
-    pub holds: Text,
-    /// In milliseconds.
-    pub latency: Spread,
-    /// Between nodes, without periodic ones. `bytes` is their size, without TCP and TLS.
-    pub messages: Spread,
-    pub bytes: Spread,
-    /// On all nodes together.
-    pub fsyncs: Spread,
+    pub id: &'static str,
+    pub name: Text,
+    pub detail: Text,
+    /// Whether reads fall back to stale data. That is a feature of Trine, not of the protocol, so it is shown only on request.
+    pub is_stale_fallback: bool,
+    #[serde(flatten)]
+    pub costs: Costs,
 }
 
 /// A fault. Its nodes count from 0, and the first one is in charge of the register.
@@ -128,119 +96,145 @@ pub struct Row {
     /// Each side has one client.
     pub sides: Vec<Text>,
     /// By the ids of the protocols.
-    pub runs: std::collections::BTreeMap<Protocol, Cell>,
+    pub runs: BTreeMap<&'static str, Cell>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Cell {
-    pub sides: Vec<Side>,
-    /// Acknowledged writes that never reached the node whose data prevails after the fault.
-    pub lost: Spread,
-    /// Time from the end of the fault until all nodes agree; `None` if they did not in some run.
-    pub agree: Option<Spread>,
+    #[serde(flatten)]
+    pub effects: Effects,
     pub say: Text,
     /// Name and text of the story of the first seed.
     pub story: String,
     pub text: String,
-    #[serde(skip)]
-    pub trace: Trace,
 }
 
-/// From, until, and `refused` or `stale`.
-pub type Span = (f64, f64, &'static str);
+impl Comparison {
+    /// The comparison that ships with the program, if it has this size and network.
+    #[must_use]
+    pub fn recorded(nodes: usize, network: Network) -> Option<Self> {
+        ((nodes, network) == RECORDED)
+            .then(|| Self::describe(nodes, network, Results::recorded(), Vec::new()))
+    }
 
-/// What the client of one side has seen.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct Side {
-    /// The troubles of the first seed. *Refused* is a pause in which no request succeeds.
-    pub write: Vec<Span>,
-    pub read: Vec<Span>,
-    /// Shares of the time of the fault: writes succeed, reads succeed, reads return a replaced value.
-    pub writes: Spread,
-    pub reads: Spread,
-    pub stale: Spread,
-    /// Longest time for which the value that a read returned had been replaced.
-    pub staleness: Spread,
-}
+    /// Runs the comparison on all cores.
+    ///
+    /// # Errors
+    /// Unless `nodes` is 3, 5 or 7.
+    pub fn run(nodes: usize, network: Network, report: Report<'_>) -> Result<Self, String> {
+        if ![3, 5, 7].contains(&nodes) {
+            return Err(format!("a comparison has 3, 5 or 7 nodes, not {nodes}"));
+        }
+        let scenarios = faults::scenarios(nodes);
+        let costs = CONTENDERS.iter().map(|it| faults::cost_story(it, nodes, network));
+        let cells = scenarios.iter().flat_map(|scenario| {
+            CONTENDERS
+                .iter()
+                .map(|it| parse(&scenario.story_name(it), &scenario.story_text(it, nodes, network)))
+        });
+        let stories =
+            costs.chain(cells).flat_map(|story| SEEDS.map(|seed| story.clone().with_seed(seed)));
+        let runs = play_all(&stories.collect::<Vec<_>>(), report);
 
-/// A figure of several seeds.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-pub struct Spread {
-    pub median: f64,
-    pub min: f64,
-    pub max: f64,
-}
+        let mut results = Results::default();
+        let mut by_story = runs.chunks(SEEDS.len());
+        for runs in by_story.by_ref().take(CONTENDERS.len()) {
+            results.costs.insert(runs[0].trace.story.clone(), measures::costs(runs));
+        }
+        for runs in by_story {
+            results.effects.insert(runs[0].trace.story.clone(), measures::effects(runs));
+        }
+        let failures = runs.iter().flat_map(|run| {
+            let Trace { story, seed, failures, .. } = &run.trace;
+            failures.iter().map(move |failure| format!("{story}, seed {seed}: {failure}"))
+        });
+        Ok(Self::describe(nodes, network, results, failures.collect()))
+    }
 
-impl Spread {
-    fn of(values: impl IntoIterator<Item = f64>) -> Self {
-        let mut values: Vec<f64> = values.into_iter().map(rounded).collect();
-        values.sort_by(f64::total_cmp);
-        let at = |position: usize| values.get(position).copied().unwrap_or(f64::NAN);
-        Self { median: at(values.len() / 2), min: at(0), max: at(values.len().saturating_sub(1)) }
+    /// Plays the story of each cell.
+    #[must_use]
+    pub fn traces(&self, report: Report<'_>) -> Vec<Trace> {
+        let cells = self.faults.iter().flat_map(|row| row.runs.values());
+        let stories: Vec<Story> = cells.map(|cell| parse(&cell.story, &cell.text)).collect();
+        play_all(&stories, report).into_iter().map(|run| run.trace).collect()
+    }
+
+    /// Adds names, summaries and stories to the measurements.
+    fn describe(nodes: usize, network: Network, results: Results, failures: Vec<String>) -> Self {
+        const COMPLETE: &str = "each story has results; record them again after adding one";
+        let column = |contender: &Contender| Column {
+            id: contender.id,
+            name: text(contender.name),
+            detail: text(contender.detail),
+            is_stale_fallback: contender.is_stale_fallback,
+            costs: *results.costs.get(contender.id).expect(COMPLETE),
+        };
+        let cell = |scenario: &Scenario, contender: &Contender| {
+            let story = scenario.story_name(contender);
+            let effects = results.effects.get(&story).expect(COMPLETE).clone();
+            let say = summary::summary(&scenario.locations, &effects);
+            Cell { effects, say, story, text: scenario.story_text(contender, nodes, network) }
+        };
+        let row = |scenario: Scenario| {
+            let runs = CONTENDERS.iter().map(|it| (it.id, cell(&scenario, it))).collect();
+            Row { runs, ..scenario.row }
+        };
+        Self {
+            source: "simulator",
+            nodes,
+            network,
+            seeds: SEEDS.to_vec(),
+            length: LENGTH.as_secs_f64(),
+            from: FROM.as_secs_f64(),
+            until: UNTIL.as_secs_f64(),
+            protocols: CONTENDERS.iter().map(column).collect(),
+            faults: faults::scenarios(nodes).into_iter().map(row).collect(),
+            failures,
+            results,
+        }
     }
 }
 
-fn rounded(value: f64) -> f64 {
-    // Adding zero turns a negative zero into a positive one.
-    (value * 1000.0).round() / 1000.0 + 0.0
+fn text([en, zh]: [&str; 2]) -> Text {
+    Text::new(en, zh)
 }
 
-/// Runs the comparison on all cores.
-///
-/// # Errors
-/// Unless `nodes` is 3, 5 or 7.
-pub fn compare(nodes: usize, network: Network) -> Result<Comparison, String> {
-    if ![3, 5, 7].contains(&nodes) {
-        return Err(format!("a comparison has 3, 5 or 7 nodes, not {nodes}"));
-    }
-    let scenarios = faults::scenarios(nodes);
-    let costs = CONTENDERS.iter().map(|contender| faults::cost_story(contender, nodes, network));
-    let cells = scenarios
-        .iter()
-        .flat_map(|it| CONTENDERS.iter().map(|contender| it.story(contender, nodes, network)));
-    let stories =
-        costs.chain(cells).flat_map(|story| SEEDS.map(|seed| story.clone().with_seed(seed)));
-    let runs = play_all(&stories.collect::<Vec<_>>());
-    let failures = runs.iter().map(|run| &run.trace).flat_map(|trace| {
-        trace
-            .failures
-            .iter()
-            .map(|failure| format!("{}, seed {}: {failure}", trace.story, trace.seed))
-    });
-    let mut seeded = runs.chunks(SEEDS.len());
-    let mut next = || seeded.next().expect("each story has run");
-    let protocols = CONTENDERS.iter().map(|contender| measures::costs(contender, next())).collect();
-    let row = |Scenario { row, .. }: Scenario| {
-        let runs =
-            CONTENDERS.iter().map(|contender| (contender.id, measures::cell(&row.sides, next())));
-        Row { runs: runs.collect(), ..row }
-    };
-    Ok(Comparison {
-        source: "simulator",
-        nodes,
-        network,
-        seeds: SEEDS.to_vec(),
-        length: LENGTH.as_secs_f64(),
-        from: FROM.as_secs_f64(),
-        until: UNTIL.as_secs_f64(),
-        protocols,
-        faults: scenarios.into_iter().map(row).collect(),
-        failures: failures.collect(),
-    })
+fn parse(name: &str, text: &str) -> Story {
+    Story::parse(name, text).expect("the comparison writes valid stories")
 }
 
 /// The runs are in the order of the stories, and do not depend on the threads.
-fn play_all(stories: &[Story]) -> Vec<Run> {
-    let mut runs: Vec<Option<Run>> = stories.iter().map(|_| None).collect();
-    let work = Mutex::new(stories.iter().zip(&mut runs));
-    let next = || work.lock().expect("no thread panics with the lock").next();
+fn play_all(stories: &[Story], report: Report<'_>) -> Vec<Run> {
+    let total = stories.len();
+    report(Progress { done: 0, total });
+    let waiting = Mutex::new(stories.iter().enumerate());
+    let ended = Mutex::new(BTreeMap::new());
+    let next = || waiting.lock().expect("no thread panics with the lock").next();
     std::thread::scope(|scope| {
         for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
             scope.spawn(|| {
-                std::iter::from_fn(next)
-                    .for_each(|(story, run)| *run = Some(story.run(TIME_MAX, &|| true)))
+                while let Some((position, story)) = next() {
+                    let run = story.run(TIME_MAX, &|| true);
+                    let mut ended = ended.lock().expect("no thread panics with the lock");
+                    ended.insert(position, run);
+                    report(Progress { done: ended.len(), total });
+                }
             });
         }
     });
-    runs.into_iter().flatten().collect()
+    ended.into_inner().expect("no thread has panicked").into_values().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn progress_counts_each_run_in_order() {
+        let stories = ["a", "b", "c"].map(|name| parse(name, "> cluster gossip 2\n"));
+        let reports = Mutex::new(Vec::new());
+        let runs = play_all(&stories, &|it| reports.lock().unwrap().push((it.done, it.total)));
+        assert_eq!(reports.into_inner().unwrap(), [(0, 3), (1, 3), (2, 3), (3, 3)]);
+        assert!(runs.iter().map(|run| run.trace.story.as_str()).eq(["a", "b", "c"]));
+    }
 }

@@ -45,7 +45,10 @@ mod stories;
 mod story;
 pub mod trace;
 
-pub use compare::{Cell, Column, Comparison, Network, Row, Side, Span, Spread, compare};
+pub use compare::{
+    Cell, Column, Comparison, Costs, Effects, Network, Progress, Results, Row, Side, Span, Spread,
+    Trouble,
+};
 pub use play::{EVENTS_MAX, TIME_MAX};
 pub use session::{Action, Session};
 pub use stories::{STORIES, StoryFile, StorySummary, UnknownStory, find_story};

@@ -3,8 +3,8 @@
   import { router } from '../../lib/router.svelte'
   import Failure from '../components/Failure.svelte'
   import Key from '../components/Key.svelte'
-  import { compareLink, NETWORKS, SIZES } from '../links'
-  import { local, t } from '../text'
+  import { compareLink, NETWORKS, showsStaleReads, SIZES } from '../links'
+  import { t } from '../text'
   import type { Comparison, StorySummary } from '../trace'
   import { adviceFor, type Answers } from './advice'
   import Matrix from './Matrix.svelte'
@@ -15,6 +15,7 @@
 
   let answers = $state<Answers>({})
   const { nodes, network, faults, failures, length, from, until } = $derived(comparison)
+  const shown = $derived({ ...comparison, protocols: comparison.protocols.filter((it) => showsStaleReads() || !it.is_stale_fallback) })
   const advice = $derived(adviceFor(answers))
   const fault = $derived(faults.find(({ id }) => id === router.route.query.get('fault')) ?? faults.find(({ cut }) => cut.length > 0) ?? faults[0])
 </script>
@@ -35,24 +36,32 @@
 </header>
 <div id="page">
   {#if failures.length > 0}<Failure title={t('error.failures', { n: failures.length })} lines={failures} />{/if}
-  {#if comparison.say}<p class="caption">{local(comparison.say)}</p>{/if}
+  <div class="axis">
+    <p>{t('compare.workload')}</p>
+    <label>
+      <input type="checkbox" checked={showsStaleReads()} onchange={(event) => router.update({ reads: event.currentTarget.checked ? 'stale' : '' })} />
+      {t('compare.fallback')}
+    </label>
+  </div>
+  {#if showsStaleReads()}<p>{t('compare.about_fallback')}</p>{/if}
   <div class="axis">
     <small>{t('compare.axis', { length, from, until })}</small>
     <Key items={[['accepted', 'compare.accepted'], ['stale', 'compare.stale'], ['refused', 'compare.refused']]} />
   </div>
-  <Matrix {comparison} current={fault} advised={advice} />
+  <Matrix comparison={shown} current={fault} advised={advice} />
   <div class="below">
-    <Measures {comparison} {fault} advised={advice} />
+    <Measures comparison={shown} {fault} advised={advice} />
     <Questions bind:answers {advice} {stories} />
   </div>
 </div>
-<footer class="command"><span aria-hidden="true">$</span><code>trine lab compare --nodes {nodes} --network {network}</code></footer>
+<footer class="command"><span aria-hidden="true">$</span><code>trine lab compare --nodes {nodes} --network {network}{showsStaleReads() ? ' --stale-reads' : ''}</code></footer>
 
 <style>
   #page { gap: var(--s1); }
   .axis { display: flex; flex-wrap: wrap; justify-content: space-between; gap: 0 var(--s4); }
+  label { display: flex; flex-direction: row; align-items: center; gap: var(--s2); min-height: 24px; }
   .below { display: grid; grid-template-columns: minmax(0, 1fr) 360px; gap: var(--s4) var(--s6); padding-top: var(--s3); border-top: 1px solid var(--line); }
-  @media (max-width: 1200px) {
+  @media (max-width: 1500px) {
     .below { grid-template-columns: minmax(0, 1fr); }
   }
   @media (max-width: 760px) {

@@ -25,7 +25,7 @@
   <thead>
     <tr>
       <th scope="col" class="faults"><span class="unseen">{t('compare.fault')}</span></th>
-      {#each comparison.protocols as { id, name, holds }}<th scope="col" class={{ advised: id === advised }}>{name}<small>{local(holds)}</small></th>{/each}
+      {#each comparison.protocols as { id, name, detail }}<th scope="col" class={{ advised: id === advised }}>{local(name)}<small>{local(detail)}</small></th>{/each}
     </tr>
   </thead>
   <tbody>
@@ -42,8 +42,9 @@
         {#each comparison.protocols as { id, name }}
           {const run = $derived(fault.runs[id])}
           <td class={{ advised: id === advised }}>
-            <b class="protocol">{name}</b>
+            <b class="protocol">{local(name)}</b>
             {#if run}
+              {const [availability, ...anomalies] = $derived(local(run.say).split(/; |；/))}
               {@render laneNames(fault, 'own')}
               <div class="strips" style:--from={percent(comparison.from)} style:--until={percent(comparison.until)}>
                 {#each run.sides as side, at}
@@ -57,7 +58,7 @@
                   </div>
                 {/each}
               </div>
-              <p><a href={compareLink(comparison, fault.id, id)}>{local(run.say)}</a></p>
+              <p><a href={compareLink(comparison, fault.id, id)}>{availability}</a>{#each anomalies as anomaly}<b class="anomaly">{anomaly}</b>{/each}</p>
             {:else}<p>{t('compare.none')}</p>{/if}
           </td>
         {/each}
@@ -67,8 +68,8 @@
 </table>
 
 <style>
-  .faults { width: 300px; }
-  thead th { padding: var(--s1) var(--s2); font-weight: 600; }
+  .faults { width: 260px; }
+  thead th { padding: var(--s1) var(--s2); font-weight: 600; vertical-align: top; }
   small { display: block; line-height: 15px; font-weight: 400; }
   tbody tr { border-top: 1px solid var(--line); }
   tbody :is(td, th) { position: relative; padding: 10px var(--s2) 6px; vertical-align: top; }
@@ -79,6 +80,7 @@
   button:hover, a:hover { color: var(--ink); text-decoration: underline; }
   p { margin-top: 2px; font: var(--t-small); color: var(--ink-2); }
   a { text-decoration-color: var(--edge); text-underline-offset: 3px; }
+  .anomaly { display: block; font-weight: 400; color: var(--bad); }
   a::after { content: ""; position: absolute; inset: 0; }
   .protocol, .lanes.own { display: none; }
   .lanes, .strips { display: grid; gap: 6px; }

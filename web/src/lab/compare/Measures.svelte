@@ -17,8 +17,8 @@
   const seconds = (value: number) => `${+value.toFixed(value < 1 ? 2 : 1)}\u00a0s`
 
   const rows = $derived<Row[]>([
-    ...(['writes', 'reads', 'stale', 'staleness'] as const).flatMap((measure) => fault.sides.map((side, at): Row => ({
-      name: t(`measure.${measure}`, { side: local(side) }), read: (run) => run.sides[at][measure], format: measure === 'staleness' ? seconds : percent,
+    ...(['writes', 'pause', 'reads', 'stale', 'staleness'] as const).flatMap((measure) => fault.sides.map((side, at): Row => ({
+      name: t(`measure.${measure}`, { side: local(side) }), read: (run) => run.sides[at][measure], format: measure === 'pause' || measure === 'staleness' ? seconds : percent,
     }))),
     { name: t('measure.lost'), read: (run) => run.lost, format: number, isLoss: true },
     { name: t('measure.agree'), read: (run) => run.agree, format: seconds },
@@ -37,11 +37,12 @@
 
 <section>
   <h2>{t('measure.title', { fault: local(fault.name) })}</h2>
+  {#if fault.note}<p class="lesson">{local(fault.note)}</p>{/if}
   <table class="measures">
     <thead>
       <tr>
         <th scope="col" class="names"><span class="unseen">{t('measure.name')}</span></th>
-        {#each comparison.protocols as { id, name }}<th scope="col" class={{ advised: id === advised }}>{name}</th>{/each}
+        {#each comparison.protocols as { id, name }}<th scope="col" class={{ advised: id === advised }}>{local(name)}</th>{/each}
       </tr>
     </thead>
     <tbody>
@@ -61,8 +62,7 @@
       {/each}
     </tbody>
   </table>
-  {#if fault.note}<p>{local(fault.note)}</p>{/if}
-  <p>{t('measure.seeds', { n: comparison.seeds.length })} {t('measure.about_staleness')} {t('measure.limits')}</p>
+  <p>{t('measure.seeds', { n: comparison.seeds.length })} {t('measure.limits')}</p>
 </section>
 
 <style>
@@ -75,8 +75,12 @@
   .bad { font-weight: 600; }
   small:not(:empty) { display: block; font-size: 11px; line-height: 14px; }
   p { margin-top: var(--s1); font: var(--t-small); color: var(--ink-3); }
+  .lesson { margin-bottom: var(--s2); font: var(--t-row); color: var(--ink); }
   @media (max-width: 760px) {
-    .names { width: 28%; }
-    td, th { padding-inline: 2px; font-size: 12px; }
+    .measures, thead, tbody { display: block; }
+    tr { display: flex; flex-wrap: wrap; }
+    td, th { flex: 1; min-width: 0; padding-inline: 2px; font-size: 11px; }
+    thead th { font-size: 11px; overflow-wrap: anywhere; }
+    .names, tbody th { flex-basis: 100%; font-size: 12px; }
   }
 </style>

@@ -25,6 +25,7 @@
 </section>
 
 <style>
+  section { max-width: 520px; }
   div { display: flex; align-items: center; gap: var(--s1); margin-top: var(--s2); font: var(--t-row); }
   p { min-height: 58px; margin-top: var(--s3); padding: var(--s2) var(--s3); border-radius: var(--round); background: var(--paper); }
 </style>

@@ -4,6 +4,7 @@
   import type { Component } from 'svelte'
   import { router } from '../../lib/router.svelte'
   import Compare from '../compare/Compare.svelte'
+  import Running from '../compare/Running.svelte'
   import { COMPARE, compareLink, currentSetup, SANDBOX } from '../links'
   import { type Contents, type Source, SourceError } from '../source'
   import { t } from '../text'
@@ -46,14 +47,15 @@
             <Sandbox />
           {:else if !isComparison}
             <Loaded load={() => source.story(name)} waiting={t('frame.running')}>
-              {#snippet children(trace)}<Story {trace} {source} isBuiltIn={source.branch !== undefined} />{/snippet}
+              {#snippet children(trace)}<Story {trace} {source} isBuiltIn={!isAlone} />{/snippet}
             </Loaded>
           {:else if protocol}
             <Loaded load={loadCell} waiting={t('frame.running')}>
               {#snippet children(trace)}<Story {trace} {source} up="{compareLink({ nodes, network })}&fault={encodeURIComponent(fault)}" />{/snippet}
             </Loaded>
           {:else}
-            <Loaded load={() => source.comparison({ nodes, network })} waiting={t('compare.running')}>
+            <Loaded load={() => source.comparison({ nodes, network })}>
+              {#snippet waiting()}<Running {source} />{/snippet}
               {#snippet children(comparison)}<Compare {comparison} {stories} canRun={source.branch !== undefined} />{/snippet}
             </Loaded>
           {/if}

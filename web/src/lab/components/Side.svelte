@@ -12,7 +12,7 @@
   const entries = $derived([
     ...(contents?.stories ?? []).map(({ story, group, topic, title }) => ({ story, group, text: local(topic ?? title) })),
     ...(hasSandbox ? [{ story: SANDBOX, group: 'intro' as const, text: t('frame.sandbox') }] : []),
-    ...(contents?.hasComparison ? [{ story: COMPARE, group: 'choosing' as const, text: t('compare.name') }] : []),
+    ...(contents?.hasComparison ? [{ story: COMPARE, group: 'intro' as const, text: t('compare.name') }] : []),
   ])
   const groups = $derived(distinct(entries.map(({ group }) => group)).map((group) => ({
     name: t(group ? `group.${group}` : 'frame.stories'), entries: entries.filter((entry) => entry.group === group),

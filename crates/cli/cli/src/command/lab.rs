@@ -11,7 +11,7 @@ use clap::{
     Args, Subcommand, ValueEnum,
     builder::{PossibleValuesParser, TypedValueParser},
 };
-use lab::{Comparison, Network, STORIES, Story, TEXT_BYTES_MAX, Trace, trace::Text};
+use lab::{Comparison, Network, Progress, STORIES, Story, TEXT_BYTES_MAX, Trace, trace::Text};
 use std::{
     fs,
     io::Read,
@@ -71,6 +71,9 @@ pub struct CompareArgs {
     /// Time of a message: 0.5 ms in a lan, 30 ms in a wan
     #[arg(long, default_value = "lan", value_parser = ["lan", "wan"])]
     network: String,
+    /// Also print Raft with the stale-read fallback, which applies to reads without a consistency level
+    #[arg(long)]
+    stale_reads: bool,
     #[command(flatten)]
     view: ViewOptions,
 }
@@ -152,7 +155,9 @@ fn play(format: Format, args: &RunArgs) -> Result<(), Failure> {
         Format::Json => output::json_line(&trace),
         Format::Table => print_trace(&trace, args.view.lang),
     }
-    write_page(args.view.html.as_deref(), &[&trace], None)?;
+    if let Some(path) = &args.view.html {
+        write_page(path, std::slice::from_ref(&trace), None)?;
+    }
     let next = match args.consensus {
         Some(_) => "if a checker has failed, report this as a bug, with the output of -o json",
         None => "correct the story; if the new outcomes are right, run it with --record",
@@ -205,20 +210,31 @@ fn print_trace(trace: &Trace, lang: Language) {
 
 fn compare(format: Format, args: &CompareArgs) -> Result<(), Failure> {
     let network = if args.network == "wan" { Network::Wan } else { Network::Lan };
-    let comparison = lab::compare(args.nodes, network)
-        .map_err(|why| Failure::usage("nothing was compared", why, "correct --nodes"))?;
+    let comparison = match Comparison::recorded(args.nodes, network) {
+        Some(recorded) => recorded,
+        None => Comparison::run(args.nodes, network, &|it| print_progress("measuring", it))
+            .map_err(|why| Failure::usage("nothing was compared", why, "correct --nodes"))?,
+    };
     match format {
         Format::Json => output::json(&comparison),
-        Format::Table => comparison::print(&comparison, args.view.lang),
+        Format::Table => comparison::print(&comparison, args.stale_reads, args.view.lang),
     }
-    let cells = comparison.faults.iter().flat_map(|row| row.runs.values());
-    let traces: Vec<&Trace> = cells.map(|cell| &cell.trace).collect();
-    write_page(args.view.html.as_deref(), &traces, Some(&comparison))?;
+    if let Some(path) = &args.view.html {
+        let traces = comparison.traces(&|it| print_progress("recording the page", it));
+        write_page(path, &traces, Some(&comparison))?;
+    }
     require_success(
         "some runs have failed",
         &comparison.failures,
         "report this as a bug, with the output of -o json",
     )
+}
+
+/// Prints a line for each tenth of the runs.
+fn print_progress(task: &str, Progress { done, total }: Progress) {
+    if done.is_multiple_of(total.div_ceil(10)) || done == total {
+        output::message(&format!("{task}: {done} of {total} runs"));
+    }
 }
 
 fn require_success(what: &str, failures: &[String], next: &str) -> Result<(), Failure> {
@@ -229,11 +245,10 @@ fn require_success(what: &str, failures: &[String], next: &str) -> Result<(), Fa
 }
 
 fn write_page(
-    path: Option<&Path>,
-    traces: &[&Trace],
+    path: &Path,
+    traces: &[Trace],
     comparison: Option<&Comparison>,
 ) -> Result<(), Failure> {
-    let Some(path) = path else { return Ok(()) };
     let data = serde_json::json!({ "traces": traces, "comparison": comparison });
     // A caption must not end the script element that holds the data.
     write_file(path, &PAGE.replacen(DATA_MARKER, &data.to_string().replace('<', "\\u003c"), 1))

@@ -32,6 +32,9 @@ impl Routes {
             ("POST", "runs") => self.simulator.run(request.json()?).await,
             ("POST", "sessions") => self.simulator.replay(request.json()?).await,
             ("POST", "comparisons") => self.simulator.compare(request.json()?).await,
+            ("GET", "comparisons") => {
+                Ok(json!({ "running": self.simulator.running_comparison() }).to_string())
+            }
             _ => Err(request.not_found()),
         }
     }

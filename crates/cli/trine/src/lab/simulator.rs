@@ -1,10 +1,10 @@
 //! Runs the simulator for the page of the lab, away from the threads of the nodes.
 
-use lab::{Network, Session, Story, TIME_MAX};
-use serde::Deserialize;
+use lab::{Comparison, Network, Progress, Session, Story, TIME_MAX};
+use serde::{Deserialize, Serialize};
 use server::LabError;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
-use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore, oneshot};
+use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore, oneshot, watch};
 
 /// Maximum number of stories that play at once. Further requests wait.
 const RUNS_MAX: usize = 2;
@@ -33,11 +33,20 @@ struct Branch {
 }
 
 /// Body of `POST /v1/lab/comparisons`.
-#[derive(Debug, Deserialize, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize, PartialEq, Eq, PartialOrd, Ord)]
 #[serde(deny_unknown_fields)]
 pub(super) struct CompareRequest {
     nodes: usize,
     network: Network,
+}
+
+/// The comparison that is being computed.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(super) struct RunningComparison {
+    #[serde(flatten)]
+    request: CompareRequest,
+    #[serde(flatten)]
+    progress: Progress,
 }
 
 pub(super) struct Simulator {
@@ -45,6 +54,7 @@ pub(super) struct Simulator {
     waiting: Semaphore,
     /// There are six comparisons, and each always gives the same result. The lock lets one run at a time.
     comparisons: Arc<Mutex<BTreeMap<CompareRequest, String>>>,
+    running_comparison: watch::Sender<Option<RunningComparison>>,
 }
 
 impl Default for Simulator {
@@ -53,6 +63,7 @@ impl Default for Simulator {
             runs: Arc::new(Semaphore::new(RUNS_MAX)),
             waiting: Semaphore::new(WAITING_MAX),
             comparisons: Arc::default(),
+            running_comparison: watch::Sender::new(None),
         }
     }
 }
@@ -90,14 +101,26 @@ impl Simulator {
         .await
     }
 
+    pub(super) fn running_comparison(&self) -> Option<RunningComparison> {
+        *self.running_comparison.borrow()
+    }
+
     pub(super) async fn compare(&self, request: CompareRequest) -> Result<String, LabError> {
+        let to_json = |it: Comparison| serde_json::to_string(&it).expect("it has text keys");
+        if let Some(recorded) = Comparison::recorded(request.nodes, request.network) {
+            return Ok(to_json(recorded));
+        }
         let mut known = Arc::clone(&self.comparisons).lock_owned().await;
         if let Some(json) = known.get(&request) {
             return Ok(json.clone());
         }
+        let running = self.running_comparison.clone();
         on_thread(move |_| {
-            let comparison = lab::compare(request.nodes, request.network).map_err(invalid)?;
-            let json = serde_json::to_string(&comparison).expect("a comparison has text keys");
+            let comparison = Comparison::run(request.nodes, request.network, &|progress| {
+                running.send_replace(Some(RunningComparison { request, progress }));
+            });
+            running.send_replace(None);
+            let json = to_json(comparison.map_err(invalid)?);
             Ok(known.entry(request).or_insert(json).clone())
         })
         .await

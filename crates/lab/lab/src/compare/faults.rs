@@ -1,23 +1,30 @@
 //! The faults of the comparison, and their stories.
 
-use super::{Contender, FROM, INTERVAL, LENGTH, Network, Row, UNTIL};
-use crate::{
-    Story,
-    trace::{Node, Text},
-};
+use super::{Contender, FROM, INTERVAL, LENGTH, Network, Row, UNTIL, parse, text};
+use crate::{Story, trace::Node};
 use base::Duration;
+use std::collections::BTreeMap;
 
 /// The client of each side.
-pub(super) const CLIENTS: [&str; 2] = ["Ann", "Ben"];
+const CLIENTS: [&str; 2] = ["Ann", "Ben"];
 /// Number of writes whose costs are measured.
 pub(super) const COST_WRITES: u32 = 20;
 const SLOW_DISK: Duration = Duration::from_millis(400);
 /// Time for which the hub of a star misses writes before the leader dies.
 const HUB_BEHIND: Duration = Duration::from_millis(600);
 
+/// A side of a fault.
+#[derive(Clone, Copy)]
+pub(super) struct Location {
+    pub(super) name: [&'static str; 2],
+    /// The name within a sentence. In Chinese, spaces surround a Latin word.
+    pub(super) subject: [&'static str; 2],
+}
+
 pub(super) struct Scenario {
     /// Without runs.
     pub(super) row: Row,
+    pub(super) locations: Vec<Location>,
     /// The node of each side's client.
     clients: Vec<usize>,
     /// A link that is cut shortly before the fault.
@@ -26,15 +33,21 @@ pub(super) struct Scenario {
 
 impl Scenario {
     /// `texts` has name, detail and note. `sides` has the node of each client, and the name of its side.
-    fn new(id: &'static str, texts: [[&str; 2]; 3], sides: &[(usize, [&str; 2])]) -> Self {
-        let text = |[en, zh]: [&str; 2]| Text::new(en, zh);
-        let ([name, detail, note], (dead, slow, cut, runs)) = (texts.map(text), Default::default());
-        let (clients, sides) = sides.iter().map(|(node, name)| (*node, text(*name))).unzip();
-        Self {
-            row: Row { id, name, detail, note, dead, slow, cut, sides, runs },
-            clients,
-            cut_early: None,
-        }
+    fn new(id: &'static str, texts: [[&str; 2]; 3], sides: &[(usize, Location)]) -> Self {
+        let [name, detail, note] = texts.map(text);
+        let (clients, locations): (Vec<usize>, Vec<Location>) = sides.iter().copied().unzip();
+        let row = Row {
+            id,
+            name,
+            detail,
+            note,
+            dead: Vec::new(),
+            slow: Vec::new(),
+            cut: Vec::new(),
+            sides: locations.iter().map(|location| text(location.name)).collect(),
+            runs: BTreeMap::new(),
+        };
+        Self { row, locations, clients, cut_early: None }
     }
 
     fn cutting(mut self, nodes: usize, is_cut: impl Fn(usize, usize) -> bool) -> Self {
@@ -43,10 +56,22 @@ impl Scenario {
         self
     }
 
-    pub(super) fn story(&self, contender: &Contender, nodes: usize, network: Network) -> Story {
+    /// The prefix sets it apart from built-in stories, such as `zab-star`.
+    pub(super) fn story_name(&self, contender: &Contender) -> String {
+        format!("compare-{}-{}", contender.id, self.row.id)
+    }
+
+    pub(super) fn story_text(
+        &self,
+        contender: &Contender,
+        nodes: usize,
+        network: Network,
+    ) -> String {
         let Row { id, name, dead, slow, cut, .. } = &self.row;
-        let (protocol, quarter) = (contender.name, INTERVAL / 4);
-        let mut text = format!("#en {protocol}: {}\n#zh {protocol}：{}\n", name.en, name.zh);
+        let [en, zh] = contender.name;
+        let quarter = INTERVAL / 4;
+        let level = contender.read_level.map(|it| format!(" consistency={it}")).unwrap_or_default();
+        let mut text = format!("#en {en}: {}\n#zh {zh}：{}\n", name.en, name.zh);
         text += &head(contender, nodes, network);
         for (client, node) in CLIENTS.iter().zip(&self.clients) {
             text += &format!("> client {client} {}\n", Node::new(*node));
@@ -55,10 +80,10 @@ impl Scenario {
         let clients = &CLIENTS[..self.clients.len()];
         for (writer, reader) in clients.iter().zip(clients.iter().rev()) {
             text += &format!("> every {INTERVAL:?} write {writer}\n> +{quarter:?}\n");
-            text += &format!("> every {INTERVAL:?} read {reader}\n> +{quarter:?}\n");
+            text += &format!("> every {INTERVAL:?} read {reader}{level}\n> +{quarter:?}\n");
         }
         text += &format!("> until {:?}\n", FROM / 2);
-        text += "#en Each client writes and reads the register four times a second.\n#zh 每个客户端每秒各读写寄存器四次。\n";
+        text += "#en Each client writes and reads the same key four times a second.\n#zh 每个客户端每秒对同一个键读写各四次。\n";
         let cut_line =
             |(a, b): &(usize, usize)| format!("> cut {} {}\n", Node::new(*a), Node::new(*b));
         text.extend(
@@ -68,10 +93,7 @@ impl Scenario {
         );
         text += &format!("> until {FROM:?}\n");
         if *id == "split" {
-            text += &format!(
-                "> split{}\n",
-                (0..nodes / 2).map(|it| format!(" {}", Node::new(it))).collect::<String>()
-            );
+            text += "> split n1\n";
         } else {
             text.extend(cut.iter().map(cut_line));
         }
@@ -83,7 +105,7 @@ impl Scenario {
         text.extend(dead.iter().map(|node| format!("> start {}\n", Node::new(*node))));
         // `measures` counts on the last two steps.
         text += &format!("> until agreed\n> until {LENGTH:?}\n");
-        Story::parse(&format!("{}-{id}", contender.word), &text).expect("the text is made here")
+        text
     }
 }
 
@@ -92,10 +114,9 @@ fn head(contender: &Contender, nodes: usize, network: Network) -> String {
         Network::Lan => "0.5ms",
         Network::Wan => "30ms",
     };
-    format!(
-        "> cluster {} {nodes}\n> set latency {latency}\n> set key {}\n",
-        contender.word, contender.key
-    )
+    let mut text = format!("> cluster {} {nodes}\n> set latency {latency}\n", contender.cluster);
+    text.extend(contender.settings.iter().map(|setting| format!("> set {setting}\n")));
+    text
 }
 
 /// Writes at the node in charge. `measures` takes the costs of the last three steps.
@@ -104,86 +125,95 @@ pub(super) fn cost_story(contender: &Contender, nodes: usize, network: Network) 
     let writes =
         format!("> write n1\n> +1s\n> every {INTERVAL:?} write n1\n> +{time:?}\n> every off\n");
     let text = head(contender, nodes, network) + &writes;
-    Story::parse(&format!("{}-costs", contender.word), &text).expect("the text is made here")
+    parse(contender.id, &text)
 }
 
-const IN_CHARGE: [&str; 2] = ["n1", "n1"];
-const OTHERS: [&str; 2] = ["others", "其余节点"];
-const HUB: [&str; 2] = ["hub", "中心节点"];
+const IN_CHARGE: Location = Location { name: ["n1", "n1"], subject: ["n1", " n1 "] };
+const SECOND: Location = Location { name: ["n2", "n2"], subject: ["n2", " n2 "] };
+const OTHERS: Location =
+    Location { name: ["others", "其余节点"], subject: ["the others", "其余节点"] };
+const HUB: Location =
+    Location { name: ["hub", "中心节点"], subject: ["the hub", "中心节点"] };
+const MAJORITY: Location =
+    Location { name: ["majority", "多数派"], subject: ["the majority", "多数派"] };
+const MINORITY: Location =
+    Location { name: ["minority", "少数派"], subject: ["the minority", "少数派"] };
 
 const NONE: [[&str; 2]; 3] = [
     ["No fault", "无故障"],
-    ["n1 leads or owns", "n1 是 Leader 或责任节点"],
+    ["n1 is the leader or owner", "n1 是 Leader 或责任节点"],
     [
-        "Only the three consensus engines wait for other nodes before they acknowledge a write.",
-        "只有三种共识引擎在确认写入之前等待其他节点。",
+        "Raft, Multi-Paxos and ZAB wait for a majority before they acknowledge a write. Asynchronous replication is faster, but can lose writes.",
+        "Raft、Multi-Paxos 和 ZAB 要等多数派保存后才确认写入。异步复制更快，但可能丢失写入。",
     ],
 ];
 const DIES: [[&str; 2]; 3] = [
     ["The leader dies", "Leader 宕机"],
-    ["or the owner", "或责任节点"],
+    ["n1 is killed", "n1 被强制终止"],
     [
-        "The consensus engines and the caches elect a successor first. In Distro, any node can take the record.",
-        "共识引擎和两种缓存要先选出继任者；Distro 的任何节点都可以接管记录。",
+        "The consensus engines and the caches elect a successor first. The pause is short where a closed connection triggers the election, and long where a timeout does. In Distro, any node can take over the record.",
+        "共识引擎和缓存要先选出继任者。由连接断开触发选举时暂停很短，由超时触发时则较长。Distro 的任何节点都可以接管记录。",
     ],
 ];
 const SPLIT: [[&str; 2]; 3] = [
-    ["A split", "网络分区"],
-    ["n1 in the minority", "n1 在少数派一侧"],
+    ["Partition", "网络分区"],
+    ["n1 is isolated", "n1 被隔离"],
     [
-        "In Distro, one side is overruled. A primary writes until its lease ends. In Slots, from five nodes on, one shard is wholly in the minority, which stops the whole cache. In Auto, such a shard stops only its own slots.",
-        "Distro 有一侧的写入会被覆盖。主节点在租约到期前仍可写入。在 Slots 中，节点数不少于五个时，有一个分片整个落在少数派一侧，整个缓存随之停止；在 Auto 中，这样的分片只影响自己的槽位。",
+        "Consensus stays consistent: the minority rejects writes and linearizable reads. Distro stays available, but neither side sees the other's writes, and one side loses them. With gossip, the majority promotes a replica, and the old primary's last writes are lost, so the next read can miss them.",
+        "共识协议保持一致：少数派拒绝写入和线性一致读。Distro 保持可用，但两侧互相看不到对方的写入，其中一侧的写入最终丢失。Gossip 的多数派会提升一个从节点，旧主节点最后的写入随之丢失，紧接着的读取可能读到旧值。",
     ],
 ];
 const LINK: [[&str; 2]; 3] = [
-    ["One link is cut", "一条链路中断"],
-    ["from n1 to n2", "n1 与 n2 之间"],
+    ["One link fails", "一条链路中断"],
+    ["between n1 and n2", "n1 与 n2 之间"],
     [
-        "Trine moves the leader to a node that reaches all. That is no part of any consensus protocol. A client of the cache must reach the primary itself.",
+        "Trine moves the leader to a node that reaches all others, which the consensus protocols alone would not do. A cache client needs a direct connection to the primary.",
         "Trine 会把 Leader 转移到能连通所有节点的节点上，这不属于共识协议本身。缓存的客户端必须自己连得上主节点。",
     ],
 ];
 const STAR: [[&str; 2]; 3] = [
-    ["A star", "星形网络"],
+    ["Star network", "星形网络"],
     ["only the hub reaches all", "只有中心节点连通所有节点"],
     [
-        "Only the hub reaches a majority, so only it can lead. ZAB votes by history and id, not by reach.",
+        "Only the hub reaches a majority, so only it can lead. ZAB votes for the newest history and the highest ID, even if that node cannot reach a majority.",
         "只有中心节点能连通多数派，所以只有它能当 Leader。ZAB 按历史和节点 ID 投票，不看连通性。",
     ],
 ];
 const OLD_HUB: [[&str; 2]; 3] = [
-    ["A star, and n1 dies", "星形网络，且 n1 宕机"],
-    ["hub with an old log", "中心节点的日志落后"],
+    ["Star, and n1 dies", "星形网络，且 n1 宕机"],
+    ["the hub's log is behind", "中心节点的日志落后"],
     [
         "Raft and ZAB let no node with an old log lead; Multi-Paxos does. From five nodes on, no other node reaches a majority.",
         "Raft 和 ZAB 不允许日志落后的节点当选，Multi-Paxos 允许。节点数不少于五个时，其他节点都连不上多数派。",
     ],
 ];
 const SLOW: [[&str; 2]; 3] = [
-    ["A slow disk", "磁盘变慢"],
-    ["400 ms for a write on n1", "n1 每次写盘 400 毫秒"],
+    ["Slow disk", "磁盘变慢"],
+    ["400 ms per fsync on n1", "n1 每次写盘 400 毫秒"],
     [
-        "Consensus needs the disks of a majority, not that of the leader. Distro needs none.",
-        "共识需要多数派的磁盘，不一定包括 Leader 的；Distro 不需要磁盘。",
+        "Consensus needs the disks of a majority, which need not include the leader. Only clients of n1 wait for its disk. Distro uses no disk.",
+        "共识需要多数派的磁盘，不一定包括 Leader 的，只有 n1 的客户端要等它的磁盘。Distro 不需要磁盘。",
     ],
 ];
 
 pub(super) fn scenarios(nodes: usize) -> Vec<Scenario> {
-    let (last, minority) = (nodes - 1, nodes / 2);
+    let last = nodes - 1;
     let star = |id, texts| {
         Scenario::new(id, texts, &[(last, HUB), (1, OTHERS)]).cutting(nodes, |_, b| b != last)
     };
     let mut dies = Scenario::new("dies", DIES, &[(1, OTHERS)]);
     let mut old_hub = Scenario { cut_early: Some((0, last)), ..star("old-hub", OLD_HUB) };
     let mut slow = Scenario::new("slow-disk", SLOW, &[(1, OTHERS), (0, IN_CHARGE)]);
-    (dies.row.dead, old_hub.row.dead, slow.row.slow) = (vec![0], vec![0], vec![0]);
-    let halves = [(last, ["majority", "多数派"]), (0, ["minority", "少数派"])];
+    dies.row.dead = vec![0];
+    old_hub.row.dead = vec![0];
+    slow.row.slow = vec![0];
     vec![
         Scenario::new("none", NONE, &[(1, OTHERS), (0, IN_CHARGE)]),
         dies,
-        Scenario::new("split", SPLIT, &halves)
-            .cutting(nodes, |a, b| (a < minority) != (b < minority)),
-        Scenario::new("link", LINK, &[(last, OTHERS), (1, ["n2", "n2"])])
+        // A larger minority could hold both copies of a cache shard, which would leave no replica to promote.
+        Scenario::new("split", SPLIT, &[(last, MAJORITY), (0, MINORITY)])
+            .cutting(nodes, |a, _| a == 0),
+        Scenario::new("link", LINK, &[(last, OTHERS), (1, SECOND)])
             .cutting(nodes, |a, b| (a, b) == (0, 1)),
         star("star", STAR),
         old_hub,

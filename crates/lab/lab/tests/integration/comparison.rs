@@ -2,8 +2,8 @@
 
 use base::Engine;
 use lab::{
-    Column, Comparison, Network, Side, Story, compare,
-    trace::{Event, EventKind, Outcome, Protocol, Text},
+    Column, Comparison, Effects, Network, Story,
+    trace::{Event, EventKind, Outcome, Text},
 };
 use std::{fs, path::Path};
 
@@ -105,50 +105,41 @@ fn hub_of_a_star_leads_if_its_log_is_current() {
     assert!(duration(star, 1) < 2.1);
 }
 
-/// Share of the fault's time in which each side writes, and the number of writes undone.
-fn outcome(comparison: &Comparison, fault: &str, protocol: Protocol) -> (Vec<f64>, f64) {
-    let cell =
-        &comparison.faults.iter().find(|row| row.id == fault).expect("a fault").runs[&protocol];
-    (cell.sides.iter().map(|side| side.writes.median).collect(), cell.lost.max)
+fn recorded() -> Comparison {
+    Comparison::recorded(5, Network::Lan).expect("the default is recorded")
+}
+
+fn effects(fault: &str, protocol: &str) -> Effects {
+    let row = recorded().faults.into_iter().find(|row| row.id == fault).expect("a fault");
+    row.runs[protocol].effects.clone()
 }
 
 /// The headings of the manual's tables.
-const ENGLISH: [&str; 7] =
-    ["fault", "all agree after", "one write at n1", "latency, ms", "messages", "bytes", "fsyncs"];
-const CHINESE: [&str; 7] =
-    ["故障", "达成一致用时", "在 n1 写入一次", "延迟（毫秒）", "消息数", "字节数", "fsync 次数"];
+const ENGLISH: [&str; 6] =
+    ["fault", "one write at n1", "latency, ms", "messages", "bytes", "fsyncs"];
+const CHINESE: [&str; 6] =
+    ["故障", "在 n1 写入一次", "延迟（毫秒）", "消息数", "字节数", "fsync 次数"];
 
-fn tables(comparison: &Comparison, language: fn(&Text) -> &String, words: [&str; 7]) -> String {
+fn tables(comparison: &Comparison, language: fn(&Text) -> &String, words: [&str; 6]) -> String {
+    let [fault, write, latency, messages, bytes, fsyncs] = words;
     let row = |first: &str, cell: &dyn Fn(&Column) -> String| {
-        format!(
-            "| {first} | {} |\n",
-            comparison.protocols.iter().map(cell).collect::<Vec<_>>().join(" | ")
-        )
+        let columns = comparison.protocols.iter().filter(|column| !column.is_stale_fallback);
+        format!("| {first} | {} |\n", columns.map(cell).collect::<Vec<_>>().join(" | "))
     };
-    let head =
-        |first| row(first, &|column| column.name.to_owned()) + &row("---", &|_| "---".to_owned());
-    let mut text = head(words[0]);
+    let head = |first| {
+        row(first, &|column| language(&column.name).clone()) + &row("---", &|_| "---".to_owned())
+    };
+    let mut text = head(fault);
     for fault in &comparison.faults {
-        text += &row(
-            &format!("**{}**<br>{}", language(&fault.name), language(&fault.detail)),
-            &|column| {
-                let cell = &fault.runs[&column.id];
-                let share = |(name, side): (&Text, &Side)| {
-                    format!("{} {:.0} %", language(name), side.writes.median * 100.0)
-                };
-                let shares =
-                    fault.sides.iter().zip(&cell.sides).map(share).collect::<Vec<_>>().join(", ");
-                let agree = cell.agree.expect("all agree in the end").median;
-                format!("**{}**<br>{shares}<br>{} {agree:.1} s", language(&cell.say), words[1])
-            },
-        );
+        let name = format!("**{}**<br>{}", language(&fault.name), language(&fault.detail));
+        text += &row(&name, &|column| language(&fault.runs[column.id].say).clone());
     }
     text + "\n"
-        + &head(words[2])
-        + &row(words[3], &|column| format!("{:.1}", column.latency.median))
-        + &row(words[4], &|column| format!("{:.0}", column.messages.median))
-        + &row(words[5], &|column| format!("{:.0}", column.bytes.median))
-        + &row(words[6], &|column| format!("{:.1}", column.fsyncs.median))
+        + &head(write)
+        + &row(latency, &|column| format!("{:.1}", column.costs.latency.median))
+        + &row(messages, &|column| format!("{:.0}", column.costs.messages.median))
+        + &row(bytes, &|column| format!("{:.0}", column.costs.bytes.median))
+        + &row(fsyncs, &|column| format!("{:.1}", column.costs.fsyncs.median))
 }
 
 /// Compares the measured part of a page. `UPDATE_GOLDENFILES=1` writes it.
@@ -163,51 +154,108 @@ fn check_page(path: &str, measured: &str) {
     );
 }
 
-/// Checks what the notes of the comparison and the manual claim.
+fn check_manual(comparison: &Comparison) {
+    check_page("docs/protocols/comparison.md", &tables(comparison, |text| &text.en, ENGLISH));
+    check_page("docs/zh/protocols/comparison.md", &tables(comparison, |text| &text.zh, CHINESE));
+}
+
+/// The tests below read the recording. This one ties it to the code.
 #[test]
 #[ignore = "many runs"]
-fn comparison_of_five_nodes_has_the_known_outcomes() {
-    let comparison = compare(5, Network::Lan).expect("a valid size");
+fn recorded_comparison_is_current() {
+    let comparison = Comparison::run(5, Network::Lan, &|_| {}).expect("a valid size");
     assert_eq!(comparison.failures, [""; 0]);
-    let [never, leased, late, always] = [0.0..0.3, 0.3..0.43, 0.4..0.95, 0.99..1.01];
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("comparison.json");
+    testkit::golden(&path, &comparison.results.to_json());
+    check_manual(&comparison);
+}
+
+#[test]
+fn manual_shows_the_recorded_comparison() {
+    check_manual(&recorded());
+}
+
+#[test]
+fn other_setups_do_not_get_the_recorded_results() {
+    assert_eq!(Comparison::recorded(3, Network::Lan), None);
+    assert_eq!(Comparison::recorded(5, Network::Wan), None);
+}
+
+#[test]
+fn consensus_never_loses_a_write_or_serves_a_stale_read() {
+    for engine in Engine::ALL.map(Engine::name) {
+        for row in recorded().faults {
+            let Effects { sides, lost, .. } = &row.runs[engine].effects;
+            let is_fresh = sides.iter().all(|side| side.staleness.max == 0.0);
+            assert!(is_fresh && lost.max == 0.0, "{engine}, {}", row.id);
+        }
+        assert!(effects("split", engine).sides[1].reads.max < 0.01, "{engine}");
+    }
+}
+
+#[test]
+fn isolated_node_is_stale_even_if_it_accepts_writes() {
+    let fallback = effects("split", "raft-stale").sides[1].staleness.median;
+    assert!((5.0..7.0).contains(&fallback), "{fallback}");
+    for side in effects("split", "distro").sides {
+        assert!((fallback..7.5).contains(&side.staleness.median), "{side:?}");
+    }
+    assert!(effects("none", "distro").sides.iter().all(|side| side.staleness.max < 0.1));
+}
+
+#[test]
+fn short_election_counts_as_a_pause() {
+    let pause = effects("dies", "zab").sides[0].pause;
+    assert!(pause.min > 0.1 && pause.max < 0.3, "{pause:?}");
+    for column in recorded().protocols {
+        assert!(effects("none", column.id).sides.iter().all(|side| side.write.is_empty()));
+    }
+}
+
+/// Checks what the notes of the comparison and the manual claim.
+#[test]
+fn comparison_of_five_nodes_has_the_known_outcomes() {
+    let [never, leased, late, soon, always] =
+        [0.0..0.3, 0.3..0.43, 0.4..0.95, 0.95..0.99, 0.99..1.01];
+    let recovers = late.start..soon.end;
     for (fault, protocol, sides, loses) in [
-        ("none", Protocol::RAFT, [&always, &always].as_slice(), false),
-        ("none", Protocol::Distro, &[&always, &always], false),
-        ("none", Protocol::Slots, &[&always, &always], false),
-        ("dies", Protocol::RAFT, &[&late], false),
-        ("dies", Protocol::Distro, &[&always], false),
-        ("dies", Protocol::Slots, &[&late], false),
-        ("split", Protocol::RAFT, &[&late, &never], false),
-        ("split", Protocol::Distro, &[&always, &always], true),
-        ("split", Protocol::Slots, &[&never, &never], true),
-        ("link", Protocol::RAFT, &[&always, &late], false),
-        ("link", Protocol::Slots, &[&always, &never], false),
-        ("star", Protocol::RAFT, &[&late, &late], false),
-        ("old-hub", Protocol::RAFT, &[&never, &never], false),
-        ("dies", Protocol::PAXOS, &[&late], false),
-        ("dies", Protocol::ZAB, &[&always], false),
-        ("split", Protocol::PAXOS, &[&late, &never], false),
-        ("split", Protocol::ZAB, &[&late, &never], false),
-        ("star", Protocol::PAXOS, &[&late, &late], false),
-        ("star", Protocol::ZAB, &[&never, &never], false),
-        ("old-hub", Protocol::PAXOS, &[&late, &late], false),
-        ("old-hub", Protocol::ZAB, &[&never, &never], false),
-        ("slow-disk", Protocol::Distro, &[&always, &always], false),
-        ("none", Protocol::Auto, &[&always, &always], false),
-        ("dies", Protocol::Auto, &[&late], false),
-        ("split", Protocol::Auto, &[&late, &leased], true),
-        ("link", Protocol::Auto, &[&always, &never], false),
-        ("star", Protocol::Auto, &[&leased, &never], false),
+        ("none", "raft", [&always, &always].as_slice(), false),
+        ("none", "distro", &[&always, &always], false),
+        ("none", "gossip", &[&always, &always], false),
+        ("dies", "raft", &[&recovers], false),
+        ("dies", "distro", &[&always], false),
+        ("dies", "gossip", &[&late], false),
+        ("split", "raft", &[&late, &never], false),
+        ("split", "distro", &[&soon, &always], true),
+        ("split", "gossip", &[&late, &never], true),
+        ("link", "raft", &[&always, &late], false),
+        ("link", "gossip", &[&always, &never], false),
+        ("star", "raft", &[&late, &late], false),
+        ("old-hub", "raft", &[&never, &never], false),
+        ("dies", "paxos", &[&recovers], false),
+        ("dies", "zab", &[&soon], false),
+        ("split", "paxos", &[&late, &never], false),
+        ("split", "zab", &[&late, &never], false),
+        ("star", "paxos", &[&late, &late], false),
+        ("star", "zab", &[&never, &never], false),
+        ("old-hub", "paxos", &[&late, &late], false),
+        ("old-hub", "zab", &[&never, &never], false),
+        ("slow-disk", "distro", &[&always, &always], false),
+        ("none", "auto", &[&always, &always], false),
+        ("dies", "auto", &[&late], false),
+        ("split", "auto", &[&late, &leased], true),
+        ("link", "auto", &[&always, &never], false),
+        ("star", "auto", &[&leased, &never], false),
     ] {
-        let (writes, lost) = outcome(&comparison, fault, protocol);
+        let effects = effects(fault, protocol);
+        let writes: Vec<f64> = effects.sides.iter().map(|side| side.writes.median).collect();
+        let lost = effects.lost.max;
         let fits = writes.iter().zip(sides).all(|(share, range)| range.contains(share));
-        assert!(fits && (lost > 0.0) == loses, "{fault}, {protocol:?}: {writes:?}, {lost} undone");
+        assert!(fits && (lost > 0.0) == loses, "{fault}, {protocol}: {writes:?}, {lost} lost");
     }
     // Each follower gets the entry and the notice of its commit, and acknowledges the entry; in Raft, also the notice.
-    let messages = comparison.protocols[..3].iter().map(|column| column.messages.median);
-    assert_eq!(messages.collect::<Vec<_>>(), [16.0, 12.0, 12.0]);
-    check_page("docs/protocols/comparison.md", &tables(&comparison, |text| &text.en, ENGLISH));
-    check_page("docs/zh/protocols/comparison.md", &tables(&comparison, |text| &text.zh, CHINESE));
-    let cell = &comparison.faults[1].runs[&Protocol::RAFT];
-    assert_eq!(Story::parse(&cell.story, &cell.text).expect("a story").play(), cell.trace);
+    let columns = recorded().protocols;
+    let messages =
+        |id| columns.iter().find(|it| it.id == id).expect("a column").costs.messages.median;
+    assert_eq!(["raft", "paxos", "zab"].map(messages), [16.0, 12.0, 12.0]);
 }

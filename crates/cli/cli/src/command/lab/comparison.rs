@@ -2,7 +2,7 @@
 
 use super::Language;
 use crate::output::{self, Rows};
-use lab::{Comparison, Spread};
+use lab::{Column, Comparison, Spread};
 use std::io::{self, IsTerminal};
 
 /// The median, and the range of the seeds unless it vanishes in the rounding.
@@ -12,15 +12,18 @@ fn figure(spread: Spread, factor: f64, decimals: usize, unit: &str) -> String {
     if min == max { format!("{median}{unit}") } else { format!("{median}{unit} ({min}-{max})") }
 }
 
-pub(super) fn print(comparison: &Comparison, lang: Language) {
+pub(super) fn print(comparison: &Comparison, stale_reads: bool, lang: Language) {
     let Comparison { nodes, seeds, from, until, .. } = comparison;
-    let mut costs = Rows::new(&["PROTOCOL", "REGISTER", "LATENCY", "MESSAGES", "BYTES", "FSYNCS"]);
-    for it in &comparison.protocols {
+    let columns: Vec<&Column> =
+        comparison.protocols.iter().filter(|it| stale_reads || !it.is_stale_fallback).collect();
+    let mut costs = Rows::new(&["PROTOCOL", "DETAIL", "LATENCY", "MESSAGES", "BYTES", "FSYNCS"]);
+    for column in &columns {
+        let it = column.costs;
         let [messages, bytes, fsyncs] = [(it.messages, 1), (it.bytes, 0), (it.fsyncs, 1)]
             .map(|(it, decimals)| figure(it, 1.0, decimals, ""));
         costs.push([
-            it.name.to_owned(),
-            lang.of(&it.holds).to_owned(),
+            lang.of(&column.name).to_owned(),
+            lang.of(&column.detail).to_owned(),
             figure(it.latency, 1.0, 1, " ms"),
             messages,
             bytes,
@@ -37,42 +40,43 @@ pub(super) fn print(comparison: &Comparison, lang: Language) {
         costs.text(terminal)
     ));
     output::line(&format!("During a fault of {} s:", until - from));
-    output::text(&faults(comparison, lang).text(terminal));
+    output::text(&faults(comparison, &columns, lang).text(terminal));
 }
 
-fn faults(comparison: &Comparison, lang: Language) -> Rows {
+fn faults(comparison: &Comparison, columns: &[&Column], lang: Language) -> Rows {
     let mut rows = Rows::new(&[
         "FAULT",
         "PROTOCOL",
         "SIDE",
         "WRITES",
+        "PAUSE",
         "READS",
         "STALE",
         "STALENESS",
-        "UNDONE",
+        "LOST",
         "ALL AGREE",
     ]);
     for fault in &comparison.faults {
-        for protocol in &comparison.protocols {
-            let cell = &fault.runs[&protocol.id];
+        for protocol in columns {
+            let cell = &fault.runs[protocol.id].effects;
             let agree =
                 cell.agree.map_or_else(|| "never".to_owned(), |it| figure(it, 1.0, 1, " s"));
             for (name, side) in fault.sides.iter().zip(&cell.sides) {
                 let [writes, reads, stale] =
                     [side.writes, side.reads, side.stale].map(|it| figure(it, 100.0, 0, " %"));
                 let [fault, protocol, name] =
-                    [lang.of(&fault.name), protocol.name, lang.of(name)].map(str::to_owned);
-                let (staleness, undone) =
-                    (figure(side.staleness, 1.0, 1, " s"), figure(cell.lost, 1.0, 0, ""));
+                    [lang.of(&fault.name), lang.of(&protocol.name), lang.of(name)]
+                        .map(str::to_owned);
                 rows.push([
                     fault,
                     protocol,
                     name,
                     writes,
+                    figure(side.pause, 1.0, 1, " s"),
                     reads,
                     stale,
-                    staleness,
-                    undone,
+                    figure(side.staleness, 1.0, 1, " s"),
+                    figure(cell.lost, 1.0, 0, ""),
                     agree.clone(),
                 ]);
             }

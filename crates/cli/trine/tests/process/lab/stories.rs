@@ -71,3 +71,12 @@ fn route_and_command_give_the_same_trace() {
         assert_eq!(post(path, body.clone()).0, status, "{body}");
     }
 }
+
+#[test]
+fn default_comparison_runs_no_simulation() {
+    let home = Home::new();
+    let (code, printed, progress) = home.run("lab compare");
+    assert_eq!((code, progress.as_str()), (0, ""));
+    assert!(printed.contains("Gossip") && !printed.contains("fallback"), "{printed}");
+    assert!(home.run("lab compare --stale-reads").1.contains("Raft + fallback"));
+}

@@ -21,6 +21,7 @@ function sidebar(folder: string): DefaultTheme.SidebarItem[] {
 const english: Locale = {
   description: "A service registry and config center for Nacos applications, in one small server",
   themeConfig: {
+    nav: [{ text: "Lab", link: "/lab/index.html#/lab?lang=en", target: "_blank" }],
     sidebar: sidebar("/"),
   },
 }
@@ -28,6 +29,7 @@ const english: Locale = {
 const chinese: Locale = {
   description: "兼容 Nacos 的轻量级注册中心与配置中心",
   themeConfig: {
+    nav: [{ text: "实验室", link: "/lab/index.html#/lab?lang=zh", target: "_blank" }],
     sidebar: sidebar("/zh/"),
     outline: { label: "本页内容" },
     docFooter: { prev: "上一页", next: "下一页" },

@@ -18,6 +18,7 @@ const TREES: &[&str] = &[
     "CHANGELOG.md",
     "tests/conformance/README.md",
     "crates/edges/nacos/apis.txt",
+    "crates/lab/lab/comparison.json",
     "crates/lab/lab/stories",
     "deploy/grafana",
     "deploy/helm",

@@ -39,7 +39,7 @@
   <div class="axis">
     <p>{t('compare.workload')}</p>
     <label>
-      <input type="checkbox" checked={showsStaleReads()} onchange={(event) => router.update({ reads: event.currentTarget.checked ? 'stale' : '' })} />
+      <input type="checkbox" bind:checked={showsStaleReads, (isOn) => router.update({ reads: isOn ? 'stale' : '' })} />
       {t('compare.fallback')}
     </label>
   </div>

@@ -189,6 +189,7 @@ async fn measure(
         Workload::ListHttp => workload::list_http::run(&source.server().await?, length).await,
         Workload::BeatHttp => workload::beat_http::run(&source.server().await?, length).await,
         Workload::Commit => workload::commit::one_node(&source.server().await?, length).await,
+        Workload::Disk => workload::disk::run(&source.server().await?).await,
         Workload::Read => workload::read::run(&source.server().await?, length).await,
         Workload::Stall => workload::stall::run(&source.server().await?, length).await,
         Workload::Instructions => workload::instructions::of_operations(source).await,

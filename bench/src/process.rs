@@ -1,7 +1,7 @@
 //! Reads the CPU time, memory and traffic of server processes from the operating system.
 
 use crate::problem::Problem;
-use std::{collections::BTreeSet, process::Command, time::Duration};
+use std::{collections::BTreeSet, os::unix::fs::MetadataExt, process::Command, time::Duration};
 
 /// Unit of `utime` and `stime`. USER_HZ is 100 on every Linux.
 const TICK: Duration = Duration::from_millis(10);
@@ -44,6 +44,25 @@ pub(crate) fn rss_bytes(pid: u32) -> Result<u64, Problem> {
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
     let kib = line.and_then(|rest| rest.split_whitespace().next()?.parse::<u64>().ok());
     kib.map(|kib| kib * 1024).ok_or_else(|| unreadable(pid, "status has no VmRSS"))
+}
+
+/// Bytes that a process has written to block devices so far.
+pub(crate) fn written_bytes(pid: u32) -> Result<u64, Problem> {
+    let io = read(pid, "io")?;
+    let bytes = io.lines().find_map(|line| line.strip_prefix("write_bytes: ")?.parse().ok());
+    bytes.ok_or_else(|| unreadable(pid, "io has no write_bytes"))
+}
+
+/// Disk space of a file that the process has open, in bytes.
+pub(crate) fn file_bytes(pid: u32, name: &str) -> Result<u64, Problem> {
+    let problem = |source| Problem::Process { pid, source };
+    for entry in std::fs::read_dir(format!("/proc/{pid}/fd")).map_err(problem)? {
+        let link = entry.map_err(problem)?.path();
+        if link.read_link().is_ok_and(|target| target.ends_with(name)) {
+            return Ok(link.metadata().map_err(problem)?.blocks() * 512);
+        }
+    }
+    Err(unreadable(pid, "the file to measure is not open"))
 }
 
 /// Maximum number of open file descriptors of a process.

@@ -4,6 +4,7 @@ pub(crate) mod baseline;
 pub(crate) mod beat_http;
 pub(crate) mod commit;
 pub(crate) mod config;
+pub(crate) mod disk;
 pub(crate) mod instructions;
 pub(crate) mod list_http;
 pub(crate) mod listen;
@@ -45,6 +46,8 @@ pub(crate) enum Workload {
     BeatHttp,
     /// Durable writes of 512 B to 1 MB; also with etcd
     Commit,
+    /// Disk bytes written and kept for new configs of 100 KB; only for Trine
+    Disk,
     /// Reads of configs of 1 KB and 1 MB; needs wrk
     Read,
     /// Longest wait of a registration while configs of 10 MiB are published
@@ -102,7 +105,9 @@ impl Workload {
     pub(crate) fn runs_with(self, kind: ServerKind) -> bool {
         match kind {
             ServerKind::Trine(_) => true,
-            ServerKind::RNacos => !matches!(self, Self::V3Twins | Self::Steps | Self::Scale),
+            ServerKind::RNacos => {
+                !matches!(self, Self::V3Twins | Self::Steps | Self::Scale | Self::Disk)
+            }
             ServerKind::Etcd => matches!(self, Self::Commit | Self::ThreeCommit),
         }
     }

@@ -72,10 +72,9 @@
 //! # Duties of the driver (`node`)
 //!
 //! The *driver* is the code that calls `step` and carries out the outputs. It starts outputs in
-//! order, without waiting for one to finish before it starts the next. All disk work of a node
-//! ([`Output::Persist`], applied rows, [`Output::Checkpoint`], [`Output::Restore`]) goes through
-//! *one* queue, in the order of the outputs. The only allowed reordering is that log writes
-//! overtake applied rows.
+//! order, without waiting for one to finish before it starts the next. Work on the tables (applied rows,
+//! [`Output::Checkpoint`], [`Output::Restore`], the `install` of a write) runs in the order of the outputs. Other log writes
+//! are independent of it: an entry is applied only when it is durable, and compacted only after a checkpoint.
 //!
 //! * [`Output::Persist`]: execute the whole write in one durable transaction, then step [`Input::Persisted`] with its
 //!   id. Only one write is in progress at a time, and later changes are merged into the next one (group commit). If

@@ -83,10 +83,10 @@ pub(crate) fn step(engine: &mut dyn Protocol, now: Now, input: Input) {
             engine.persisted(write);
             engine.replica_mut().write_completed(id);
         }
-        Input::Checkpointed { applied } => {
-            engine.compact(applied);
-            let log_bytes = engine.log_bytes();
-            engine.replica_mut().checkpoint_completed(log_bytes);
+        Input::Checkpointed { applied } => compact(engine, applied),
+        Input::Compact { through } => {
+            engine.replica_mut().expire_entries(through);
+            compact(engine, through);
         }
         Input::SnapshotReady { to, index } => engine.snapshot_ready(to, index),
         Input::SnapshotSent { to, ok } => engine.snapshot_sent(to, ok),
@@ -140,6 +140,12 @@ fn pump(engine: &mut dyn Protocol) -> bool {
     replica.report_leadership(leadership);
     replica.outputs.extend(replica.writes.start());
     has_more || !replica.outputs.is_empty() || !replica.loopback.is_empty()
+}
+
+fn compact(engine: &mut dyn Protocol, checkpoint: LogIndex) {
+    engine.compact(checkpoint);
+    let log_bytes = engine.log_bytes();
+    engine.replica_mut().checkpoint_completed(log_bytes);
 }
 
 fn receive(engine: &mut dyn Protocol, from: NodeId, message: Message) {

@@ -36,6 +36,8 @@ struct Checkpoints {
     after: Option<WriteId>,
     /// Size of the log that triggers the next checkpoint, in bytes.
     next_at: usize,
+    /// Entries up to this index are no longer kept for slower followers.
+    expired: u64,
 }
 
 #[derive(Clone, Debug)]
@@ -244,6 +246,10 @@ impl Replica {
         self.checkpoints.next_at = log_bytes + self.settings.log_bytes_max / REPEAT_AFTER;
     }
 
+    pub(crate) fn expire_entries(&mut self, through: LogIndex) {
+        self.checkpoints.expired = through.0;
+    }
+
     /// Last index that compaction may remove, given the sizes of the entries after `start`.
     ///
     /// Compaction keeps the entries after each snapshot that is being sent, because its receiver needs them next. But if the
@@ -259,7 +265,8 @@ impl Replica {
         let limit = snapshots.filter(|_| log_bytes <= bytes_max / 4 * 3).fold(checkpoint, u64::min);
         let (mut through, mut left) = (start, log_bytes);
         for size in sizes {
-            if left <= bytes_max / KEEP || through >= limit {
+            let is_kept = left <= bytes_max / KEEP && through >= self.checkpoints.expired;
+            if is_kept || through >= limit {
                 break;
             }
             left -= size;

@@ -44,6 +44,11 @@ pub enum Input {
         /// Applied index of the durable tables.
         applied: LogIndex,
     },
+    /// Like `Checkpointed`, but the entries are removed even if the log is short. A follower that lacks them needs a snapshot.
+    Compact {
+        /// Applied index of a checkpoint.
+        through: LogIndex,
+    },
     /// A consistent read view of the state tables is open, to be sent to a peer as a snapshot.
     SnapshotReady {
         /// Receiver of the snapshot.

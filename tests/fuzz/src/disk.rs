@@ -54,7 +54,9 @@ impl ModelDisk {
                 | node::DiskJob::OpenBackup { .. }
                 | node::DiskJob::WarmStart(_),
             )
-            | QueuedJob::Probe => None,
+            | QueuedJob::InstallTables(..)
+            | QueuedJob::InstallLog(..)
+            | QueuedJob::Reclaim(_) => None,
         }
     }
 }

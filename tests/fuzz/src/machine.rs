@@ -81,11 +81,14 @@ impl Machine {
     pub fn settle(&mut self) -> Vec<Sending> {
         let mut sent = Vec::new();
         loop {
-            let jobs = self.host.take_disk_jobs();
-            let asked = !jobs.is_empty();
-            let done: Vec<_> = jobs.into_iter().filter_map(|job| self.disk.run(job)).collect();
-            if !done.is_empty() {
-                self.host.disk_done(self.now, done);
+            let mut asked = false;
+            for lane in host::DiskLane::ALL {
+                let jobs = self.host.take_disk_jobs(lane);
+                if !jobs.is_empty() {
+                    asked = true;
+                    let done = jobs.into_iter().filter_map(|job| self.disk.run(job)).collect();
+                    self.host.disk_done(self.now, lane, done);
+                }
             }
             while let Some(sending) = self.host.take_sending(self.connection) {
                 sent.push(sending);
@@ -178,8 +181,10 @@ fn first_start() -> SimDisk {
     let place = Location::Simulated(disk.clone());
     let mut begun = Host::begin(settings(), STARTED, rng(), place).expect("the disk is empty");
     while !begun.host.is_ready() {
-        let done = begun.worker.run(begun.host.take_disk_jobs());
-        begun.host.disk_done(STARTED, done);
+        for lane in host::DiskLane::ALL {
+            let done = begun.workers.run(lane, begun.host.take_disk_jobs(lane));
+            begun.host.disk_done(STARTED, lane, done);
+        }
         while let Some(work) = begun.host.take_work() {
             begun.host.work_done(STARTED, work.run());
         }

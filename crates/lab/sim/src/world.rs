@@ -39,7 +39,7 @@ use crate::{
 };
 use base::{Duration, Instant, Rng};
 use bytes::Bytes;
-use host::{Arrival, DiskDone, QueuedJob, TransportId, Work};
+use host::{Arrival, DiskDone, DiskLane, QueuedJob, TransportId, Work};
 use machine::Machine;
 use network::Network;
 use peer_links::{PeerLink, PeerLinkEvent};
@@ -78,8 +78,8 @@ pub(crate) enum ClientMessage {
 pub(crate) enum MachineEvent {
     Start,
     Wake { generation: u64, deadline: Instant },
-    DiskRun { generation: u64, jobs: Vec<QueuedJob>, took: Duration },
-    DiskDone { generation: u64, done: Vec<DiskDone>, last: bool },
+    DiskRun { generation: u64, lane: DiskLane, jobs: Vec<QueuedJob>, took: Duration },
+    DiskDone { generation: u64, lane: DiskLane, done: Vec<DiskDone>, last: bool },
     WorkDone { generation: u64, work: Work },
     Checked { generation: u64, id: u64, healthy: bool },
     Arrives { link: LinkId, message: ClientMessage },
@@ -387,11 +387,11 @@ impl World {
         match event {
             MachineEvent::Start => self.start(machine),
             MachineEvent::Wake { generation, deadline } => self.wake(machine, generation, deadline),
-            MachineEvent::DiskRun { generation, jobs, took } => {
-                self.run_disk_jobs(machine, generation, jobs, took)
+            MachineEvent::DiskRun { generation, lane, jobs, took } => {
+                self.run_disk_jobs(machine, generation, lane, jobs, took)
             }
-            MachineEvent::DiskDone { generation, done, last } => {
-                self.disk_done(machine, generation, done, last)
+            MachineEvent::DiskDone { generation, lane, done, last } => {
+                self.disk_done(machine, generation, lane, done, last)
             }
             MachineEvent::WorkDone { generation, work } => {
                 self.work_done(machine, generation, work)

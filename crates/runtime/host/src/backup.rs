@@ -1,6 +1,6 @@
 //! Backups that clients read from this node.
 //!
-//! The disk thread first writes the rows of all applied entries, and then opens a read view of the state tables. A worker
+//! The table worker first writes the rows of all applied entries, and then opens a read view of the state tables. A worker
 //! thread reads the next part of the backup whenever the client has accepted the previous part. So a backup needs memory
 //! for only a few parts, and delays no write to the Raft log.
 
@@ -15,7 +15,7 @@ use storage::{BackupHeader, BackupWriter, Error, SnapshotReader};
 /// of changed rows while a backup runs.
 pub const BACKUPS_MAX: usize = 2;
 
-/// A backup that waits for the disk thread to open a read view of the state tables.
+/// A backup that waits for the table worker to open a read view of the state tables.
 #[derive(Debug)]
 pub struct BackupJob {
     to: ConnectionId,

@@ -1,7 +1,8 @@
 //! Processing of queued inputs by the node, on the thread that delivered them.
 
 use crate::{
-    DiskDone, GeneratedPassword, Host, NodeCell, QueuedJob, Timers, Work, WorkResult,
+    DiskDone, DiskLane, GeneratedPassword, Host, NodeCell, QueuedJob, Timers, Work, WorkResult,
+    disk::{RECLAIM_INTERVAL, RECLAIM_INTERVAL_FULL},
     mutex::lock,
     session::{AnySlot, ClientsTask, Ready},
     start::{CLOCK_AHEAD_MS, CLOCK_RUNS, clock_ceiling},
@@ -15,9 +16,6 @@ use std::{
     panic::{AssertUnwindSafe, catch_unwind},
     sync::{Arc, TryLockError, atomic::Ordering},
 };
-
-/// Interval between checks of a full disk.
-const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A thread steps the inputs of other threads for this long, and then leaves the rest to the timer. Its own task waits
 /// meanwhile, and may be the one that reads the heartbeats of a peer.
@@ -39,14 +37,17 @@ impl Host {
             timers.node = None;
             self.push_input(Input::Wake);
         }
-        if is_due(timers.probe) {
-            timers.probe = Some(now.instant.after(PROBE_INTERVAL));
-            self.push_disk_job(QueuedJob::Probe);
-        }
+        let reclaims = is_due(timers.reclaim);
         let links = is_due(timers.links);
         let sessions = is_due(timers.first_of_sessions());
         timers.is_waking_sessions |= sessions;
         drop(timers);
+        if reclaims {
+            self.schedule_reclaim(now);
+            for lane in DiskLane::ALL {
+                self.push_disk_job(QueuedJob::Reclaim(lane));
+            }
+        }
         if links {
             self.wake_links(now);
         }
@@ -97,8 +98,10 @@ impl Host {
     }
 
     /// Processes completions of disk jobs.
-    pub fn disk_done(&self, now: Now, done: Vec<DiskDone>) {
-        lock(&self.disk_jobs).finish_batch();
+    pub fn disk_done(&self, now: Now, lane: DiskLane, done: Vec<DiskDone>) {
+        if lock(&self.disk_jobs).finish_batch(lane) {
+            self.disk_signal(DiskLane::Log).raise();
+        }
         for done in done {
             match done {
                 DiskDone::IdentityKept => self.push_input(Input::IdentityKept),
@@ -110,16 +113,33 @@ impl Host {
                 DiskDone::Piece { rows, next } => {
                     self.restored_piece(now, rows, next);
                 }
-                DiskDone::Full(full) => {
-                    self.notice(if full { Notice::DiskFull } else { Notice::DiskFree });
-                    let probe = full.then(|| now.instant.after(PROBE_INTERVAL));
-                    self.set_deadline(|timers| &mut timers.probe, probe);
-                    self.push_input(Input::DiskFull(full));
-                }
+                DiskDone::Appended(bytes) => lock(&self.disk_jobs).count_appended(bytes),
+                DiskDone::Next(job) => self.push_disk_job(job),
+                DiskDone::Expired(through) => self.push_input(Input::CompactLog(through)),
+                DiskDone::Full(is_full) => self.set_disk_full(now, lane, is_full),
                 DiskDone::Failed(reason) => self.fail(now, &reason),
             }
         }
         self.run(now, &[]);
+    }
+
+    fn set_disk_full(&self, now: Now, lane: DiskLane, is_full: bool) {
+        // Stays locked, so that the reports of both workers reach the node in the order in which they were recorded.
+        let mut queues = lock(&self.disk_jobs);
+        if queues.set_disk_full(lane, is_full) {
+            self.notice(if is_full { Notice::DiskFull } else { Notice::DiskFree });
+            self.push_input(Input::DiskFull(is_full));
+            drop(queues);
+            self.schedule_reclaim(now);
+        }
+    }
+
+    pub(crate) fn schedule_reclaim(&self, now: Now) {
+        self.change_timers(|timers| {
+            let is_full = lock(&self.disk_jobs).is_disk_full();
+            let interval = if is_full { RECLAIM_INTERVAL_FULL } else { RECLAIM_INTERVAL };
+            timers.reclaim = Some(now.instant.after(interval));
+        });
     }
 
     /// Processes the result of a worker job.
@@ -472,8 +492,10 @@ impl Host {
     }
 
     pub(crate) fn push_disk_job(&self, job: QueuedJob) {
-        lock(&self.disk_jobs).push(job);
-        self.disk_signal.raise();
+        let lane = job.lane();
+        if lock(&self.disk_jobs).push(job) {
+            self.disk_signal(lane).raise();
+        }
     }
 
     pub(crate) fn set_deadline(

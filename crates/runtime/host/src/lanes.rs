@@ -142,6 +142,7 @@ fn lane(input: &Input) -> Lane {
         | Input::Checked { .. }
         | Input::Persisted(_)
         | Input::Checkpointed(_)
+        | Input::CompactLog(_)
         | Input::Loaded { .. }
         | Input::Encoded(_)
         | Input::Decoded(_)

@@ -86,9 +86,9 @@ pub use counters::{
 };
 pub use denials::Denials;
 pub use disk::{
-    BackupSummary, DiskDone, DiskWorker, IncomingSnapshotId, OpenedDisk, OutgoingSnapshotId,
-    QueuedJob, RecoverError, RestoreError, RestoredNode, SnapshotDone, SnapshotJob, Survivor,
-    restore_backup, verify_backup,
+    BackupSummary, DiskDone, DiskLane, DiskWorkers, IncomingSnapshotId, LogWorker, OpenedDisk,
+    OutgoingSnapshotId, QueuedJob, RecoverError, RestoreError, RestoredNode, SnapshotDone,
+    SnapshotJob, Survivor, TableWorker, restore_backup, verify_backup,
 };
 pub use drive::panic_text;
 pub use interceptor::Interceptor;
@@ -155,7 +155,7 @@ pub struct Host {
     /// Sessions that are notified about changes of the access tables.
     access_watchers: Mutex<BTreeSet<ConnectionId>>,
     timers: Mutex<Timers>,
-    disk_jobs: Mutex<disk_queue::DiskQueue>,
+    disk_jobs: Mutex<disk_queue::DiskQueues>,
     checks: Mutex<Vec<Check>>,
     work: Mutex<work::WorkQueue>,
     /// Random source for the salts of new passwords. It has its own lock, so that sessions need not wait for the node.
@@ -176,8 +176,8 @@ pub struct Host {
     left: AtomicBool,
     generated_password: Mutex<Option<GeneratedPassword>>,
     pub counters: HostCounters,
-    /// Raised when there is a disk job.
-    pub disk_signal: Signal,
+    /// One for each `DiskLane`.
+    disk_signals: [Signal; 2],
     /// Raised when there is work for a worker thread.
     pub work_signal: Signal,
     /// Raised when `deadline` becomes earlier than the last `alarm`.
@@ -228,8 +228,8 @@ struct NodeCell {
 struct Timers {
     node: Option<Instant>,
     sessions: BTreeSet<(Instant, ConnectionId)>,
-    /// Time of the next check for free space. Set only while the disk is full.
-    probe: Option<Instant>,
+    /// Time of the next `QueuedJob::Reclaim`.
+    reclaim: Option<Instant>,
     udp: Option<Instant>,
     links: Option<Instant>,
     /// Time at which the next batch of clients is moved to other nodes.
@@ -249,7 +249,7 @@ struct Timers {
 impl Timers {
     fn first(&self) -> Option<Instant> {
         let of_sessions = self.first_of_sessions().filter(|_| !self.is_waking_sessions);
-        [self.node, self.probe, self.links, of_sessions].into_iter().flatten().min()
+        [self.node, self.reclaim, self.links, of_sessions].into_iter().flatten().min()
     }
 
     fn first_of_sessions(&self) -> Option<Instant> {
@@ -363,10 +363,16 @@ impl Host {
         (hash.as_ref() == Some(&administrator.password_hash)).then_some(text)
     }
 
-    /// Takes the queued disk jobs, in order, for `DiskWorker::run`. Unless there are none, `disk_done` must follow.
+    /// Raised when a disk worker should take its jobs.
     #[must_use]
-    pub fn take_disk_jobs(&self) -> Vec<QueuedJob> {
-        lock(&self.disk_jobs).take()
+    pub fn disk_signal(&self, lane: DiskLane) -> &Signal {
+        &self.disk_signals[lane as usize]
+    }
+
+    /// Takes the jobs that a disk worker may run now, in order. Unless there are none, `disk_done` must follow.
+    #[must_use]
+    pub fn take_disk_jobs(&self, lane: DiskLane) -> Vec<QueuedJob> {
+        lock(&self.disk_jobs).take(lane)
     }
 
     /// Takes the next job for a worker thread. Skips jobs of connections that are closed.
@@ -394,6 +400,7 @@ impl Host {
 
     fn halt(&self, halt: Halt) {
         lock(&self.halted).get_or_insert(halt);
+        lock(&self.timers).reclaim = None;
         let connections: Vec<session::OpenConnection> =
             lock(&self.connections).values().cloned().collect();
         for open in connections {

@@ -1,7 +1,8 @@
 //! Start of a host from its disk.
 
 use crate::{
-    DiskWorker, Host, HostCounters, Limits, NodeCell, OpenedDisk, Timers,
+    DiskWorkers, Host, HostCounters, Limits, LogWorker, NodeCell, OpenedDisk, Timers,
+    disk_queue::DiskQueues,
     interceptor::PassThrough,
     lanes::Lanes,
     links::Links,
@@ -89,11 +90,11 @@ impl ClusterSettings {
     }
 }
 
-/// A new host with its disk worker.
+/// A new host with its disk workers.
 pub struct StartedHost {
     pub host: Arc<Host>,
-    /// Worker that the caller must run for the host.
-    pub worker: DiskWorker,
+    /// Workers that the caller must run for the host.
+    pub workers: DiskWorkers,
 }
 
 /// Reason why a host could not start.
@@ -140,11 +141,11 @@ impl Host {
         mut rng: Rng,
         place: Location,
     ) -> Result<StartedHost, StartError> {
-        let OpenedDisk { mut worker, recovered, warm_start, clock_high_water } =
-            DiskWorker::open(place)?;
-        let identity = load_identity(recovered.identity.as_deref(), &mut worker, &mut rng)?
+        let OpenedDisk { mut workers, warning, recovered, warm_start, clock_high_water } =
+            DiskWorkers::open(place)?;
+        let identity = load_identity(recovered.identity.as_deref(), &mut workers.log, &mut rng)?
             .with_engine(settings.engine)?;
-        let (boot, ceiling) = start_clock(&mut worker, now, &warm_start, clock_high_water)?;
+        let (boot, ceiling) = start_clock(&mut workers.log, now, &warm_start, clock_high_water)?;
         let (id, engine) = (identity.node, identity.engine);
         let secret = settings.cluster.secret.clone().or_else(|| identity.secret.clone());
         let node = make_node(&settings, now, &mut rng, identity, recovered.log, boot)?;
@@ -175,12 +176,12 @@ impl Host {
             load: Mutex::default(),
             access_watchers: Mutex::default(),
             timers: Mutex::new(Timers::default()),
-            disk_jobs: Mutex::default(),
+            disk_jobs: Mutex::new(DiskQueues::new(settings.limits.log_bytes_max)),
             checks: Mutex::default(),
             check_signal: crate::Signal::default(),
             salts,
             halted: Mutex::default(),
-            notices: Mutex::new(worker.warning().into_iter().collect()),
+            notices: Mutex::new(warning.into_iter().collect()),
             denials: Mutex::default(),
             anonymous_clients: Mutex::default(),
             reloads: crate::ReloadRequests::default(),
@@ -191,7 +192,7 @@ impl Host {
             generated_password: Mutex::default(),
             settings,
             counters,
-            disk_signal: crate::Signal::default(),
+            disk_signals: Default::default(),
             work_signal: crate::Signal::default(),
             session_signal: crate::Signal::default(),
             timer_signal: crate::Signal::default(),
@@ -201,11 +202,12 @@ impl Host {
             denial_signal: crate::Signal::default(),
             state_signal: crate::Signal::default(),
         });
-        host.request_first_piece();
-        Ok(StartedHost { host, worker })
+        host.start_disk_work(now);
+        Ok(StartedHost { host, workers })
     }
 
-    fn request_first_piece(&self) {
+    fn start_disk_work(&self, now: Now) {
+        self.schedule_reclaim(now);
         let tables = node::DiskJob::Restore { table: RESTORED_TABLES.start, after: None };
         self.push_disk_job(tables.into());
     }
@@ -295,7 +297,7 @@ fn make_views(
 /// that this run issues. The start time is later than all times of earlier runs. The ceiling is persisted before any time
 /// is issued, so that no later run issues the same times.
 fn start_clock(
-    worker: &mut DiskWorker,
+    worker: &mut LogWorker,
     now: Now,
     warm_start: &[Vec<u8>],
     persisted: HybridTime,
@@ -346,7 +348,7 @@ pub(crate) fn random_node(rng: &mut Rng) -> NodeId {
 /// Decodes the stored identity. At the first start, creates and stores a new one.
 fn load_identity(
     stored: Option<&[u8]>,
-    worker: &mut DiskWorker,
+    worker: &mut LogWorker,
     rng: &mut Rng,
 ) -> Result<Identity, StartError> {
     if let Some(bytes) = stored {

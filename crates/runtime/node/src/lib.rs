@@ -37,7 +37,7 @@
 //! # Order
 //!
 //! * A view is published before the reply that depends on it, so a client reads its own write.
-//! * The `host` crate executes disk jobs in order, with the exceptions that `DiskJob` lists. A checkpoint may be ahead
+//! * The `host` crate executes disk jobs in the order that `DiskJob` describes. A checkpoint may be ahead
 //!   of the commit index in the stored hard state. This is harmless: an entry is only applied when it is committed and
 //!   on this disk, so `consensus` raises the commit index at the next start.
 //!
@@ -271,6 +271,7 @@ impl Node {
             }
             Input::Persisted(id) => self.persisted(id),
             Input::Checkpointed(applied) => self.checkpointed(applied),
+            Input::CompactLog(it) => self.step_consensus(consensus::Input::Compact { through: it }),
             Input::Loaded { id, rows } => {
                 self.planes.config.step(self.now, config::Input::Loaded { id, rows });
             }

@@ -134,6 +134,8 @@ pub enum Input {
     Persisted(consensus::WriteId),
     /// The state tables are durable up to this log index.
     Checkpointed(LogIndex),
+    /// Remove the log entries up to this index, which is that of an old checkpoint.
+    CompactLog(LogIndex),
     /// Reply to `DiskJob::Load`.
     Loaded {
         id: u64,

@@ -13,7 +13,7 @@
 //!  accept ─► connection task (hyper) ─► host.deliver ─► … ─► HttpConnection::wake ─► the waiting call
 //!  datagram task ⇄ host.datagram, host.take_datagram
 //!  timer task ─► host.wake_node ─► session thread ─► host.wake_sessions
-//!  disk thread ─► worker.run ─► host.disk_done
+//!  disk threads ─► worker.run ─► host.disk_done
 //! ```
 #![forbid(unsafe_code)]
 #![allow(clippy::disallowed_methods)] // this crate provides real clocks, threads and randomness

@@ -153,8 +153,9 @@ impl BoundServer {
         let (shutdown_rng, data) = (rng.fork(), settings.data.as_deref());
         let mode_before = data.and_then(log::accessible_to_others);
         let host_settings = host_settings(&settings, listen_addresses, cluster);
-        let StartedHost { host, worker } = Host::begin(host_settings, clock.now(), rng, self.disk)?;
-        let threads = Threads::start(&host, clock, worker).map_err(StartError::no_thread)?;
+        let StartedHost { host, workers } =
+            Host::begin(host_settings, clock.now(), rng, self.disk)?;
+        let threads = Threads::start(&host, clock, workers).map_err(StartError::no_thread)?;
         let (phase_sender, phase) = watch::channel(Phase::Serving);
         let certificates: Arc<[_]> =
             client_tls.iter().map(|tls| tls.files()).chain(tls.files()).collect();

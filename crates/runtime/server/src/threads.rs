@@ -1,7 +1,7 @@
-//! Threads for blocking work: one for the disk, one for sessions that the timer has woken, several for bcrypt.
+//! Threads for blocking work: one for the log, one for the tables, one for sessions that the timer has woken, several for bcrypt.
 
 use crate::clock::Clock;
-use host::{DiskWorker, Host, QueuedJob, Signal};
+use host::{DiskDone, DiskLane, DiskWorkers, Host, QueuedJob, Signal};
 use std::{
     sync::{
         Arc,
@@ -20,19 +20,25 @@ pub(crate) struct Threads {
 }
 
 impl Threads {
-    /// Starts the disk thread, the session thread, and one bcrypt thread per two cores.
+    /// Starts the disk threads, the session thread, and one bcrypt thread per two cores.
     ///
     /// # Errors
     /// If the operating system cannot create a thread.
     pub(crate) fn start(
         host: &Arc<Host>,
         clock: Clock,
-        worker: DiskWorker,
+        workers: DiskWorkers,
     ) -> std::io::Result<Self> {
         let mut threads = Self::default();
-        let disk =
-            threads.spawn("disk", host, move |host, stop| run_disk(host, clock, worker, stop))?;
-        unpark_on(&host.disk_signal, vec![disk]);
+        let DiskWorkers { mut log, mut tables } = workers;
+        let log = threads.spawn("disk-log", host, move |host, stop| {
+            run_disk(host, clock, DiskLane::Log, |jobs| log.run(jobs), stop);
+        })?;
+        unpark_on(host.disk_signal(DiskLane::Log), vec![log]);
+        let tables = threads.spawn("disk-tables", host, move |host, stop| {
+            run_disk(host, clock, DiskLane::Tables, |jobs| tables.run(jobs), stop);
+        })?;
+        unpark_on(host.disk_signal(DiskLane::Tables), vec![tables]);
         let sessions =
             threads.spawn("sessions", host, move |host, stop| run_sessions(host, clock, stop))?;
         unpark_on(&host.session_signal, vec![sessions]);
@@ -91,9 +97,15 @@ impl Wake for UnparkAll {
     }
 }
 
-fn run_disk(host: &Host, clock: Clock, mut worker: DiskWorker, stop: &AtomicBool) {
+fn run_disk(
+    host: &Host,
+    clock: Clock,
+    lane: DiskLane,
+    mut run: impl FnMut(Vec<QueuedJob>) -> Vec<DiskDone>,
+    stop: &AtomicBool,
+) {
     loop {
-        let jobs = host.take_disk_jobs();
+        let jobs = host.take_disk_jobs(lane);
         if jobs.is_empty() {
             if stop.load(Ordering::Acquire) {
                 return;
@@ -103,11 +115,11 @@ fn run_disk(host: &Host, clock: Clock, mut worker: DiskWorker, stop: &AtomicBool
         }
         let has_log_write = jobs.iter().any(QueuedJob::is_log_write);
         let start = std::time::Instant::now();
-        let done = worker.run(jobs);
+        let done = run(jobs);
         if has_log_write {
             host.counters.fsync.observe(start.elapsed());
         }
-        host.disk_done(clock.now(), done);
+        host.disk_done(clock.now(), lane, done);
     }
 }
 

@@ -6,7 +6,7 @@ use std::{
     fmt,
     fs::{self, DirBuilder, File, OpenOptions, Permissions, TryLockError},
     io::{self, Write},
-    os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt, PermissionsExt},
+    os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, PermissionsExt},
     path::{Path, PathBuf},
     sync::{
         Arc, Mutex, MutexGuard,
@@ -94,6 +94,10 @@ fn names_in(path: &Path) -> io::Result<Vec<String>> {
 /// bytes.
 pub(crate) trait RawFile: fmt::Debug + Send + Sync {
     fn len(&self) -> io::Result<u64>;
+    /// Disk space of the file. It is less than the length if the file is sparse.
+    fn occupied(&self) -> io::Result<u64> {
+        self.len()
+    }
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()>;
     fn set_len(&self, len: u64) -> io::Result<()>;
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()>;
@@ -112,6 +116,9 @@ pub(crate) enum Area {
 pub(crate) struct Directory {
     path: PathBuf,
     reserve_held: AtomicBool,
+    /// Locked while the reserve is allocated or released. An allocation that fails takes all free space for a moment, which
+    /// must not fail a write of another thread.
+    reserve_lock: Mutex<()>,
     /// Holds the lock on the directory. The lock ends with the process, even after a crash.
     _lock: File,
 }
@@ -211,27 +218,37 @@ impl Area {
     /// Runs a write. If the disk is full, releases the reserved space and repeats the write. Unlike an fsync, a write can
     /// safely be repeated.
     pub(crate) fn with_reserve(&self, write: impl Fn() -> io::Result<()>) -> io::Result<()> {
-        match write() {
-            Err(error) if is_full(&error) && self.release_reserve() => write(),
-            result => result,
+        let result = write();
+        if !result.as_ref().is_err_and(is_full) {
+            return result;
         }
-    }
-
-    /// Releases the reserved disk space ([`RESERVE_BYTES`]). Returns `false` if none was reserved.
-    fn release_reserve(&self) -> bool {
         match self {
-            Self::Directory(directory) => directory.release_reserve(),
-            Self::Memory(_) => false,
-            Self::Simulated(area) => area.disk.release_reserve(),
+            Self::Directory(directory) => directory.without_reserve(write),
+            Self::Memory(_) => result,
+            Self::Simulated(area) => {
+                if area.disk.release_reserve() {
+                    write()
+                } else {
+                    result
+                }
+            }
         }
     }
 
-    /// Allocates the reserve ([`RESERVE_BYTES`]), unless it exists already. Returns `false` if too little space is
-    /// free.
-    pub(crate) fn hold_reserve(&self) -> bool {
+    /// Whether the reserve ([`RESERVE_BYTES`]) exists.
+    pub(crate) fn has_reserve(&self) -> bool {
+        match self {
+            Self::Directory(directory) => directory.reserve_held.load(Ordering::SeqCst),
+            Self::Memory(_) => true,
+            Self::Simulated(area) => area.disk.has_reserve(),
+        }
+    }
+
+    /// Allocates the reserve, unless it exists already or too little space is free.
+    pub(crate) fn hold_reserve(&self) {
         match self {
             Self::Directory(directory) => directory.hold_reserve(),
-            Self::Memory(_) => true,
+            Self::Memory(_) => {}
             Self::Simulated(area) => area.disk.hold_reserve(),
         }
     }
@@ -266,7 +283,12 @@ impl Directory {
         {
             narrow(&meta, DIRECTORY_MODE, |mode| fs::set_permissions(&path, mode));
         }
-        Ok(Self { path, reserve_held: AtomicBool::new(false), _lock: lock })
+        Ok(Self {
+            path,
+            reserve_held: AtomicBool::new(false),
+            reserve_lock: Mutex::default(),
+            _lock: lock,
+        })
     }
 
     fn file(&self, name: &str) -> io::Result<Box<dyn RawFile>> {
@@ -277,14 +299,20 @@ impl Directory {
         Ok(Box::new(RealFile(file)))
     }
 
-    fn release_reserve(&self) -> bool {
-        self.reserve_held.swap(false, Ordering::SeqCst)
-            && fs::remove_file(self.path.join(RESERVE_FILE)).is_ok()
+    /// Releases the reserve, unless another thread has done so, and runs a write.
+    fn without_reserve(&self, write: impl Fn() -> io::Result<()>) -> io::Result<()> {
+        let _locked = self.reserve_lock.lock().expect("lock holders never panic");
+        if self.reserve_held.swap(false, Ordering::SeqCst) {
+            // If this fails, the write reports that the disk is full.
+            let _ = fs::remove_file(self.path.join(RESERVE_FILE));
+        }
+        write()
     }
 
-    fn hold_reserve(&self) -> bool {
+    fn hold_reserve(&self) {
+        let _locked = self.reserve_lock.lock().expect("lock holders never panic");
         if self.reserve_held.load(Ordering::SeqCst) {
-            return true;
+            return;
         }
         let path = self.path.join(RESERVE_FILE);
         let held = fill_with_zeros(&path, RESERVE_BYTES).is_ok();
@@ -294,7 +322,6 @@ impl Directory {
             let _ = fs::remove_file(&path);
         }
         self.reserve_held.store(held, Ordering::SeqCst);
-        held
     }
 }
 
@@ -349,6 +376,12 @@ fn fill_with_zeros(path: &Path, bytes: u64) -> io::Result<()> {
 struct RealFile(File);
 
 impl RawFile for RealFile {
+    fn occupied(&self) -> io::Result<u64> {
+        /// Unit of `st_blocks`, on every file system.
+        const BLOCK_BYTES: u64 = 512;
+        self.0.metadata().map(|meta| meta.blocks() * BLOCK_BYTES)
+    }
+
     fn len(&self) -> io::Result<u64> {
         self.0.metadata().map(|meta| meta.len())
     }

@@ -14,6 +14,7 @@ use crate::{
     area::{Area, RawFile},
     record::{CHECKSUM_BYTES, seal, unseal},
 };
+use std::sync::{Mutex, MutexGuard};
 
 pub(crate) const FILE: &str = "witness";
 const RECORD_BYTES: usize = CHECKSUM_BYTES + 16;
@@ -30,26 +31,41 @@ pub(crate) struct Marks {
 #[derive(Debug)]
 pub(crate) struct CommitMarks {
     file: Box<dyn RawFile>,
+    latest: Mutex<Marks>,
 }
 
 impl CommitMarks {
-    pub(crate) fn open(area: &Area) -> Result<Self, Error> {
-        Ok(Self { file: area.file(FILE)? })
+    /// Also returns the stored marks, unless they are missing or damaged.
+    pub(crate) fn open(area: &Area) -> Result<(Self, Option<Marks>), Error> {
+        let file = area.file(FILE)?;
+        let stored = Self::read(&*file);
+        Ok((Self { file, latest: Mutex::new(stored.unwrap_or_default()) }, stored))
     }
 
-    /// The stored marks. `None` if they are missing or damaged.
-    pub(crate) fn read(&self) -> Option<Marks> {
+    pub(crate) fn get(&self) -> Marks {
+        *self.lock()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Marks> {
+        self.latest.lock().expect("lock holders never panic")
+    }
+
+    fn read(file: &dyn RawFile) -> Option<Marks> {
         let mut sealed = [0; RECORD_BYTES];
-        self.file.read(0, &mut sealed).ok()?;
+        file.read(0, &mut sealed).ok()?;
         let bytes = unseal(FILE, FILE.as_bytes(), &sealed).ok()?;
         let (log, checkpoint) = bytes.split_first_chunk()?;
         let checkpoint = checkpoint.try_into().ok()?;
         Some(Marks { log: u64::from_le_bytes(*log), checkpoint: u64::from_le_bytes(checkpoint) })
     }
 
-    /// Writes the marks. Errors are ignored: with an outdated mark, a start can overlook a lost commit, but
+    /// Changes a mark, after a commit and before its acknowledgement.
+    ///
+    /// Errors are ignored: with an outdated mark, a start can overlook a lost commit, but
     /// never reports one wrongly.
-    pub(crate) fn write(&self, marks: Marks) {
+    pub(crate) fn update(&self, change: impl FnOnce(&mut Marks)) {
+        let mut marks = self.lock();
+        change(&mut marks);
         let bytes = [marks.log.to_le_bytes(), marks.checkpoint.to_le_bytes()].concat();
         let _ = self.file.write(0, &seal(FILE.as_bytes(), &bytes));
     }

@@ -24,7 +24,7 @@ const FORMAT: &str = "format";
 pub(crate) struct File {
     pub(crate) name: &'static str,
     database: Database,
-    faults: FaultCell,
+    pub(crate) faults: FaultCell,
 }
 
 /// Name and options of a file.
@@ -127,6 +127,21 @@ impl File {
         write.commit().map_err(|error| self.convert_error(error))
     }
 
+    /// Size of the pages in use, in bytes. Reads all of them, and makes earlier commits durable.
+    pub(crate) fn used_bytes(&self) -> Result<u64, Error> {
+        // The pages that a commit has replaced are free only after the next durable one.
+        self.commit(self.write()?)?;
+        let write = self.write()?;
+        let stats = write.stats().map_err(|error| self.convert_error(error))?;
+        write.abort().map_err(|error| self.convert_error(error))?;
+        Ok(stats.allocated_pages() * stats.page_size() as u64)
+    }
+
+    /// Moves pages to the start of the file, and cuts off its end. No transaction may be open.
+    pub(crate) fn compact(&mut self) -> Result<(), Error> {
+        self.database.compact().map(drop).map_err(|error| self.convert_error(error))
+    }
+
     pub(crate) fn put_meta(
         &self,
         write: &WriteTransaction,
@@ -154,7 +169,7 @@ impl File {
 
 /// Converts a redb error. After an I/O error, redb reports nothing but "previous I/O error". So if
 /// `faults` holds the original error, that one is returned.
-fn convert_error(name: &'static str, faults: &FaultCell, error: redb::Error) -> Error {
+pub(crate) fn convert_error(name: &'static str, faults: &FaultCell, error: redb::Error) -> Error {
     if let Some(fault) = faults.get() {
         return fault.error(name);
     }
@@ -162,6 +177,8 @@ fn convert_error(name: &'static str, faults: &FaultCell, error: redb::Error) -> 
         redb::Error::UpgradeRequired(found) => {
             Error::Version { file: name, found: u32::from(found), known: FORMAT_VERSION }
         }
+        // A reader has outlived `TableStore::reopen`, which is called only after the disk was full.
+        redb::Error::DatabaseClosed => Error::Full { file: name },
         // The operating system reported no I/O error, so the content of the file must be damaged.
         error => Error::corrupt(name, error),
     }

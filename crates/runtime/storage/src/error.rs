@@ -8,7 +8,7 @@ pub enum Error {
     /// No space is left, including the reserve. The failed call had no effect.
     ///
     /// The node must not acknowledge the change. It rejects writes until there is space, then calls
-    /// [`crate::Disk::reopen`] and continues with the recovered state.
+    /// `reopen` of the store and continues with the recovered state.
     #[error(
         "no space left on the disk of {file}; free some space, the node then continues by itself"
     )]
@@ -86,7 +86,7 @@ pub enum Error {
     },
     /// A piece of a received snapshot is invalid.
     ///
-    /// The node must call [`crate::Disk::abandon_install`]. The leader then starts a new transfer.
+    /// The node must call [`crate::TableStore::abandon_install`]. The leader then starts a new transfer.
     #[error("invalid piece {number} of a snapshot: {why}; the transfer starts again")]
     Piece {
         /// Number of the piece, starting at 0.

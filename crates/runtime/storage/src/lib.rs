@@ -32,13 +32,14 @@
 //! * acknowledged(append) ⇒ recovered(append) or an error, after any single bit flip while the node
 //!   was down. This also holds after a power failure.
 //! * a value is only returned if the checksum of its key and value is correct.
-//! * after a failed fsync, the files do not change until the node restarts.
+//! * after a failed fsync, no change of the log or the tables begins until the node restarts.
 //! * rows of an incomplete snapshot are never returned.
 //! * a backup is either restored completely, or [`Disk::open`] refuses the files.
 //!
 //! # Left out
 //!
-//! Encryption at rest, and concurrent writers: one thread of the node owns the [`Disk`].
+//! Encryption at rest, wiping of freed pages, and concurrent writers of a file: one thread owns the [`LogStore`], and one the
+//! [`TableStore`].
 #![forbid(unsafe_code)]
 
 mod area;
@@ -49,10 +50,12 @@ mod database;
 mod disk;
 mod error;
 mod log;
+mod log_store;
 mod record;
 mod restore;
 mod sim_disk;
 mod snapshot;
+mod table_store;
 mod tables;
 mod warm_start;
 
@@ -62,12 +65,14 @@ pub use backup::{
     KeyWriter, STATE_BACKUP_VERSION, SavedKeys,
 };
 pub use database::FORMAT_VERSION;
-pub use disk::{Disk, Recovered};
+pub use disk::{Disk, Recovered, Reserve};
 pub use error::Error;
 pub use log::LOG_FILES;
+pub use log_store::LogStore;
 pub use restore::NewDisk;
 pub use sim_disk::{SECTOR_BYTES, SimDisk, Survivors};
 pub use snapshot::{PIECE_BYTES, PIECE_BYTES_MAX, SnapshotReader};
+pub use table_store::TableStore;
 pub use tables::{KeyValue, Range, TABLES_CACHE_BYTES};
 pub use warm_start::WARM_START_BYTES_MAX;
 

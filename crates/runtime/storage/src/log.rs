@@ -19,6 +19,8 @@ use std::collections::BTreeMap;
 pub const LOG_FILES: [&str; 2] = ["log-4a", "log-4b"];
 pub(crate) const FILE: &str = LOG_FILES[0];
 pub(crate) const FRESH_FILE: &str = "log-4.new";
+/// Length at which a segment is replaced even without a compaction, in bytes. Votes and named values also make it grow.
+const IDLE_SEGMENT_BYTES_MAX: u64 = 1 << 20;
 
 #[derive(Debug)]
 pub(crate) struct Log {
@@ -43,17 +45,28 @@ struct State {
     last: u64,
     /// Whether the newer segment has removed entries by a compaction, or by the truncation before a snapshot.
     has_compacted: bool,
+    /// Whether entries were ever written to the segment, even if they have been removed since.
+    newer_has_entries: bool,
+    older_has_entries: bool,
 }
 
 impl State {
     fn apply(&mut self, change: Change<'_>) {
         match change {
-            Change::Begin { .. } => (self.last_in_older, self.has_compacted) = (self.last, false),
+            Change::Begin { .. } => {
+                self.last_in_older = self.last;
+                self.has_compacted = false;
+                self.older_has_entries = std::mem::take(&mut self.newer_has_entries);
+            }
             Change::Truncate { from } => {
                 self.has_compacted |= from <= self.compacted;
                 self.last = self.last.min(from.saturating_sub(1));
+                self.last_in_older = self.last_in_older.min(self.last);
             }
-            Change::Entry { index, .. } => self.last = self.last.max(index),
+            Change::Entry { index, .. } => {
+                self.last = self.last.max(index);
+                self.newer_has_entries = true;
+            }
             Change::HardState(bytes) => self.hard_state = Some(bytes.to_vec()),
             Change::Compact { through, snapshot } => {
                 self.has_compacted |= self.compacted < through.min(self.last);
@@ -61,6 +74,10 @@ impl State {
             }
             Change::Value { name, bytes } => drop(self.values.insert(name.into(), bytes.to_vec())),
         }
+    }
+
+    fn needs_older(&self) -> bool {
+        self.last_in_older > self.compacted
     }
 
     /// The first group of a segment.
@@ -118,20 +135,31 @@ impl Log {
         }
         let value = value.map(|(name, bytes)| Change::Value { name, bytes });
         let changes = || writes.iter().flat_map(Change::all_of).chain(value);
-        (self.replace_older().and_then(|()| self.newer.append(Change::encode(changes()))))
+        if self.state.has_compacted && !self.state.needs_older() {
+            self.replace_older()?;
+        }
+        self.newer
+            .append(Change::encode(changes()))
             .inspect_err(|error| self.failure = Some(error.clone()))?;
         changes().for_each(|change| self.state.apply(change));
         Ok(())
     }
 
-    /// Begins a new segment in the place of the older one, if that is no longer needed.
-    fn replace_older(&mut self) -> Result<(), Error> {
-        if self.state.has_compacted && self.state.last_in_older <= self.state.compacted {
-            let name = LOG_FILES[usize::from(self.newer.name == FILE)];
-            let group = Change::encode(self.state.beginning());
-            self.newer = Segment::create(&self.area, name, self.newer.next, group)?;
-            self.state.apply(BEGIN);
-        }
+    /// Whether [`Self::replace_older`] is allowed, and frees space now or when it is called again.
+    pub(crate) fn has_garbage(&self) -> bool {
+        let is_long = self.newer.len > IDLE_SEGMENT_BYTES_MAX;
+        let is_useful = self.state.has_compacted || self.state.older_has_entries || is_long;
+        is_useful && !self.state.needs_older() && self.failure.is_none()
+    }
+
+    /// Begins a new segment in the place of the older one.
+    pub(crate) fn replace_older(&mut self) -> Result<(), Error> {
+        assert!(!self.state.needs_older(), "the older segment has entries that are not compacted");
+        let name = LOG_FILES[usize::from(self.newer.name == FILE)];
+        let group = Change::encode(self.state.beginning());
+        self.newer = Segment::create(&self.area, name, self.newer.next, group)
+            .inspect_err(|error| self.failure = Some(error.clone()))?;
+        self.state.apply(BEGIN);
         Ok(())
     }
 

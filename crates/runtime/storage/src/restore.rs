@@ -52,7 +52,7 @@ impl NewDisk {
     ///
     /// # Errors
     /// [`Error::Full`], [`Error::SyncFailed`], [`Error::Io`].
-    pub fn put(&self, rows: &[Row]) -> Result<(), Error> {
+    pub fn put(&mut self, rows: &[Row]) -> Result<(), Error> {
         self.tables.apply(0, rows)
     }
 
@@ -65,7 +65,7 @@ impl NewDisk {
     /// # Panics
     /// If the write does not compact the log.
     pub fn finish(
-        self,
+        mut self,
         identity: &[u8],
         value: (&str, &[u8]),
         write: &LogWrite,

@@ -182,6 +182,14 @@ impl SimDisk {
         self.lock().files.get(name).map_or(0, |file| file.visible.len() as u64)
     }
 
+    /// Whether a file contains these bytes anywhere.
+    #[must_use]
+    pub fn contains(&self, name: &str, bytes: &[u8]) -> bool {
+        let state = self.lock();
+        let file = state.files.get(name);
+        file.is_some_and(|file| file.visible.windows(bytes.len()).any(|part| part == bytes))
+    }
+
     /// Whether a file is empty or missing.
     #[must_use]
     pub fn is_empty(&self, name: &str) -> bool {
@@ -258,12 +266,15 @@ impl SimDisk {
         std::mem::replace(&mut state.reserve_held, false)
     }
 
-    pub(crate) fn hold_reserve(&self) -> bool {
+    pub(crate) fn hold_reserve(&self) {
         let mut state = self.lock();
         if !state.full {
             state.reserve_held = true;
         }
-        state.reserve_held
+    }
+
+    pub(crate) fn has_reserve(&self) -> bool {
+        self.lock().reserve_held
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {

@@ -1,13 +1,8 @@
 //! Snapshot transfer in pieces. The sender reads from a consistent view of the tables; the receiver
 //! verifies each piece.
 
-use crate::{
-    Error,
-    record::unseal,
-    tables::{FILE, Rows},
-};
+use crate::{Error, tables::View};
 use base::Row;
-use redb::ReadTransaction;
 use std::ops::Bound;
 
 /// Target length of a piece in bytes. A piece contains at least one row, so it may be longer.
@@ -23,8 +18,7 @@ const HEAD_BYTES: usize = 4 + NUMBER_BYTES + 1;
 /// Reads a snapshot piece by piece. It keeps a view of the tables open, so drop it when the
 /// transfer ends.
 pub struct SnapshotReader {
-    view: ReadTransaction,
-    rows: Rows,
+    view: View,
     applied: u64,
     /// Whether a table belongs to the snapshot.
     includes: fn(u8) -> bool,
@@ -34,8 +28,8 @@ pub struct SnapshotReader {
 }
 
 impl SnapshotReader {
-    pub(crate) fn new(view: ReadTransaction, applied: u64, rows: Rows) -> Self {
-        Self { view, rows, applied, includes: |_| true, after: None, next: 0, done: false }
+    pub(crate) fn new(view: View, applied: u64) -> Self {
+        Self { view, applied, includes: |_| true, after: None, next: 0, done: false }
     }
 
     /// Limits the snapshot to the tables for which `includes` returns `true`.
@@ -60,36 +54,24 @@ impl SnapshotReader {
             return Ok(None);
         }
         let mut piece = vec![0; HEAD_BYTES];
-        let corrupt = |error: redb::Error| match error {
-            // Not corruption: `Disk::reopen` closed the database during the transfer. That happens
-            // only after the disk was full, so report a full disk.
-            redb::Error::DatabaseClosed => Error::Full { file: FILE },
-            error => Error::corrupt(FILE, error),
-        };
-        let table = match self.view.open_table(self.rows) {
-            Ok(table) => table,
-            Err(redb::TableError::TableDoesNotExist(_)) => return Ok(Some(self.seal(piece, true))),
-            Err(error) => return Err(corrupt(error.into())),
-        };
         let from = match &self.after {
             Some(after) => Bound::Excluded(after.as_slice()),
             None => Bound::Unbounded,
         };
         let mut last = true;
         let mut after = None;
-        for row in table.range::<&[u8]>((from, Bound::Unbounded)).map_err(|e| corrupt(e.into()))? {
+        for row in self.view.range(from, Bound::Unbounded)? {
             if piece.len() >= PIECE_BYTES {
                 last = false;
                 break;
             }
-            let (key, sealed) = row.map_err(|error| corrupt(error.into()))?;
-            if !key.value().first().copied().is_some_and(self.includes) {
+            let (key, value) = row?;
+            if !key.first().copied().is_some_and(self.includes) {
                 continue;
             }
-            let value = unseal(FILE, key.value(), sealed.value())?;
-            put_bytes(&mut piece, key.value());
+            put_bytes(&mut piece, &key);
             put_bytes(&mut piece, &value);
-            after = Some(key.value().to_vec());
+            after = Some(key);
         }
         if after.is_some() {
             self.after = after;

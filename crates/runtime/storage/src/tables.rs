@@ -5,27 +5,35 @@
 //! leader is written into the other generation, and a single transaction then switches to it. So an
 //! incomplete snapshot is never visible.
 
+mod rows;
+
 use crate::{
     Error,
-    area::Area,
+    area::{Area, RawFile, io_error},
     database::{File, FileSpec},
-    record::{read_u64, seal, unseal},
+    record::read_u64,
 };
 use base::Row;
-use redb::{Durability, ReadTransaction, TableDefinition, WriteTransaction};
-use std::ops::Bound;
+use redb::{Durability, WriteTransaction};
+pub(crate) use rows::View;
+use rows::{GENERATIONS, Generation};
+use std::{ops::Bound, sync::Arc};
 
 pub(crate) const FILE: &str = "tables.redb";
 pub(crate) const FRESH_FILE: &str = "tables.redb.new";
 const SPEC: FileSpec = FileSpec { name: FILE, fresh: FRESH_FILE, cache_bytes: TABLES_CACHE_BYTES };
 
-/// Size of the page cache for the state tables, in bytes. It serves history reads and searches; the
-/// planes keep current data in memory.
-pub const TABLES_CACHE_BYTES: usize = 64 << 20;
+/// Size of the page cache for the state tables, in bytes. It can be small: the planes keep current data in memory, and the
+/// operating system caches the file, too.
+pub const TABLES_CACHE_BYTES: usize = 8 << 20;
 
-pub(crate) type Rows = TableDefinition<'static, &'static [u8], &'static [u8]>;
+/// The file is compacted when its size divided by this number is free.
+const COMPACT_AT: u64 = 4;
+/// Measuring the free space reads the whole file. So it waits until rows of its size divided by this number have been removed.
+const MEASURE_AT: u64 = 16;
+/// Less space than this is never worth measuring or compacting, in bytes. On a full disk, this much always is.
+const RECLAIMED_BYTES_MIN: u64 = 256 << 10;
 
-const GENERATIONS: [Rows; 2] = [TableDefinition::new("rows_0"), TableDefinition::new("rows_1")];
 const APPLIED: &str = "applied";
 const GENERATION: &str = "generation";
 const INSTALLED: &str = "installed";
@@ -59,8 +67,6 @@ impl Range {
 /// Key within the table, and value.
 pub type KeyValue = (Vec<u8>, Vec<u8>);
 
-type RowsView = redb::ReadOnlyTable<&'static [u8], &'static [u8]>;
-
 /// The last snapshot from the leader that replaced the rows.
 pub(crate) struct Installed {
     pub(crate) index: u64,
@@ -70,7 +76,13 @@ pub(crate) struct Installed {
 #[derive(Debug)]
 pub(crate) struct Tables {
     file: File,
+    /// The same file, to read its size.
+    raw: Box<dyn RawFile>,
     generation: usize,
+    /// Size of the rows that were replaced or deleted since the free space was measured. `None` if it is unknown.
+    freed_bytes: Option<u64>,
+    /// Counts the open views through its reference count.
+    views: Arc<()>,
 }
 
 impl Tables {
@@ -81,7 +93,13 @@ impl Tables {
             Some([1]) => 1,
             Some(_) => return Err(Error::corrupt(FILE, "generation of rows")),
         };
-        Ok(Self { file, generation })
+        Ok(Self {
+            file,
+            raw: area.file(FILE)?,
+            generation,
+            freed_bytes: None,
+            views: Arc::default(),
+        })
     }
 
     /// Creates empty tables. They replace those of an interrupted restore.
@@ -97,12 +115,14 @@ impl Tables {
     }
 
     pub(crate) fn apply<'a>(
-        &self,
+        &mut self,
         applied: u64,
         rows: impl IntoIterator<Item = &'a Row>,
     ) -> Result<(), Error> {
-        let mut write = self.begin(Durability::None)?;
-        self.put_rows(&mut write, GENERATIONS[self.generation], rows)?;
+        let write = self.begin(Durability::None)?;
+        let freed =
+            self.current().put(&write, rows).map_err(|error| self.file.convert_error(error))?;
+        self.freed_bytes = self.freed_bytes.map(|before| before + freed);
         self.file.put_meta(&write, APPLIED, &applied.to_le_bytes())?;
         self.file.commit(write)
     }
@@ -121,37 +141,26 @@ impl Tables {
         Ok(write)
     }
 
-    fn put_rows<'a>(
-        &self,
-        write: &mut WriteTransaction,
-        to: Rows,
-        rows: impl IntoIterator<Item = &'a Row>,
-    ) -> Result<(), Error> {
-        let mut table = write.open_table(to).map_err(|error| self.file.convert_error(error))?;
-        for row in rows {
-            let key = full_key(row.table, &row.key);
-            match &row.value {
-                Some(value) => {
-                    let sealed = seal(&key, value);
-                    table
-                        .insert(key.as_slice(), sealed.as_slice())
-                        .map_err(|error| self.file.convert_error(error))?;
-                }
-                None => {
-                    table.remove(key.as_slice()).map_err(|error| self.file.convert_error(error))?;
-                }
-            }
+    /// See [`crate::TableStore::reclaim_space`].
+    pub(crate) fn reclaim_space(&mut self, is_disk_full: bool) -> Result<(), Error> {
+        let occupied = self.raw.occupied().map_err(|error| io_error(FILE, &error))?;
+        let is_worthwhile = |bytes: u64, divisor: u64| {
+            bytes >= RECLAIMED_BYTES_MIN && (is_disk_full || bytes >= occupied / divisor)
+        };
+        let has_views = Arc::strong_count(&self.views) > 1;
+        if has_views || !is_worthwhile(self.freed_bytes.unwrap_or(occupied), MEASURE_AT) {
+            return Ok(());
         }
+        let free = occupied.saturating_sub(self.file.used_bytes()?);
+        if is_worthwhile(free, COMPACT_AT) {
+            self.file.compact()?;
+        }
+        self.freed_bytes = Some(0);
         Ok(())
     }
 
     pub(crate) fn get(&self, table: u8, key: &[u8]) -> Result<Option<Vec<u8>>, Error> {
-        let key = full_key(table, key);
-        let Some(rows) = self.rows(&self.file.read()?)? else { return Ok(None) };
-        match rows.get(key.as_slice()).map_err(|error| self.file.convert_error(error))? {
-            Some(sealed) => unseal(FILE, &key, sealed.value()).map(Some),
-            None => Ok(None),
-        }
+        self.view()?.get(&full_key(table, key))
     }
 
     pub(crate) fn range(&self, range: &Range) -> Result<Vec<KeyValue>, Error> {
@@ -159,47 +168,40 @@ impl Tables {
         if is_empty(&from, &until) {
             return Ok(Vec::new());
         }
-        let Some(rows) = self.rows(&self.file.read()?)? else { return Ok(Vec::new()) };
-        let mut found = rows
-            .range::<&[u8]>((from.as_ref().map(Vec::as_slice), until.as_ref().map(Vec::as_slice)))
-            .map_err(|error| self.file.convert_error(error))?;
+        let view = self.view()?;
+        let mut found =
+            view.range(from.as_ref().map(Vec::as_slice), until.as_ref().map(Vec::as_slice))?;
         let (mut answer, mut bytes) = (Vec::new(), 0);
         while answer.len() < range.limit && bytes < range.bytes {
             let next = if range.reverse { found.next_back() } else { found.next() };
             let Some(row) = next else { break };
-            let (key, sealed) = row.map_err(|error| self.file.convert_error(error))?;
-            let value = unseal(FILE, key.value(), sealed.value())?;
+            let (mut key, value) = row?;
+            // The first byte is the number of the table.
+            key.remove(0);
             bytes += value.len();
-            answer.push((key.value()[1..].to_vec(), value));
+            answer.push((key, value));
         }
         Ok(answer)
     }
 
-    fn rows(&self, read: &ReadTransaction) -> Result<Option<RowsView>, Error> {
-        match read.open_table(GENERATIONS[self.generation]) {
-            Ok(rows) => Ok(Some(rows)),
-            Err(redb::TableError::TableDoesNotExist(_)) => Ok(None),
-            Err(error) => Err(self.file.convert_error(error)),
-        }
+    pub(crate) fn view(&self) -> Result<View, Error> {
+        self.current().view(&self.file, &self.views)
     }
 
-    /// Opens a consistent view of the rows, together with its applied index.
-    pub(crate) fn view(&self) -> Result<(ReadTransaction, u64, Rows), Error> {
-        // The index matches the rows although they are read separately, because writes need
-        // `&mut Disk` and so cannot happen in between.
-        let applied = self.applied()?;
-        Ok((self.file.read()?, applied, GENERATIONS[self.generation]))
+    pub(crate) fn has_staged_rows(&self) -> Result<bool, Error> {
+        Ok(self.other().view(&self.file, &self.views)?.was_written())
     }
 
-    pub(crate) fn discard_install(&self) -> Result<(), Error> {
+    pub(crate) fn discard_install(&mut self) -> Result<(), Error> {
+        self.freed_bytes = None;
         let write = self.begin(Durability::None)?;
-        write.delete_table(self.other()).map_err(|error| self.file.convert_error(error))?;
+        self.other().delete(&write).map_err(|error| self.file.convert_error(error))?;
         self.file.commit(write)
     }
 
     pub(crate) fn install_rows(&self, rows: &[Row]) -> Result<(), Error> {
-        let mut write = self.begin(Durability::None)?;
-        self.put_rows(&mut write, self.other(), rows)?;
+        let write = self.begin(Durability::None)?;
+        self.other().put(&write, rows).map_err(|error| self.file.convert_error(error))?;
         self.file.commit(write)
     }
 
@@ -208,14 +210,13 @@ impl Tables {
         let mut installed = index.to_le_bytes().to_vec();
         installed.extend(snapshot);
         let write = self.begin(Durability::Immediate)?;
-        write
-            .delete_table(GENERATIONS[self.generation])
-            .map_err(|error| self.file.convert_error(error))?;
+        self.current().delete(&write).map_err(|error| self.file.convert_error(error))?;
         self.file.put_meta(&write, GENERATION, &[other as u8])?;
         self.file.put_meta(&write, APPLIED, &index.to_le_bytes())?;
         self.file.put_meta(&write, INSTALLED, &installed)?;
         self.file.commit(write)?;
         self.generation = other;
+        self.freed_bytes = None;
         Ok(())
     }
 
@@ -227,7 +228,11 @@ impl Tables {
         Ok(Some(Installed { index: u64::from_le_bytes(*index), snapshot: snapshot.to_vec() }))
     }
 
-    fn other(&self) -> Rows {
+    fn current(&self) -> Generation {
+        GENERATIONS[self.generation]
+    }
+
+    fn other(&self) -> Generation {
         GENERATIONS[1 - self.generation]
     }
 }

@@ -15,6 +15,20 @@ mod flips;
 mod log;
 mod lost_files;
 mod snapshots;
+mod space;
+
+impl Disk {
+    /// Both halves of installing a snapshot.
+    fn finish_install(&mut self, index: u64, snapshot: &[u8]) -> Result<(), Error> {
+        self.tables.install(index, snapshot)?;
+        self.log.install(index, snapshot)
+    }
+
+    fn has_room(&self) -> bool {
+        self.reserve().renew();
+        self.reserve().is_held()
+    }
+}
 
 pub(crate) fn rng(seed: u8) -> Rng {
     Rng::from_seed([seed; 32])

@@ -44,8 +44,8 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
 
 fn read(disk: SimDisk) -> Result<Contents, Error> {
     let (disk, recovered) = Disk::open(Location::Simulated(disk))?;
-    let rows = disk.range(&Range::all(16, usize::MAX))?;
-    let hint = disk.read_warm_start();
+    let rows = disk.tables.range(&Range::all(16, usize::MAX))?;
+    let hint = disk.tables.read_warm_start();
     Ok((recovered, rows, hint))
 }
 
@@ -59,14 +59,14 @@ fn write() -> SimDisk {
         ..LogWrite::default()
     };
     let row = |number: u8| Row { table: 16, key: vec![number; 9], value: Some(vec![number; 90]) };
-    disk.append(&[write]).expect("there is room");
-    disk.apply_rows(8, &(0..20).map(row).collect::<Vec<Row>>()).expect("there is room");
-    disk.checkpoint().expect("there is room");
-    disk.begin_warm_start().expect("there is room");
+    disk.log.append(&[write]).expect("there is room");
+    disk.tables.apply_rows(8, &(0..20).map(row).collect::<Vec<Row>>()).expect("there is room");
+    disk.tables.checkpoint().expect("there is room");
+    disk.tables.begin_warm_start().expect("there is room");
     for piece in [&b"a hint"[..], b"goes on"] {
-        disk.append_warm_start(piece).expect("there is room");
+        disk.tables.append_warm_start(piece).expect("there is room");
     }
-    disk.finish_warm_start().expect("there is room");
+    disk.tables.finish_warm_start().expect("there is room");
     drop(disk);
     image
 }

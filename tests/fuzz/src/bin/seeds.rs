@@ -115,8 +115,8 @@ fn command(entry: &[u8]) -> Option<Vec<u8>> {
 fn snapshot(rows: &[Row]) -> Vec<u8> {
     let place = Location::Simulated(SimDisk::new(Rng::from_seed([7; 32])));
     let (mut disk, _) = Disk::open(place).expect("it is new");
-    disk.apply_rows(7, rows).expect("there is room");
-    let mut reader = disk.snapshot_reader().expect("the tables are there");
+    disk.tables.apply_rows(7, rows).expect("there is room");
+    let mut reader = disk.tables.snapshot_reader().expect("the tables are there");
     reader.next_piece().expect("its rows are right").expect("there is a first one")
 }
 

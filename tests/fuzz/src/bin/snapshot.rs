@@ -5,13 +5,13 @@
 #![no_main]
 #![forbid(unsafe_code)]
 
-use base::{LogIndex, LogWrite, Rng};
+use base::Rng;
 use fuzz::records;
 use storage::{Disk, Error, Location, Range, SimDisk};
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     let mut disk = empty();
-    disk.begin_install().expect("the disk is well");
+    disk.tables.begin_install().expect("the disk is well");
     let mut complete = false;
     let mut number = 0;
     for (kind, piece) in records(data) {
@@ -21,23 +21,21 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
             let sum = crc32fast::hash(&piece[4..]);
             piece[..4].copy_from_slice(&sum.to_le_bytes());
         }
-        match disk.install_piece(&piece) {
+        match disk.tables.install_piece(&piece) {
             Ok(last) => (complete, number) = (last, number + 1),
             Err(error) => assert!(matches!(error, Error::Piece { .. }), "{error}"),
         }
     }
-    let install = Some((LogIndex(7), b"snapshot".to_vec()));
-    let write = LogWrite { install, ..LogWrite::default() };
-    let finished = disk.install(&write);
+    let finished = disk.tables.install(7, b"snapshot");
     assert_eq!(finished.is_ok(), complete, "{finished:?}");
     if complete {
         let mut copy = empty();
-        copy.begin_install().expect("the disk is well");
-        let mut reader = disk.snapshot_reader().expect("the tables are there");
+        copy.tables.begin_install().expect("the disk is well");
+        let mut reader = disk.tables.snapshot_reader().expect("the tables are there");
         while let Some(piece) = reader.next_piece().expect("its rows are right") {
-            copy.install_piece(&piece).expect("it is of our own making");
+            copy.tables.install_piece(&piece).expect("it is of our own making");
         }
-        copy.install(&write).expect("the last piece is there");
+        copy.tables.install(7, b"snapshot").expect("the last piece is there");
         assert_eq!(rows(&copy), rows(&disk));
     }
 });
@@ -48,6 +46,6 @@ fn empty() -> Disk {
 }
 
 fn rows(disk: &Disk) -> Vec<(u8, storage::KeyValue)> {
-    let of = |table| disk.range(&Range::all(table, usize::MAX)).expect("its rows are right");
+    let of = |table| disk.tables.range(&Range::all(table, usize::MAX)).expect("its rows are right");
     (0..=u8::MAX).flat_map(|table| of(table).into_iter().map(move |row| (table, row))).collect()
 }

@@ -28,6 +28,8 @@ pub enum PlantedBug {
     TableWritesLost,
     /// `host`: rows become durable in the state tables before the log entries they come from.
     TablesAheadOfLog,
+    /// `host`: a checkpoint is reported when it begins, so the compaction of the log can overtake it.
+    CheckpointAckedEarly,
     /// `host`: every third config of an installed snapshot is not read.
     SnapshotRowsLost,
     /// `host`: the node's identity and its progress of joining a cluster are not written.
@@ -99,7 +101,7 @@ pub enum PlantedBug {
 }
 
 impl PlantedBug {
-    pub const ALL: [(&str, Self); 42] = [
+    pub const ALL: [(&str, Self); 43] = [
         ("log-write-acked-early", Self::LogWriteAckedEarly),
         ("fsync-error-ignored", Self::FsyncErrorIgnored),
         ("row-checksum-ignored", Self::RowChecksumIgnored),
@@ -108,6 +110,7 @@ impl PlantedBug {
         ("warm-start-read-late", Self::WarmStartReadLate),
         ("table-writes-lost", Self::TableWritesLost),
         ("tables-ahead-of-log", Self::TablesAheadOfLog),
+        ("checkpoint-acked-early", Self::CheckpointAckedEarly),
         ("snapshot-rows-lost", Self::SnapshotRowsLost),
         ("identity-not-written", Self::IdentityNotWritten),
         ("clock-mark-ignored", Self::ClockMarkIgnored),

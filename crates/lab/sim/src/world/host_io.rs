@@ -11,7 +11,9 @@ use crate::{
 };
 use base::{Duration, Instant};
 use edge::Login;
-use host::{Arrival, Chunk, DiskDone, Host, QueuedJob, Sending, StartError, StreamId, Work};
+use host::{
+    Arrival, Chunk, DiskDone, DiskLane, Host, QueuedJob, Sending, StartError, StreamId, Work,
+};
 use naming::Check;
 use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr},
@@ -99,6 +101,7 @@ impl World {
         &mut self,
         machine: usize,
         generation: u64,
+        lane: DiskLane,
         jobs: Vec<QueuedJob>,
         took: Duration,
     ) {
@@ -107,18 +110,18 @@ impl World {
         }
         let hung_until = self.machines[machine].disk_hung_until;
         if hung_until > self.now {
-            let run = MachineEvent::DiskRun { generation, jobs, took };
+            let run = MachineEvent::DiskRun { generation, lane, jobs, took };
             return self.queue.push(hung_until, QueuedEvent::Machine(machine, run));
         }
         let before = self.machines[machine].disk.operations();
-        let run = self.machines[machine].run_disk(jobs);
+        let run = self.machines[machine].run_disk(lane, jobs);
         let operations = self.machines[machine].disk.operations() - before;
         match run {
             DiskRun::Done(done) => {
                 let at = self.now.after(took);
                 self.trace
                     .line(self.now, format_args!("m{machine} disk does {operations} operations"));
-                let done = MachineEvent::DiskDone { generation, done, last: true };
+                let done = MachineEvent::DiskDone { generation, lane, done, last: true };
                 self.queue.push(at, QueuedEvent::Machine(machine, done));
             }
             DiskRun::PowerLost => self.lose_power(machine),
@@ -129,15 +132,17 @@ impl World {
         &mut self,
         machine: usize,
         generation: u64,
+        lane: DiskLane,
         done: Vec<DiskDone>,
         last: bool,
     ) {
         let Some(host) = self.running_host(machine, generation) else { return };
         if last {
-            self.machines[machine].running.as_mut().expect("it has a host").disk_busy = false;
+            self.machines[machine].running.as_mut().expect("it has a host").disk_busy
+                [lane as usize] = false;
         }
         self.trace.line(self.now, format_args!("m{machine} disk done {}", describe_results(&done)));
-        host.disk_done(self.machines[machine].now(self.now), done);
+        host.disk_done(self.machines[machine].now(self.now), lane, done);
     }
 
     pub(crate) fn work_done(&mut self, machine: usize, generation: u64, work: Work) {
@@ -224,7 +229,9 @@ impl World {
         self.process_peer_outputs(machine, &host);
         self.pass_accounts(machine, &host);
         self.pass_orders(machine, &host);
-        self.take_disk_jobs(machine, &host);
+        for lane in DiskLane::ALL {
+            self.take_disk_jobs(machine, lane, &host);
+        }
         while let Some(work) = host.take_work() {
             let at = self.now.after(self.random_duration(self.settings.work));
             let generation = self.machines[machine].generation;
@@ -339,31 +346,34 @@ impl World {
         }
     }
 
-    /// Schedules the queued disk jobs, unless the disk is busy.
-    fn take_disk_jobs(&mut self, machine: usize, host: &Arc<Host>) {
+    /// Schedules the queued jobs of a disk worker, unless it is busy.
+    fn take_disk_jobs(&mut self, machine: usize, lane: DiskLane, host: &Arc<Host>) {
         let running = self.machines[machine].running.as_mut().expect("it has a host");
-        if running.disk_busy {
+        if running.disk_busy[lane as usize] {
             return;
         }
-        let jobs = host.take_disk_jobs();
+        let jobs = host.take_disk_jobs(lane);
         if jobs.is_empty() {
             return;
         }
-        running.disk_busy = true;
+        running.disk_busy[lane as usize] = true;
         let generation = self.machines[machine].generation;
         let early = self.machines[machine].early_results(&jobs);
         if !early.is_empty() {
-            let done = MachineEvent::DiskDone { generation, done: early, last: false };
+            let done = MachineEvent::DiskDone { generation, lane, done: early, last: false };
             self.queue.push(self.now, QueuedEvent::Machine(machine, done));
         }
         // The disk time has two parts, so that a crash can occur before the jobs run, or between the jobs and the
         // delivery of their results.
-        let wait = self.disk_time(machine) / 2;
+        let mut wait = self.disk_time(machine) / 2;
+        if jobs.iter().any(|job| matches!(job, QueuedJob::Node(node::DiskJob::Checkpoint))) {
+            wait += self.random_duration(self.settings.checkpoint);
+        }
         let took = self.disk_time(machine) / 2;
         if let Some(duration) = self.machines[machine].disk_time {
             self.record(Event::DiskStalled { machine, duration });
         }
-        let run = MachineEvent::DiskRun { generation, jobs, took };
+        let run = MachineEvent::DiskRun { generation, lane, jobs, took };
         self.queue.push(self.now.after(wait), QueuedEvent::Machine(machine, run));
     }
 
@@ -420,6 +430,9 @@ fn describe_results(done: &[DiskDone]) -> String {
         .iter()
         .map(|done| match done {
             DiskDone::Persisted(id) => format!("persisted {id:?}"),
+            DiskDone::Appended(bytes) => format!("appended {bytes} bytes"),
+            DiskDone::Next(job) => format!("passed on to {:?}", job.lane()),
+            DiskDone::Expired(index) => format!("expired {index}"),
             DiskDone::IdentityKept => "identity kept".to_owned(),
             DiskDone::Snapshot(done) => format!("{done:?}"),
             DiskDone::Backup(opened) => format!("{opened:?}"),

@@ -5,7 +5,7 @@ use crate::{
     world::{calls::PendingCall, status::LastStatus},
 };
 use base::{Duration, Instant, Now, Rng};
-use host::{DiskDone, DiskWorker, Host, QueuedJob, Settings, StartError};
+use host::{DiskDone, DiskLane, DiskWorkers, Host, QueuedJob, Settings, StartError};
 use std::sync::Arc;
 use storage::{Location, SimDisk, Survivors};
 
@@ -51,8 +51,9 @@ pub(crate) struct Machine {
 
 pub(crate) struct Running {
     pub(crate) host: Arc<Host>,
-    worker: DiskWorker,
-    pub(crate) disk_busy: bool,
+    workers: DiskWorkers,
+    /// For each `DiskLane`.
+    pub(crate) disk_busy: [bool; 2],
     pub(crate) ready: bool,
     /// Deadline of the scheduled wake.
     pub(crate) wake_for: Option<Instant>,
@@ -178,8 +179,8 @@ impl Machine {
         }
         self.running = Some(Running {
             host: started.host,
-            worker: started.worker,
-            disk_busy: false,
+            workers: started.workers,
+            disk_busy: [false; 2],
             ready: false,
             wake_for: None,
         });
@@ -210,11 +211,11 @@ impl Machine {
         self.disk_bug.early_results(jobs)
     }
 
-    pub(crate) fn run_disk(&mut self, jobs: Vec<QueuedJob>) -> DiskRun {
+    pub(crate) fn run_disk(&mut self, lane: DiskLane, jobs: Vec<QueuedJob>) -> DiskRun {
         let expected = completions(&jobs);
-        let jobs = self.disk_bug.jobs(jobs);
+        let jobs = self.disk_bug.jobs(lane, jobs);
         let running = self.running.as_mut().expect("the host is running");
-        let done = running.worker.run(jobs);
+        let done = running.workers.run(lane, jobs);
         if self.power_lost() {
             return DiskRun::PowerLost;
         }

@@ -16,6 +16,8 @@ pub struct WorldSettings {
     pub latency: (Duration, Duration),
     /// Time for one batch of disk jobs, minimum and maximum.
     pub disk: (Duration, Duration),
+    /// Additional time for a batch with a checkpoint, during which the log gets ahead of the tables.
+    pub checkpoint: (Duration, Duration),
     /// Time for one job of a worker thread, such as hashing a password, minimum and maximum.
     pub work: (Duration, Duration),
     /// Time from a crash to the next start, minimum and maximum.
@@ -34,6 +36,7 @@ impl Default for WorldSettings {
             engine: Engine::Raft,
             latency: (micros(100), micros(2_000)),
             disk: (micros(100), micros(8_000)),
+            checkpoint: (micros(0), micros(50_000)),
             work: (micros(10_000), micros(60_000)),
             restart: (micros(200_000), micros(3_000_000)),
             work_per_wake: naming::Settings::default().work_per_wake,

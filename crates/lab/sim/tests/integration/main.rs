@@ -15,6 +15,7 @@ mod cache_switch;
 mod cluster_seeds;
 mod common;
 mod crash_sweep;
+mod disk_workers;
 mod explain;
 mod gray_failures;
 mod last_copy;

@@ -66,7 +66,8 @@ macro_rules! bugs {
         fn every_bug_has_a_test() {
             let tested = [$($name),*];
             let names = PlantedBug::ALL.iter().map(|(name, _)| *name);
-            let untested = |name: &&str| !tested.contains(name) && !CLUSTER_BUGS.contains(name);
+            let tested = [&tested[..], &CLUSTER_BUGS, &[crate::disk_workers::BUG]].concat();
+            let untested = |name: &&str| !tested.contains(name);
             let missing: Vec<&str> = names.filter(untested).collect();
             assert!(missing.is_empty(), "{missing:?}");
         }

@@ -79,7 +79,7 @@ pub fn restore_backup(
 ) -> Result<(BackupSummary, RestoredNode), RestoreError> {
     let mut backup = BackupReader::new(source);
     let header = backup.header()?;
-    let disk = NewDisk::create(place)?;
+    let mut disk = NewDisk::create(place)?;
     let summary = backup.check(header, |rows| disk.put(rows))?;
     let cluster = ClusterId::random(rng);
     let index = index_after(LogIndex(summary.header.index), now);
@@ -147,7 +147,7 @@ impl<R: Read> BackupReader<R> {
     fn check(
         mut self,
         header: BackupHeader,
-        put: impl Fn(&[Row]) -> Result<(), storage::Error>,
+        mut put: impl FnMut(&[Row]) -> Result<(), storage::Error>,
     ) -> Result<BackupSummary, RestoreError> {
         let mut check = BackupCheck::default();
         while let Some(part) = self.next_part()? {

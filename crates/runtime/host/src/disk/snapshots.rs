@@ -1,7 +1,7 @@
 //! Disk jobs of Raft snapshots. An outgoing snapshot is read in pieces from a read view of the state tables. An incoming
 //! snapshot is staged: its pieces are stored apart from the state tables until the snapshot replaces these tables.
 
-use super::{DiskDone, DiskWorker, Waiting};
+use super::{DiskDone, QueuedJob, TableWorker};
 use base::{LogIndex, LogWrite};
 use bytes::Bytes;
 use node::consensus::WriteId;
@@ -68,7 +68,7 @@ struct StagedSnapshot {
     is_whole: bool,
 }
 
-impl DiskWorker {
+impl TableWorker {
     pub(super) fn snapshot(
         &mut self,
         job: SnapshotJob,
@@ -83,14 +83,14 @@ impl DiskWorker {
             }
             SnapshotJob::Stage { id, through } => {
                 self.snapshots.stage = Some(StagedSnapshot { id, through, is_whole: false });
-                let begun = self.disk.begin_install();
+                let begun = self.store.begin_install();
                 self.check_staging(&begun, done);
                 begun
             }
             SnapshotJob::Put(stage, piece) => self.put(stage, &piece, done),
             SnapshotJob::Forget(stage) => {
                 if self.snapshots.stage.take_if(|staged| staged.id == stage).is_some() {
-                    self.disk.abandon_install()?;
+                    self.store.abandon_install()?;
                 }
                 Ok(())
             }
@@ -102,7 +102,7 @@ impl DiskWorker {
         transfer: OutgoingSnapshotId,
         done: &mut Vec<DiskDone>,
     ) -> Result<(), Error> {
-        let opened = self.put_waiting().and_then(|()| self.disk.snapshot_reader());
+        let opened = self.put_waiting().and_then(|()| self.store.snapshot_reader());
         let through = opened.as_ref().ok().map(|reader| LogIndex(reader.applied()));
         done.push(DiskDone::Snapshot(SnapshotDone::Opened(transfer, through)));
         self.snapshots.readers.insert(transfer, opened?);
@@ -136,7 +136,7 @@ impl DiskWorker {
         if self.snapshots.stage.is_none_or(|staged| staged.id != stage) {
             return Ok(());
         }
-        let put = self.disk.install_piece(piece).and_then(|is_last| {
+        let put = self.store.install_piece(piece).and_then(|is_last| {
             if is_last {
                 // A checkpoint makes the staged snapshot durable now. Otherwise the snapshot would be lost if the disk
                 // filled up before the Raft engine installs or rejects it.
@@ -154,7 +154,7 @@ impl DiskWorker {
                 Ok(())
             }
             // The peer sent a bad piece; the disk is fine.
-            Err(Error::Piece { .. }) => self.disk.abandon_install(),
+            Err(Error::Piece { .. }) => self.store.abandon_install(),
             Err(error) => Err(error),
         }
     }
@@ -179,28 +179,25 @@ impl DiskWorker {
         }
     }
 
-    /// Replaces the tables and the log by the staged snapshot, and appends the rest of the write.
+    /// Replaces the tables by the staged snapshot, and passes the write on to the log worker.
     pub(super) fn install(
         &mut self,
         id: WriteId,
         write: LogWrite,
         done: &mut Vec<DiskDone>,
     ) -> Result<(), Error> {
-        let index = write.install.as_ref().map(|(index, _)| *index);
-        if self.snapshots.stage.map(|staged| staged.through) != index {
+        let (index, snapshot) = write.install.as_ref().expect("the write installs one");
+        if self.snapshots.stage.map(|staged| staged.through) != Some(*index) {
             return Err(Error::Piece { number: 0, why: "another snapshot was staged" });
         }
-        if let Err(error) = self.disk.install(&write) {
+        if let Err(error) = self.store.install(index.0, snapshot) {
             // If the disk is full, the job is repeated, and `install` continues where it stopped.
-            self.repeat(node::DiskJob::Persist { id, write: write.into() });
+            self.repeat(QueuedJob::InstallTables(id, write));
             return Err(error);
         }
         self.snapshots.stage = None;
-        // The rows since the last checkpoint are dropped, because the snapshot already includes their effects.
-        self.unsettled.clear();
-        self.unsettled_bytes = 0;
-        self.waiting = Waiting::default();
-        done.push(DiskDone::Persisted(id));
+        self.settle(*index);
+        done.push(DiskDone::Next(QueuedJob::InstallLog(id, write)));
         Ok(())
     }
 }

@@ -12,7 +12,10 @@
 //!
 //! Between them, the tables are ahead of the log. No node runs with such a disk, and a second recovery completes it.
 
-use super::{RESTORE_BYTES_MAX, RESTORE_ROWS_MAX, new_log::index_after};
+use super::{
+    new_log::index_after,
+    table_worker::{RESTORE_BYTES_MAX, RESTORE_ROWS_MAX},
+};
 use base::{LogIndex, NodeId, Now, RecoveredLog, Rng, Row};
 use membership::{ClusterId, Identity};
 use node::{
@@ -76,7 +79,7 @@ impl Survivor {
         let identity = Identity::decode(identity)?;
         let log = recovered.log;
         // An interrupted recovery has left the tables ahead of the log.
-        let last = log.entries.last().map_or(disk.compacted()?, |(index, _)| *index);
+        let last = log.entries.last().map_or(disk.log.compacted()?, |(index, _)| *index);
         let within_log = RecoveredLog { applied: log.applied.min(last), ..log.clone() };
         let log_summary = consensus::log_summary(within_log)?.ok_or(RecoverError::NeverFormed)?;
         let cluster = identity.formation.cluster().ok_or(RecoverError::NeverFormed)?;
@@ -124,12 +127,12 @@ impl Survivor {
     pub fn go_alone(mut self, now: Now, rng: &mut Rng) -> Result<ClusterId, RecoverError> {
         let index = index_after(self.log_summary.last.max(self.log.applied), now);
         let rows = self.final_rows(index)?;
-        self.disk.apply_rows(index.0, &rows)?;
-        self.disk.checkpoint()?;
+        self.disk.tables.apply_rows(index.0, &rows)?;
+        self.disk.tables.checkpoint()?;
 
         let cluster = ClusterId::random(rng);
         let write = consensus::start_after(self.log_summary.engine, index, self.node());
-        self.disk.append_as(&self.identity.alone_in(cluster).encode(), &write)?;
+        self.disk.log.append_as(&self.identity.alone_in(cluster).encode(), &write)?;
         Ok(cluster)
     }
 
@@ -152,7 +155,7 @@ impl Survivor {
             let mut range =
                 Range { bytes: RESTORE_BYTES_MAX, ..Range::all(table, RESTORE_ROWS_MAX) };
             loop {
-                let found = self.disk.range(&range)?;
+                let found = self.disk.tables.range(&range)?;
                 let Some((last_key, _)) = found.last() else { break };
                 range.from = Bound::Excluded(last_key.clone());
                 let rows =

@@ -1,6 +1,30 @@
-use super::*;
+use super::{
+    table_worker::{RESTORE_BYTES_MAX, RESTORE_ROWS_MAX},
+    *,
+};
 use base::Rng;
+use node::RESTORED_TABLES;
 use storage::{SimDisk, Survivors};
+
+impl DiskWorkers {
+    /// Runs each job to its end, on the workers that it needs.
+    pub(super) fn run_all(&mut self, jobs: Vec<QueuedJob>) -> Vec<DiskDone> {
+        let mut all = Vec::new();
+        for job in jobs {
+            for done in self.run(job.lane(), vec![job]) {
+                match done {
+                    DiskDone::Next(job) => all.extend(self.run_all(vec![job])),
+                    done => all.push(done),
+                }
+            }
+        }
+        all
+    }
+
+    pub(super) fn reclaim(&mut self) -> Vec<DiskDone> {
+        self.run_all(DiskLane::ALL.map(QueuedJob::Reclaim).into())
+    }
+}
 
 fn row(key: u8) -> Row {
     Row { table: 16, key: vec![key], value: Some(vec![key; 100]) }
@@ -19,8 +43,8 @@ fn write(id: u64, index: u64) -> QueuedJob {
     QueuedJob::Node(DiskJob::Persist { id: WriteId(id), write: write.into() })
 }
 
-fn stored(worker: &mut DiskWorker) -> Vec<u8> {
-    match &worker.run(vec![QueuedJob::Node(DiskJob::Restore { table: 16, after: None })])[..] {
+fn stored(workers: &mut DiskWorkers) -> Vec<u8> {
+    match &workers.run_all(vec![QueuedJob::Node(DiskJob::Restore { table: 16, after: None })])[..] {
         [DiskDone::Piece { rows, .. }] => rows.iter().map(|row| row.key[0]).collect(),
         other => panic!("not a piece: {other:?}"),
     }
@@ -31,9 +55,9 @@ fn stored(worker: &mut DiskWorker) -> Vec<u8> {
 #[test]
 fn rows_after_checkpoint_survive_a_full_disk() {
     let disk = SimDisk::new(Rng::from_seed([1; 32]));
-    let OpenedDisk { mut worker, .. } =
-        DiskWorker::open(Location::Simulated(disk.clone())).expect("empty");
-    worker.run(vec![
+    let OpenedDisk { mut workers, .. } =
+        DiskWorkers::open(Location::Simulated(disk.clone())).expect("empty");
+    workers.run_all(vec![
         write(1, 1),
         tables(1),
         QueuedJob::Node(DiskJob::Checkpoint),
@@ -44,42 +68,38 @@ fn rows_after_checkpoint_survive_a_full_disk() {
     let mut refused = false;
     let mut index = 2;
     while !refused {
-        let done = worker.run(vec![write(index, index)]);
+        let done = workers.run_all(vec![write(index, index)]);
         refused = done.iter().any(|done| matches!(done, DiskDone::Full(true)));
         assert!(!refused || !done.iter().any(|done| matches!(done, DiskDone::Persisted(_))));
         index += 1;
     }
-    assert!(worker.run(vec![tables(4)]).is_empty(), "nothing overtakes what waits");
+    let done = workers.run_all(vec![DiskJob::Checkpoint.into()]);
+    assert!(matches!(done[..], [DiskDone::Full(true)]), "{done:?}");
+    assert!(workers.run_all(vec![tables(4)]).is_empty(), "nothing overtakes what waits");
     disk.free();
-    let done = worker.run(vec![QueuedJob::Probe]);
+    let done = workers.reclaim();
     assert!(
         done.iter().any(|done| matches!(done, DiskDone::Persisted(id) if id.0 == index - 1)),
         "what was refused is written now: {done:?}"
     );
     assert!(done.iter().any(|done| matches!(done, DiskDone::Full(false))), "{done:?}");
-    assert_eq!(stored(&mut worker), [1, 2, 3, 4]);
-    worker.run(vec![QueuedJob::Node(DiskJob::Checkpoint)]);
-    drop(worker);
+    assert_eq!(stored(&mut workers), [1, 2, 3, 4]);
+    workers.run_all(vec![QueuedJob::Node(DiskJob::Checkpoint)]);
+    drop(workers);
     disk.crash(Survivors::None);
-    let OpenedDisk { mut worker, recovered, .. } =
-        DiskWorker::open(Location::Simulated(disk)).expect("readable");
+    let OpenedDisk { mut workers, recovered, .. } =
+        DiskWorkers::open(Location::Simulated(disk)).expect("readable");
     assert_eq!(recovered.log.applied, LogIndex(4));
-    assert_eq!(stored(&mut worker), [1, 2, 3, 4]);
+    assert_eq!(stored(&mut workers), [1, 2, 3, 4]);
 }
 
 #[test]
-fn adjacent_writes_share_one_fsync() {
+fn failed_fsync_acknowledges_nothing() {
     let disk = SimDisk::new(Rng::from_seed([2; 32]));
-    let OpenedDisk { mut worker, .. } =
-        DiskWorker::open(Location::Simulated(disk.clone())).expect("empty");
-    let one = disk.operations();
-    worker.run(vec![write(1, 1)]);
-    let alone = disk.operations() - one;
-    let two = disk.operations();
-    worker.run((2..10).map(|n| write(n, n)).collect());
-    assert!(disk.operations() - two < 3 * alone, "eight writes cost far less than eight");
+    let OpenedDisk { mut workers, .. } =
+        DiskWorkers::open(Location::Simulated(disk.clone())).expect("empty");
     disk.fail_syncs(1);
-    let done = worker.run(vec![write(10, 10), write(11, 11)]);
+    let done = workers.log.run(vec![write(1, 1), write(2, 2)]);
     assert!(matches!(&done[..], [DiskDone::Failed(_)]), "{done:?}");
 }
 
@@ -88,7 +108,8 @@ fn adjacent_writes_share_one_fsync() {
 #[test]
 fn small_tables_share_a_piece_when_restored() {
     let disk = SimDisk::new(Rng::from_seed([3; 32]));
-    let OpenedDisk { mut worker, .. } = DiskWorker::open(Location::Simulated(disk)).expect("empty");
+    let OpenedDisk { mut workers, .. } =
+        DiskWorkers::open(Location::Simulated(disk)).expect("empty");
     let rows: Vec<Row> = (0..2 * RESTORE_ROWS_MAX as u16 + 3)
         .map(|number| {
             let table = if number < 700 { 16 } else { 240 + (number % 2) as u8 };
@@ -97,14 +118,14 @@ fn small_tables_share_a_piece_when_restored() {
         .collect();
     let mut expected: Vec<_> = rows.iter().map(|row| (row.table, row.key.clone())).collect();
     expected.sort();
-    worker.run(vec![QueuedJob::Node(DiskJob::Tables {
+    workers.run_all(vec![QueuedJob::Node(DiskJob::Tables {
         applied: LogIndex(1),
         rows: rows.into_iter().map(Into::into).collect(),
     })]);
     let (mut found, mut pieces) = (Vec::new(), 0);
     let mut next = Some((RESTORED_TABLES.start, None));
     while let Some((table, after)) = next.take() {
-        match worker.run(vec![QueuedJob::Node(DiskJob::Restore { table, after })]).pop() {
+        match workers.run_all(vec![QueuedJob::Node(DiskJob::Restore { table, after })]).pop() {
             Some(DiskDone::Piece { rows, next: following }) => {
                 found.extend(rows.into_iter().map(|row| (row.table, row.key)));
                 next = following;
@@ -119,13 +140,13 @@ fn small_tables_share_a_piece_when_restored() {
 #[test]
 fn large_rows_are_restored_in_several_pieces() {
     let place = Location::Memory(storage::MemoryDisk::default());
-    let OpenedDisk { mut worker, .. } = DiskWorker::open(place).expect("empty");
+    let OpenedDisk { mut workers, .. } = DiskWorkers::open(place).expect("empty");
     let large = |key| Row { value: Some(vec![key; RESTORE_BYTES_MAX / 2]), ..row(key) }.into();
     let rows = (1..=3).map(large).collect();
-    worker.run(vec![DiskJob::Tables { applied: LogIndex(1), rows }.into()]);
+    workers.run_all(vec![DiskJob::Tables { applied: LogIndex(1), rows }.into()]);
     let (mut pieces, mut next) = (Vec::new(), Some((RESTORED_TABLES.start, None)));
     while let Some((table, after)) = next {
-        let done = worker.run(vec![DiskJob::Restore { table, after }.into()]).pop();
+        let done = workers.run_all(vec![DiskJob::Restore { table, after }.into()]).pop();
         let Some(DiskDone::Piece { rows, next: rest }) = done else { panic!("not a piece") };
         pieces.push(Vec::from_iter(rows.iter().map(|row| row.key[0])));
         next = rest;

@@ -4,8 +4,8 @@ use base::{Duration, Limit, Now, Rng};
 use bytes::Bytes;
 use edge::{CallId, Login};
 use host::{
-    Arrival, Chunk, DiskWorker, Host, QueuedJob, Sending, Settings, StartedHost, StreamId,
-    TransportId,
+    Arrival, Chunk, DiskLane, DiskWorkers, Host, QueuedJob, Sending, Settings, StartedHost,
+    StreamId, TransportId,
 };
 use nacos::{Any, Metadata, Payload};
 use node::DiskJob;
@@ -61,7 +61,7 @@ pub struct Cost {
 
 pub struct Server {
     host: Arc<Host>,
-    worker: DiskWorker,
+    workers: DiskWorkers,
     now: Now,
     connections: Vec<TransportId>,
     /// Disk writes since the last measurement began.
@@ -91,9 +91,9 @@ impl Server {
         let now = Now::START.after(Duration::from_secs(1000));
         let disk = Location::Memory(MemoryDisk::default());
         let started = Host::begin(settings, now, Rng::from_seed([1; 32]), disk);
-        let StartedHost { host, worker } = started.expect("an empty disk");
+        let StartedHost { host, workers } = started.expect("an empty disk");
         let mut server =
-            Self { host, worker, now, connections: Vec::new(), written: Cost::default() };
+            Self { host, workers, now, connections: Vec::new(), written: Cost::default() };
         server.settle();
         assert!(server.host.is_ready());
         server
@@ -187,12 +187,14 @@ impl Server {
 
     /// Runs one batch of disk jobs, one job of a worker, or the timers. Returns whether there was anything to do.
     pub fn step(&mut self) -> bool {
-        let mut jobs = self.host.take_disk_jobs();
-        if !jobs.is_empty() {
+        let take = |lane| {
+            Some((lane, self.host.take_disk_jobs(lane))).filter(|(_, jobs)| !jobs.is_empty())
+        };
+        if let Some((lane, mut jobs)) = DiskLane::ALL.into_iter().find_map(take) {
             self.count(&mut jobs);
             let mut done = Vec::new();
-            allocation_counter::opt_out(|| done = self.worker.run(jobs));
-            self.host.disk_done(self.now, done);
+            allocation_counter::opt_out(|| done = self.workers.run(lane, jobs));
+            self.host.disk_done(self.now, lane, done);
         } else if let Some(work) = self.host.take_work() {
             self.host.work_done(self.now, work.run());
         } else if self.host.deadline().is_some_and(|at| at <= self.now.instant) {

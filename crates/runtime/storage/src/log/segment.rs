@@ -26,6 +26,8 @@ const BODY_BYTES: usize = SECTOR_BYTES - HEAD_BYTES;
 /// The file grows by its own size, but by at most this many zeros. An fsync within them needs no change of the file system's
 /// metadata, which would be a second write to the device.
 const GROWTH_BYTES_MAX: u64 = 256 << 10;
+/// No zeros follow a group of this size. Among such groups, they would save few metadata changes and double the bytes written.
+const LARGE_GROUP_BYTES: usize = 64 << 10;
 const READ_BYTES: usize = 1 << 20;
 
 /// The segment to which groups are appended.
@@ -38,7 +40,7 @@ pub(super) struct Segment {
     file: Box<dyn RawFile>,
     /// Position of the next group. From here to `len`, the file has only zeros.
     end: u64,
-    len: u64,
+    pub(super) len: u64,
 }
 
 impl Segment {
@@ -62,14 +64,16 @@ impl Segment {
         let sectors = sectors_of(self.next, group, self.end);
         let end = self.end + sectors.len() as u64;
         // Before the group, so that a full disk leaves no complete group behind.
-        if end > self.len {
+        if end > self.len && sectors.len() < LARGE_GROUP_BYTES {
             let zeros = vec![0; end.min(GROWTH_BYTES_MAX) as usize];
             self.change(|file| file.write(end, &zeros))?;
             self.len = end + zeros.len() as u64;
         }
         self.change(|file| file.write(self.end, &sectors))?;
         self.file.sync().map_err(|error| Fault::Sync(error.to_string()).error(self.name))?;
-        (self.next, self.end) = (self.next + 1, end);
+        self.next += 1;
+        self.end = end;
+        self.len = self.len.max(end);
         Ok(())
     }
 

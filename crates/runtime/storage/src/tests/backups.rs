@@ -23,8 +23,8 @@ fn backup(rows: usize) -> Vec<u8> {
 
 fn backup_of(header: BackupHeader, rows: &[Row]) -> Vec<u8> {
     let (mut disk, _) = Disk::open(in_memory()).unwrap();
-    disk.apply_rows(header.index, rows).unwrap();
-    let reader = disk.snapshot_reader().unwrap().with_tables(|table| table == 1);
+    disk.tables.apply_rows(header.index, rows).unwrap();
+    let reader = disk.tables.snapshot_reader().unwrap().with_tables(|table| table == 1);
     let mut writer = BackupWriter::new(BackupHeader { index: 0, ..header }, reader);
     std::iter::from_fn(|| writer.next_part()).flatten().collect()
 }
@@ -110,7 +110,7 @@ fn new_disk_needs_an_empty_directory() {
     std::fs::create_dir_all(path.join("lost+found")).unwrap();
     NewDisk::create(place.clone()).unwrap().put(&[row("half", "restored")]).unwrap();
     assert_eq!(Disk::open(place.clone()).unwrap_err(), Error::Unfinished);
-    let new = NewDisk::create(place.clone()).unwrap();
+    let mut new = NewDisk::create(place.clone()).unwrap();
     assert!(matches!(NewDisk::create(place.clone()), Err(Error::InUse { .. })));
     new.put(&[row("a", "1")]).unwrap();
     new.finish(b"identity", ("name", b"value"), &write).unwrap();
@@ -118,8 +118,8 @@ fn new_disk_needs_an_empty_directory() {
     let (disk, recovered) = Disk::open(place).unwrap();
     assert_eq!(recovered.identity.as_deref(), Some(b"identity".as_slice()));
     assert_eq!((recovered.log.applied, recovered.log.entries.len()), (LogIndex(9), 0));
-    assert_eq!(disk.value("name").unwrap().as_deref(), Some(b"value".as_slice()));
-    assert_eq!(disk.range(&Range::all(1, 9)).unwrap(), [(b"a".into(), b"1".into())]);
+    assert_eq!(disk.log.value("name").unwrap().as_deref(), Some(b"value".as_slice()));
+    assert_eq!(disk.tables.range(&Range::all(1, 9)).unwrap(), [(b"a".into(), b"1".into())]);
     drop(disk);
     std::fs::remove_dir_all(path).unwrap();
 }

@@ -7,12 +7,12 @@ fn appended_and_checkpointed_data_survives_power_failure() {
     let sim = SimDisk::new(rng(1));
     let (mut disk, fresh) = Disk::open(Location::Simulated(sim.clone())).unwrap();
     assert_eq!(fresh, Recovered::default());
-    disk.append(&[put(vec![entry(1, "a"), entry(2, "b")])]).unwrap();
-    disk.set_identity(b"n7").unwrap();
-    disk.apply_rows(1, &[row("k", "v")]).unwrap();
-    assert_eq!(disk.checkpoint().unwrap(), 1);
-    disk.apply_rows(2, &[row("k", "w")]).unwrap();
-    assert_eq!(disk.get(1, b"k").unwrap().unwrap(), b"w");
+    disk.log.append(&[put(vec![entry(1, "a"), entry(2, "b")])]).unwrap();
+    disk.log.set_identity(b"n7").unwrap();
+    disk.tables.apply_rows(1, &[row("k", "v")]).unwrap();
+    assert_eq!(disk.tables.checkpoint().unwrap(), 1);
+    disk.tables.apply_rows(2, &[row("k", "w")]).unwrap();
+    assert_eq!(disk.tables.get(1, b"k").unwrap().unwrap(), b"w");
 
     sim.crash(Survivors::None);
     let (disk, recovered) = Disk::open(Location::Simulated(sim)).unwrap();
@@ -20,7 +20,7 @@ fn appended_and_checkpointed_data_survives_power_failure() {
     assert_eq!(recovered.log.hard_state.as_deref(), Some(b"hard".as_slice()));
     assert_eq!(recovered.identity.as_deref(), Some(b"n7".as_slice()));
     assert_eq!(recovered.log.applied, LogIndex(1), "the second row was not checkpointed");
-    assert_eq!(disk.get(1, b"k").unwrap().unwrap(), b"v");
+    assert_eq!(disk.tables.get(1, b"k").unwrap().unwrap(), b"v");
 }
 
 #[test]
@@ -30,19 +30,19 @@ fn data_directory_is_exclusive_and_keeps_its_data() {
     assert_eq!(fresh, Recovered::default());
     let second = Disk::open(Location::Directory(path.clone()));
     assert!(matches!(second, Err(Error::InUse { .. })), "{second:?}");
-    disk.append(&[put(vec![entry(1, "a")])]).unwrap();
-    disk.apply_rows(1, &[row("k", "v")]).unwrap();
-    disk.checkpoint().unwrap();
-    disk.begin_warm_start().unwrap();
-    disk.append_warm_start(b"clients").unwrap();
-    disk.finish_warm_start().unwrap();
-    disk.append_warm_start(b"and more").unwrap();
-    assert!(!disk.free_space_low());
+    disk.log.append(&[put(vec![entry(1, "a")])]).unwrap();
+    disk.tables.apply_rows(1, &[row("k", "v")]).unwrap();
+    disk.tables.checkpoint().unwrap();
+    disk.tables.begin_warm_start().unwrap();
+    disk.tables.append_warm_start(b"clients").unwrap();
+    disk.tables.finish_warm_start().unwrap();
+    disk.tables.append_warm_start(b"and more").unwrap();
+    assert!(disk.has_room());
     drop(disk);
     let (disk, recovered) = Disk::open(Location::Directory(path.clone())).unwrap();
     assert_eq!(recovered.log.entries, [entry(1, "a")]);
     assert_eq!(recovered.log.applied, LogIndex(1));
-    assert_eq!(disk.read_warm_start(), [&b"clients"[..], b"and more"]);
+    assert_eq!(disk.tables.read_warm_start(), [&b"clients"[..], b"and more"]);
     assert_eq!(std::fs::metadata(path.join("reserve")).unwrap().len(), RESERVE_BYTES);
     drop(disk);
     std::fs::remove_dir_all(path).unwrap();
@@ -51,12 +51,12 @@ fn data_directory_is_exclusive_and_keeps_its_data() {
 #[test]
 fn memory_disk_keeps_data_across_reopen() {
     let (mut disk, _) = Disk::open(in_memory()).unwrap();
-    disk.append(&[put(vec![entry(1, "a")])]).unwrap();
-    disk.apply_rows(1, &[row("k", "v")]).unwrap();
-    disk.checkpoint().unwrap();
-    let recovered = disk.reopen().unwrap();
-    assert_eq!(recovered.log.entries, [entry(1, "a")]);
-    assert_eq!(disk.get(1, b"k").unwrap().unwrap(), b"v");
+    disk.log.append(&[put(vec![entry(1, "a")])]).unwrap();
+    disk.tables.apply_rows(1, &[row("k", "v")]).unwrap();
+    disk.tables.checkpoint().unwrap();
+    assert_eq!(disk.tables.reopen(), Ok(1));
+    assert_eq!(disk.log.reopen().unwrap(), [entry(1, "a")]);
+    assert_eq!(disk.tables.get(1, b"k").unwrap().unwrap(), b"v");
 }
 
 #[test]
@@ -66,7 +66,7 @@ fn appended_writes_share_one_fsync() {
     let before = sim.syncs();
     for group in 0..100 {
         let writes: Vec<_> = (1..=32).map(|i| put(vec![entry(group * 32 + i, "a")])).collect();
-        disk.append(&writes).unwrap();
+        disk.log.append(&writes).unwrap();
     }
     assert_eq!(sim.syncs() - before, 100);
 }
@@ -78,9 +78,9 @@ fn ranges_work_in_both_directions_within_one_table() {
         .into_iter()
         .map(|(table, key)| Row { table, key: key.into(), value: Some(key.into()) })
         .collect();
-    disk.apply_rows(1, &rows).unwrap();
+    disk.tables.apply_rows(1, &rows).unwrap();
     let keys = |range: Range| -> String {
-        let rows = disk.range(&range).unwrap();
+        let rows = disk.tables.range(&range).unwrap();
         rows.into_iter().map(|(key, _)| key[0] as char).collect()
     };
     let all = |table| Range::all(table, 10);
@@ -126,14 +126,14 @@ proptest! {
         for (n, (table, key, value)) in changes.into_iter().enumerate() {
             let table = table % 3;
             let row = Row { table, key: key.clone(), value: value.clone() };
-            disk.apply_rows(n as u64 + 1, &[row]).unwrap();
+            disk.tables.apply_rows(n as u64 + 1, &[row]).unwrap();
             match value {
                 Some(value) => model.insert((table, key), value),
                 None => model.remove(&(table, key)),
             };
         }
         for table in 0..3 {
-            let served = disk.range(&Range::all(table, usize::MAX)).unwrap();
+            let served = disk.tables.range(&Range::all(table, usize::MAX)).unwrap();
             let wanted: Vec<_> = model
                 .iter()
                 .filter(|((of, _), _)| *of == table)
@@ -148,7 +148,7 @@ proptest! {
 fn memory_outlives_its_disk_and_has_one_user() {
     let memory = in_memory();
     let (mut disk, _) = Disk::open(memory.clone()).unwrap();
-    disk.set_identity(b"n1").unwrap();
+    disk.log.set_identity(b"n1").unwrap();
     assert!(matches!(Disk::open(memory.clone()), Err(Error::InUse { .. })));
     drop(disk);
     assert_eq!(Disk::open(memory).unwrap().1.identity.as_deref(), Some(&b"n1"[..]));

@@ -98,15 +98,15 @@ fn run(disk: &mut Disk) -> (Model, Model) {
         let before = model.clone();
         let write = model.step(n, *step);
         let result = match (step, write) {
-            (Step::Checkpoint, _) => disk.checkpoint().map(|_| ()),
-            (_, Some(write)) => disk.append(&[write]),
+            (Step::Checkpoint, _) => disk.tables.checkpoint().map(|_| ()),
+            (_, Some(write)) => disk.log.append(&[write]),
             (_, None) => {
                 let (through, rows) = model.applied.clone();
                 let rows: Vec<_> = rows
                     .into_iter()
                     .map(|(key, value)| Row { table: 1, key, value: Some(value) })
                     .collect();
-                disk.apply_rows(through, &rows)
+                disk.tables.apply_rows(through, &rows)
             }
         };
         if result.is_err() {
@@ -117,7 +117,7 @@ fn run(disk: &mut Disk) -> (Model, Model) {
 }
 
 fn seen(disk: &Disk, recovered: &Recovered) -> Model {
-    let rows = disk.range(&Range::all(1, usize::MAX)).unwrap();
+    let rows = disk.tables.range(&Range::all(1, usize::MAX)).unwrap();
     Model {
         log: recovered.log.entries.clone(),
         hard_state: recovered.log.hard_state.clone(),
@@ -161,7 +161,7 @@ fn power_failure_at_any_operation_keeps_acknowledged_data() {
                 .unwrap_or_else(|error| panic!("{when}: {error}"));
             assert_fits(&seen(&disk, &recovered), &before, &after, &when);
             let next = recovered.log.entries.last().map_or(100, |(index, _)| index.0 + 1);
-            disk.append(&[put(vec![entry(next, "next")])]).expect("the disk works again");
+            disk.log.append(&[put(vec![entry(next, "next")])]).expect("the disk works again");
         }
     }
 }
@@ -188,18 +188,18 @@ fn power_failure_during_creation_leaves_usable_files() {
 #[test]
 fn power_failure_during_snapshot_install_is_atomic() {
     let (mut source, _) = Disk::open(in_memory()).unwrap();
-    source.apply_rows(90, &[row("new", "rows")]).unwrap();
-    let mut reader = source.snapshot_reader().unwrap();
+    source.tables.apply_rows(90, &[row("new", "rows")]).unwrap();
+    let mut reader = source.tables.snapshot_reader().unwrap();
     let piece = reader.next_piece().unwrap().unwrap();
     let start = SimDisk::new(rng(1));
     let (mut disk, _) = Disk::open(Location::Simulated(start.clone())).unwrap();
-    disk.append(&[put(vec![entry(1, "a"), entry(2, "b")])]).unwrap();
-    disk.apply_rows(2, &[row("old", "rows")]).unwrap();
-    disk.checkpoint().unwrap();
+    disk.log.append(&[put(vec![entry(1, "a"), entry(2, "b")])]).unwrap();
+    disk.tables.apply_rows(2, &[row("old", "rows")]).unwrap();
+    disk.tables.checkpoint().unwrap();
     drop(disk);
     let install = |disk: &mut Disk| -> Result<(), Error> {
-        disk.begin_install()?;
-        disk.install_piece(&piece)?;
+        disk.tables.begin_install()?;
+        disk.tables.install_piece(&piece)?;
         disk.finish_install(90, b"meta")
     };
     let mut outcomes = [0, 0];
@@ -213,7 +213,7 @@ fn power_failure_during_snapshot_install_is_atomic() {
             }
             sim.crash(survivors);
             let (disk, recovered) = Disk::open(Location::Simulated(sim)).unwrap();
-            let rows = disk.range(&Range::all(1, 10)).unwrap();
+            let rows = disk.tables.range(&Range::all(1, 10)).unwrap();
             let is_new = recovered.log.applied == LogIndex(90);
             outcomes[usize::from(is_new)] += 1;
             assert!(is_new || !is_done, "an acknowledged install is lost");
@@ -239,11 +239,11 @@ fn power_failure_during_snapshot_install_is_atomic() {
 fn power_failure_during_identity_change_is_atomic() {
     let start = SimDisk::new(rng(1));
     let (mut disk, _) = Disk::open(Location::Simulated(start.clone())).unwrap();
-    disk.set_identity(b"one of three").unwrap();
+    disk.log.set_identity(b"one of three").unwrap();
     let compact = (LogIndex(1), b"three".into());
     let first =
         LogWrite { compact: Some(compact), ..put(vec![entry(2, "a"), entry(3, "members")]) };
-    disk.append(&[first]).unwrap();
+    disk.log.append(&[first]).unwrap();
     drop(disk);
     let alone = LogWrite {
         entries: vec![entry(3, ""), entry(4, "removed")],
@@ -258,7 +258,7 @@ fn power_failure_during_identity_change_is_atomic() {
             let sim = start.copy();
             sim.crash_after(cut);
             if let Ok((mut disk, _)) = Disk::open(Location::Simulated(sim.clone())) {
-                is_done = disk.append_as(b"alone", &alone).is_ok();
+                is_done = disk.log.append_as(b"alone", &alone).is_ok();
             }
             sim.crash(survivors);
             let (_disk, recovered) = Disk::open(Location::Simulated(sim)).unwrap();

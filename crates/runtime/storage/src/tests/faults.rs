@@ -6,20 +6,21 @@ use super::*;
 fn failed_fsync_blocks_all_later_writes() {
     let sim = SimDisk::new(rng(1));
     let (mut disk, _) = Disk::open(Location::Simulated(sim.clone())).unwrap();
-    disk.append(&[put(vec![entry(1, "a")])]).unwrap();
+    disk.log.append(&[put(vec![entry(1, "a")])]).unwrap();
     sim.fail_syncs(1);
-    let failed = disk.append(&[put(vec![entry(2, "b")])]);
+    let failed = disk.log.append(&[put(vec![entry(2, "b")])]);
     assert!(matches!(failed, Err(Error::SyncFailed { file: "log-4a", .. })), "{failed:?}");
     let before = sim.operations();
     assert_eq!(
-        disk.append(&[put(vec![entry(2, "b")])]),
+        disk.log.append(&[put(vec![entry(2, "b")])]),
         failed,
         "although the disk would work again"
     );
-    assert_eq!(disk.apply_rows(1, &[row("k", "v")]), failed, "the other file as well");
-    assert_eq!(disk.checkpoint(), failed.clone().map(|()| 0));
-    assert_eq!(disk.set_identity(b"n1"), failed);
-    assert_eq!(disk.reopen(), failed.map(|()| Recovered::default()));
+    assert_eq!(disk.tables.apply_rows(1, &[row("k", "v")]), failed, "the other file as well");
+    assert_eq!(disk.tables.checkpoint(), failed.clone().map(|()| 0));
+    assert_eq!(disk.log.set_identity(b"n1"), failed);
+    assert_eq!(disk.log.reopen().map(drop), failed);
+    assert_eq!(disk.tables.reopen().map(drop), failed);
     assert_eq!(sim.operations(), before, "nothing was written");
     drop(disk);
     sim.crash(Survivors::All);
@@ -31,47 +32,46 @@ fn failed_fsync_blocks_all_later_writes() {
 fn failed_checkpoint_fsync_blocks_log_appends() {
     let sim = SimDisk::new(rng(1));
     let (mut disk, _) = Disk::open(Location::Simulated(sim.clone())).unwrap();
-    disk.apply_rows(1, &[row("k", "v")]).unwrap();
+    disk.tables.apply_rows(1, &[row("k", "v")]).unwrap();
     sim.fail_syncs(1);
-    let failed = disk.checkpoint();
+    let failed = disk.tables.checkpoint();
     assert!(matches!(failed, Err(Error::SyncFailed { file: "tables.redb", .. })), "{failed:?}");
-    assert!(disk.append(&[put(vec![entry(1, "a")])]).is_err());
+    assert!(disk.log.append(&[put(vec![entry(1, "a")])]).is_err());
 }
 
 #[test]
 fn full_disk_uses_the_reserve_first() {
     let sim = SimDisk::new(rng(1));
     let (mut disk, _) = Disk::open(Location::Simulated(sim.clone())).unwrap();
-    assert!(!disk.free_space_low());
+    assert!(disk.has_room());
     sim.fill();
-    disk.append(&[put(vec![entry(1, "a")])]).expect("the write uses the reserve");
-    assert!(disk.free_space_low(), "the node must reject writes");
+    disk.log.append(&[put(vec![entry(1, "a")])]).expect("the write uses the reserve");
+    assert!(!disk.has_room(), "the node must reject writes");
     sim.free();
-    assert!(!disk.free_space_low(), "the reserve is held again");
+    assert!(disk.has_room(), "the reserve is held again");
 }
 
 #[test]
 fn full_disk_without_reserve_recovers_without_restart() {
     let sim = SimDisk::new(rng(1));
     let (mut disk, _) = Disk::open(Location::Simulated(sim.clone())).unwrap();
-    disk.append(&[put(vec![entry(1, "a")])]).unwrap();
-    disk.apply_rows(1, &[row("k", "v")]).unwrap();
-    disk.checkpoint().unwrap();
+    disk.log.append(&[put(vec![entry(1, "a")])]).unwrap();
+    disk.tables.apply_rows(1, &[row("k", "v")]).unwrap();
+    disk.tables.checkpoint().unwrap();
     sim.fill_with_reserve();
-    let full = disk.append(&[put(vec![entry(2, "b")])]);
+    let full = disk.log.append(&[put(vec![entry(2, "b")])]);
     assert_eq!(full, Err(Error::Full { file: "log-4a" }));
-    assert!(disk.free_space_low());
-    assert_eq!(disk.append(&[put(vec![entry(2, "b")])]), full, "until it is reopened");
-    let again = disk.reopen();
+    assert!(!disk.has_room());
+    assert_eq!(disk.log.append(&[put(vec![entry(2, "b")])]), full, "until it is reopened");
+    let again = disk.log.reopen();
     assert!(matches!(again, Err(Error::Full { .. })), "still no space: {again:?}");
-    assert!(matches!(disk.append(&[put(vec![entry(2, "b")])]), Err(Error::Full { .. })));
+    assert!(matches!(disk.log.append(&[put(vec![entry(2, "b")])]), Err(Error::Full { .. })));
     sim.free();
-    let recovered = disk.reopen().unwrap();
-    assert_eq!(recovered.log.entries, [entry(1, "a")], "the unacknowledged entry is lost");
-    assert_eq!(recovered.log.applied, LogIndex(1));
-    disk.append(&[put(vec![entry(2, "c")])]).unwrap();
-    assert_eq!(disk.get(1, b"k").unwrap().unwrap(), b"v");
-    assert!(!disk.free_space_low());
+    assert_eq!(disk.log.reopen().unwrap(), [entry(1, "a")], "the unacknowledged entry is lost");
+    assert_eq!(disk.tables.reopen(), Ok(1));
+    disk.log.append(&[put(vec![entry(2, "c")])]).unwrap();
+    assert_eq!(disk.tables.get(1, b"k").unwrap().unwrap(), b"v");
+    assert!(disk.has_room());
 }
 
 #[test]
@@ -85,15 +85,14 @@ fn disk_full_at_any_write_keeps_acknowledged_data() {
                 sim.fill_with_reserve();
             }
             let bytes = "z".repeat(3000 * usize::from(at % 3));
-            match disk.append(&[put(vec![entry(index, &bytes)])]) {
+            match disk.log.append(&[put(vec![entry(index, &bytes)])]) {
                 Ok(()) => acknowledged = index,
                 Err(Error::Full { .. }) => break,
                 Err(error) => panic!("{error}"),
             }
         }
         sim.free();
-        let recovered = disk.reopen().unwrap();
-        assert_eq!(recovered.log.entries.len() as u64, acknowledged);
+        assert_eq!(disk.log.reopen().unwrap().len() as u64, acknowledged);
     }
 }
 
@@ -101,30 +100,30 @@ fn disk_full_at_any_write_keeps_acknowledged_data() {
 fn warm_start_snapshot_is_read_up_to_first_damage() {
     let sim = SimDisk::new(rng(1));
     let (mut disk, _) = Disk::open(Location::Simulated(sim.clone())).unwrap();
-    assert!(disk.append_warm_start(b"to nothing").is_err());
-    assert!(disk.read_warm_start().is_empty());
-    disk.begin_warm_start().unwrap();
-    disk.append_warm_start(&[7; 5000]).unwrap();
-    assert!(disk.read_warm_start().is_empty(), "an incomplete snapshot was served");
-    disk.finish_warm_start().unwrap();
-    disk.append_warm_start(b"short").unwrap();
-    assert_eq!(disk.read_warm_start(), [vec![7; 5000], b"short".to_vec()]);
-    disk.begin_warm_start().unwrap();
-    disk.append_warm_start(b"new").unwrap();
+    assert!(disk.tables.append_warm_start(b"to nothing").is_err());
+    assert!(disk.tables.read_warm_start().is_empty());
+    disk.tables.begin_warm_start().unwrap();
+    disk.tables.append_warm_start(&[7; 5000]).unwrap();
+    assert!(disk.tables.read_warm_start().is_empty(), "an incomplete snapshot was served");
+    disk.tables.finish_warm_start().unwrap();
+    disk.tables.append_warm_start(b"short").unwrap();
+    assert_eq!(disk.tables.read_warm_start(), [vec![7; 5000], b"short".to_vec()]);
+    disk.tables.begin_warm_start().unwrap();
+    disk.tables.append_warm_start(b"new").unwrap();
     assert_eq!(
-        disk.read_warm_start().len(),
+        disk.tables.read_warm_start().len(),
         2,
         "the previous snapshot remains until the new one is complete"
     );
-    disk.finish_warm_start().unwrap();
-    assert_eq!(disk.read_warm_start(), [b"new"]);
+    disk.tables.finish_warm_start().unwrap();
+    assert_eq!(disk.tables.read_warm_start(), [b"new"]);
     for _ in 0..2 {
-        disk.append_warm_start(&[8; 5000]).unwrap();
+        disk.tables.append_warm_start(&[8; 5000]).unwrap();
     }
     sim.flip_bit("hint", 5100, 1);
-    assert_eq!(disk.read_warm_start(), [b"new".to_vec(), vec![8; 5000]]);
+    assert_eq!(disk.tables.read_warm_start(), [b"new".to_vec(), vec![8; 5000]]);
     sim.flip_bit("hint", 5, 1);
-    assert!(disk.read_warm_start().is_empty());
+    assert!(disk.tables.read_warm_start().is_empty());
     sim.flip_bit("hint", 5, 1);
     sim.flip_bit("hint", 5100, 1);
     drop(disk);
@@ -136,7 +135,7 @@ fn warm_start_snapshot_is_read_up_to_first_damage() {
         torn.crash(Survivors::TornLast);
         let (disk, _) = Disk::open(Location::Simulated(torn)).unwrap();
         let all = [b"new".to_vec(), vec![8; 5000], vec![8; 5000]];
-        assert!(all.starts_with(&disk.read_warm_start()), "an incomplete piece was served");
+        assert!(all.starts_with(&disk.tables.read_warm_start()), "an incomplete piece was served");
     }
 }
 

@@ -17,20 +17,20 @@ fn filled(closed: bool) -> (SimDisk, Recovered, Vec<KeyValue>) {
             hard_state: Some(batch.to_le_bytes().into()),
             ..LogWrite::default()
         };
-        disk.append(&[write]).unwrap();
+        disk.log.append(&[write]).unwrap();
         let rows: Vec<_> =
             (0..20).map(|i| row(&format!("{batch}-{i}"), &"y".repeat(200))).collect();
-        disk.apply_rows(batch * 8 + 8, &rows).unwrap();
-        disk.checkpoint().unwrap();
+        disk.tables.apply_rows(batch * 8 + 8, &rows).unwrap();
+        disk.tables.checkpoint().unwrap();
     }
-    disk.set_identity(b"n1").unwrap();
+    disk.log.set_identity(b"n1").unwrap();
     // Copies the disk as after `kill -9`: the files were not closed properly, but all writes have
     // reached the disk.
     let killed = sim.copy();
     drop(disk);
     let copy = if closed { sim.copy() } else { killed };
     let (disk, recovered) = Disk::open(Location::Simulated(copy.copy())).unwrap();
-    let rows = disk.range(&Range::all(1, usize::MAX)).unwrap();
+    let rows = disk.tables.range(&Range::all(1, usize::MAX)).unwrap();
     (copy, recovered, rows)
 }
 
@@ -51,7 +51,7 @@ fn is_found(
         Err(error) => panic!("{file} byte {offset} bit {bit}: {error}"),
         Ok((disk, recovered)) => {
             assert!(recovered == *right, "{file} byte {offset} bit {bit}: served a wrong log");
-            match disk.range(&Range::all(1, usize::MAX)) {
+            match disk.tables.range(&Range::all(1, usize::MAX)) {
                 Err(Error::Corrupt { .. }) => true,
                 Err(error) => panic!("{file} byte {offset} bit {bit}: {error}"),
                 Ok(served) => {

@@ -73,7 +73,8 @@ fn torn_end_is_cut_off_and_a_flip_is_never_taken_for_one() {
 fn three_groups() -> SimDisk {
     let sim = SimDisk::new(rng(1));
     let (mut disk, _) = Disk::open(Location::Simulated(sim.clone())).unwrap();
-    (1..=3).for_each(|index| disk.append(&[put(vec![entry(index, &"\0".repeat(600))])]).unwrap());
+    (1..=3)
+        .for_each(|index| disk.log.append(&[put(vec![entry(index, &"\0".repeat(600))])]).unwrap());
     sim
 }
 

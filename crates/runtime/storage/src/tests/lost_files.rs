@@ -19,9 +19,9 @@ fn used_directory() -> TempDir {
     let directory = TempDir::new().unwrap();
     let (mut disk, _) = open(&directory).unwrap();
     assert_eq!(disk.warning(), None);
-    disk.append(&[put(vec![entry(1, "one")])]).unwrap();
-    disk.apply_rows(1, &[row("key", "value")]).unwrap();
-    disk.checkpoint().unwrap();
+    disk.log.append(&[put(vec![entry(1, "one")])]).unwrap();
+    disk.tables.apply_rows(1, &[row("key", "value")]).unwrap();
+    disk.tables.checkpoint().unwrap();
     directory
 }
 
@@ -33,7 +33,7 @@ fn damaged_commit_marks_cause_a_warning() {
         let (mut disk, recovered) = open(&directory).unwrap();
         assert!(disk.warning().is_some());
         assert_eq!(recovered.log.entries, [entry(1, "one")]);
-        disk.checkpoint().unwrap();
+        disk.tables.checkpoint().unwrap();
         drop(disk);
         assert_eq!(open(&directory).unwrap().0.warning(), None);
     }
@@ -52,7 +52,7 @@ fn damaged_file_stops_the_start_and_the_rest_stays() {
             fs::write(&file, intact).unwrap();
             let (disk, recovered) = open(&directory).unwrap();
             assert_eq!(recovered.log.entries, [entry(1, "one")]);
-            assert_eq!(disk.get(1, b"key"), Ok(Some(b"value".into())));
+            assert_eq!(disk.tables.get(1, b"key"), Ok(Some(b"value".into())));
         }
     }
 }

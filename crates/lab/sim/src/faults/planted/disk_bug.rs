@@ -1,8 +1,8 @@
 //! Planted bugs between a host and its disk, and in the settings of the host.
 
 use super::PlantedBug;
-use base::{Duration, HybridTime};
-use host::{DiskDone, DiskWorker, QueuedJob, Settings};
+use base::{Duration, HybridTime, LogIndex};
+use host::{DiskDone, DiskLane, DiskWorkers, QueuedJob, Settings};
 use storage::{Location, SimDisk};
 
 /// Minimum size of a row that contains the content of a config.
@@ -13,6 +13,8 @@ const CONFIG_ROW_BYTES: usize = 200;
 pub(crate) struct DiskBug {
     bug: Option<PlantedBug>,
     count: u64,
+    /// Index of the last rows that the table worker has received.
+    applied: LogIndex,
     /// Whether a row was already damaged in this run of the host.
     damaged: bool,
     /// True from the installation of a Raft snapshot until all its rows have been read.
@@ -34,11 +36,12 @@ impl DiskBug {
     /// If the disk cannot be used.
     pub(crate) fn begin(&mut self, disk: &SimDisk) -> Result<(), storage::Error> {
         (self.damaged, self.installed) = (false, false);
+        self.applied = LogIndex(0);
         self.held.clear();
         self.due.clear();
         if self.bug == Some(PlantedBug::ClockMarkIgnored) {
-            let opened = DiskWorker::open(Location::Simulated(disk.clone()))?;
-            let mut worker = opened.worker;
+            let opened = DiskWorkers::open(Location::Simulated(disk.clone()))?;
+            let mut worker = opened.workers.log;
             worker.set_clock(HybridTime::default())?;
         }
         Ok(())
@@ -62,16 +65,20 @@ impl DiskBug {
 
     /// Results that the host receives before the jobs run.
     pub(crate) fn early_results(&self, jobs: &[QueuedJob]) -> Vec<DiskDone> {
+        if self.bug == Some(PlantedBug::CheckpointAckedEarly) {
+            let checkpoints =
+                jobs.iter().filter(|job| matches!(job, QueuedJob::Node(node::DiskJob::Checkpoint)));
+            return checkpoints.map(|_| DiskDone::Checkpointed(self.applied)).collect();
+        }
         let Some(PlantedBug::LogWriteAckedEarly | PlantedBug::TablesAheadOfLog) = self.bug else {
             return Vec::new();
         };
-        let mut early = completions(jobs);
-        early.retain(|done| matches!(done, DiskDone::Persisted(_)));
-        early
+        let writes = jobs.iter().filter(|job| job.is_log_write());
+        writes.flat_map(|job| completions(std::slice::from_ref(job))).collect()
     }
 
     /// Disk jobs, changed by the bug.
-    pub(crate) fn jobs(&mut self, mut jobs: Vec<QueuedJob>) -> Vec<QueuedJob> {
+    pub(crate) fn jobs(&mut self, lane: DiskLane, mut jobs: Vec<QueuedJob>) -> Vec<QueuedJob> {
         match self.bug {
             Some(PlantedBug::WarmStartNotWritten) => {
                 jobs.retain(|job| !matches!(job, QueuedJob::Node(node::DiskJob::WarmStart(_))))
@@ -90,6 +97,13 @@ impl DiskBug {
                     }
                 }
             }
+            Some(PlantedBug::CheckpointAckedEarly) => {
+                for job in &jobs {
+                    if let QueuedJob::Node(node::DiskJob::Tables { applied, .. }) = job {
+                        self.applied = *applied;
+                    }
+                }
+            }
             Some(PlantedBug::VoteNotWritten) => {
                 for job in &mut jobs {
                     if let QueuedJob::Node(node::DiskJob::Persist { write, .. }) = job {
@@ -105,7 +119,7 @@ impl DiskBug {
             Some(PlantedBug::IdentityNotWritten) => {
                 jobs.retain(|job| !matches!(job, QueuedJob::Node(node::DiskJob::Identity(_))))
             }
-            Some(PlantedBug::TablesAheadOfLog) => jobs = self.tables_first(jobs),
+            Some(PlantedBug::TablesAheadOfLog) => jobs = self.tables_first(lane, jobs),
             _ => {}
         }
         jobs
@@ -155,15 +169,17 @@ impl DiskBug {
     }
 
     /// Delays log writes until the table rows that result from their entries are durable.
-    fn tables_first(&mut self, jobs: Vec<QueuedJob>) -> Vec<QueuedJob> {
-        let (log, mut rest): (Vec<_>, Vec<_>) = jobs.into_iter().partition(QueuedJob::is_log_write);
-        let mut jobs = std::mem::take(&mut self.due);
-        if rest.iter().any(|job| matches!(job, QueuedJob::Node(node::DiskJob::Tables { .. }))) {
-            rest.push(QueuedJob::Node(node::DiskJob::Checkpoint));
-            self.due = std::mem::take(&mut self.held);
+    fn tables_first(&mut self, lane: DiskLane, mut jobs: Vec<QueuedJob>) -> Vec<QueuedJob> {
+        if lane == DiskLane::Log {
+            self.held.extend(jobs.extract_if(.., |job| job.is_log_write()));
+            jobs.splice(..0, self.due.drain(..));
+        } else if jobs
+            .iter()
+            .any(|job| matches!(job, QueuedJob::Node(node::DiskJob::Tables { .. })))
+        {
+            jobs.push(QueuedJob::Node(node::DiskJob::Checkpoint));
+            self.due.append(&mut self.held);
         }
-        jobs.append(&mut rest);
-        self.held.extend(log);
         jobs
     }
 
@@ -184,13 +200,16 @@ impl DiskBug {
 pub(crate) fn completions(jobs: &[QueuedJob]) -> Vec<DiskDone> {
     jobs.iter()
         .filter_map(|job| match job {
-            QueuedJob::Node(node::DiskJob::Persist { id, .. }) => Some(DiskDone::Persisted(*id)),
+            QueuedJob::Node(node::DiskJob::Persist { id, .. }) | QueuedJob::InstallLog(id, _) => {
+                Some(DiskDone::Persisted(*id))
+            }
             QueuedJob::Node(node::DiskJob::Identity(_)) => Some(DiskDone::IdentityKept),
             QueuedJob::Node(_)
             | QueuedJob::Snapshot(_)
             | QueuedJob::Backup(_)
             | QueuedJob::Clock(_)
-            | QueuedJob::Probe => None,
+            | QueuedJob::InstallTables(..)
+            | QueuedJob::Reclaim(_) => None,
         })
         .collect()
 }

@@ -1,5 +1,5 @@
 use super::*;
-use crate::DiskWorker;
+use crate::DiskWorkers;
 use storage::{SimDisk, Survivors};
 
 /// Backup in format version 1, from a cluster that had used every kind of replicated state. All later program versions must
@@ -23,7 +23,7 @@ fn restore(disk: &SimDisk) -> Result<(BackupSummary, RestoredNode), RestoreError
 
 /// Checks that a node can start with the restored state.
 fn check(disk: &SimDisk, restored: RestoredNode) {
-    let opened = DiskWorker::open(Location::Simulated(disk.clone())).expect("a complete disk");
+    let opened = DiskWorkers::open(Location::Simulated(disk.clone())).expect("a complete disk");
     assert!(opened.clock_high_water.unix_ms() > NOW.unix_ms);
     let identity = opened.recovered.identity.expect("it is stored with the log");
     let identity = Identity::decode(&identity).expect("it is complete");
@@ -75,7 +75,7 @@ fn damaged_backup_leaves_no_usable_disk() {
     let refused =
         restore_backup(&damaged[..], place(), Engine::Raft, NOW, rng).expect_err("it is damaged");
     assert!(refused.to_string().contains("it is damaged at byte"), "{refused}");
-    assert!(matches!(DiskWorker::open(place()), Err(storage::Error::Unfinished)));
+    assert!(matches!(DiskWorkers::open(place()), Err(storage::Error::Unfinished)));
     restore(&disk).expect("the incomplete files are replaced");
 }
 
@@ -89,7 +89,7 @@ fn restore_crash_leaves_complete_or_refused_disk() {
         disk.crash_after(cut);
         let is_done = restore(&disk).is_ok();
         disk.crash(fate);
-        match DiskWorker::open(Location::Simulated(disk.copy())) {
+        match DiskWorkers::open(Location::Simulated(disk.copy())) {
             Ok(opened) => {
                 assert!(opened.recovered.identity.is_some(), "after {cut} operations, {fate:?}");
                 outcomes[0] += 1;

@@ -1,5 +1,5 @@
 use super::*;
-use crate::{OpenedDisk, QueuedJob};
+use crate::{DiskWorkers, OpenedDisk};
 use base::{LogWrite, Rng, Row};
 use storage::{Location, SimDisk, Survivors};
 
@@ -7,7 +7,7 @@ const STAGE: IncomingSnapshotId = IncomingSnapshotId(1);
 const THROUGH: LogIndex = LogIndex(50);
 
 fn open(disk: &SimDisk) -> OpenedDisk {
-    DiskWorker::open(Location::Simulated(disk.clone())).expect("whole")
+    DiskWorkers::open(Location::Simulated(disk.clone())).expect("whole")
 }
 
 fn tables(applied: u64, keys: std::ops::Range<u16>, len: usize) -> QueuedJob {
@@ -22,20 +22,20 @@ fn tables(applied: u64, keys: std::ops::Range<u16>, len: usize) -> QueuedJob {
     })
 }
 
-fn snapshot(worker: &mut DiskWorker, job: SnapshotJob) -> Vec<DiskDone> {
-    worker.run(vec![QueuedJob::Snapshot(job)])
+fn snapshot(workers: &mut DiskWorkers, job: SnapshotJob) -> Vec<DiskDone> {
+    workers.run_all(vec![QueuedJob::Snapshot(job)])
 }
 
 /// Pieces of a snapshot of a disk with these rows.
 fn pieces(keys: std::ops::Range<u16>) -> Vec<Bytes> {
-    let mut worker = open(&SimDisk::new(Rng::from_seed([9; 32]))).worker;
-    worker.run(vec![tables(THROUGH.0, keys, 2000)]);
-    let done = snapshot(&mut worker, SnapshotJob::Open(OutgoingSnapshotId(1)));
+    let mut workers = open(&SimDisk::new(Rng::from_seed([9; 32]))).workers;
+    workers.run_all(vec![tables(THROUGH.0, keys, 2000)]);
+    let done = snapshot(&mut workers, SnapshotJob::Open(OutgoingSnapshotId(1)));
     let opened = SnapshotDone::Opened(OutgoingSnapshotId(1), Some(THROUGH));
     assert!(matches!(&done[..], [DiskDone::Snapshot(done)] if *done == opened), "{done:?}");
     let mut pieces = Vec::new();
     loop {
-        match snapshot(&mut worker, SnapshotJob::Read(OutgoingSnapshotId(1))).pop() {
+        match snapshot(&mut workers, SnapshotJob::Read(OutgoingSnapshotId(1))).pop() {
             Some(DiskDone::Snapshot(SnapshotDone::Read(_, Some(piece)))) => {
                 pieces.push(Bytes::from(piece));
             }
@@ -47,8 +47,8 @@ fn pieces(keys: std::ops::Range<u16>) -> Vec<Bytes> {
 
 /// Creates a worker whose disk has an older state than the snapshot: rows 0 to 4. Row 4 is still buffered, and not in the
 /// tables yet.
-fn behind(disk: &SimDisk) -> DiskWorker {
-    let mut worker = open(disk).worker;
+fn behind(disk: &SimDisk) -> DiskWorkers {
+    let mut workers = open(disk).workers;
     let entries = (1..4).map(|index| (LogIndex(index), vec![7; 100])).collect();
     let write = LogWrite { entries, hard_state: Some(vec![1]), ..LogWrite::default() };
     let jobs = vec![
@@ -57,14 +57,14 @@ fn behind(disk: &SimDisk) -> DiskWorker {
         QueuedJob::Node(node::DiskJob::Checkpoint),
         tables(2, 4..5, 10),
     ];
-    worker.run(jobs);
-    worker
+    workers.run_all(jobs);
+    workers
 }
 
-fn stage(worker: &mut DiskWorker, pieces: &[Bytes]) -> Vec<DiskDone> {
+fn stage(workers: &mut DiskWorkers, pieces: &[Bytes]) -> Vec<DiskDone> {
     let begin = SnapshotJob::Stage { id: STAGE, through: THROUGH };
     let puts = pieces.iter().map(|piece| SnapshotJob::Put(STAGE, piece.clone()));
-    worker.run([begin].into_iter().chain(puts).map(QueuedJob::Snapshot).collect())
+    workers.run_all([begin].into_iter().chain(puts).map(QueuedJob::Snapshot).collect())
 }
 
 fn install() -> QueuedJob {
@@ -77,11 +77,12 @@ fn install() -> QueuedJob {
     QueuedJob::Node(node::DiskJob::Persist { id: WriteId(2), write: write.into() })
 }
 
-fn keys(worker: &mut DiskWorker) -> Vec<u16> {
+fn keys(workers: &mut DiskWorkers) -> Vec<u16> {
     let mut keys = Vec::new();
     let mut next = Some((16, None));
     while let Some((table, after)) = next.take() {
-        match worker.run(vec![QueuedJob::Node(node::DiskJob::Restore { table, after })]).pop() {
+        match workers.run_all(vec![QueuedJob::Node(node::DiskJob::Restore { table, after })]).pop()
+        {
             Some(DiskDone::Piece { rows, next: following }) => {
                 let two = |row: Row| u16::from_be_bytes(row.key.try_into().expect("two"));
                 keys.extend(rows.into_iter().map(two));
@@ -109,23 +110,23 @@ fn installed_snapshot_replaces_tables_and_log_durably() {
     let pieces = pieces(100..800);
     assert!(pieces.len() > 3);
     let disk = SimDisk::new(Rng::from_seed([1; 32]));
-    let mut worker = behind(&disk);
-    let staged = stage(&mut worker, &pieces);
+    let mut workers = behind(&disk);
+    let staged = stage(&mut workers, &pieces);
     let whole = DiskDone::Snapshot(SnapshotDone::Staged(STAGE, true));
     assert_eq!(format!("{:?}", staged.last()), format!("{:?}", Some(whole)));
-    assert_eq!(keys(&mut worker), [0, 1, 2, 3, 4], "not yet");
-    assert!(is_persisted(&worker.run(vec![install()])));
+    assert_eq!(keys(&mut workers), [0, 1, 2, 3, 4], "not yet");
+    assert!(is_persisted(&workers.run_all(vec![install()])));
     let expected: Vec<u16> = (100..800).collect();
-    assert_eq!(keys(&mut worker), expected);
-    snapshot(&mut worker, SnapshotJob::Forget(STAGE));
-    drop(worker);
+    assert_eq!(keys(&mut workers), expected);
+    snapshot(&mut workers, SnapshotJob::Forget(STAGE));
+    drop(workers);
     disk.crash(Survivors::None);
-    let OpenedDisk { mut worker, recovered, .. } = open(&disk);
+    let OpenedDisk { mut workers, recovered, .. } = open(&disk);
     assert_eq!(recovered.log.applied, THROUGH);
     assert_eq!(recovered.log.snapshot.as_deref(), Some(b"snapshot".as_slice()));
     assert_eq!(recovered.log.hard_state, Some(vec![2]));
     assert_eq!(recovered.log.entries.len(), 1);
-    assert_eq!(keys(&mut worker), expected);
+    assert_eq!(keys(&mut workers), expected);
 }
 
 #[test]
@@ -134,20 +135,20 @@ fn install_crash_leaves_old_or_new_state() {
     let mut news = 0;
     for operations in 0..60 {
         let disk = SimDisk::new(Rng::from_seed([operations; 32]));
-        let mut worker = behind(&disk);
-        stage(&mut worker, &pieces);
+        let mut workers = behind(&disk);
+        stage(&mut workers, &pieces);
         disk.crash_after(u64::from(operations));
-        worker.run(vec![install()]);
-        drop(worker);
+        workers.run_all(vec![install()]);
+        drop(workers);
         disk.crash(Survivors::None);
-        let OpenedDisk { mut worker, recovered, .. } = open(&disk);
+        let OpenedDisk { mut workers, recovered, .. } = open(&disk);
         if recovered.log.applied == THROUGH {
             news += 1;
             assert_eq!(recovered.log.snapshot.as_deref(), Some(b"snapshot".as_slice()));
-            assert_eq!(keys(&mut worker), (100..110).collect::<Vec<u16>>());
+            assert_eq!(keys(&mut workers), (100..110).collect::<Vec<u16>>());
         } else {
             assert_eq!((recovered.log.entries.len(), recovered.log.snapshot), (3, None));
-            assert!([vec![0, 1, 2, 3], vec![0, 1, 2, 3, 4]].contains(&keys(&mut worker)));
+            assert!([vec![0, 1, 2, 3], vec![0, 1, 2, 3, 4]].contains(&keys(&mut workers)));
         }
     }
     assert!((1..60).contains(&news), "{news}");
@@ -161,26 +162,26 @@ fn install_on_full_disk_completes_when_space_is_free() {
     // writes, so the installation runs out of space at a different step.
     for writes in 0..12 {
         let disk = SimDisk::new(Rng::from_seed([writes; 32]));
-        let mut worker = behind(&disk);
-        stage(&mut worker, &pieces);
+        let mut workers = behind(&disk);
+        stage(&mut workers, &pieces);
         disk.fill_with_reserve();
         for index in 4..4 + u64::from(writes) {
             let entries = vec![(LogIndex(index), vec![7; 40_000])];
             let write = LogWrite { entries, ..LogWrite::default() };
-            worker.run(vec![QueuedJob::Node(node::DiskJob::Persist {
+            workers.run_all(vec![QueuedJob::Node(node::DiskJob::Persist {
                 id: WriteId(100),
                 write: write.into(),
             })]);
         }
-        let mut done = worker.run(vec![install()]);
+        let mut done = workers.run_all(vec![install()]);
         if !is_persisted(&done) {
             refused += 1;
             disk.free();
-            done = worker.run(vec![QueuedJob::Probe]);
+            done = workers.reclaim();
         }
         assert!(is_persisted(&done) && lost(&done).is_none(), "{writes}: {done:?}");
-        assert_eq!(keys(&mut worker), (100..800).collect::<Vec<u16>>());
-        drop(worker);
+        assert_eq!(keys(&mut workers), (100..800).collect::<Vec<u16>>());
+        drop(workers);
         disk.crash(Survivors::None);
         assert_eq!(open(&disk).recovered.log.applied, THROUGH);
     }
@@ -190,38 +191,38 @@ fn install_on_full_disk_completes_when_space_is_free() {
 #[test]
 fn full_disk_drops_only_the_staged_snapshot() {
     let disk = SimDisk::new(Rng::from_seed([3; 32]));
-    let mut worker = behind(&disk);
-    snapshot(&mut worker, SnapshotJob::Open(OutgoingSnapshotId(7)));
+    let mut workers = behind(&disk);
+    snapshot(&mut workers, SnapshotJob::Open(OutgoingSnapshotId(7)));
     disk.fill_with_reserve();
-    let done = stage(&mut worker, &pieces(100..6000));
+    let done = stage(&mut workers, &pieces(100..6000));
     assert!(lost(&done).is_some(), "{done:?}");
     let view = DiskDone::Snapshot(SnapshotDone::Lost(OutgoingSnapshotId(7)));
     assert!(done.iter().any(|done| format!("{done:?}") == format!("{view:?}")), "{done:?}");
     disk.free();
-    worker.run(vec![QueuedJob::Probe]);
-    assert_eq!(keys(&mut worker), [0, 1, 2, 3, 4]);
-    let done = stage(&mut worker, &pieces(100..200));
+    workers.reclaim();
+    assert_eq!(keys(&mut workers), [0, 1, 2, 3, 4]);
+    let done = stage(&mut workers, &pieces(100..200));
     assert!(lost(&done).is_none(), "{done:?}");
-    assert!(is_persisted(&worker.run(vec![install()])));
+    assert!(is_persisted(&workers.run_all(vec![install()])));
 }
 
 #[test]
 fn invalid_piece_ends_staging_but_not_the_disk() {
     let disk = SimDisk::new(Rng::from_seed([4; 32]));
-    let mut worker = behind(&disk);
+    let mut workers = behind(&disk);
     let pieces = pieces(100..800);
-    let done = stage(&mut worker, &pieces[1..]);
+    let done = stage(&mut workers, &pieces[1..]);
     assert!(lost(&done).is_some_and(|why| why.contains("another piece was expected")), "{done:?}");
     assert_eq!(done.len(), 1, "what follows is of no use: {done:?}");
-    assert_eq!(keys(&mut worker), [0, 1, 2, 3, 4]);
+    assert_eq!(keys(&mut workers), [0, 1, 2, 3, 4]);
 }
 
 #[test]
 fn install_without_all_pieces_fails() {
     let disk = SimDisk::new(Rng::from_seed([5; 32]));
-    let mut worker = behind(&disk);
-    stage(&mut worker, &pieces(100..200));
-    snapshot(&mut worker, SnapshotJob::Forget(STAGE));
-    let done = worker.run(vec![install()]);
+    let mut workers = behind(&disk);
+    stage(&mut workers, &pieces(100..200));
+    snapshot(&mut workers, SnapshotJob::Forget(STAGE));
+    let done = workers.run_all(vec![install()]);
     assert!(matches!(&done[..], [DiskDone::Failed(_)]), "{done:?}");
 }

@@ -38,8 +38,8 @@ fn disk_of(engine: Engine, voters: &[u64]) -> SimDisk {
     let cluster = ClusterId::of_founders(&founders);
     let formation = membership::Formation::Formed { cluster, founders };
     let identity = Identity { formation, engine, ..Identity::fresh(NodeId(1)) };
-    disk.set_identity(&identity.encode()).expect("room");
-    disk.append(&[founded(engine, 1, voters)]).expect("room");
+    disk.log.set_identity(&identity.encode()).expect("room");
+    disk.log.append(&[founded(engine, 1, voters)]).expect("room");
     sim
 }
 
@@ -86,14 +86,14 @@ fn recovery_is_refused_without_lost_majority() {
     assert!(matches!(open(&nothing), Err(RecoverError::NoNode)));
     assert_eq!(nothing.operations(), 0, "a look makes no files");
     let (mut disk, _) = Disk::open(Location::Simulated(nothing.clone())).expect("empty");
-    disk.set_identity(&Identity::fresh(NodeId(1)).encode()).expect("room");
+    disk.log.set_identity(&Identity::fresh(NodeId(1)).encode()).expect("room");
     drop(disk);
     assert!(matches!(open(&nothing), Err(RecoverError::NeverFormed)));
     let (mut disk, _) = Disk::open(Location::Simulated(nothing.clone())).expect("whole");
-    disk.append(&[founded(Engine::Raft, 2, &[2, 3])]).expect("room");
+    disk.log.append(&[founded(Engine::Raft, 2, &[2, 3])]).expect("room");
     let joined = membership::Formation::Joining { cluster: ClusterId(7) };
     let identity = Identity { formation: joined, ..Identity::fresh(NodeId(1)) };
-    disk.set_identity(&identity.encode()).expect("room");
+    disk.log.set_identity(&identity.encode()).expect("room");
     drop(disk);
     assert!(matches!(open(&nothing), Err(RecoverError::NoMember)));
 }

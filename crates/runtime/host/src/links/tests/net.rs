@@ -4,8 +4,8 @@
 //! it, so a stalled link or a paused receiver fills that queue. The tests of backpressure depend on this.
 
 use crate::{
-    AcceptError, Arrival, ClusterSettings, DiskWorker, Host, InboundId, KeyName, LinkId, Reading,
-    Sending, Settings, StartedHost,
+    AcceptError, Arrival, ClusterSettings, DiskLane, DiskWorkers, Host, InboundId, KeyName, LinkId,
+    Reading, Sending, Settings, StartedHost,
 };
 use base::{Duration, Lane, NodeId, Now, Rng};
 use bytes::Bytes;
@@ -23,7 +23,7 @@ const STEP: Duration = Duration::from_millis(10);
 
 pub(crate) struct Machine {
     pub(crate) disk: SimDisk,
-    pub(crate) running: Option<(Arc<Host>, DiskWorker)>,
+    pub(crate) running: Option<(Arc<Host>, DiskWorkers)>,
     settings: Settings,
     starts: u8,
 }
@@ -97,7 +97,7 @@ impl Net {
             let formation = Formation::Formed { cluster, founders: founders.clone() };
             let identity = Identity { formation, ..Identity::fresh(node(machine)) };
             let (mut opened, _) = Disk::open(Location::Simulated(disk.clone())).expect("empty");
-            opened.set_identity(&identity.encode()).expect("room");
+            opened.log.set_identity(&identity.encode()).expect("room");
             disk
         });
         let mut net = Self::of_disks(disks.collect(), log_bytes_max);
@@ -157,8 +157,8 @@ impl Net {
         let rng = Rng::from_seed([it.starts * 16 + machine as u8; 32]);
         let place = Location::Simulated(it.disk.clone());
         let begun = Host::begin(it.settings.clone(), self.now, rng, place);
-        let StartedHost { host, worker } = begun.expect("the disk is whole");
-        it.running = Some((host, worker));
+        let StartedHost { host, workers } = begun.expect("the disk is whole");
+        it.running = Some((host, workers));
     }
 
     pub(crate) fn forget_token(&mut self, machine: usize) {
@@ -263,14 +263,12 @@ impl Net {
     /// Runs the disk jobs, workers and dials of a machine.
     fn serve(&mut self, machine: usize) {
         let now = self.now;
-        let Some((host, worker)) = &mut self.machines[machine].running else { return };
+        let Some((host, workers)) = &mut self.machines[machine].running else { return };
         let host = host.clone();
-        loop {
-            let jobs = host.take_disk_jobs();
-            if jobs.is_empty() {
-                break;
-            }
-            host.disk_done(now, worker.run(jobs));
+        let take =
+            |lane| Some((lane, host.take_disk_jobs(lane))).filter(|(_, jobs)| !jobs.is_empty());
+        while let Some((lane, jobs)) = DiskLane::ALL.into_iter().find_map(take) {
+            host.disk_done(now, lane, workers.run(lane, jobs));
         }
         while let Some(work) = host.take_work() {
             host.work_done(now, work.run());

@@ -255,7 +255,11 @@ fn gauges_show_registry_lag_of_linked_nodes() {
 fn halted_node_closes_its_links() {
     let mut net = three();
     let (host, inbound) = net.inbound(0, 1);
-    host.disk_done(net.now, vec![crate::DiskDone::Failed("pulled".to_owned())]);
+    host.disk_done(
+        net.now,
+        crate::DiskLane::Log,
+        vec![crate::DiskDone::Failed("pulled".to_owned())],
+    );
     assert!(host.halted().is_some());
     assert_eq!(host.reading(inbound), Reading::Closed);
     net.run(Duration::from_secs(1));
@@ -267,7 +271,7 @@ fn halted_node_closes_its_links() {
 fn identity_version_1_starts_a_cluster_of_one() {
     let disk = SimDisk::new(base::Rng::from_seed([1; 32]));
     let (mut opened, _) = Disk::open(Location::Simulated(disk.clone())).expect("empty");
-    opened.set_identity(&[&[1][..], &77u64.to_be_bytes()].concat()).expect("room");
+    opened.log.set_identity(&[&[1][..], &77u64.to_be_bytes()].concat()).expect("room");
     drop(opened);
     let mut net = Net::of_disks(vec![disk], crate::LOG_BYTES_MAX);
     net.start(0);

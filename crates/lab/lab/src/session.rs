@@ -37,6 +37,8 @@ const VERBS: [&str; 16] = [
 ];
 /// With this latency, a message is visible at a speed at which the election timers visibly move.
 const LATENCY: &str = "20ms";
+const NO_SUCH_CLUSTER: &str = "the sandbox has no such cluster: use raft, paxos, zab or distro with 1 to 7 nodes, \
+                               gossip with 2 to 9, or slots or auto with 6 or 8";
 
 /// Body of `POST /v1/lab/sessions`.
 #[derive(Clone, Debug, Deserialize)]
@@ -113,13 +115,16 @@ impl Session {
         let Self { protocol, nodes, .. } = self;
         let shards = nodes / 2;
         Ok(match (protocol.as_str(), nodes) {
-("raft" | "paxos" | "zab" | "distro", 1..=7) => vec![format!("cluster {protocol} {nodes}")],
-("gossip", 2..=9) => vec![format!("cluster gossip {nodes}"), "set detail high".to_owned()],
-("slots", 6 | 8) => vec![format!("cluster slots {shards}+{shards}")],
-("auto", 6 | 8) => vec![format!("cluster auto {shards}")],
-_ => return Err("the sandbox has no such cluster: use raft, paxos, zab or distro with 1 to 7 nodes, \
-                    gossip with 2 to 9, or slots or auto with 6 or 8".to_owned()),
-})
+            ("raft" | "paxos" | "zab" | "distro", 1..=7) => {
+                vec![format!("cluster {protocol} {nodes}")]
+            }
+            ("gossip", 2..=9) => {
+                vec![format!("cluster gossip {nodes}"), "set detail high".to_owned()]
+            }
+            ("slots", 6 | 8) => vec![format!("cluster slots {shards}+{shards}")],
+            ("auto", 6 | 8) => vec![format!("cluster auto {shards}")],
+            _ => return Err(NO_SUCH_CLUSTER.to_owned()),
+        })
     }
 }
 

@@ -1,4 +1,4 @@
-//! The stories that come with Trine. `tests/stories.rs` plays them all.
+//! The stories that come with Trine. `tests/integration/stories.rs` plays them all.
 
 use crate::{
     Story,

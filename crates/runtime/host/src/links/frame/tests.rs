@@ -38,7 +38,10 @@ fn frames_keep_their_encoding() {
         Frame::End { through, pieces: 2, message }
     });
     let piece = Frame::Piece { through, number: 1, piece: Bytes::from_static(b"rows") };
-    let frames = [Frame::Message(message(vec![7; 3])), piece].into_iter().chain(snapshot.take(1));
+    let report = samples::<HealthReport>()[0];
+    let status = Frame::Status(PeerStatus { report, is_receiving_snapshot: true });
+    let frames =
+        [Frame::Message(message(vec![7; 3])), piece, status].into_iter().chain(snapshot.take(1));
     format.check(env!("CARGO_MANIFEST_DIR"), &frames.collect::<Vec<_>>());
 }
 

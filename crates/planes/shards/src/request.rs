@@ -69,6 +69,9 @@ pub enum Refusal {
     /// The map has no such shard.
     #[error("there is no shard {0}")]
     UnknownShard(ShardId),
+    /// An acknowledgement up to a future epoch would cover losses that nobody has seen.
+    #[error("the epoch is later than this node's shard map")]
+    FutureEpoch,
     /// The change needs an entry in the log.
     #[error("the cluster has no leader")]
     NoLeader,
@@ -206,6 +209,9 @@ impl Shards {
 
     fn acknowledge_loss(&mut self, shard: ShardId, epoch: Option<Epoch>) -> Result<Epoch, Refusal> {
         self.leader.ok_or(Refusal::NoLeader)?;
+        if epoch.is_some_and(|epoch| epoch > self.map.version) {
+            return Err(Refusal::FutureEpoch);
+        }
         let oldest = self.map.open_losses().find(|loss| loss.shard == shard).map(|loss| loss.epoch);
         let seen = epoch.or(oldest).unwrap_or(self.map.version);
         if oldest.is_some_and(|oldest| oldest <= seen) {

@@ -4,7 +4,7 @@
 
 use crate::auto::{POWER_LOSS, finish, layout, seconds, start};
 use aof::Directory;
-use base::Duration;
+use base::{Duration, LogIndex};
 use shards::{Acks, Cause, Policy, Request};
 use sim::{CacheLayout, Fault, World};
 use store::Persist;
@@ -201,4 +201,17 @@ fn lost_keys_are_kept_until_the_loss_is_acknowledged() {
     assert_eq!((copies(&world).len(), open_losses(&world)), (1, 1));
     assert_ne!(copies(&world), first);
     finish(world);
+}
+
+#[test]
+fn future_epoch_acknowledges_no_loss() {
+    let mut world = start(10, one_shard(Acks::Primary, 1));
+    let [primary, replica, _] = roles(&world);
+    accept_loss(&mut world, primary, replica);
+    let seen = world.shards().unwrap().map.open_losses().next().unwrap().epoch;
+    for (epoch, open) in [(LogIndex(u64::MAX), 1), (seen, 0)] {
+        world.request_shards(replica, Request::AcknowledgeLoss(0, Some(epoch)));
+        world.run(seconds(2));
+        assert_eq!(world.shards().unwrap().map.open_losses().count(), open, "{epoch:?}");
+    }
 }

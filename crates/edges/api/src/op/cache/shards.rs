@@ -212,6 +212,7 @@ fn refusal(what: &str, why: Refusal) -> Problem {
         Refusal::Failed(_) => {
             "wait for its failover; `trine cluster warnings` shows what prevents it"
         }
+        Refusal::FutureEpoch => "use the `epoch` of an earlier response from this node",
         Refusal::NoStores => "send the command to a node of the cache",
         Refusal::SameMode => "`trine cache info` shows the cache",
         Refusal::Changing => "repeat the command when `trine cache plan` shows no step",

@@ -10,8 +10,10 @@ use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore, oneshot, watch};
 const RUNS_MAX: usize = 2;
 /// Maximum number of requests that wait for a run. Further ones are rejected.
 const WAITING_MAX: usize = 16;
-/// Real time after which the replay of a sandbox session is cancelled.
-const REPLAY_TIME_MAX: Duration = Duration::from_secs(30);
+/// Maximum number of requests that wait for the running comparison to end. Further ones are rejected.
+const WAITING_COMPARISONS_MAX: usize = 16;
+/// Real time after which a story or a sandbox session is cancelled.
+const RUN_TIME_MAX: Duration = Duration::from_secs(30);
 
 /// Body of `POST /v1/lab/runs`: the name of a story of the program, or the text of any.
 #[derive(Debug, Deserialize)]
@@ -52,6 +54,7 @@ pub(super) struct RunningComparison {
 pub(super) struct Simulator {
     runs: Arc<Semaphore>,
     waiting: Semaphore,
+    waiting_comparisons: Semaphore,
     /// There are six comparisons, and each always gives the same result. The lock lets one run at a time.
     comparisons: Arc<Mutex<BTreeMap<CompareRequest, String>>>,
     running_comparison: watch::Sender<Option<RunningComparison>>,
@@ -62,6 +65,7 @@ impl Default for Simulator {
         Self {
             runs: Arc::new(Semaphore::new(RUNS_MAX)),
             waiting: Semaphore::new(WAITING_MAX),
+            waiting_comparisons: Semaphore::new(WAITING_COMPARISONS_MAX),
             comparisons: Arc::default(),
             running_comparison: watch::Sender::new(None),
         }
@@ -79,21 +83,17 @@ impl Simulator {
 
     pub(super) async fn replay(&self, session: Session) -> Result<String, LabError> {
         let permit = self.admit().await?;
-        let replay = on_thread(move |is_wanted| {
+        on_thread_within(RUN_TIME_MAX, move |is_wanted| {
             let _permit = permit;
             let trace = session.play_while(is_wanted).map_err(invalid)?;
             Ok(serde_json::to_string(&trace).expect("a trace has text keys"))
-        });
-        // The timeout drops the receiver, which ends the run.
-        tokio::time::timeout(REPLAY_TIME_MAX, replay).await.unwrap_or_else(|_| {
-            let why = format!("the replay took more than {REPLAY_TIME_MAX:?}");
-            Err(overloaded(why, "start a new session, or use a release build"))
         })
+        .await
     }
 
     pub(super) async fn run(&self, request: RunRequest) -> Result<String, LabError> {
         let permit = self.admit().await?;
-        on_thread(move |is_wanted| {
+        on_thread_within(RUN_TIME_MAX, move |is_wanted| {
             let trace = request.into_story(is_wanted)?.play_while(is_wanted);
             drop(permit);
             Ok(serde_json::to_string(&trace).expect("a trace has text keys"))
@@ -110,7 +110,12 @@ impl Simulator {
         if let Some(recorded) = Comparison::recorded(request.nodes, request.network) {
             return Ok(to_json(recorded));
         }
+        let place = self.waiting_comparisons.try_acquire().map_err(|_| {
+            let why = format!("{WAITING_COMPARISONS_MAX} comparisons are already waiting");
+            overloaded(why, "try again later")
+        })?;
         let mut known = Arc::clone(&self.comparisons).lock_owned().await;
+        drop(place);
         if let Some(json) = known.get(&request) {
             return Ok(json.clone());
         }
@@ -191,10 +196,53 @@ async fn on_thread(
     })
 }
 
+/// Like [`on_thread`], but cancels the work after this much real time.
+async fn on_thread_within(
+    time: Duration,
+    work: impl FnOnce(&dyn Fn() -> bool) -> Result<String, LabError> + Send + 'static,
+) -> Result<String, LabError> {
+    // The timeout drops the receiver, which ends the run.
+    tokio::time::timeout(time, on_thread(work)).await.unwrap_or_else(|_| {
+        let why = format!("the run took more than {time:?}");
+        Err(overloaded(why, "shorten the story, start a new session, or use a release build"))
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use std::task::{Context, Poll, Waker};
+
+    #[tokio::test]
+    async fn endless_run_is_cancelled() {
+        let (sender, ended) = oneshot::channel();
+        let run = on_thread_within(Duration::from_millis(1), move |is_wanted| {
+            while is_wanted() {
+                std::thread::yield_now();
+            }
+            sender.send(()).unwrap();
+            Ok(String::new())
+        });
+        assert!(run.await.is_err());
+        ended.await.unwrap();
+    }
+
+    #[test]
+    fn full_queue_rejects_comparisons_until_a_client_leaves() {
+        let simulator = Simulator::default();
+        let mut context = Context::from_waker(Waker::noop());
+        let _running = simulator.comparisons.try_lock().unwrap();
+        let unrecorded = CompareRequest { nodes: 4, network: Network::Lan };
+        let mut waiting: Vec<_> =
+            (0..WAITING_COMPARISONS_MAX).map(|_| Box::pin(simulator.compare(unrecorded))).collect();
+        for request in &mut waiting {
+            assert!(request.as_mut().poll(&mut context).is_pending());
+        }
+        let mut ask = || Box::pin(simulator.compare(unrecorded)).as_mut().poll(&mut context);
+        assert!(matches!(ask(), Poll::Ready(Err(_))));
+        waiting.pop();
+        assert!(ask().is_pending());
+    }
 
     #[test]
     fn full_queue_rejects_runs_until_a_client_leaves() {

@@ -19,6 +19,11 @@ pub(super) async fn run(
     to: Option<u64>,
 ) -> Result<(), Failure> {
     let current: Option<ConfigSummary> = client.find(fresh_read(config, &[])).await?;
+    if to.is_none()
+        && let Some(current) = &current
+    {
+        require_no_newer_gray(client, config, current).await?;
+    }
     let revision = match to {
         Some(revision) => revision,
         None => previous_revision(client, config, current.as_ref()).await?,
@@ -67,6 +72,22 @@ fn is_current(change: &ConfigChange, current: Option<&ConfigSummary>) -> bool {
     current.is_some_and(|current| {
         current.md5 == change.md5 && current.encrypted_data_key == change.encrypted_data_key
     })
+}
+
+/// After a gray version or a rollout, the operator probably means to undo that. A rollback would instead take the last
+/// good content away from all clients.
+async fn require_no_newer_gray(
+    client: &Client,
+    config: &ConfigArgs,
+    current: &ConfigSummary,
+) -> Result<(), Failure> {
+    let page: ConfigHistory = client.call(fresh_read(config, &["history"])).await?;
+    let mut newer = page.changes.iter().filter(|change| change.revision > current.revision);
+    let Some(gray) = newer.find_map(|change| change.gray.as_ref()) else { return Ok(()) };
+    let why = format!("the gray version {gray} changed after the last publish to all clients");
+    let next = "withdraw it with `trine config rollout stop` or `trine config gray delete`; \
+                to give all clients an older content, name its revision with --to";
+    Err(Failure::new(Exit::Conflict, "conflict", NOT_PUBLISHED, why, next))
 }
 
 /// Finds the newest revision with another content that all clients received. A deletion records the deleted content.

@@ -30,6 +30,27 @@ fn rollback_skips_gray_versions_and_equal_contents() {
 }
 
 #[test]
+fn rollback_after_a_gray_change_keeps_the_good_content() {
+    let server = Server::logged_in();
+    let old = server.json("config put app --content old")["revision"].clone();
+    server.run("config put app --content good");
+    for change in [
+        "rollout start app --content bad --no-wait",
+        "rollout stop app",
+        "gray put app --ips 10.0.0.7 --content bad",
+    ] {
+        server.run(&format!("config {change}"));
+        assert!(server.fails(5, "config rollback app").contains("--to"), "{change}");
+    }
+    server.run("config gray publish app");
+    server.run("config rollback app");
+    assert_eq!(server.run("config get app"), "good");
+    server.run("config rollout start app --content bad --no-wait");
+    server.run(&format!("config rollback app --to {old}"));
+    assert_eq!(server.run("config get app"), "old");
+}
+
+#[test]
 fn missing_config_names_listeners_and_similar_configs() {
     let server = Server::start(&Home::new(), "server --memory --auth off --listen-api 127.0.0.1:0");
     for config in ["app.yml", "app.yaml -g shop", "app.yaml -n test", "db.yaml"] {

@@ -24,6 +24,14 @@ imagePullSecrets: []
 # before the installation; NOTES.txt shows the command. Keep the password up to date, because a scale-in logs in with it.
 secretName: ""
 
+# TLS for clients. Traffic between nodes is always encrypted.
+tls:
+  # Existing Secret with the keys `tls.crt`, `tls.key` and `ca.crt`. The certificate must cover the names of the Service
+  # and of the pods: `*.trine-nodes.NAMESPACE.svc` for the release `trine`.
+  secretName: ""
+  # Who may connect without TLS: only programs in the pod (`local`), or anyone (`allow`). Probes and metrics always may.
+  plaintext: local
+
 # Further settings, as the variables of `trine server --help`.
 env: {}
 #  TRINE_LOG_LEVEL: debug

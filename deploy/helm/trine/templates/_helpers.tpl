@@ -64,6 +64,9 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{- define "trine.mounts" -}}
 - { name: secrets, mountPath: /run/secrets/trine, readOnly: true }
 - { name: login, mountPath: /run/login }
+{{- if .Values.tls.secretName }}
+- { name: tls, mountPath: /run/secrets/tls, readOnly: true }
+{{- end }}
 {{- end }}
 
 {{/* Host names of all nodes, separated by commas. */}}

@@ -16,4 +16,8 @@ data:
     join = {{ include "trine.hosts" $ | splitList "," | toJson }}
     expect = {{ $.Values.replicas }}
     {{ get $installed $file | regexFind "join_epoch = [0-9]+" | default (print "join_epoch = " $.Release.Revision) }}
+    {{- if and $.Values.tls.secretName $.Values.cache.enabled }}
+    # A certificate cannot cover the changing addresses of pods.
+    cache.endpoint = "hostname"
+    {{- end }}
   {{- end }}

@@ -4,7 +4,12 @@
 {{ include "trine.container" . }}
 env:
   - { name: XDG_CONFIG_HOME, value: /run/login }
+  {{- if .Values.tls.secretName }}
+  - { name: TRINE_SERVER, value: "https://{{ include "trine.hosts" . | replace "," ",https://" }}" }
+  - { name: TRINE_CA_FILE, value: /run/secrets/tls/ca.crt }
+  {{- else }}
   - { name: TRINE_SERVER, value: {{ include "trine.hosts" . | quote }} }
+  {{- end }}
 resources: {{- toYaml .Values.resources | nindent 2 }}
 volumeMounts: {{- include "trine.mounts" . | nindent 2 }}
 {{- end }}
@@ -39,3 +44,10 @@ spec:
           args: [cluster, scale-in, {{ $name }}, --to={{ .Values.replicas }}]
           {{- include "trine.client" . | nindent 10 }}
       volumes: {{- include "trine.volumes" . | nindent 8 }}
+        {{- with .Values.tls.secretName }}
+        - name: tls
+          secret:
+            secretName: {{ quote . }}
+            items:
+              - { key: ca.crt, path: ca.crt }
+        {{- end }}

@@ -34,13 +34,18 @@ spec:
             - --file=/etc/trine/$(POD_NAME).toml
             - --shutdown-delay={{ .Values.shutdown.delaySeconds }}s
             - --stop-timeout={{ .Values.shutdown.timeoutSeconds }}s
+            {{- if .Values.tls.secretName }}
+            - --tls-cert=/run/secrets/tls/tls.crt
+            - --tls-key=/run/secrets/tls/tls.key
+            - --tls-plaintext={{ .Values.tls.plaintext }}
+            {{- end }}
             {{- if .Values.cache.enabled }}
             - --cache-cluster=auto
             - --cache-stores={{ .Values.cache.stores }}
             - --cache-replicas={{ .Values.cache.replicas }}
             - --cache-acks={{ .Values.cache.acks }}
             - --cache-max-memory={{ .Values.cache.maxMemory }}
-            # Clients are sent to this address. The name of a new pod can still resolve to that of its predecessor.
+            # Without TLS, clients are sent to this address. The name of a new pod can still resolve to that of its predecessor.
             - --listen-redis=$(POD_IP):6379
             {{- end }}
           env:
@@ -89,6 +94,17 @@ spec:
         - name: settings
           configMap: { name: {{ include "trine.name" . }}-nodes }
         {{- include "trine.volumes" . | nindent 8 }}
+        {{- with .Values.tls.secretName }}
+        - name: tls
+          secret:
+            secretName: {{ quote . }}
+            defaultMode: 0440
+            # A Secret without the CA fails now, and not at the first scale-in.
+            items:
+              - { key: tls.crt, path: tls.crt }
+              - { key: tls.key, path: tls.key }
+              - { key: ca.crt, path: ca.crt }
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -29,6 +29,7 @@ use http::{HeaderMap, Method, Request, Response, header};
 use http_client::{Connection, Incoming};
 use serde::de::DeserializeOwned;
 use std::{
+    io::IsTerminal,
     net::SocketAddr,
     sync::{
         Arc,
@@ -138,6 +139,11 @@ pub(crate) struct Client {
 impl Client {
     pub(crate) fn new(global: &GlobalOptions) -> Result<Self, Failure> {
         let servers = global.servers()?;
+        let is_remote = servers[0].loopback_address().is_none();
+        // Nothing on the command line shows this target, and a login in another terminal changes it.
+        if global.server.is_empty() && is_remote && std::io::stderr().is_terminal() {
+            output::message(&format!("note: using {} from the last login", servers[0]));
+        }
         let login = token::load(&servers)?;
         let token = match &global.token_file {
             Some(path) => Some(token::read_token(path)?),
@@ -195,6 +201,10 @@ impl Client {
 
     pub(crate) fn servers(&self) -> &[Server] {
         &self.servers
+    }
+
+    pub(crate) fn uses_tls(&self) -> bool {
+        self.server().uses_tls
     }
 
     /// Parses the address of a further node for this client's login. Without a scheme, it gets that of this client.
@@ -344,9 +354,13 @@ impl Client {
     /// the same servers without it.
     fn with_server(&self, advice: &str) -> String {
         let remembered = remembered_servers().unwrap_or_default();
-        if self.servers == remembered
-            || remembered.is_empty() && self.servers == [Server::default()]
-        {
+        let is_default = self.servers == remembered
+            || remembered.is_empty() && self.servers == [Server::default()];
+        // The variable overrides the last login, and may name another cluster.
+        let is_own = |url: &str| url.parse::<Server>().is_ok_and(|it| self.servers.contains(&it));
+        let variable = std::env::var_os("TRINE_SERVER").unwrap_or_default();
+        let is_overridden = !variable.to_string_lossy().split_terminator(',').all(is_own);
+        if is_default && !is_overridden {
             return advice.to_owned();
         }
         advice.replace("`trine ", &format!("`trine --server {} ", self.server()))

@@ -79,8 +79,10 @@ pub(crate) async fn run(client: &Client, format: Format, verb: FaultVerb) -> Res
     let mut faults = find_lab(client).await?;
     if let Some(change) = verb.change() {
         // Not through a node, which could not report its own end.
-        let lab = client.with_server_at(faults.lab);
-        faults = lab.call(Call::new(Method::POST, &PATH).json(&change)).await?;
+        let address = faults.lab;
+        let lab = client.with_server_at(address);
+        let changed = lab.call::<Faults>(Call::new(Method::POST, &PATH).json(&change)).await;
+        faults = changed.map_err(|failure| with_token_advice(failure, client, address))?;
         // The server limits the time of a stop.
         while matches!(change, FaultChange::Stop { .. })
             && faults.nodes.iter().any(|node| node.state == RunState::Stopping)
@@ -101,6 +103,10 @@ async fn find_lab(client: &Client) -> Result<Faults, Failure> {
         Err(failure) if failure.code() == "not-found" => {
             return Err(failure.with_next("only `trine dev` has faults: name it with --server"));
         }
+        Err(failure) if failure.code() == "tls-required" => {
+            let next = "`trine lab` ignores the last login: add --server with the https:// address of a node";
+            return Err(failure.with_next(next));
+        }
         Err(failure) => return Err(failure),
     };
     for api in client.servers().iter().filter_map(Server::loopback_address) {
@@ -110,11 +116,24 @@ async fn find_lab(client: &Client) -> Result<Faults, Failure> {
             Ok(faults) if faults.nodes.iter().any(|node| node.api == Some(api)) => {
                 return Ok(faults);
             }
-            Err(denied) if denied.exit == Exit::Denied => return Err(denied),
+            Err(denied) if denied.exit == Exit::Denied => {
+                return Err(with_token_advice(denied, client, lab));
+            }
             Ok(_) | Err(_) => {}
         }
     }
     Err(failure.with_next("start `trine dev`, or name a running node or its lab with --server"))
+}
+
+/// A client with TLS withholds its token from the lab's port. A login there is no remedy if the nodes require TLS.
+fn with_token_advice(failure: Failure, client: &Client, lab: SocketAddr) -> Failure {
+    if failure.exit != Exit::Denied || !client.uses_tls() {
+        return failure;
+    }
+    let next = format!(
+        "save the `token` from `trine login -o json` in a file, and use `--server http://{lab} --token-file FILE`"
+    );
+    failure.with_detail("the lab's port has no TLS, so the token was not sent").with_next(&next)
 }
 
 fn rows(faults: &Faults) -> Rows {

@@ -28,7 +28,7 @@ pub(crate) async fn login(global: &GlobalOptions, args: LoginArgs) -> Result<(),
     let client = Client::anonymous(global)?;
     let also = args.also.iter().map(|address| client.further_server(address));
     let also = also.collect::<Result<Vec<_>, _>>()?;
-    let prompt = format!("password of {}", args.user);
+    let prompt = format!("password of {} at {}", args.user, client.servers()[0]);
     let password = password::read(args.password_file.as_deref(), &prompt)?;
     let credentials = Credentials { username: args.user.into(), password };
     let call = Call::new(Method::POST, &["v1", "login"]).json(&credentials).anonymous();

@@ -1,7 +1,7 @@
 //! Faults in `trine dev`. Each test recovers from one fault, and then causes another.
 
 use super::{send, start_dev};
-use crate::harness::{Server, http::exchange, redis, wait_until};
+use crate::harness::{Home, Server, http::exchange, redis, wait_until};
 use serde_json::{Value, json};
 use std::{io::ErrorKind, net::SocketAddr, net::TcpStream};
 
@@ -200,6 +200,26 @@ fn only_node_with_logins_restarts_for_its_administrator() {
         assert_eq!(send(dev.0.address("lab"), "POST", "/v1/lab/faults", "", start).0, 401);
         dev.lab("start n1");
         wait_until("n1 serves", || dev.0.run_with("config get a", "").1.trim() == "kept");
+    }
+}
+
+#[test]
+fn advice_for_nodes_that_require_tls_works() {
+    let home = Home::new();
+    assert_eq!(home.run("init --dir c --tls n1").0, 0);
+    let [ca, certificate, key] =
+        ["c/ca.crt", "c/n1/tls.crt", "c/n1/tls.key"].map(|it| home.path(it).display().to_string());
+    let tls = format!("--tls-cert {certificate} --tls-key {key} --tls-plaintext refuse");
+    let dev = Dev::start(&format!("--nodes 1 --auth on {tls}"));
+    let login = dev.0.run_with(&format!("login --ca-file {ca} -o json"), dev.0.password()).1;
+    let login: Value = serde_json::from_str(&login).expect("JSON");
+    std::fs::write(dev.0.home.path("FILE"), login["token"].as_str().expect("a token"))
+        .expect("a file");
+    let options = format!("--server http://{} --token-file FILE", dev.0.address("lab"));
+    for fault in ["kill n1", "start n1"] {
+        let errors = dev.0.fails(4, &format!("lab {fault}"));
+        assert!(errors.contains(&options), "{errors}");
+        dev.lab(&format!("{fault} {options}"));
     }
 }
 

@@ -141,7 +141,12 @@ fn add(directory: &mut Directory, plan: &mut Plan, nodes: &[String]) -> Result<S
         }
     }
     let steps = start_steps(directory, plan, &nodes[0]);
-    Ok(format!("Repeat in {SETTINGS} any changes that you have made on the other nodes.\n{steps}"))
+    Ok(format!(
+        "Repeat in {SETTINGS} any changes that you have made on the other nodes.\n{steps}\n\
+         Earlier nodes that lose their disks could form a second, empty cluster. To prevent this,\n\
+         delete `expect` from their {SETTINGS}, here and on the machines, and set:\n  {}",
+        settings_file::join(plan).trim_end()
+    ))
 }
 
 /// Like `create`, for new certificates only.

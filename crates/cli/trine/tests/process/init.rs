@@ -67,7 +67,7 @@ fn written_files_form_a_secure_cluster_that_can_grow() {
 #[test]
 fn commands_use_the_server_of_the_last_login() {
     let home = Home::new();
-    let [first, _second] = ["first", "second"].map(|name| {
+    let [first, second] = ["first", "second"].map(|name| {
         let line = format!("server --memory --listen-api 127.0.0.1:0 --name {name}");
         let mut server = Server::spawn(&home, name, home.command(&line));
         server.wait_ready();
@@ -77,6 +77,9 @@ fn commands_use_the_server_of_the_last_login() {
     });
     let listen = &first.json("status")["listen"]["api"];
     assert_eq!(*listen, first.address("nacos").to_string(), "TRINE_SERVER takes precedence");
+    let option = format!("--server {}", second.url());
+    let errors = first.fails(3, &format!("config rollout status app {option}"));
+    assert!(errors.contains(&format!("`trine {option} ")), "advice for another cluster: {errors}");
 }
 
 #[test]
@@ -101,6 +104,15 @@ fn secrets_are_private_and_never_overwritten() {
 
     fs::copy(home.path("c/n1/tls.key"), home.path("c/ca.key")).expect("a copy");
     assert!(run(&home, 2, "init --dir c --renew n1").contains("does not belong to ca.key"));
+}
+
+#[test]
+fn growing_names_the_settings_that_prevent_a_second_cluster() {
+    let home = Home::new();
+    run(&home, 0, "init n1");
+    let steps = run(&home, 0, "init --add n2 n3");
+    assert!(steps.contains("delete `expect`"), "{steps}");
+    assert!(steps.contains(r#"join = ["n1", "n2", "n3"]"#), "{steps}");
 }
 
 #[test]

@@ -19,13 +19,18 @@ pub(super) fn of_added_node(plan: &Plan, node: &Node) -> String {
     identity(plan, node) + &sections(plan, node)
 }
 
-fn identity(plan: &Plan, node: &Node) -> String {
+/// The line that lists all nodes.
+pub(super) fn join(plan: &Plan) -> String {
     let hosts: Vec<_> = plan.nodes.iter().map(|node| node.host.as_str()).collect();
+    setting("join", hosts)
+}
+
+fn identity(plan: &Plan, node: &Node) -> String {
     let mut text = "# `trine server --help` describes all settings.\n\n".to_owned();
     text += &setting("name", node.name.as_str());
     text += &setting("advertise", node.host.as_str());
     text += &setting("data", plan.data.as_str());
-    text += &setting("join", hosts);
+    text += &join(plan);
     text + &setting("cluster_secret_file", plan.installed(SECRET))
 }
 

@@ -159,8 +159,8 @@ const SPLIT: [[&str; 2]; 3] = [
     ["Partition", "网络分区"],
     ["n1 is isolated", "n1 被隔离"],
     [
-        "Consensus stays consistent: the minority rejects writes and linearizable reads. Distro stays available, but neither side sees the other's writes, and one side loses them. With gossip, the majority promotes a replica, and the old primary's last writes are lost, so the next read can miss them.",
-        "共识协议保持一致：少数派拒绝写入和线性一致读。Distro 保持可用，但两侧互相看不到对方的写入，其中一侧的写入最终丢失。Gossip 的多数派会提升一个从节点，旧主节点最后的写入随之丢失，紧接着的读取可能读到旧值。",
+        "Consensus stays consistent: the minority rejects writes and linearizable reads. Distro stays available, but neither side sees the other's writes, and because both change the same instance, one side's writes are overwritten. In both caches, the majority promotes a replica, and the old primary's last writes are lost, so the next read can miss them.",
+        "共识协议保持一致：少数派拒绝写入和线性一致读。Distro 保持可用，但两侧互相看不到对方的写入，由于修改的是同一个实例，其中一侧的写入最终被覆盖。两种缓存的多数派都会提升一个从节点，旧主节点最后的写入随之丢失，紧接着的读取可能读到旧值。",
     ],
 ];
 const LINK: [[&str; 2]; 3] = [

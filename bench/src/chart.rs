@@ -1,6 +1,7 @@
-//! Draws the cost of the first server beside another one, as SVG.
+//! Charts as SVG: the cost of the first server beside another one, and the size of a server over time.
 
 use crate::row::{self, Row};
+use std::time::Duration;
 
 const LINE: usize = 22;
 /// Position of the ratio 1, and the width of a factor of 2.
@@ -45,4 +46,73 @@ pub(crate) fn beside(rows: &[Row], peer: &str) -> String {
          <text x='815' y='42'>Trine / {peer}</text>\n{body}</svg>\n",
         y + LINE
     )
+}
+
+/// The size of a server at one time.
+pub(crate) struct Sample {
+    /// Time since the start of the workload.
+    pub(crate) at: Duration,
+    pub(crate) memory_bytes: u64,
+    pub(crate) disk_bytes: Option<u64>,
+}
+
+/// Lines for memory and disk, on one scale that starts at 0. The time of the churn is shaded.
+pub(crate) fn over_time(samples: &[Sample], churn: Duration) -> String {
+    const GRID_STEPS: u32 = 5;
+    const MB: u64 = 1_000_000;
+    let memory: Vec<_> = samples.iter().map(|it| (it.at, it.memory_bytes)).collect();
+    let disk: Vec<_> = samples.iter().filter_map(|it| Some((it.at, it.disk_bytes?))).collect();
+    let length = samples.last().map_or(churn, |last| last.at);
+    let peak = memory.iter().chain(&disk).map(|(_, bytes)| *bytes).fold(1, u64::max);
+    let top = peak.next_multiple_of(u64::from(GRID_STEPS) * 10 * MB);
+    let x = |at: Duration| 70.0 + 880.0 * at.div_duration_f64(length);
+    let y = |bytes: u64| 340.0 - 300.0 * bytes as f64 / top as f64;
+
+    let mut body = format!("<path d='M70 40H{:.0}V340H70' fill='#f0f0f0'/>\n", x(churn));
+    for step in 0..=GRID_STEPS {
+        let bytes = top * u64::from(step) / u64::from(GRID_STEPS);
+        let at = length * step / GRID_STEPS;
+        body += &format!(
+            "<path d='M70 {y:.0}H950' stroke='#0003'/><text x='64' y='{y:.0}' text-anchor='end'>{} MB</text>\
+             <text x='{x:.0}' y='360' text-anchor='middle'>{:.1} min</text>\n",
+            bytes / MB,
+            at.as_secs_f64() / 60.0,
+            x = x(at),
+            y = y(bytes),
+        );
+    }
+    for (name, colour, left, line) in
+        [("memory", "#0969da", 840, memory), ("disk", "#bc4c00", 920, disk)]
+    {
+        let points: Vec<_> =
+            line.iter().map(|(at, bytes)| format!("{:.0},{:.0}", x(*at), y(*bytes))).collect();
+        body += &format!(
+            "<polyline points='{}' fill='none' stroke='{colour}' stroke-width='2'/>\
+             <text x='{left}' y='22' fill='{colour}'>{name}</text>\n",
+            points.join(" ")
+        );
+    }
+    format!(
+        "<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 1000 372' font-family='sans-serif' font-size='13'>\n\
+         <rect width='100%' height='100%' fill='#fff'/>\n\
+         <text x='8' y='22' font-weight='bold'>One node during churn (shaded) and at rest</text>\n{body}</svg>\n"
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn memory_and_disk_share_a_scale_from_zero() {
+        let samples = [(0, 0), (60, 50_000_000)].map(|(seconds, bytes)| Sample {
+            at: Duration::from_secs(seconds),
+            memory_bytes: bytes,
+            disk_bytes: Some(2 * bytes),
+        });
+        let chart = over_time(&samples, Duration::from_secs(30));
+        for part in ["'70,340 950,190'", "'70,340 950,40'", ">100 MB<", "M70 40H510"] {
+            assert!(chart.contains(part), "{part} in {chart}");
+        }
+    }
 }

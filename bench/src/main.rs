@@ -76,7 +76,7 @@ struct Cli {
     /// Another build of Trine to compare with
     #[arg(long, value_name = "PATH")]
     other: Option<PathBuf>,
-    /// Write a chart for each compared server into this directory
+    /// Write a chart for each compared server, and those of soak, into this directory
     #[arg(long, value_name = "DIRECTORY")]
     charts: Option<PathBuf>,
     /// Length of each workload in seconds
@@ -88,6 +88,8 @@ struct Cli {
     /// Number of subscribers in push and three-push
     #[arg(long, default_value_t = 500, value_parser = clap::value_parser!(u16).range(1..=10_000))]
     subscribers: u16,
+    #[command(flatten)]
+    soak: workload::soak::Options,
     /// Workloads; default: those of the charts
     #[arg(value_enum)]
     workload: Vec<Workload>,
@@ -183,6 +185,12 @@ async fn measure(
         Workload::Startup => workload::startup::run(source, length).await,
         Workload::Baseline => workload::baseline::run(&source.server().await?, length).await,
         Workload::Memory => workload::memory::run(&source.server().await?, length).await,
+        Workload::Footprint => workload::footprint::run(&source.server().await?).await,
+        Workload::Soak => {
+            let chart =
+                cli.charts.as_ref().map(|it| it.join(format!("soak-{}.svg", source.name())));
+            workload::soak::run(&source.server().await?, cli.soak, chart).await
+        }
         Workload::Register => workload::register::run(source, length).await,
         Workload::LargeService => workload::register::in_large_service(source, length).await,
         Workload::QueryGrpc => workload::query_grpc::run(&source.server().await?, length).await,

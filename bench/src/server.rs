@@ -9,7 +9,9 @@ use crate::{
 use base::Engine;
 use std::{
     fs::File,
+    io,
     net::{Ipv4Addr, SocketAddr},
+    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     time::{Duration, Instant},
@@ -78,7 +80,7 @@ pub(crate) struct Server {
 struct ChildProcess {
     child: Child,
     command: Command,
-    _data: tempfile::TempDir,
+    data: tempfile::TempDir,
 }
 
 impl Drop for ChildProcess {
@@ -151,7 +153,7 @@ pub(crate) fn launch(
         .spawn()
         .map_err(|source| Problem::Start { path: path.to_owned(), source })?;
     let pid = child.id();
-    Ok(Server::at(kind, api, pid, Some(ChildProcess { child, command, _data: data })))
+    Ok(Server::at(kind, api, pid, Some(ChildProcess { child, command, data })))
 }
 
 impl Server {
@@ -183,6 +185,12 @@ impl Server {
     /// Kills a process started by this program, without an orderly stop.
     pub(crate) fn kill(&mut self) {
         self.process = None;
+    }
+
+    /// Disk space of the server's data, in bytes. `None` unless this program has started the server.
+    pub(crate) fn disk_bytes(&self) -> Result<Option<u64>, Problem> {
+        let bytes = self.process.as_ref().map(|it| allocated_bytes(&it.data.path().join("data")));
+        bytes.transpose().map_err(|source| Problem::System { what: "the data folder", source })
     }
 
     pub(crate) fn is_alive(&self) -> bool {
@@ -219,6 +227,23 @@ impl Server {
         }
         Ok(())
     }
+}
+
+/// Disk space of all files below a folder, without their holes.
+fn allocated_bytes(folder: &Path) -> io::Result<u64> {
+    const BLOCK_BYTES: u64 = 512;
+    let mut bytes = 0;
+    for entry in folder.read_dir()? {
+        let entry = entry?;
+        bytes += match entry.metadata() {
+            Ok(metadata) if metadata.is_dir() => allocated_bytes(&entry.path())?,
+            Ok(metadata) => metadata.blocks() * BLOCK_BYTES,
+            // The server has just replaced the file.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => 0,
+            Err(error) => return Err(error),
+        };
+    }
+    Ok(bytes)
 }
 
 /// Reserves a loopback address and its gRPC port.

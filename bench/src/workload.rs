@@ -5,6 +5,7 @@ pub(crate) mod beat_http;
 pub(crate) mod commit;
 pub(crate) mod config;
 pub(crate) mod disk;
+pub(crate) mod footprint;
 pub(crate) mod instructions;
 pub(crate) mod list_http;
 pub(crate) mod listen;
@@ -18,6 +19,7 @@ pub(crate) mod read;
 pub(crate) mod read_http;
 pub(crate) mod register;
 pub(crate) mod scale;
+pub(crate) mod soak;
 pub(crate) mod stall;
 pub(crate) mod startup;
 pub(crate) mod three;
@@ -66,6 +68,10 @@ pub(crate) enum Workload {
     Listen,
     /// Memory when empty and with 100 000 instances, and idle CPU with these instances
     Memory,
+    /// Memory per config listener
+    Footprint,
+    /// Memory and disk over time, while services, connections, configs and locks come and go
+    Soak,
     /// 10 000 waiting HTTP long polls, then a reply to all
     LongPolls,
     /// Time from the start of the process until its ports are open
@@ -79,7 +85,7 @@ pub(crate) enum Workload {
     ThreePush,
     /// Three nodes: memory, CPU and traffic between them with 100 000 idle instances
     ThreeIdle,
-    /// Three nodes: write downtime after the leader is killed; checks acknowledged writes
+    /// Three nodes: write downtime after the leader is killed; checks acknowledged writes; also with etcd
     ThreeLeaderLost,
     /// Three nodes: time until the instances of a killed node and its clients are gone
     ThreeNodeLost,
@@ -106,9 +112,11 @@ impl Workload {
         match kind {
             ServerKind::Trine(_) => true,
             ServerKind::RNacos => {
-                !matches!(self, Self::V3Twins | Self::Steps | Self::Scale | Self::Disk)
+                !matches!(self, Self::V3Twins | Self::Steps | Self::Scale | Self::Disk | Self::Soak)
             }
-            ServerKind::Etcd => matches!(self, Self::Commit | Self::ThreeCommit),
+            ServerKind::Etcd => {
+                matches!(self, Self::Commit | Self::ThreeCommit | Self::ThreeLeaderLost)
+            }
         }
     }
 }

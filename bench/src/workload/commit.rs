@@ -10,34 +10,34 @@ use crate::{
     row::{Measure, Row},
     server::{Server, ServerKind},
 };
-use std::{cell::RefCell, collections::BTreeMap, rc::Rc, time::Duration};
+use std::{cell::RefCell, collections::BTreeMap, net::SocketAddr, rc::Rc, time::Duration};
 
 /// Number of clients, and size of a content.
 const CASES: [(usize, usize); 4] = [(1, 512), (PUBLISHERS, 512), (8, 32_000), (1, 1_000_000)];
 /// Total size of the keys of a case.
 const KEYS_BYTES: usize = 8_000_000;
 
-enum Writer {
+pub(super) enum Writer {
     Nacos(Grpc),
     Etcd(Channel),
 }
 
 impl Writer {
-    async fn open(server: &Server) -> Result<Self, WrongReply> {
-        Ok(match server.kind {
-            ServerKind::Etcd => Self::Etcd(Channel::open(server.grpc).await?),
-            _ => Self::Nacos(Grpc::open(server.grpc, None).await?),
+    pub(super) async fn open(kind: ServerKind, grpc: SocketAddr) -> Result<Self, WrongReply> {
+        Ok(match kind {
+            ServerKind::Etcd => Self::Etcd(Channel::open(grpc).await?),
+            _ => Self::Nacos(Grpc::open(grpc, None).await?),
         })
     }
 
-    async fn write(&mut self, key: &str, content: &str) -> Result<(), WrongReply> {
+    pub(super) async fn write(&mut self, key: &str, content: &str) -> Result<(), WrongReply> {
         match self {
             Self::Nacos(client) => config::publish_grpc(client, key, content).await,
             Self::Etcd(channel) => etcd::put(channel, key, content).await,
         }
     }
 
-    async fn verify(&mut self, key: &str, content: &str) -> Result<(), WrongReply> {
+    pub(super) async fn verify(&mut self, key: &str, content: &str) -> Result<(), WrongReply> {
         match self {
             Self::Nacos(client) => config::read_grpc(client, key, content).await,
             Self::Etcd(channel) => etcd::verify(channel, key, content).await,
@@ -76,7 +76,7 @@ async fn measure(
 ) -> Result<Row, Problem> {
     let mut workers = Vec::new();
     for worker in 0..clients {
-        workers.push((worker, Writer::open(&nodes[number]).await?));
+        workers.push((worker, Writer::open(nodes[number].kind, nodes[number].grpc).await?));
     }
     let written = Rc::new(RefCell::new(BTreeMap::new()));
     let (newest, lines) = (written.clone(), config::content_of(0, bytes - 10));
@@ -91,7 +91,7 @@ async fn measure(
     let processes: Vec<u32> = nodes.iter().map(|node| node.pid).collect();
     let mut row = load::closed_loop_on(&processes, length, workers, operation).await?;
     let next = &nodes[(number + 1) % nodes.len()];
-    let mut reader = Writer::open(next).await?;
+    let mut reader = Writer::open(next.kind, next.grpc).await?;
     for (key, content) in written.take() {
         if row.wrong == 0 && reader.verify(&key, &content).await.is_err() {
             row.check(config::wait_until_readable(next.api, &key, &content).await);

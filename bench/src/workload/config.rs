@@ -7,6 +7,7 @@ use crate::{
 };
 use http::Method;
 use serde::Deserialize;
+use serde_json::json;
 use std::{
     fmt::Write,
     net::SocketAddr,
@@ -109,6 +110,18 @@ pub(crate) async fn publish_grpc(
         r#"{{"dataId":"{data_id}","group":"DEFAULT_GROUP","tenant":"","content":"{content}","additionMap":{{}},"requestId":"1"}}"#
     );
     client.ask("ConfigPublishRequest", &json, "ConfigPublishResponse").await.map(drop)
+}
+
+/// Listens to configs that do not exist yet.
+pub(crate) async fn listen(
+    client: &mut Grpc,
+    data_ids: impl IntoIterator<Item = String>,
+) -> Result<(), WrongReply> {
+    let context = |id| json!({"dataId": id, "group": "DEFAULT_GROUP", "tenant": "", "md5": ""});
+    let contexts: Vec<_> = data_ids.into_iter().map(context).collect();
+    let json =
+        json!({"listen": true, "configListenContexts": contexts, "requestId": "1"}).to_string();
+    client.ask("ConfigBatchListenRequest", &json, "ConfigChangeBatchListenResponse").await.map(drop)
 }
 
 pub(crate) async fn read_grpc(

@@ -99,8 +99,7 @@ async fn long_polls(server: &Server, length: Duration) -> Result<Row, Problem> {
 pub(super) async fn listen(server: &Server) -> Result<Listener, WrongReply> {
     let (sender, events) = mpsc::channel(EVENTS_LEN_MAX);
     let mut client = Grpc::open(server.grpc, Some(sender)).await?;
-    let json = r#"{"listen":true,"configListenContexts":[{"dataId":"listened","group":"DEFAULT_GROUP","tenant":"","md5":""}],"requestId":"1"}"#;
-    client.ask("ConfigBatchListenRequest", json, "ConfigChangeBatchListenResponse").await?;
+    config::listen(&mut client, ["listened".to_owned()]).await?;
     Ok(Listener { client, events })
 }
 

@@ -4,15 +4,13 @@
 //! Each write has its own key. A failed write may or may not be stored, but an acknowledged write
 //! must be.
 
-use super::super::config;
+use super::super::{commit::Writer, config};
 use crate::{
     cluster::{Cluster, NODES},
-    grpc::Grpc,
-    http::Http,
     load::Counters,
     problem::{Problem, WrongReply},
     row::{Measure, Row},
-    server::ServerSource,
+    server::{ServerKind, ServerSource},
 };
 use std::{
     cell::Cell,
@@ -26,8 +24,9 @@ const ROUNDS: u32 = 5;
 const WRITERS_EACH: usize = 2;
 /// Duration of the writes before the kill.
 const BEFORE: Duration = Duration::from_secs(1);
-/// Timeout of one call, as in SDKs.
-const WRITE_TIMEOUT: Duration = Duration::from_secs(3);
+/// Timeout of one call. It is short, because etcd does not repeat a write that it has forwarded to the dead leader. The 3 s of
+/// an SDK would hide when it has a new one.
+const WRITE_TIMEOUT: Duration = Duration::from_millis(200);
 const RETRY: Duration = Duration::from_millis(10);
 /// Maximum time until a writer succeeds again.
 const BACK_TIMEOUT: Duration = Duration::from_secs(60);
@@ -50,9 +49,9 @@ pub(crate) async fn run(source: &ServerSource) -> Result<Vec<Row>, Problem> {
             failed += writer.failed;
             resumed.count(writer.resumed.map(|at| at.saturating_duration_since(killed)));
             for node in cluster.nodes.iter().filter(|node| node.is_alive()) {
-                let mut reader = Http::open(node.api).await?;
+                let mut reader = Writer::open(node.kind, node.grpc).await?;
                 for (data_id, content) in &writer.acknowledged {
-                    let read = config::read_http(&mut reader, data_id, content).await;
+                    let read = reader.verify(data_id, content).await;
                     let read = match read {
                         Err(_) => config::wait_until_readable(node.api, data_id, content).await,
                         Ok(()) => Ok(()),
@@ -83,7 +82,8 @@ async fn kill_leader(cluster: &mut Cluster) -> Result<(Instant, Vec<WriterResult
     for number in (1..NODES).map(|step| (leader + step) % NODES) {
         for writer in 0..WRITERS_EACH {
             let name = format!("{number}-{writer}");
-            writers.spawn_local(write(cluster.nodes[number].grpc, name, killed.clone()));
+            let node = &cluster.nodes[number];
+            writers.spawn_local(write(node.kind, node.grpc, name, killed.clone()));
         }
     }
     tokio::time::sleep(BEFORE).await;
@@ -94,6 +94,7 @@ async fn kill_leader(cluster: &mut Cluster) -> Result<(Instant, Vec<WriterResult
 }
 
 async fn write(
+    kind: ServerKind,
     address: SocketAddr,
     name: String,
     killed: Rc<Cell<Option<Instant>>>,
@@ -109,10 +110,10 @@ async fn write(
         let (data_id, content) = (format!("lost-{name}-{number}"), config::content(number));
         let attempt = async {
             if client.is_none() {
-                client = Some(Grpc::open(address, None).await?);
+                client = Some(Writer::open(kind, address).await?);
             }
             let client = client.as_mut().expect("it was just opened");
-            config::publish_grpc(client, &data_id, &content).await
+            client.write(&data_id, &content).await
         };
         match tokio::time::timeout(WRITE_TIMEOUT, attempt).await {
             Ok(Ok(())) => {

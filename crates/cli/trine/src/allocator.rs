@@ -12,6 +12,9 @@ const PURGE_INTERVAL: Duration = Duration::from_millis(500);
 const FALLBACK_PURGE_DELAY_MS: c_long = 10_000;
 /// Larger blocks get a mapping of their own, which grows without a copy. Otherwise, an `APPEND` to a large string would stall its store.
 const ARENA_BLOCK_KIB_MAX: c_long = 16 * 1024;
+/// A thread takes back a page that it has once filled only while it owns at most this many of the size class. The purging thread
+/// cannot release the pages of another thread, and an idle owner never does, even if other threads have freed all their blocks.
+const RECLAIMED_PAGES_MAX: c_long = 8;
 
 /// Sets the options for a server, and starts a thread that purges until the process ends.
 ///
@@ -20,6 +23,7 @@ pub fn set_up() -> io::Result<()> {
     mimalloc::option_set(mimalloc::sys::mi_option_arena_max_object_size, ARENA_BLOCK_KIB_MAX);
     mimalloc::option_set(mimalloc::sys::mi_option_remap_threshold, ARENA_BLOCK_KIB_MAX);
     mimalloc::option_set(mimalloc::sys::mi_option_purge_delay, FALLBACK_PURGE_DELAY_MS);
+    mimalloc::option_set(mimalloc::sys::mi_option_page_max_reclaim, RECLAIMED_PAGES_MAX);
     thread::Builder::new().name("purge".to_owned()).spawn(|| {
         loop {
             thread::park_timeout(PURGE_INTERVAL);

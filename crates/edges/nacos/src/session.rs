@@ -223,8 +223,9 @@ impl Session {
                 self.client.subscriptions.set_unsent(clusters, view);
             }
             Notification::ServiceExistence(service) => {
-                // As in Nacos, a service is deleted for watchers with its last instance, although lists keep it for a while.
-                let exists = views.service(&service).is_some_and(|view| !view.instances.is_empty());
+                let exists = views
+                    .service(&service)
+                    .is_some_and(|view| fuzzy_watch::exists_for_watchers(&view));
                 self.client.watched_services.record_change(&service, exists);
             }
             Notification::Config { listener: 0, key } => self.client.listening.record_change(&key),

@@ -6,7 +6,9 @@
 use super::refusal_text::refusal_text;
 use crate::{
     operation::{Context, Guard, Next, Operation, Step, check, respond},
-    session::fuzzy_watch::{HELD_NAMES_MAX, WATCHED_NAMES_MAX, read_service_key},
+    session::fuzzy_watch::{
+        HELD_NAMES_MAX, WATCHED_NAMES_MAX, exists_for_watchers, read_service_key,
+    },
     wire::{
         error::{ApiError, ErrorFormat},
         form, json,
@@ -108,8 +110,8 @@ fn start(text: Arc<str>, pattern: Pattern, known: ClientState) -> Next {
             return refuse(TOO_MANY_PATTERNS, &refusal_text(refusal));
         }
         watching?;
-        // A blank service only waits for its removal from the lists. Other watchers already know it as deleted.
-        let matches = |view: &naming::ServiceView| !view.is_blank() && pattern.matches(&view.key);
+        let matches =
+            |view: &naming::ServiceView| exists_for_watchers(view) && pattern.matches(&view.key);
         let found =
             context.views.services(Some(&pattern.namespace), &matches, 0, WATCHED_NAMES_MAX + 1);
         let found: Vec<ServiceKey> = found.items.iter().map(|view| view.key.clone()).collect();

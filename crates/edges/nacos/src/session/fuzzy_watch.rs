@@ -15,7 +15,7 @@ mod configs;
 mod services;
 
 pub(crate) use configs::{group_key, read_group_key};
-pub(crate) use services::read_service_key;
+pub(crate) use services::{exists_for_watchers, read_service_key};
 
 use crate::Payload;
 use base::{Duration, Instant, Now};

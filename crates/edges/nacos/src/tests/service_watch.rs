@@ -12,8 +12,9 @@ fn change_message(request: u64, service: &str, change: &str) -> String {
     )
 }
 
-fn create(registry: &mut Registry, service: &str) {
-    let answer = registry.http(&format!("POST /nacos/v1/ns/service?serviceName={service}"));
+fn register(registry: &mut Registry, service: &str) {
+    let answer =
+        registry.http(&format!("POST /nacos/v1/ns/instance?ip=a&port=1&serviceName={service}"));
     assert!(answer.starts_with("200"), "{answer}");
 }
 
@@ -21,7 +22,7 @@ fn create(registry: &mut Registry, service: &str) {
 fn service_watch_sends_initial_names_then_end() {
     let mut registry = Registry::new();
     for service in ["gx", "gp", "other", "DEFAULT_GROUPX@@gx"] {
-        create(&mut registry, service);
+        register(&mut registry, service);
     }
     registry.run("c1 setup");
     check(
@@ -106,7 +107,10 @@ fn service_watch_sends_each_change_once() {
 #[test]
 fn service_is_deleted_for_watchers_with_last_instance() {
     let mut registry = Registry::new();
-    create(&mut registry, "g1");
+    for service in ["g1", "g3"] {
+        let created = registry.http(&format!("POST /nacos/v1/ns/service?serviceName={service}"));
+        assert!(created.starts_with("200"), "{created}");
+    }
     let instance = |verb, service, port| {
         format!("c99 http {verb} /nacos/v1/ns/instance?serviceName={service}&ip=a&port={port}")
     };
@@ -117,6 +121,7 @@ fn service_is_deleted_for_watchers_with_last_instance() {
     }
     let initial = registry.run(&format!("c1 setup\nc1 {WATCH}"));
     assert!(initial.contains("@@g1") && !initial.contains("@@g2"), "{initial}");
+    assert!(!initial.contains("@@g3"), "it has never had an instance: {initial}");
     for id in 1..=2 {
         registry.run(&format!(r#"c1 stream NamingFuzzyWatchSyncResponse {{"requestId":"{id}"}}"#));
     }
@@ -129,8 +134,8 @@ fn service_is_deleted_for_watchers_with_last_instance() {
 #[test]
 fn service_watch_after_reconnect_sends_difference() {
     let mut registry = Registry::new();
-    create(&mut registry, "g1");
-    create(&mut registry, "g2");
+    register(&mut registry, "g1");
+    register(&mut registry, "g2");
     registry.run("c1 setup");
     let watch_again = WATCH.replace("true", "false").replace(
         "[]",
@@ -164,7 +169,7 @@ fn service_watch_over_pattern_limit_is_refused() {
     let transcript = registry.run(&format!("c1 {WATCH}"));
     let refused = r#"NamingFuzzyWatchResponse {"resultCode":500,"errorCode":50310,"message":"fuzzy watch pattern over limit: 20 are watched already, watch fewer","requestId":"23","success":false}"#;
     assert!(transcript.contains(refused), "{transcript}");
-    create(&mut registry, "gone");
+    register(&mut registry, "gone");
     assert!(!registry.run("wait 1000").contains("gone"), "the refused pattern is not watched");
     let cancel = WATCH.replace("g*", "g0*").replace("\"WATCH\"", "\"CANCEL_WATCH\"");
     registry.run(&format!("c1 {cancel}"));
@@ -177,7 +182,7 @@ fn service_watch_over_name_limit_sends_first_500_names() {
     let mut registry = Registry::new();
     registry.run("c1 setup");
     for n in 0..501 {
-        create(&mut registry, &format!("g{n:03}"));
+        register(&mut registry, &format!("g{n:03}"));
     }
     let mut transcript = registry.run(&format!("c1 {WATCH}"));
     let code = r#""resultCode":500,"errorCode":50311,"message":"fuzzy watch pattern matched count over limit""#;
@@ -195,7 +200,8 @@ fn service_watch_over_name_limit_sends_first_500_names() {
     let transcript =
         registry.run("c99 http POST /nacos/v1/ns/instance?ip=a&port=1&serviceName=g501");
     assert!(!transcript.contains("g501"), "{transcript}");
-    let transcript = registry.run("c99 http DELETE /nacos/v1/ns/service?serviceName=g000");
+    let transcript =
+        registry.run("c99 http DELETE /nacos/v1/ns/instance?ip=a&port=1&serviceName=g000");
     assert!(transcript.contains(&change_message(7, "g000", "DELETE")), "{transcript}");
     let transcript =
         registry.run("c99 http POST /nacos/v1/ns/instance?ip=a&port=1&serviceName=g502");

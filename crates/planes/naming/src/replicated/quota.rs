@@ -53,6 +53,9 @@ impl ReplicatedState {
     }
 
     /// Checks the changes of one command, which all belong to one service, against the quota of its namespace.
+    ///
+    /// An override without metadata always fits, so that an operator can take an instance out of traffic. Such overrides are
+    /// small, and their number is limited.
     pub(super) fn check_quota(&self, changes: &[StateChange]) -> Result<(), Refusal> {
         let Some((service, _)) = changes.first().and_then(StateChange::touches) else {
             return Ok(());
@@ -61,7 +64,9 @@ impl ReplicatedState {
         for change in changes {
             let sizes = self.row_sizes(change);
             total.before += sizes.before;
-            total.after += sizes.after;
+            let is_exempt =
+                matches!(change, StateChange::PutOverride(.., new) if new.metadata.is_empty());
+            total.after += if is_exempt { sizes.after.min(sizes.before) } else { sizes.after };
         }
         let growth = total.after.saturating_sub(total.before);
         let checked = self.bytes.check(REPLICATED_BYTES_MAX, [(&*service.namespace, 0, growth)]);

@@ -71,7 +71,8 @@ fn namespace_above_its_quota_loads_and_only_shrinks() {
     let other = ServiceKey { namespace: "other".into(), ..web() };
     let allowed = [
         Command::CreateService { service: other, metadata: ServiceMetadata::default() },
-        edit(2, Edit::DisableUntilEnabled),
+        edit(3, Edit::DisableUntilEnabled),
+        edit(4, Edit::Patch { enabled: Some(false), weight: None, metadata: None }),
         edit(2, Edit::RemoveMetadata(vec!["1".into()])),
         Command::RemoveService { service: service("old0") },
     ];

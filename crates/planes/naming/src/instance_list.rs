@@ -14,6 +14,8 @@ const PATH_BYTES: u64 = 512;
 pub struct InstanceList {
     instances: Set<ByAddress, CHUNK_LEN>,
     persistent_len: usize,
+    /// Sum of the sizes of all instances.
+    bytes: u64,
     /// Sum of the checksums of all instances.
     checksum: u64,
     /// Estimated size of everything that changes have removed, since the list was created.
@@ -93,6 +95,7 @@ impl InstanceList {
         self.removed_bytes += PATH_BYTES;
         if let Some(former) = former {
             self.removed_bytes += size_of::<Instance>() as u64 + former.size();
+            self.bytes -= former.size();
             self.persistent_len -= usize::from(!former.ephemeral);
             self.checksum = self.checksum.wrapping_sub(checksum(&former));
             if instance.is_none() {
@@ -100,12 +103,19 @@ impl InstanceList {
             }
         }
         if let Some(instance) = instance {
+            self.bytes += instance.size();
             self.persistent_len += usize::from(!instance.ephemeral);
             self.checksum = self.checksum.wrapping_add(checksum(&instance));
             // This replaces an instance with the same address.
             self.instances.insert_cow(ByAddress(instance));
         }
         true
+    }
+}
+
+impl Size for InstanceList {
+    fn size(&self) -> u64 {
+        self.bytes
     }
 }
 
@@ -219,6 +229,7 @@ mod tests {
             for (list, model) in past {
                 prop_assert!(list.iter().eq(model.values().flatten()));
                 prop_assert_eq!(list.checksum(), list.iter().map(|it| checksum(it)).fold(0, u64::wrapping_add));
+                prop_assert_eq!(list.size(), list.iter().map(Size::size).sum::<u64>());
                 prop_assert_eq!(list.len(), list.iter().count());
                 prop_assert_eq!(list.persistent_len(), list.iter().filter(|it| !it.ephemeral).count());
             }

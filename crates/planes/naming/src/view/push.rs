@@ -1,13 +1,18 @@
 //! Pushes of views to subscribers. The first change of a quiet service is pushed soon; frequent changes share a push.
 
 use super::{Service, Views};
-use crate::{Effect, Settings, context::Context, service_ref::ServiceRef};
+use crate::{Effect, Settings, Size, context::Context, service_ref::ServiceRef};
 use base::{ConnectionId, Duration, Instant};
 use journal::Kind;
 use std::{collections::BTreeSet, ops::Bound};
 
-/// Assumed cost of sending one instance to one subscriber. It widens the push window.
-const INSTANCE_SENT_COST: Duration = Duration::from_micros(1);
+/// Size of the field names and numbers of an instance in a push, in bytes.
+const INSTANCE_FIELDS_BYTES: u64 = 256;
+/// Pause after a push for each byte of the list, which is serialized once. Like the next one, it is many times what the work
+/// takes, so that a service that changes constantly needs only a small share of a core.
+const PAUSE_NANOS_PER_LISTED_BYTE: u64 = 40;
+/// Pause after a push for each byte that was sent to a subscriber.
+const PAUSE_NANOS_PER_SENT_BYTE: u64 = 4;
 
 /// Progress of a push that takes several steps, because each step serves a limited number of subscribers.
 #[derive(Clone, Copy, Debug)]
@@ -18,10 +23,10 @@ pub(super) struct PushRound {
     changed_at: u64,
 }
 
-/// Minimum interval between two pushes of a service.
-fn push_window(settings: &Settings, subscribers: usize, instances: usize) -> Duration {
-    let sent = u32::try_from(subscribers.saturating_mul(instances)).unwrap_or(u32::MAX);
-    (settings.push_delay + INSTANCE_SENT_COST.saturating_mul(sent)).min(settings.push_window_max)
+/// Minimum interval between two pushes of a service. Each push contains the whole list.
+fn push_window(settings: &Settings, subscribers: usize, list_bytes: u64) -> Duration {
+    let per_byte = PAUSE_NANOS_PER_LISTED_BYTE + PAUSE_NANOS_PER_SENT_BYTE * subscribers as u64;
+    Duration::from_nanos(list_bytes.saturating_mul(per_byte)).min(settings.push_window_max)
 }
 
 impl Service {
@@ -35,8 +40,9 @@ impl Service {
         if self.push_at.is_some() || self.subscribers.is_empty() {
             return;
         }
-        let window =
-            push_window(&context.settings, self.subscribers.len(), self.view.instances.len());
+        let list = &self.view.instances;
+        let list_bytes = list.size() + list.len() as u64 * INSTANCE_FIELDS_BYTES;
+        let window = push_window(&context.settings, self.subscribers.len(), list_bytes);
         let soon = context.time.instant().after(context.settings.push_delay);
         let at = self.pushed_at.map_or(soon, |pushed| soon.max(pushed.after(window)));
         self.push_at = Some(at);
@@ -122,13 +128,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn push_window_grows_with_fan_out_up_to_maximum() {
+    fn push_window_grows_with_bytes_up_to_maximum() {
         let settings = Settings::default();
-        for (subscribers, instances, ms) in
-            [(0, 0, 20), (10, 100, 21), (1000, 100, 120), (10_000, 1000, 500), (usize::MAX, 2, 500)]
-        {
-            let window = push_window(&settings, subscribers, instances);
-            assert_eq!(window, Duration::from_millis(ms), "{subscribers} × {instances}");
+        for (subscribers, bytes, ms) in [
+            (490, 5_000, 10),
+            (990, 50_000, 200),
+            (3, 500_000, 26),
+            (3, 10_000_000, 500),
+            (1, u64::MAX, 500),
+        ] {
+            let window = push_window(&settings, subscribers, bytes);
+            assert_eq!(window, Duration::from_millis(ms), "{subscribers} × {bytes}");
         }
     }
 }

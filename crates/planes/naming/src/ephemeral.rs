@@ -189,6 +189,9 @@ impl Ephemeral {
     /// Deletes a registration, which another node may own, and adds the event `kind` to the journal.
     fn remove(&mut self, context: &mut Context, key: RegistrationKey, kind: Kind) {
         self.closed.forget_ended_at(&key.service, &key.address);
+        if kind == Kind::Adopted {
+            self.closed.count_arrival(context.time.activity().instant, &key.client);
+        }
         let is_requested = matches!(kind, Kind::Deregistered);
         context.instance_event(kind, &key.service, &key.address);
         let input = if is_requested || self.forwarded.is_some() {

@@ -93,7 +93,8 @@
 //! disjoint:   a key has either an entry or a tombstone, never both
 //! caught up:  agreed with n  ⇒  this node knows every record of its earlier generations that n
 //!             listed when the link came up
-//! orphans:    state = Orphan → Hidden at last_seen + ORPHAN_LISTED_TIME
+//! orphans:    state = Orphan → Hidden at last_seen + ORPHAN_LISTED_TIME,
+//!             in a storm at the latest at last_seen + STORM_LISTED_TIME_MAX
 //!             → dropped at last_seen + ORPHAN_KEEP_TIME
 //! ```
 //!
@@ -104,6 +105,8 @@
 //! since the last sign of life of the owner or the client. After that they are hidden. A hidden
 //! record is kept for `ORPHAN_KEEP_TIME`, because its version still rejects outdated states. Records
 //! whose clients need longer to return can stay listed for longer (`with_orphan_listed_time`).
+//! So do all orphans of an owner while its clients return in large numbers ([`Storm`]). Each node
+//! sees the returns at all nodes in their deltas, so this needs no message.
 //!
 //! When the client contacts a node, this node writes the record and becomes its owner (*adoption*).
 //! A client that returns with a different identity, such as a new connection, writes a record with
@@ -146,6 +149,7 @@ mod owner;
 mod peer;
 mod record;
 mod responsible;
+mod storm;
 mod surface;
 #[cfg(test)]
 mod tests;
@@ -161,6 +165,7 @@ pub use orphan::{ORPHAN_KEEP_TIME, ORPHAN_LISTED_TIME};
 pub use peer::{DELTA_TIMEOUT, DELTAS_IN_FLIGHT_MAX, DIGEST_PERIOD, PEER_SILENT_TIME, UNSENT_MAX};
 pub use record::{Entry, Record, RecordState};
 pub use responsible::{rendezvous_hash, responsible};
+pub use storm::{STORM_LISTED_TIME_MAX, STORM_RETURNS_MIN, STORM_WINDOW, Storm};
 pub use surface::{Change, Input, Output};
 pub use tombstone::{TOMBSTONE_KEEP_TIME, TOMBSTONES_MAX};
 pub use version::{Incarnation, Version};
@@ -192,6 +197,8 @@ pub struct Distro<K, V> {
     /// so the check recomputes the deadline from `Entry::last_seen`.
     orphans: BTreeSet<(Instant, K)>,
     owners: BTreeMap<NodeId, Owner>,
+    /// Returns of orphans, by their former owner.
+    storms: BTreeMap<NodeId, Storm>,
     sweeps: VecDeque<Sweep<K>>,
     owned_count: usize,
     /// Time for which an orphan with this value stays listed.
@@ -216,6 +223,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
             tombstones: Tombstones::new(),
             orphans: BTreeSet::new(),
             owners: BTreeMap::new(),
+            storms: BTreeMap::new(),
             sweeps: VecDeque::new(),
             owned_count: 0,
             orphan_listed_time: |_| ORPHAN_LISTED_TIME,
@@ -449,6 +457,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
             btree_map::Entry::Occupied(mut slot) => {
                 let former = slot.insert(entry);
                 self.untrack(hash, &former);
+                self.count_return(&former, version);
                 Some(former.version)
             }
             btree_map::Entry::Vacant(slot) => {
@@ -464,6 +473,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
         self.tombstones.insert(now.instant, key.clone(), version);
         if let Some(former) = self.entries.remove(&key) {
             self.untrack(KeyHash::of(&key), &former);
+            self.count_return(&former, version);
             self.notify(key, Change::Deleted);
         }
     }

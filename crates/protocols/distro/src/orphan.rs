@@ -77,7 +77,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
         value: V,
         last_seen: Instant,
     ) {
-        let late = last_seen.after((self.orphan_listed_time)(&value)) <= now;
+        let late = self.listed_until(version, &value, last_seen) <= now;
         let (state, change) = if late {
             (RecordState::Hidden, Change::Hidden)
         } else {
@@ -91,6 +91,22 @@ impl<K: Key, V: Clone> Distro<K, V> {
     pub(crate) fn watch_orphan(&mut self, last_seen: Instant, key: K) {
         let Some(entry) = self.entries.get(&key) else { return };
         self.orphans.insert((last_seen.after((self.orphan_listed_time)(&entry.value)), key));
+    }
+
+    /// Notes that a state was replaced by the version `newer`. An orphan gets a new incarnation when its client has returned: the
+    /// client's new node adopts it, or deletes it in favour of a sibling.
+    pub(crate) fn count_return(&mut self, former: &Entry<V>, newer: Version) {
+        let incarnation = former.version.incarnation;
+        if former.state != RecordState::Living && newer.incarnation != incarnation {
+            self.storms.entry(incarnation.node).or_default().count_return(self.stepped);
+        }
+    }
+
+    /// Time at which an orphan is hidden, unless more clients of its owner return.
+    fn listed_until(&self, version: Version, value: &V, last_seen: Instant) -> Instant {
+        let usual = last_seen.after((self.orphan_listed_time)(value));
+        let storm = self.storms.get(&version.incarnation.node);
+        storm.map_or(usual, |storm| usual.max(storm.keeps_until(last_seen)))
     }
 
     fn orphan(&mut self, key: K, last_seen: Instant) {
@@ -122,7 +138,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
 
     fn age_orphan(&mut self, now: Instant, key: K) {
         let Some(entry) = self.entries.get(&key) else { return };
-        let hide = entry.last_seen.after((self.orphan_listed_time)(&entry.value));
+        let hide = self.listed_until(entry.version, &entry.value, entry.last_seen);
         let drop = entry.last_seen.after(ORPHAN_KEEP_TIME);
         match entry.state {
             RecordState::Living => {}

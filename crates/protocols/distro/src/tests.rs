@@ -11,6 +11,7 @@ mod orders;
 mod scripts;
 mod siblings;
 mod single_node;
+mod storm;
 
 use crate::Key;
 use base::NodeId;

@@ -18,7 +18,7 @@ use crate::{
     peers::PeerBody, service_ref::ServiceRef,
 };
 use base::{ConnectionId, Duration, Instant, NodeId};
-use distro::{Entry, Input};
+use distro::{Entry, Input, Storm};
 use journal::Kind;
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -45,6 +45,10 @@ pub(super) struct ClosedConnections {
     /// Connections whose instances may stay listed until the given time, because their clients are expected to
     /// reconnect.
     listed_until: BTreeSet<(Instant, ConnectionId)>,
+    /// The connections in `listed_until` whose clients were asked to move, with the time of closing.
+    moving: BTreeMap<ConnectionId, Instant>,
+    /// Arrivals of these clients. In a storm, the instances of the others stay listed for longer, like orphans.
+    arrivals: Storm,
     /// Instances that ended with their connections within the last `RECONNECT_TIME`.
     ended: BTreeMap<ClusterKey, BTreeMap<RegistrationKey, EndedInstance>>,
     /// Expiry times of `ended`, earliest first.
@@ -104,8 +108,21 @@ impl ClosedConnections {
     }
 
     /// Keeps the instances of a connection listed until the given time. Returns `false` if that entry already exists.
-    pub(super) fn keep_listed(&mut self, until: Instant, id: ConnectionId) -> bool {
+    fn keep_listed(&mut self, until: Instant, id: ConnectionId) -> bool {
         self.listed_until.insert((until, id))
+    }
+
+    /// Keeps the instances of a client listed while it moves to another node.
+    pub(super) fn await_move(&mut self, now: Instant, id: ConnectionId, usual_time: Duration) {
+        self.moving.insert(id, now);
+        self.keep_listed(now.after(usual_time), id);
+    }
+
+    /// Notes that a newer registration has replaced one of this client.
+    pub(super) fn count_arrival(&mut self, now: Instant, client: &ClientId) {
+        if matches!(client, ClientId::Connection(id) if self.moving.contains_key(id)) {
+            self.arrivals.count_return(now);
+        }
     }
 
     pub(super) fn begin_removal(&mut self, id: ConnectionId, scope: RemovalScope) {
@@ -147,7 +164,13 @@ impl ClosedConnections {
             && until <= now
         {
             self.listed_until.pop_first();
-            self.begin_removal(id, RemovalScope::All);
+            let prolonged = self.moving.get(&id).map(|closed| self.arrivals.keeps_until(*closed));
+            if let Some(until) = prolonged.filter(|until| *until > now) {
+                self.keep_listed(until, id);
+            } else {
+                self.moving.remove(&id);
+                self.begin_removal(id, RemovalScope::All);
+            }
         }
     }
 

@@ -66,7 +66,7 @@ impl Ephemeral {
         let Some(connection) = self.connections.remove(&id) else { return };
         let now = context.time.activity().instant;
         let scope = if connection.moving_until.is_some_and(|until| now <= until) {
-            self.closed.keep_listed(now.after(orphan_listed_time(connection.is_slow)), id);
+            self.closed.await_move(now, id, orphan_listed_time(connection.is_slow));
             RemovalScope::Superseded
         } else {
             RemovalScope::AllButLast

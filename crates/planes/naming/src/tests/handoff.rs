@@ -227,6 +227,31 @@ fn moving_client_that_never_arrives_expires_like_orphan() {
 }
 
 #[test]
+fn moving_clients_stay_listed_while_many_others_arrive() {
+    let mut net = three();
+    for number in 0..=200_u16 {
+        let here = connection(0, number.into());
+        register_on(&mut net, 0, here, &Instance { port: number, ..client(1) });
+        net.step(0, Input::Moving(here));
+        net.step(0, Input::Closed(here));
+    }
+    // All but one arrive, from second 6 to second 22.
+    net.wait(Duration::from_secs(6));
+    for number in 1..=200_u16 {
+        register_on(
+            &mut net,
+            1,
+            connection(1, number.into()),
+            &Instance { port: number, ..client(1) },
+        );
+        net.wait(Duration::from_millis(80));
+        assert_eq!(net.shown(2).len(), 201, "after {number} arrivals");
+    }
+    net.wait(Duration::from_secs(11));
+    assert_eq!(net.shown(2).len(), 200);
+}
+
+#[test]
 fn orphan_of_slow_client_stays_listed_for_45_seconds() {
     let mut net = three();
     let (slow, fast) = (connection(0, 1), connection(0, 2));

@@ -9,11 +9,11 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tracing::Instrument;
 
-/// Number of batches in which clients are asked to leave.
-const DRAIN_BATCHES: u32 = 20;
-/// Time per client when clients are asked to reconnect. All batches together take about this time × the number of clients.
-/// The caller of `drain_in_batches` sets an upper limit.
-const DRAIN_INTERVAL: Duration = Duration::from_millis(1);
+/// Minimum time between two batches of clients that are asked to reconnect.
+const DRAIN_PAUSE: Duration = Duration::from_millis(20);
+/// Time that the other nodes get for each moving client, and for each of its instances.
+const DRAIN_TIME_PER_CLIENT: Duration = Duration::from_millis(1);
+const DRAIN_TIME_PER_INSTANCE: Duration = Duration::from_micros(100);
 
 impl RunningServer {
     /// Stops the server within the shutdown delay plus the stop timeout. It closes the listeners, asks clients to use other nodes,
@@ -132,20 +132,53 @@ pub(super) async fn drain_in_batches(
     duration_max: Duration,
 ) {
     shuffle(&mut connections, rng);
-    let count = u32::try_from(connections.len()).unwrap_or(u32::MAX);
-    let pause = duration_max.min(DRAIN_INTERVAL * count) / DRAIN_BATCHES;
-    let batch_len = connections.len().div_ceil(DRAIN_BATCHES as usize).max(1);
+    let instances = host.instances_to_move(clock.now());
+    let (batch_len, pause) = pace(connections.len(), instances, duration_max);
+    let mut next = Instant::now();
     for batch in connections.chunks(batch_len) {
+        tokio::time::sleep_until(next).await;
         host.drain(clock.now(), batch);
-        // Each pause lasts a random 50% to 150% of `pause`.
-        let jitter = rng.below(1_000) as f32 / 1_000.0;
-        tokio::time::sleep(pause.mul_f32(0.5 + jitter)).await;
+        next += pause;
     }
+}
+
+/// Returns the number of clients in a batch, and the time from one batch to the next.
+fn pace(clients: usize, instances: usize, duration_max: Duration) -> (usize, Duration) {
+    let wanted = DRAIN_TIME_PER_CLIENT.mul_f64(clients as f64)
+        + DRAIN_TIME_PER_INSTANCE.mul_f64(instances as f64);
+    let duration = wanted.min(duration_max);
+    let batches = (duration.div_duration_f64(DRAIN_PAUSE) as usize).min(clients).max(1);
+    let batch_len = clients.div_ceil(batches).max(1);
+    (batch_len, duration.mul_f64(batch_len as f64 / clients.max(1) as f64))
 }
 
 fn shuffle<T>(items: &mut [T], rng: &mut Rng) {
     for index in (1..items.len()).rev() {
         let other = rng.below(index as u64 + 1) as usize;
         items.swap(index, other);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn clients_with_more_instances_move_more_slowly() {
+        for (clients, instances, seconds_max, batch_len, pause_ms) in [
+            (0, 0, 8, 1, 0),
+            (5, 0, 0, 5, 0),
+            (4_000, 0, 8, 20, 20),
+            (4_000, 360_000, 60, 2, 20),
+            (4_000, 360_000, 8, 10, 20),
+            (4, 40_000, 8, 1, 1_001),
+        ] {
+            let found = pace(clients, instances, Duration::from_secs(seconds_max));
+            assert_eq!(
+                found,
+                (batch_len, Duration::from_millis(pause_ms)),
+                "{clients}, {instances}"
+            );
+        }
     }
 }

@@ -206,6 +206,7 @@ impl World {
             return; // A restart is scheduled already.
         }
         self.machines[machine].is_down = true;
+        self.machines[machine].kernel_runs = data_kept;
         self.remove_links_of(machine, data_kept);
         self.abort_calls(machine);
         self.end_stores(machine, data_kept);

@@ -81,7 +81,7 @@
 //!   `install` is set, first replace the tables and the log by the staged snapshot. If the disk is full, acknowledge
 //!   nothing, and repeat the write when there is space. If the fsync fails, stop the node.
 //! * [`Output::Send`]: encode the message and pass it to the peer's connection, or drop it. After a broken connection
-//!   or a full queue, step [`Input::Unreachable`].
+//!   or a full queue, step [`Input::Unreachable`]. If the peer then refuses a new connection, step [`Input::PeerEnded`].
 //! * [`Output::Apply`]: apply the entry to its plane, and write the changed rows to the tables together with this
 //!   index. The entry is committed and on this node's disk. If `proposal` is set, answer the client now.
 //! * [`Output::Advance`]: record this index as the applied index of the tables. Reads may wait for it, and snapshots
@@ -147,6 +147,7 @@ mod raft;
 mod reads;
 mod replica;
 mod settings;
+mod succession;
 mod surface;
 mod window;
 mod writes;

@@ -59,6 +59,7 @@ use crate::{
     message::{Body, OTHER_ENGINE},
     protocol::Protocol,
     replica::{Leadership, Replica},
+    succession,
 };
 use acceptor::Ballots;
 use base::{LogIndex, NodeId, Now, RecoveredLog};
@@ -211,6 +212,11 @@ impl Protocol for Paxos {
 
     /// The next heartbeat reveals lost messages, see `phase2.rs`.
     fn unreachable(&mut self, _peer: NodeId) {}
+
+    fn leader_ended(&mut self, leader: NodeId) {
+        self.election.forget_leader();
+        succession::begin(self, leader);
+    }
 
     fn transfer_leadership(&mut self, to: NodeId) {
         self.replica.send(to, Message::TakeOver { ballot: self.promised });

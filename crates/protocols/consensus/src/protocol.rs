@@ -5,6 +5,7 @@ use crate::{
     content::Content,
     proposals::admit,
     replica::{Leadership, Replica},
+    succession,
     writes::CompletedWrite,
 };
 use base::{Instant, LogIndex, NodeId, Now, ProposalId, RequestId};
@@ -38,6 +39,8 @@ pub(crate) trait Protocol: Send {
     /// See [`Input::ElectionTimeout`].
     fn expire_election_timer(&mut self);
     fn unreachable(&mut self, peer: NodeId);
+    /// See [`Input::PeerEnded`]. Only called on a follower of this leader.
+    fn leader_ended(&mut self, leader: NodeId);
     fn transfer_leadership(&mut self, to: NodeId);
     /// Compacts the log, at most up to the applied index of a checkpoint.
     fn compact(&mut self, checkpoint: LogIndex);
@@ -91,6 +94,11 @@ pub(crate) fn step(engine: &mut dyn Protocol, now: Now, input: Input) {
         Input::SnapshotReady { to, index } => engine.snapshot_ready(to, index),
         Input::SnapshotSent { to, ok } => engine.snapshot_sent(to, ok),
         Input::Unreachable { peer } => engine.unreachable(peer),
+        Input::PeerEnded { peer } => {
+            if engine.leadership().leader == Some(peer) && !engine.is_leader() {
+                engine.leader_ended(peer);
+            }
+        }
         Input::TransferLeader { to } => {
             if engine.is_leader() {
                 engine.transfer_leadership(to);
@@ -177,6 +185,7 @@ fn wake(engine: &mut dyn Protocol) {
             break;
         }
         engine.tick();
+        succession::tick(engine);
         let replica = engine.replica_mut();
         replica.next_tick = replica.next_tick.after(tick);
     }

@@ -55,6 +55,7 @@ use crate::{
     protocol::Protocol,
     replica::{Leadership, Replica, mix},
     settings::{DOUBLINGS_MAX, backed_off},
+    succession,
     writes::CompletedWrite,
 };
 use base::{Instant, LogIndex, NodeId, Now, RecoveredLog};
@@ -151,6 +152,11 @@ impl Protocol for Raft {
 
     fn unreachable(&mut self, peer: NodeId) {
         self.raw.report_unreachable(peer.0);
+    }
+
+    fn leader_ended(&mut self, leader: NodeId) {
+        self.raw.raft.leader_id = raft::INVALID_ID;
+        succession::begin(self, leader);
     }
 
     fn transfer_leadership(&mut self, to: NodeId) {

@@ -4,6 +4,7 @@ use crate::{
     Data, HaltReason, Members, Message, MessageFault, Output, Settings, WriteId,
     proposals::Proposals,
     reads::{Reads, RoundName},
+    succession::Succession,
     writes::{TermAndCommit, Writes},
 };
 use base::{Instant, LogIndex, NodeId, Now, ProposalId, Term};
@@ -62,6 +63,7 @@ pub(crate) struct Replica {
     pub(crate) reported: u64,
     /// Last leadership that the driver has received.
     pub(crate) leadership: Leadership,
+    pub(crate) succession: Option<Succession>,
     pub(crate) is_halted: bool,
 }
 
@@ -89,6 +91,7 @@ impl Replica {
             applied,
             reported: applied,
             leadership: Leadership::default(),
+            succession: None,
             is_halted: false,
             settings,
         };

@@ -68,6 +68,12 @@ pub enum Input {
         /// The unreachable peer.
         peer: NodeId,
     },
+    /// The process of a peer has probably ended: its connection was closed, and a new one was refused. If it was the leader,
+    /// the election begins early. This hint may be wrong, repeated or missing.
+    PeerEnded {
+        /// The peer that refuses connections.
+        peer: NodeId,
+    },
     /// Transfer the leadership. Ignored unless this node leads.
     TransferLeader {
         /// Designated next leader.

@@ -296,6 +296,9 @@ impl Protocol for Zab {
         self.end_session(peer);
     }
 
+    /// The closed connection has already started an election.
+    fn leader_ended(&mut self, _leader: NodeId) {}
+
     fn transfer_leadership(&mut self, to: NodeId) {
         let is_other_voter = to != self.replica.id() && self.replica.members().is_voter(to);
         if let (State::Leading(leader), true) = (&mut self.state, is_other_voter) {

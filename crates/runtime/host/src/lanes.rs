@@ -159,6 +159,7 @@ fn lane(input: &Input) -> Lane {
         | Input::Wake => Lane::Vital,
         Input::PeerUp { .. }
         | Input::PeerDown(_)
+        | Input::PeerEnded(_)
         | Input::Peer { .. }
         | Input::PeerHealth { .. }
         | Input::PeerActivity { .. }

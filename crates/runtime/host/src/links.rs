@@ -18,7 +18,7 @@
 //!
 //! * Dial the addresses that [`Host::take_dials`] returns. Connect both lanes, authenticate with the key that
 //!   [`Host::peer_key`] returns for `Dial::key`, and then exchange an `Introduction` with the peer. Complete each dial with
-//!   `link_opened`, `link_refused` or `link_closed`. Close the links that [`Host::take_hangups`] returns. `link_signal` is
+//!   `link_opened`, `link_refused`, `link_port_closed` or `link_closed`. Close the links that [`Host::take_hangups`] returns. `link_signal` is
 //!   raised when `take_dials` or `take_hangups` has new items.
 //! * Write the frames that [`Host::take_frame`] returns, in order, on each lane. `listen_link` registers a waker that is
 //!   called when there is a new frame.
@@ -200,6 +200,9 @@ impl Links {
                     self.outboxes.remove(&link);
                     self.effects.push_back(Effect::Input(Input::PeerDown(node)));
                     self.end_outgoing(link);
+                }
+                dialer::Output::Ended(node) => {
+                    self.effects.push_back(Effect::Input(Input::PeerEnded(node)))
                 }
                 dialer::Output::Refused { address, why } => {
                     self.effects.push_back(Effect::Input(Input::PeerRefused { address, why }));

@@ -241,6 +241,7 @@ impl Node {
             Input::Restored => self.restored(),
             Input::PeerUp { address, peer } => self.peer_up(address, peer),
             Input::PeerDown(peer) => self.peer_down(peer),
+            Input::PeerEnded(peer) => self.step_consensus(consensus::Input::PeerEnded { peer }),
             Input::Peer { from, message } => self.peer_message(from, message),
             Input::PeerHealth { from, report } => self.peer_health(from, report),
             Input::PeerActivity { from: node, lane } => {

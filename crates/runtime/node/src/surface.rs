@@ -77,6 +77,8 @@ pub enum Input {
     },
     /// The last link to this peer is down. Messages in flight may be lost.
     PeerDown(NodeId),
+    /// After `PeerDown`, nothing listens at the address of this node. Its process has probably ended.
+    PeerEnded(NodeId),
     /// This node or the other one refused a link.
     PeerRefused {
         /// Address that was dialed, or the address of the node that dialed this one.

@@ -115,6 +115,7 @@ fn head(contender: &Contender, nodes: usize, network: Network) -> String {
         Network::Wan => "30ms",
     };
     let mut text = format!("> cluster {} {nodes}\n> set latency {latency}\n", contender.cluster);
+    text += "> set refusals on\n";
     text.extend(contender.settings.iter().map(|setting| format!("> set {setting}\n")));
     text
 }

@@ -310,6 +310,7 @@ fn form(setup: &Setup) -> Option<World> {
         World::cluster(sim::seeded(setup.seed), setup.founders, settings, false)
     };
     world.settings_mut().disk = DISK_TIME;
+    world.settings_mut().refusals = setup.refusals;
     let has_formed = |world: &World| {
         let stores_serve = || world.is_cache_settled() && world.is_replicated();
         world.is_ready() && (!setup.protocol.is_cache() || stores_serve())

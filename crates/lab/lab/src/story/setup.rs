@@ -52,6 +52,8 @@ pub(crate) struct Setup {
     pub(crate) fanout: Option<usize>,
     /// Share of the gossip messages that get lost.
     pub(crate) loss_percent: u64,
+    /// See [`sim::WorldSettings::refusals`]. Off by default, because stories show the election timers of the papers.
+    pub(crate) refusals: bool,
     pub(crate) detail: Detail,
     /// Whether the run is a sandbox session, whose trace has the fields of nodes and messages.
     pub(crate) is_session: bool,
@@ -75,6 +77,7 @@ impl Default for Setup {
             key: None,
             fanout: None,
             loss_percent: 0,
+            refusals: false,
             detail: Detail::Normal,
             is_session: false,
             has_begun: false,
@@ -139,12 +142,15 @@ impl Setup {
         if self.has_begun {
             return Err("`set` comes too late: move it right after `cluster`".to_owned());
         }
-        let name =
-            words.one_of("a setting", &["seed", "latency", "key", "detail", "fanout", "loss"])?;
+        let name = words.one_of(
+            "a setting",
+            &["seed", "latency", "key", "detail", "fanout", "loss", "refusals"],
+        )?;
         match (name, self.protocol == Protocol::Gossip) {
             ("seed", _) => self.seed = words.number("a seed", 0..=u64::MAX)?,
             ("latency", _) => self.latency = words.duration(LATENCY)?,
             ("detail", _) => self.detail = self.read_detail(words)?,
+            ("refusals", _) => self.refusals = words.one_of("a switch", &["on", "off"])? == "on",
             ("key", false) => self.key = Some(words.name("a key")?),
             ("key", true) => return Err("`cluster gossip` has no keys".to_owned()),
             ("fanout", true) => self.fanout = Some(words.number("a fanout", 1..=10)? as usize),

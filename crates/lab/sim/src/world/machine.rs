@@ -27,6 +27,8 @@ pub(crate) struct Machine {
     pub(crate) damage_expected: bool,
     /// True from a crash to the next start.
     pub(crate) is_down: bool,
+    /// Whether the last crash has ended only the process. The machine then refuses connections.
+    pub(crate) kernel_runs: bool,
     /// Disables the restart after a crash.
     pub(crate) stays_down: bool,
     pub(crate) last_status: LastStatus,
@@ -81,6 +83,7 @@ impl Machine {
             syncs_lost_since: None,
             damage_expected: false,
             is_down: false,
+            kernel_runs: true,
             stays_down: false,
             last_status: LastStatus::default(),
             disk,

@@ -8,7 +8,7 @@ use crate::world::{
     MachineEvent, QueuedEvent, TappedMessage, World,
     network::{Channel, Endpoint},
 };
-use base::{Duration, Instant, Lane};
+use base::{Duration, Instant, Lane, Now};
 use bytes::Bytes;
 use host::{AcceptError, BadFrame, Dial, Flow, Host, InboundId, LinkId, Reading};
 use membership::{Address, Introduction, LinkRefusal, Secret};
@@ -62,6 +62,8 @@ pub(crate) enum PeerLinkEvent {
     Refused { link: u64, why: LinkRefusal },
     /// At the dialer: the connection is closed.
     Closed { link: u64, why: &'static str },
+    /// At the dialer: the other machine runs, but nothing listens at its port.
+    PortClosed { link: u64 },
     /// At the dialer: the status of the receiver.
     Status { link: u64, bytes: Bytes },
     /// At the receiver: a frame on a lane.
@@ -105,6 +107,7 @@ impl World {
             PeerLinkEvent::Accepted { link, .. }
             | PeerLinkEvent::Status { link, .. }
             | PeerLinkEvent::Refused { link, .. }
+            | PeerLinkEvent::PortClosed { link }
             | PeerLinkEvent::Closed { link, .. } => (link, 3),
             // These events are local, or their order does not matter.
             PeerLinkEvent::ConnectionsClosed { .. }
@@ -240,6 +243,9 @@ impl World {
                 self.remove_link(link, true);
             }
             PeerLinkEvent::Closed { link, why } => self.break_link(link, why),
+            PeerLinkEvent::PortClosed { link } => {
+                self.end_link(link, "connection refused", Host::link_port_closed)
+            }
             PeerLinkEvent::Frame { link, lane, bytes, .. } => {
                 self.receive_frame(machine, link, lane, bytes)
             }
@@ -325,7 +331,10 @@ impl World {
         }
         let running = self.machines[machine].host().filter(|host| host.halted().is_none()).cloned();
         let Some(host) = running else {
-            return self.report_closed(link, "connection refused");
+            if self.settings.refusals && self.machines[machine].kernel_runs {
+                return self.reply_to_dialer(link, PeerLinkEvent::PortClosed { link });
+            }
+            return self.report_closed(link, "no route to host");
         };
         let now = self.machines[machine].now(self.now);
         if secret.is_none() || host.peer_key(now, key) != secret {
@@ -456,13 +465,17 @@ impl World {
 
     /// Removes a broken link and notifies both ends.
     fn break_link(&mut self, link: u64, why: &'static str) {
+        self.end_link(link, why, Host::link_closed);
+    }
+
+    fn end_link(&mut self, link: u64, why: &str, notify_dialer: fn(&Host, Now, LinkId, String)) {
         let Some(peer) = self.peer_links.get(&link) else { return };
         let (from, to) = (peer.from, peer.to);
         self.trace.line(self.now, format_args!("m{from} loses its link to m{to}: {why}"));
         let dialer = self.dialer_of(link);
         self.remove_link(link, true);
         if let Some((host, dial)) = dialer {
-            host.link_closed(self.machines[from].now(self.now), dial, why.to_owned());
+            notify_dialer(&host, self.machines[from].now(self.now), dial, why.to_owned());
         }
     }
 

@@ -19,6 +19,7 @@ mod disk_workers;
 mod explain;
 mod gray_failures;
 mod last_copy;
+mod node_loss;
 mod operations;
 mod outdated_permissions;
 mod planted_bugs;

@@ -47,6 +47,11 @@ impl Election {
         }
     }
 
+    pub(super) fn forget_leader(&mut self) {
+        self.leader = None;
+        self.has_lease = false;
+    }
+
     pub(super) fn restart_timer(&mut self) {
         self.elapsed = 0;
     }

@@ -22,4 +22,5 @@ macro_rules! for_each_engine {
 mod connectivity;
 mod groups;
 mod safety;
+mod succession;
 mod survivor;

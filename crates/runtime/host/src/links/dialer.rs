@@ -34,6 +34,9 @@ pub(crate) const BACKOFF_MAX: Duration = Duration::from_secs(5);
 const STAYED_UP: Duration = Duration::from_secs(5);
 /// Delay before an address is dialed again after either node has refused the link.
 pub(crate) const REFUSED_WAIT: Duration = Duration::from_secs(30);
+/// Time after the loss of a link in which each dial that finds the port closed results in `Output::Ended`. One report is not
+/// enough, because the node's last messages may be read after it. They must end, because a firewall can refuse for ever.
+const ENDED_REPORT_TIME: Duration = Duration::from_secs(1);
 
 /// Maximum number of names whose IP address is remembered. A further one takes the place of another.
 const SEEN_MAX: usize = membership::LINKS_MAX;
@@ -51,6 +54,8 @@ pub(crate) enum Input {
     Redial { link: LinkId },
     /// The link was lost, or the attempt failed.
     Closed { link: LinkId, why: String },
+    /// The attempt failed, because nothing listens at the address.
+    PortClosed { link: LinkId, why: String },
     /// Close the link from this side.
     HangUp { link: LinkId, why: &'static str },
     /// The node that advertises this address has authenticated from this IP address.
@@ -78,6 +83,8 @@ pub(crate) enum Output {
         link: LinkId,
         node: NodeId,
     },
+    /// The link to this node was just lost, and now its port is closed.
+    Ended(NodeId),
     /// This node or the other one refused the link.
     Refused {
         address: Address,
@@ -94,6 +101,8 @@ struct Target {
     failures: u32,
     /// Reason for the last failure.
     why: Option<String>,
+    /// The node to which this address last had a link, and the time of its loss.
+    lost: Option<(NodeId, Instant)>,
 }
 
 #[derive(Debug)]
@@ -189,6 +198,7 @@ impl Dialer {
                 self.gone(now, link, String::new(), Retry::AtOnce);
             }
             Input::Closed { link, why } => self.gone(now, link, why, Retry::AfterBackoff),
+            Input::PortClosed { link, why } => self.port_closed(now, link, why),
             Input::HangUp { link, why } => self.hang_up(now, link, why),
             Input::Wake => {}
         }
@@ -281,6 +291,17 @@ impl Dialer {
         }
     }
 
+    fn port_closed(&mut self, now: Instant, link: LinkId, why: String) {
+        if let Some((node, at)) =
+            self.address_of(link).and_then(|address| self.targets[address].lost)
+            && now.since(at) <= ENDED_REPORT_TIME
+            && self.link_to(node).is_none()
+        {
+            self.outputs.push_back(Output::Ended(node));
+        }
+        self.gone(now, link, why, Retry::AfterBackoff);
+    }
+
     fn hang_up(&mut self, now: Instant, link: LinkId, why: &str) {
         self.outputs.push_back(Output::HangUp(link));
         self.gone(now, link, why.to_owned(), Retry::AfterBackoff);
@@ -296,6 +317,7 @@ impl Dialer {
                 ip: None,
                 failures: 0,
                 why: None,
+                lost: None,
             });
         }
         for address in unwanted {
@@ -371,6 +393,7 @@ impl Dialer {
         let mut lost = None;
         if let State::Up(up) = &target.state {
             lost = Some(up.peer.node);
+            target.lost = Some((up.peer.node, now));
             if now.since(up.since) >= STAYED_UP {
                 target.failures = 0;
             }

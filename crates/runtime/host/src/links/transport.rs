@@ -110,6 +110,13 @@ impl Host {
         self.run(now, &[]);
     }
 
+    /// Reports that dialing failed because the other machine has answered that nothing listens at the port (`ECONNREFUSED`).
+    pub fn link_port_closed(&self, now: Now, link: LinkId, reason: String) {
+        let input = dialer::Input::PortClosed { link, why: reason };
+        self.with_links(|links| links.dial(now, input));
+        self.run(now, &[]);
+    }
+
     /// Takes the next frame to write to a lane of a link.
     #[must_use]
     pub fn take_frame(&self, link: LinkId, lane: Lane) -> Option<Bytes> {

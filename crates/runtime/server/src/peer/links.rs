@@ -14,6 +14,7 @@ use host::{Dial, KeyName, LinkId};
 use membership::{Address, Introduction, LinkRefusal, Secret};
 use std::{
     collections::BTreeMap,
+    io::ErrorKind,
     net::{IpAddr, SocketAddr},
 };
 use tokio::{
@@ -111,6 +112,11 @@ impl Drop for LinkGuard<'_> {
             }
             PeerError::KeyRefused => {
                 self.peers.host.link_refused(now, self.link, LinkRefusal::UnknownKey);
+            }
+            PeerError::Io { step: Step::Connect, ref source }
+                if source.kind() == ErrorKind::ConnectionRefused =>
+            {
+                self.peers.host.link_port_closed(now, self.link, error.to_string());
             }
             _ => self.peers.host.link_closed(now, self.link, error.to_string()),
         }

@@ -88,6 +88,7 @@ fn chaos(engine: Engine, seed: u8) -> World {
             5 => world.step(id, Input::TransferLeader { to: NodeId(1 + id % 3) }),
             6 => world.start_dead(),
             7 => world.read(id, rng.next_u64()),
+            8 => (1..=3).for_each(|to| world.step(to, Input::PeerEnded { peer: NodeId(id) })),
             _ => {
                 next += 1;
                 world.propose(id, next, &format!("w{next}"));

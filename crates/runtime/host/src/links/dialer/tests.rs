@@ -35,6 +35,7 @@ fn shown(output: Output) -> String {
             format!("{} is up at {address} by {}", peer.node, link.0)
         }
         Output::Down { node, .. } => format!("{node} is down"),
+        Output::Ended(node) => format!("{node} has ended"),
         Output::Refused { address, why } => format!("{address} is refused: {why:?}"),
     }
 }
@@ -67,6 +68,7 @@ impl Talk {
             }
             ["redial", _] => Input::Redial { link: link() },
             ["close", _] => Input::Closed { link: link(), why: "closed".to_owned() },
+            ["port-closed", _] => Input::PortClosed { link: link(), why: "refused".to_owned() },
             ["hangup", _] => Input::HangUp { link: link(), why: "full" },
             ["at", seconds] => {
                 let seconds: f64 = seconds.parse().expect("a number");
@@ -268,4 +270,19 @@ fn failing_name_alternates_with_the_last_seen_ip() {
         assert!(transcript.contains(line), "{line}: {transcript}");
     }
     assert!(!transcript.contains("is refused"), "a stranger's refusal means nothing: {transcript}");
+}
+
+#[test]
+fn closed_port_is_reported_only_just_after_a_lost_link() {
+    let lost = "open 1 2 1 b:1\nclose 1\nat 0.1";
+    for (script, reports) in [
+        ("port-closed 1".to_owned(), 0),
+        (format!("{lost}\nclose 2"), 0),
+        (format!("{lost}\nport-closed 2"), 1),
+        (format!("{lost}\nport-closed 2\nat 0.3\nport-closed 3\nat 2\nport-closed 4"), 2),
+        (format!("{lost}\nwant b:1 c:1\nopen 3 2 1 c:1\nport-closed 2"), 0),
+    ] {
+        let transcript = run(&format!("want b:1\n{script}"));
+        assert_eq!(transcript.matches("has ended").count(), reports, "{transcript}");
+    }
 }

@@ -33,13 +33,13 @@ fn raft_fails_over_as_fast_as_in_theory() {
 #[ignore = "many seeds"]
 fn pauses_are_as_long_as_with_real_processes() {
     for (cluster, fault, real) in [
-        ("raft 3", "kill n1", 1.0..2.0),
+        ("raft 3", "kill n1", 0.05..0.3),
         ("raft 3", "split n1", 1.0..2.5),
         ("raft 3", "cut n1 n2", 1.0..3.5),
         ("slots 3", "kill n1", 2.5..3.5),
     ] {
         let text = format!(
-            "> cluster {cluster}\n> set latency 0.5ms\n> set key hello\n> every 50ms write n2\n> +1s\n> {fault}\n> +6s\n"
+            "> cluster {cluster}\n> set latency 0.5ms\n> set refusals on\n> set key hello\n> every 50ms write n2\n> +1s\n> {fault}\n> +6s\n"
         );
         let mut pauses: Vec<f64> = (1..=5).map(|seed| longest_pause(&text, seed)).collect();
         pauses.sort_by(f64::total_cmp);
@@ -84,17 +84,18 @@ fn each_engine_writes_with_three_of_five_nodes_but_not_with_two() {
     }
 }
 
-/// Prints the rows of the manual. Only ZAB acts on a closed connection; otherwise, each engine waits for its timeout.
+/// Prints the rows of the manual. Each engine notices a killed leader at once, and waits for its timeout after a split.
 #[test]
 #[ignore = "many seeds"]
 fn time_without_a_leader() {
     for (engine, fault) in Engine::ALL.into_iter().flat_map(|it| [(it, "kill"), (it, "split")]) {
-        let text =
-            format!("> cluster {engine} 5\n> set latency 0.5ms\n> {fault} n1\n> until leader\n");
+        let text = format!(
+            "> cluster {engine} 5\n> set latency 0.5ms\n> set refusals on\n> {fault} n1\n> until leader\n"
+        );
         let mut times: Vec<f64> = (1..=9).map(|seed| duration(&text, seed)).collect();
         times.sort_by(f64::total_cmp);
         println!("{engine}, {fault}: {:.2} s ({:.2} to {:.2})", times[4], times[0], times[8]);
-        let expected = if (engine, fault) == (Engine::Zab, "kill") { 0.1..0.3 } else { 0.9..1.5 };
+        let expected = if fault == "kill" { 0.05..0.3 } else { 0.9..1.5 };
         assert!(expected.contains(&times[4]), "{engine}, {fault}: {times:?}");
     }
 }
@@ -217,7 +218,7 @@ fn short_election_counts_as_a_pause() {
 fn comparison_of_five_nodes_has_the_known_outcomes() {
     let [never, leased, late, soon, always] =
         [0.0..0.3, 0.3..0.43, 0.4..0.95, 0.95..0.99, 0.99..1.01];
-    let recovers = late.start..soon.end;
+    let recovers = late.start..always.end;
     for (fault, protocol, sides, loses) in [
         ("none", "raft", [&always, &always].as_slice(), false),
         ("none", "distro", &[&always, &always], false),

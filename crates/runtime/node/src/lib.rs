@@ -244,9 +244,7 @@ impl Node {
             Input::PeerEnded(peer) => self.step_consensus(consensus::Input::PeerEnded { peer }),
             Input::Peer { from, message } => self.peer_message(from, message),
             Input::PeerHealth { from, report } => self.peer_health(from, report),
-            Input::PeerActivity { from: node, lane } => {
-                self.step_membership(membership::Input::Activity { node, lane });
-            }
+            Input::PeerActivity { from, lane } => self.peer_activity(from, lane),
             Input::PeerRefused { address, why } => {
                 self.step_membership(membership::Input::PeerRefused { address, why });
             }

@@ -176,6 +176,10 @@ impl Node {
         }
     }
 
+    pub(crate) fn peer_activity(&mut self, node: NodeId, lane: Lane) {
+        self.step_membership(membership::Input::Activity { node, lane });
+    }
+
     /// Sends a message, unless the receiver runs an older build that cannot read it. Such a message
     /// is dropped, because it would break the link.
     pub(crate) fn send(&mut self, to: NodeId, payload: PeerPayload) {
@@ -223,8 +227,7 @@ impl Node {
         self.cause = Cause::Peer(from);
         self.follow_clock(from, time);
         self.step_proposals(proposals::Input::Received(from, time));
-        let lane = payload.lane();
-        self.step_membership(membership::Input::Activity { node: from, lane });
+        self.peer_activity(from, payload.lane());
         match payload {
             PeerPayload::Cluster(message) => {
                 let sent_ms = message.sent_ms;

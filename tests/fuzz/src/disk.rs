@@ -35,11 +35,11 @@ impl ModelDisk {
             QueuedJob::Node(node::DiskJob::Checkpoint) => {
                 Some(DiskDone::Checkpointed(self.applied))
             }
-            QueuedJob::Node(node::DiskJob::Load { id, table, from, until, limit }) => {
-                let found = self.tables.range((table, until)..=(table, from)).rev().take(limit);
-                let rows: Vec<_> =
-                    found.map(|((_, key), value)| (key.clone(), value.clone())).collect();
-                Some(DiskDone::Loaded { id, rows: config::decode_history(&rows) })
+            QueuedJob::Node(node::DiskJob::Load { id, first_table, read }) => {
+                let rows = read.run(|table, key| {
+                    Ok(self.tables.get(&(first_table + table, key.to_vec())).cloned())
+                });
+                Some(DiskDone::Loaded { id, rows })
             }
             // There are no rows to restore, because all data of the first start is still in the log.
             QueuedJob::Node(node::DiskJob::Restore { .. }) => {

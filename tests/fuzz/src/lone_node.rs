@@ -125,15 +125,13 @@ impl LoneNode {
                 None
             }
             DiskJob::Checkpoint => Some(Input::Checkpointed(self.applied)),
-            DiskJob::Load { id, table, from, until, limit } => {
-                let found = self.history.iter();
-                let found = found
-                    .filter(|row| row.table == table && row.key >= until && row.key <= from)
-                    .map(|row| (row.key.clone(), row.value.clone().unwrap_or_default()));
-                let mut rows: Vec<_> = found.collect();
-                rows.sort_by(|a, b| b.cmp(a));
-                rows.truncate(limit);
-                Some(Input::Loaded { id, rows: config::decode_history(&rows) })
+            DiskJob::Load { id, first_table, read } => {
+                let rows = read.run(|table, key| {
+                    let mut rows = self.history.iter();
+                    let row = rows.find(|row| row.table == first_table + table && row.key == key);
+                    Ok(row.and_then(|row| row.value.clone()))
+                });
+                Some(Input::Loaded { id, rows })
             }
             DiskJob::Identity(_) => Some(Input::IdentityKept),
             DiskJob::Restore { .. }

@@ -277,6 +277,14 @@ export interface components {
             refusal?: components["schemas"]["Problem"];
             silent: string[];
         };
+        ConfigRetention: {
+            automatic: boolean;
+            bytes: number;
+            evicting: boolean;
+            max_age_ms: number;
+            max_bytes?: number;
+            max_versions: number;
+        };
         ConfigSummary: {
             app: string;
             behind?: number;
@@ -870,6 +878,10 @@ export interface components {
             items: components["schemas"]["ProvidedInstance"][];
             silent: string[];
         };
+        PurgeResult: {
+            exists: boolean;
+            purged: number;
+        };
         Raft: {
             applied_index: number;
             commit_index: number;
@@ -1300,6 +1312,7 @@ export type ConfigListener = components['schemas']['ConfigListener'];
 export type ConfigListeners = components['schemas']['ConfigListeners'];
 export type ConfigName = components['schemas']['ConfigName'];
 export type ConfigPlan = components['schemas']['ConfigPlan'];
+export type ConfigRetention = components['schemas']['ConfigRetention'];
 export type ConfigSummary = components['schemas']['ConfigSummary'];
 export type ConfigSummaryList = components['schemas']['ConfigSummaryList'];
 export type Counts = components['schemas']['Counts'];
@@ -1360,6 +1373,7 @@ export type Problem = components['schemas']['Problem'];
 export type PromotionCause = components['schemas']['PromotionCause'];
 export type ProvidedInstance = components['schemas']['ProvidedInstance'];
 export type ProvidedInstances = components['schemas']['ProvidedInstances'];
+export type PurgeResult = components['schemas']['PurgeResult'];
 export type Raft = components['schemas']['Raft'];
 export type RebalanceResult = components['schemas']['RebalanceResult'];
 export type Redundancy = components['schemas']['Redundancy'];

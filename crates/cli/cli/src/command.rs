@@ -15,6 +15,7 @@ mod config_archive;
 mod config_gray;
 mod config_listeners;
 mod config_plan;
+mod config_retention;
 mod config_rollback;
 mod config_rollout;
 mod data_directory;

@@ -162,7 +162,7 @@ impl PageOptions {
     }
 }
 
-/// Parses `500ms`, `10s`, `2m` or `1h`.
+/// Parses `500ms`, `10s`, `2m`, `1h` or `30d`.
 pub(crate) fn duration(text: &str) -> Result<Duration, String> {
     let digits = text.bytes().take_while(u8::is_ascii_digit).count();
     let (number, unit) = text.split_at(digits);
@@ -171,6 +171,7 @@ pub(crate) fn duration(text: &str) -> Result<Duration, String> {
         "s" => 1_000,
         "m" => 60_000,
         "h" => 3_600_000,
+        "d" => 86_400_000,
         _ => return Err("it needs a number and a unit, e.g. 500ms, 10s or 2m".to_owned()),
     };
     let number: u64 = number.parse().map_err(|_| "it needs a number first, e.g. 10s".to_owned())?;
@@ -189,7 +190,8 @@ mod tests {
     fn duration_without_unit_is_rejected() {
         assert_eq!(duration("500ms"), Ok(Duration::from_millis(500)));
         assert_eq!(duration("2m"), Ok(Duration::from_secs(120)));
-        for wrong in ["", "10", "s", "0s", "-1s", "10 s", "99999999999999999999s", "1d"] {
+        assert_eq!(duration("1d"), Ok(Duration::from_secs(86_400)));
+        for wrong in ["", "10", "s", "0s", "-1s", "10 s", "99999999999999999999s", "1w"] {
             assert!(duration(wrong).is_err(), "{wrong}");
         }
     }

@@ -17,6 +17,7 @@ mod config_archive;
 mod config_gray;
 mod config_listeners;
 mod config_plan;
+mod config_retention;
 mod config_rollout;
 mod configs;
 mod dates;
@@ -70,6 +71,7 @@ pub use config_listeners::{
     ConfigListener, ConfigListeners, GrayListeners, ListenerCount, ListenerCounts,
 };
 pub use config_plan::{ChangeEffect, ComparedBy, ConfigPlan, KeyChange};
+pub use config_retention::{ConfigRetention, PurgeResult, RetentionUpdate};
 pub use config_rollout::{Rollout, RolloutGuard, RolloutStart, RolloutState};
 pub use configs::{
     Config, ConfigChange, ConfigHistory, ConfigSummary, PastChange, PastOperation, PlannedChange,

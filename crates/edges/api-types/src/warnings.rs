@@ -33,7 +33,7 @@ pub struct Warnings {
 pub struct Warning {
     /// Kind of the warning: `no-leader`, `node-isolated`, `node-starting`, `node-lagging`, `node-down`,
     /// `link-down`, `other-cluster`, `key-refused`,
-    /// `member-expected`, `other-engine`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `two-voters`,
+    /// `member-expected`, `other-engine`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `history-full`, `two-voters`,
     /// `service-unhealthy` or `service-disabled`. Without the parameter `node` also `no-answer`, and for the cache
     /// `cache-silent`, `cache-down`, `cache-loading`, `cache-memory-low`, `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
     /// `lease-missing`, `replica-link-down`, `cache-on-one-node`, `primaries-on-one-node` and `replica-missing`. For the
@@ -141,6 +141,15 @@ impl Warning {
             let text = format!("{this} and {node} differ for {} s", lag.as_secs());
             let pair = vec![this.clone(), node];
             found.push(Self::new("registry-differs", pair, text, "trine cluster verify"));
+        }
+        if status.counters.is_history_evicting {
+            let text = "the config history is at its size limit: old versions are dropped early";
+            found.push(Self::new(
+                "history-full",
+                Vec::new(),
+                text.into(),
+                "trine config retention",
+            ));
         }
         if status.voters.len() == 2 {
             let text = "with two voters, the loss of either stops writes of configs and locks: add a third node";

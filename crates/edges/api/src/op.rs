@@ -179,6 +179,9 @@ fn config_refusal(refusal: &config::Refusal) -> Problem {
         config::Refusal::TooManyListeners { .. } | config::Refusal::TooManyPatterns { .. } => {
             Problem::limit("nothing is watched", refusal.to_string(), "use another connection")
         }
+        config::Refusal::InvalidRetention(_) => {
+            Problem::invalid("nothing was changed", refusal.to_string(), "correct the limits")
+        }
         config::Refusal::ListenersFull { .. } => {
             Problem::limit("nothing is watched", refusal.to_string(), "try again later")
         }

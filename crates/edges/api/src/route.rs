@@ -14,14 +14,15 @@ use api_types::{
     Acquisition, Agreement, AnonymousClients, BeatResult, CacheBatch, CacheBatchResult,
     CacheExport, CacheKey, CacheKeys, CacheOwners, CachePlan, CacheShards, CacheSlots, CacheStatus,
     CacheSwitches, CacheValue, Cluster, Config, ConfigHistory, ConfigListeners, ConfigPlan,
-    ConfigSummary, Credentials, Drain, DrainEvent, Explanation, Grant, GrayUpdate, GrayVersion,
-    History, HotKeys, ImportResult, Instance, InstanceUpdate, JoinTokenOptions, Leadership, List,
-    ListenerCounts, Load, Lock, Me, Namespace, NamespaceConsistency, NamespaceUpdate, NewJoinToken,
-    OkToStop, PasswordChange, PastChange, Perspectives, PlannedChange, ProvidedInstances,
-    Rebalance, RebalanceResult, Redundancy, Registration, RegistrationResult, Reload, Renewal,
-    Repair, Role, Rollout, RolloutStart, Service, ServiceList, ServiceUpdate, ShardChange,
-    ShardFailover, ShardLosses, ShardPromotion, SlotMoveStart, Status, SubscriberCounts,
-    Subscribers, Token, TopicEvent, User, UserUpdate, Verification, Warnings, WriteResult,
+    ConfigRetention, ConfigSummary, Credentials, Drain, DrainEvent, Explanation, Grant, GrayUpdate,
+    GrayVersion, History, HotKeys, ImportResult, Instance, InstanceUpdate, JoinTokenOptions,
+    Leadership, List, ListenerCounts, Load, Lock, Me, Namespace, NamespaceConsistency,
+    NamespaceUpdate, NewJoinToken, OkToStop, PasswordChange, PastChange, Perspectives,
+    PlannedChange, ProvidedInstances, PurgeResult, Rebalance, RebalanceResult, Redundancy,
+    Registration, RegistrationResult, Reload, Renewal, Repair, RetentionUpdate, Role, Rollout,
+    RolloutStart, Service, ServiceList, ServiceUpdate, ShardChange, ShardFailover, ShardLosses,
+    ShardPromotion, SlotMoveStart, Status, SubscriberCounts, Subscribers, Token, TopicEvent, User,
+    UserUpdate, Verification, Warnings, WriteResult,
 };
 use description::{probe, route};
 use http::Method;
@@ -231,6 +232,13 @@ pub(crate) static ROUTES: &[Route] = &[
             r#"[{"data_id": "app", "operation": "insert", "content": "a: 1", "modified_at": "2026-11-21T03:44:55Z"}]"#,
         )
         .returns::<WriteResult>(),
+    route(Method::GET, "/v1/config-retention", op::configs::retention::get)
+        .summary("Show the limits and the size of the config history")
+        .returns::<ConfigRetention>(),
+    route(Method::PATCH, "/v1/config-retention", op::configs::retention::patch)
+        .summary("Change the limits of the config history")
+        .body::<RetentionUpdate>(r#"{"max_versions": 20}"#)
+        .returns::<WriteResult>(),
     route(Method::GET, "/v1/config-listeners", op::configs::listener_counts::parse)
         .summary("Count the clients that listen to several configs")
         .query("configs=public/DEFAULT_GROUP/app")
@@ -250,6 +258,9 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::GET, "/v1/configs/{}/history", op::configs::history::parse)
         .summary("Show the past versions of a config")
         .returns::<ConfigHistory>(),
+    route(Method::DELETE, "/v1/configs/{}/history", op::configs::retention::purge)
+        .summary("Remove the past versions of a config")
+        .returns::<PurgeResult>(),
     route(Method::GET, "/v1/configs/{}/explain", op::explain::of_config)
         .summary("Explain the state of a config")
         .returns::<Explanation>(),

@@ -74,6 +74,12 @@ pub struct Counters {
     pub clock_skew_rejected: u64,
     /// Number of listened config keys, counted once per listener.
     pub config_listeners: usize,
+    /// Size of the past versions of all configs, in bytes.
+    pub history_bytes: u64,
+    /// Limit on `history_bytes`.
+    pub history_bytes_max: u64,
+    /// See [`config::Retention::is_evicting`].
+    pub is_history_evicting: bool,
     /// Approximate size of the journal, in bytes.
     pub journal_bytes: usize,
     /// Events in the journal.
@@ -97,7 +103,9 @@ impl Counters {
                 | config::Outcome::TooManyVersions { .. }
                 | config::Outcome::RolloutRefused(_) => &mut self.publish_refused,
                 config::Outcome::Removed { existed: true } => &mut self.removed,
-                config::Outcome::Removed { existed: false } => return,
+                config::Outcome::Removed { existed: false } | config::Outcome::Purged { .. } => {
+                    return;
+                }
             },
             Reply::Config(config::Reply::Refused(
                 config::Refusal::ContentBlank

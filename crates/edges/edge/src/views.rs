@@ -110,6 +110,8 @@ pub trait Views {
         offset: usize,
         limit: usize,
     ) -> Page<Arc<config::Entry>>;
+    /// Limits of the config history.
+    fn config_retention(&self) -> config::Retention;
     /// Number of configs in a namespace.
     fn config_count(&self, namespace: &str) -> usize;
     /// Ids of the namespaces that contain a config or a service.

@@ -96,13 +96,18 @@ impl RunSettings {
         let phases = self.drill.map_or((FAULT_PHASE, CALM), |drill| {
             (drill.phase(), Duration::from_secs(drill.calm_secs))
         });
-        run_phases((self.seed, self.replay()), profile, world, phases)
+        run_phases(self, profile, world, phases)
     }
 
     /// The checkers that have required nothing in a sweep with these settings, although they apply to such runs.
     #[must_use]
     pub fn idle_checkers(&self, sweep: &Coverage) -> Vec<&'static str> {
         sweep.idle().filter(|checker| self.exercises(checker)).collect()
+    }
+
+    /// Whether an operator purges configs and changes the retention. In the other runs, the history grows long.
+    fn has_purges(&self) -> bool {
+        self.machines > 1 && self.drill.is_none() && self.seed % 2 == 1
     }
 
     /// Whether such runs have the clients and faults that a checker needs.
@@ -208,12 +213,18 @@ pub fn run_drill(
 
 /// Runs the three phases, then the checkers, and creates the report.
 fn run_phases(
-    (seed, replay): (u64, String),
+    settings: &RunSettings,
     profile: String,
     mut world: World,
     (phase, calm): (Duration, Duration),
 ) -> Report {
-    world.run(phase);
+    let seed = settings.seed;
+    let purged = if settings.has_purges() {
+        Some(world.run_with_purges(phase, seeded(!seed)))
+    } else {
+        world.run(phase);
+        None
+    };
     world.heal();
     // The calm phase begins after the last pause, because `heal` does not end pauses.
     let pause_end = |(at, event): &(Instant, Event)| {
@@ -225,6 +236,9 @@ fn run_phases(
     let recovered = world.run_until(LIVENESS_LIMIT, |world| world.unrecovered().is_none());
     let stuck = if recovered { None } else { world.unrecovered() };
     world.scan_without_orphans();
+    if recovered && let Some(purged) = &purged {
+        world.check_histories(purged);
+    }
     let mut violations = world.violations().to_vec();
     let mut coverage = Coverage::default();
     for findings in check(world.history()) {
@@ -233,6 +247,7 @@ fn run_phases(
         violations.extend(findings.violations.into_iter().map(|what| format!("{name}: {what}")));
     }
     let timeline = timeline(world.history(), false);
+    let replay = settings.replay();
     Report { seed, replay, profile, timeline, trace: world.trace, violations, stuck, coverage }
 }
 

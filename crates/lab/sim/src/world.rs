@@ -7,6 +7,7 @@ mod host_io;
 mod machine;
 mod network;
 mod peer_links;
+mod purges;
 mod queue;
 mod readers;
 mod readiness;

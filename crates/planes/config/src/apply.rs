@@ -3,9 +3,10 @@
 use crate::{
     Applied, Author, Command, Config, ConfigKey, Entry, Gray, GrayName, HistoryRow, Operation,
     Outcome, Output, RolloutCommand, RolloutState, StampedContent,
-    config::{subject, weight_of},
-    gray::gray_weight,
-    many, rows,
+    config::subject,
+    history::RowSummary,
+    many,
+    rows::{self, ContentRow},
 };
 use base::{Deferred, LogIndex, Revision, Row};
 use journal::Kind;
@@ -49,6 +50,14 @@ impl Config {
     /// write.
     pub fn apply(&mut self, index: LogIndex, command: Command) -> Applied {
         self.finish_restore();
+        let mut applied = self.apply_command(index, command);
+        if self.publish_retention() {
+            applied.rows.push(rows::retention(&self.retention));
+        }
+        applied
+    }
+
+    fn apply_command(&mut self, index: LogIndex, command: Command) -> Applied {
         let by = |author, at_ms| Publication { revision: index.into(), at_ms, author };
         match command {
             Command::Publish { changes, author, at_ms, message } => {
@@ -78,15 +87,23 @@ impl Config {
             Command::Rollout(command) => self.apply_rollout(index.into(), command),
             Command::RecordPast { versions } => self.apply_past(index.into(), versions),
             Command::ExpireHistory { before_ms } => self.apply_expiry(before_ms),
+            Command::History(command) => self.apply_history(index.into(), command),
         }
     }
 
     /// Estimated size of the stored data that `apply` would copy into rows for this command, in bytes.
     #[must_use]
     pub fn copied_bytes(&self, command: &Command) -> u64 {
-        let formal = |key| self.entry(key).map_or(0, |entry| weight_of(entry));
+        let copied = |entry: &Entry| {
+            let is_inline = self.history.content_row(entry).is_none();
+            let content_bytes = if is_inline { entry.content.len() } else { 0 };
+            (content_bytes + many::bytes_of(&entry.details)) as u64
+        };
+        let formal = |key| self.entry(key).map_or(0, |entry| copied(entry));
         let details = |key| self.entry(key).map_or(0, |it| many::bytes_of(&it.details) as u64);
-        let gray = |key, name: &GrayName| self.gray(key, name).map_or(0, |it| gray_weight(it));
+        let gray = |key, name: &GrayName| {
+            self.gray(key, name).map_or(0, |it| copied(&it.entry) + it.rule.text().len() as u64)
+        };
         let bytes = match command {
             Command::Publish { changes, .. } => changes
                 .iter()
@@ -105,14 +122,24 @@ impl Config {
             ) => gray(key, &GrayName::Rollout),
             Command::PublishGray { .. }
             | Command::RecordPast { .. }
+            | Command::History(_)
             | Command::ExpireHistory { .. } => 0,
         };
         // One row is for the current version, and one for the history.
         2 * bytes
     }
 
-    pub(crate) fn set(&mut self, entry: Entry, message: Arc<str>, rows: &mut Vec<Deferred<Row>>) {
-        let replaced = self.entries.get(&entry.key).cloned();
+    pub(crate) fn set(
+        &mut self,
+        mut entry: Entry,
+        message: Arc<str>,
+        rows: &mut Vec<Deferred<Row>>,
+    ) {
+        let neighbor = self.entries.range(..=&entry.key).next_back().map(|(_, entry)| entry);
+        if let Some(neighbor) = neighbor {
+            entry.share_texts(neighbor);
+        }
+        let replaced = neighbor.filter(|neighbor| neighbor.key == entry.key).cloned();
         let operation = match (&replaced, self.running_rollout(&entry.key)) {
             (None, _) => Operation::Insert,
             (Some(_), Some(rollout)) if rollout.md5 == entry.md5 => Operation::PublishRollout,
@@ -120,17 +147,18 @@ impl Config {
         };
         let entry = Arc::new(entry);
         let revision = entry.revision;
+        let content = self.store_content(&entry, revision, rows);
         let published = Kind::Published { revision: revision.0, md5: Arc::clone(&entry.md5) };
         self.outputs.push_back(Output::Event(published, subject(&entry.key)));
         self.put(Arc::clone(&entry));
         if operation == Operation::Insert {
             self.announce(&entry.key);
         }
-        rows.push(rows::entry(&entry));
+        rows.push(rows::entry(&entry, content));
         self.formal_version_changed(replaced.as_deref(), &entry, rows);
         let row =
             HistoryRow { revision, operation, entry: Entry::clone(&entry), gray: None, message };
-        self.record_history(&row, rows);
+        self.record_history(&row, content, rows);
     }
 
     /// Checks these changes of size; see `plane::Usage::check`.
@@ -149,25 +177,58 @@ impl Config {
         author: Author,
         at_ms: u64,
     ) -> Applied {
-        let Some(entry) = self.retire(key) else {
+        let Some(entry) = self.entry(key).cloned() else {
             return Applied { outcome: Outcome::Removed { existed: false }, rows: Vec::new() };
         };
+        let mut rows = vec![rows::no_entry(key)];
+        let content = self.store_content(&entry, revision, &mut rows);
+        self.retire(key);
         let removed = Kind::Removed { revision: revision.0 };
         self.outputs.push_back(Output::Event(removed, subject(key)));
-        let mut rows = vec![rows::no_entry(key)];
         let by = Publication { revision, at_ms, author: author.clone() };
         self.retire_rollout(key, RolloutState::Replaced, &by, &mut rows);
         let entry = Entry { author, modified_ms: at_ms, ..Entry::clone(&entry) };
         let operation = Operation::Delete;
-        self.record_history(&HistoryRow::new(revision, operation, entry, None), &mut rows);
+        self.record_history(&HistoryRow::new(revision, operation, entry, None), content, &mut rows);
         Applied { outcome: Outcome::Removed { existed: true }, rows }
     }
 
-    pub(crate) fn record_history(&mut self, row: &HistoryRow, rows: &mut Vec<Deferred<Row>>) {
-        self.history.insert(row);
-        rows.push(rows::history(row));
-        for (key, revision) in self.history.prune(&self.retention, &row.entry.key) {
-            rows.push(rows::no_history(&key, revision));
+    /// Finds the row for the content of a change: that of a current version with the same content, or a new one. Returns
+    /// `None` if the content stays inline. Must be called before the change replaces a version.
+    pub(crate) fn store_content(
+        &self,
+        entry: &Entry,
+        revision: Revision,
+        rows: &mut Vec<Deferred<Row>>,
+    ) -> Option<ContentRow> {
+        if entry.content.len() <= rows::INLINE_BYTES_MAX {
+            return None;
         }
+        let mut equal = self.current_versions(&entry.key).filter(|it| it.has_content_of(entry));
+        if let Some(shared) = equal.find_map(|version| self.history.content_row(version)) {
+            return Some(shared);
+        }
+        rows.push(rows::content(&entry.key, revision, &entry.content));
+        let bytes = u32::try_from(entry.content.len()).expect("a content fits into a log entry");
+        Some(ContentRow { revision, bytes })
+    }
+
+    /// The formal version and the gray versions of a config.
+    pub(crate) fn current_versions(&self, key: &ConfigKey) -> impl Iterator<Item = &Entry> {
+        let grays = self.grays.get(key).into_iter().flat_map(|grays| grays.versions.values());
+        self.entry(key).map(AsRef::as_ref).into_iter().chain(grays.map(|gray| &gray.entry))
+    }
+
+    /// Adds a change that has been made to the history, and makes room for it.
+    pub(crate) fn record_history(
+        &mut self,
+        row: &HistoryRow,
+        content: Option<ContentRow>,
+        rows: &mut Vec<Deferred<Row>>,
+    ) {
+        let is_current = row.operation != Operation::Delete;
+        self.history.insert(&row.entry.key, RowSummary::new(row, content, is_current));
+        rows.push(rows::history(row, content));
+        self.trim_history(row.entry.modified_ms, rows);
     }
 }

@@ -5,12 +5,13 @@ use crate::{
     HistoryRow, Input, LoadedRows, Output, Refusal, Reply, Request, Rollout, StampedChange,
     StampedContent, ViewUpdate,
     check::{self, CONTENT_BYTES_MAX},
-    history::{HISTORY_REPLY_BYTES_MAX, HISTORY_ROWS_MAX, History, Retention},
+    history::{HISTORY_REPLY_BYTES_MAX, HISTORY_REPLY_ROWS_MAX, History, HistoryRead},
     listeners::{LISTENERS_MAX, Listener, Listeners},
     many,
     model::Pattern,
+    restore::CurrentVersion,
+    retention::{HISTORY_DELETED_ROWS_MAX, HistoryCommand, Retention},
     rollout::Driver,
-    rows::{self, DecodedRow, DecodedRows},
 };
 use base::{ConnectionId, Instant, Now, RequestId, Revision};
 use md5::{Digest, Md5};
@@ -51,6 +52,9 @@ impl Default for Settings {
 pub struct Config {
     pub(crate) settings: Settings,
     pub(crate) retention: Retention,
+    /// Differs from `retention` only within `apply`, and during a restore.
+    pub(crate) published_retention: Retention,
+    pub(crate) deleted_rows_max: u64,
     pub(crate) contents_bytes_max: u64,
     pub(crate) entries: BTreeMap<ConfigKey, Arc<Entry>>,
     /// Gray versions by config. A config without gray versions has no entry in this map.
@@ -58,8 +62,10 @@ pub struct Config {
     /// Size of all entries and gray versions.
     pub(crate) contents_bytes: Usage,
     pub(crate) history: History,
-    /// Time at which this node proposed a `Command::ExpireHistory` that is not applied yet.
-    pub(crate) expiry_proposed: Option<Instant>,
+    /// Time at which this node proposed a command for `Input::MaintainHistory` that is not applied yet.
+    pub(crate) maintenance_proposed: Option<Instant>,
+    /// During a restore, the versions whose content has not arrived yet, by the key of its row.
+    pub(crate) awaiting_content: BTreeMap<Vec<u8>, Vec<CurrentVersion>>,
     /// Entries from before the last `Reset` whose keys the restore has not delivered yet. Readers
     /// still see them until the restore ends.
     pub(crate) before_reset: BTreeMap<ConfigKey, Arc<Entry>>,
@@ -106,13 +112,16 @@ impl Config {
     pub fn new(settings: Settings) -> Self {
         Self {
             settings,
-            retention: Retention::REPLICATED,
+            retention: Retention::default(),
+            published_retention: Retention::default(),
+            deleted_rows_max: HISTORY_DELETED_ROWS_MAX,
             contents_bytes_max: CONTENTS_BYTES_MAX,
             entries: BTreeMap::new(),
             grays: BTreeMap::new(),
             contents_bytes: Usage::default(),
             history: History::default(),
-            expiry_proposed: None,
+            maintenance_proposed: None,
+            awaiting_content: BTreeMap::new(),
             before_reset: BTreeMap::new(),
             published_grays: BTreeMap::new(),
             rollouts: BTreeMap::new(),
@@ -153,7 +162,9 @@ impl Config {
                 self.continue_rollout(now, (rollout, started), instances, listeners);
             }
             Input::Decided(decision) => self.rollout_decided(decision),
-            Input::ExpireHistory { reached_ms } => self.propose_expiry(now.instant, reached_ms),
+            Input::MaintainHistory { reached_ms, disks } => {
+                self.maintain_history(now.instant, reached_ms, disks);
+            }
             Input::Wake => {
                 self.budget.refill();
                 self.deliver();
@@ -179,11 +190,12 @@ impl Config {
         self.entries.get(key)
     }
 
-    /// Views of all configs, then of all gray versions, for checkers.
+    /// Views of all configs, then of all gray versions, then of the retention, for checkers.
     #[must_use]
     pub fn views_from_scratch(&self) -> Vec<ViewUpdate> {
         let entries = self.entries.values().cloned().map(ViewUpdate::Entry);
-        entries.chain(self.grays.values().cloned().map(ViewUpdate::Grays)).collect()
+        let grays = self.grays.values().cloned().map(ViewUpdate::Grays);
+        entries.chain(grays).chain([ViewUpdate::Retention(self.retention)]).collect()
     }
 
     #[must_use]
@@ -256,6 +268,8 @@ impl Config {
                 let count = Some(self.history.count(&key));
                 self.load(HistoryReader { to, id, count }, &key, None, offset, limit)
             }
+            Request::Purge { key } => purge(key).map(propose),
+            Request::SetRetention { patch } => patch.into_command().map(propose),
             Request::Watch { pattern } => self.watch(to, pattern).map(reply),
             Request::Unwatch { pattern } => Ok(reply(self.unwatch(to, &pattern))),
             Request::ListenersAt { address } => Ok(reply(self.listeners.at(&address))),
@@ -336,11 +350,11 @@ impl Config {
         offset: usize,
         limit: usize,
     ) -> Result<Output, Refusal> {
-        let limit = limit.min(HISTORY_ROWS_MAX);
+        let limit = limit.min(HISTORY_REPLY_ROWS_MAX);
         let wanted = self.history.newest(key, before, offset, limit, HISTORY_REPLY_BYTES_MAX);
-        let (Some(&newest), Some(&oldest)) = (wanted.first(), wanted.last()) else {
+        if wanted.is_empty() {
             return Ok(reader.reply(Ok(Vec::new())));
-        };
+        }
         if self.loads.len() >= LOADS_MAX {
             return Err(Refusal::Unreadable(format!(
                 "{LOADS_MAX} history reads are waiting for the disk: try again"
@@ -348,67 +362,13 @@ impl Config {
         }
         self.load_last += 1;
         self.loads.insert(self.load_last, reader);
-        Ok(Output::Effect(Effect::Load {
-            id: self.load_last,
-            table: rows::HISTORY,
-            from: rows::history_key(key, newest),
-            until: rows::history_key(key, oldest),
-            limit: wanted.len(),
-        }))
+        let read = HistoryRead { key: key.clone(), revisions: wanted };
+        Ok(Output::Effect(Effect::Load { id: self.load_last, read }))
     }
 
     fn loaded(&mut self, load: u64, rows: LoadedRows) {
         let reader = self.loads.remove(&load).expect("each Load is answered once");
         self.outputs.push_back(reader.reply(rows));
-    }
-
-    fn reset(&mut self) {
-        self.restoring = true;
-        self.before_reset.append(&mut self.entries);
-        self.grays.clear();
-        self.contents_bytes = Usage::default();
-        self.history = History::default();
-        self.rollouts.clear();
-        self.driver.reset();
-    }
-
-    fn restore(&mut self, DecodedRows(piece): DecodedRows) {
-        self.restoring = true;
-        match piece {
-            Ok(rows) => rows.into_iter().for_each(|row| self.restore_row(row)),
-            Err(why) => self.outputs.push_back(Output::Halt(why)),
-        }
-    }
-
-    fn restore_row(&mut self, row: DecodedRow) {
-        match row {
-            DecodedRow::Entry(entry) => {
-                let known = self.before_reset.remove(&entry.key).is_some();
-                self.put(Arc::clone(&entry));
-                if !known {
-                    self.announce(&entry.key);
-                }
-            }
-            DecodedRow::Gray(gray) => self.put_gray(*gray),
-            DecodedRow::History(row) => self.history.insert(&row),
-            DecodedRow::Rollout(rollout) => {
-                self.rollouts.insert(rollout.key.clone(), rollout);
-            }
-        }
-    }
-
-    /// Ends a restore. Publishes the restored gray versions, and removes the views of old entries that the new state does
-    /// not contain.
-    pub(crate) fn finish_restore(&mut self) {
-        if !std::mem::take(&mut self.restoring) {
-            return;
-        }
-        self.publish_restored_grays();
-        for key in std::mem::take(&mut self.before_reset).into_keys() {
-            self.outputs.push_back(Output::Publish(ViewUpdate::Removed(key.clone())));
-            self.notify(&key);
-            self.announce(&key);
-        }
     }
 
     /// Stores an entry, publishes it and notifies its listeners.
@@ -422,13 +382,12 @@ impl Config {
     }
 
     /// Removes an entry and its view, and notifies its listeners.
-    pub(crate) fn retire(&mut self, key: &ConfigKey) -> Option<Arc<Entry>> {
-        let entry = self.entries.remove(key)?;
+    pub(crate) fn retire(&mut self, key: &ConfigKey) {
+        let Some(entry) = self.entries.remove(key) else { return };
         self.contents_bytes.remove(&key.namespace, weight_of(&entry));
         self.outputs.push_back(Output::Publish(ViewUpdate::Removed(key.clone())));
         self.notify(key);
         self.announce(key);
-        Some(entry)
     }
 
     /// The formal version that readers see, also during a restore.
@@ -457,6 +416,11 @@ fn publish_all(
 ) -> Result<Command, Refusal> {
     check::author(&author)?;
     Ok(Command::Publish { changes, author, at_ms, message: Arc::default() })
+}
+
+fn purge(key: ConfigKey) -> Result<Command, Refusal> {
+    check::key(&key)?;
+    Ok(Command::History(HistoryCommand::Purge(key)))
 }
 
 fn check_proposal(output: Output) -> Result<Output, Refusal> {

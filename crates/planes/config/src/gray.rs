@@ -71,11 +71,14 @@ impl Config {
             Kind::GrayPublished { version: name.to_string().into(), revision: revision.0 }
         };
         self.outputs.push_back(Output::Event(published, subject(&key)));
-        let mut rows = vec![rows::gray(&gray)];
+        let mut rows = Vec::new();
+        let content = self.store_content(&gray.entry, revision, &mut rows);
+        rows.push(rows::gray(&gray, content));
         let (entry, rule) = (gray.entry.clone(), gray.rule.clone());
         self.put_gray(gray);
         self.publish_grays(&key);
-        self.record_history(&HistoryRow::new(revision, operation, entry, Some(rule)), &mut rows);
+        let row = HistoryRow::new(revision, operation, entry, Some(rule));
+        self.record_history(&row, content, &mut rows);
         Applied { outcome: Outcome::Published(revision), rows }
     }
 
@@ -87,9 +90,12 @@ impl Config {
         author: Author,
         at_ms: u64,
     ) -> Applied {
-        let Some(gray) = self.take_gray(key, name) else {
+        let Some(gray) = self.gray(key, name).cloned() else {
             return Applied { outcome: Outcome::Removed { existed: false }, rows: Vec::new() };
         };
+        let mut rows = vec![rows::no_gray(key, name)];
+        let content = self.store_content(&gray.entry, revision, &mut rows);
+        self.take_gray(key, name);
         // No `GrayRemoved` event is emitted for a rollout, because the end of a rollout has its own event.
         if *name != GrayName::Rollout {
             let version = name.to_string().into();
@@ -97,11 +103,10 @@ impl Config {
             self.outputs.push_back(Output::Event(removed, subject(key)));
         }
         self.publish_grays(key);
-        let mut rows = vec![rows::no_gray(key, name)];
         let Gray { rule, entry } = Gray::clone(&gray);
         let entry = Entry { author, modified_ms: at_ms, ..entry };
         let (operation, gray) = (Operation::Delete, Some(rule));
-        self.record_history(&HistoryRow::new(revision, operation, entry, gray), &mut rows);
+        self.record_history(&HistoryRow::new(revision, operation, entry, gray), content, &mut rows);
         Applied { outcome: Outcome::Removed { existed: true }, rows }
     }
 
@@ -117,14 +122,14 @@ impl Config {
         }
     }
 
-    pub(crate) fn take_gray(&mut self, key: &ConfigKey, name: &GrayName) -> Option<Arc<Gray>> {
-        let grays = self.grays.get_mut(key)?;
-        let gray = Arc::make_mut(grays).versions.remove(name)?;
+    pub(crate) fn take_gray(&mut self, key: &ConfigKey, name: &GrayName) {
+        let Some(grays) = self.grays.get_mut(key) else { return };
+        let Some(gray) = Arc::make_mut(grays).versions.remove(name) else { return };
         if grays.versions.is_empty() {
             self.grays.remove(key);
         }
         self.contents_bytes.remove(&key.namespace, gray_weight(&gray));
-        Some(gray)
+        self.history.set_current(&gray.entry, false);
     }
 
     /// Publishes the gray versions of a key and notifies its listeners.
@@ -160,7 +165,7 @@ impl Config {
 
     /// Md5 of the formal version. Empty if there is none.
     pub(crate) fn formal_md5(&self, key: &ConfigKey) -> Arc<str> {
-        self.published_entry(key).map_or_else(|| Arc::from(""), |entry| Arc::clone(&entry.md5))
+        self.published_entry(key).map_or_else(Arc::default, |entry| Arc::clone(&entry.md5))
     }
 }
 

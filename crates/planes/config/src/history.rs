@@ -1,126 +1,104 @@
 //! In-memory index of the history, sufficient to decide which rows to drop and which to load.
 
-mod expiry;
+mod pool;
+mod read;
+mod versions;
 
-use crate::{
-    Applied, Command, Config, ConfigKey, GrayName, GrayRule, HistoryRow, Operation, Outcome,
-    Output, config::weight_of, rows,
-};
-use base::{Instant, Revision};
-use expiry::{Change, Expiry};
-use plane::Usage;
+pub use read::HistoryRead;
+pub(crate) use versions::RowSummary;
+
+use crate::{ConfigKey, Entry, rows::ContentRow};
+use base::Revision;
+use pool::Pool;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
-    time::Duration,
 };
+use versions::{Past, Versions};
 
-/// Maximum number of history rows per config. Above it, the oldest row is dropped.
-pub const HISTORY_ROWS_MAX: usize = 100;
-/// Number of the latest versions of an existing config that never expire by age.
-pub const HISTORY_VERSIONS_KEPT: usize = 10;
-/// Time for which a version is kept after it was replaced, 30 days as in Nacos.
-pub const HISTORY_AGE_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
-/// Maximum size of all history rows on disk (8 GiB). A namespace above its quota of this total drops its own oldest rows.
-pub const HISTORY_BYTES_MAX: u64 = 8 << 30;
-/// Maximum number of rows that are dropped for size when one row is added, or for age by one command.
-pub const HISTORY_PRUNED_MAX: usize = 64;
+/// Maximum number of rows in a `Reply::History`.
+pub const HISTORY_REPLY_ROWS_MAX: usize = 100;
 /// Maximum size of a `Reply::History` (64 MiB). A larger reply is shortened, but has at least one row.
 pub const HISTORY_REPLY_BYTES_MAX: u64 = 64 << 20;
 
-/// Time after which `Command::ExpireHistory` is proposed again if it has not been applied.
-const EXPIRY_RETRY: Duration = Duration::from_secs(5);
+/// A config, and the revision of one of its history rows.
+pub(crate) type RowId = (Arc<ConfigKey>, Revision);
 
-/// Bytes that each row counts against `HISTORY_BYTES_MAX` in addition to its entry, rule and message. This also limits the number of rows, and
-/// thus the memory of the index.
-const ROW_BYTES: u64 = 1536;
-
-/// Limits at which history rows are dropped. They must be the same on all nodes and in all program versions that share a
-/// Raft log.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Retention {
-    pub rows_max: usize,
-    pub bytes_max: u64,
-    pub pruned_max: usize,
-}
-
-impl Retention {
-    pub const REPLICATED: Self = Self {
-        rows_max: HISTORY_ROWS_MAX,
-        bytes_max: HISTORY_BYTES_MAX,
-        pruned_max: HISTORY_PRUNED_MAX,
-    };
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct RowSummary {
-    gray: Option<GrayName>,
-    at_ms: u64,
-    bytes: u64,
-}
-
-/// Invariant: `by_age`, `by_namespace` and `expiry` have one item per row in `by_key`, and `bytes` is the sum of their sizes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct History {
-    by_key: BTreeMap<ConfigKey, BTreeMap<Revision, RowSummary>>,
-    by_age: BTreeSet<AgedRow>,
-    by_namespace: BTreeMap<Arc<str>, BTreeSet<AgedRow>>,
-    expiry: Expiry,
-    bytes: Usage,
+    by_key: BTreeMap<Arc<ConfigKey>, Versions>,
+    queues: Queues,
 }
 
-/// Time, revision and key of a row.
-type AgedRow = (u64, Revision, ConfigKey);
+/// For each limit, the order in which configs give up rows. Only configs with past rows are listed.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct Queues {
+    bytes: Pool,
+    deleted_rows: Pool,
+    by_rows: BTreeSet<(usize, Arc<ConfigKey>)>,
+    by_age: BTreeSet<(u64, Arc<ConfigKey>)>,
+}
+
+/// A row that has left the index.
+pub(crate) struct Dropped {
+    pub row: RowSummary,
+    /// Revision of the row's content, if no other row refers to it.
+    pub unused_content: Option<Revision>,
+}
 
 impl History {
-    pub fn insert(&mut self, row: &HistoryRow) {
-        let known = self.by_key.get_key_value(&row.entry.key).map(|(key, _)| key.clone());
-        let key = known.unwrap_or_else(|| row.entry.key.clone());
-        self.remove(&key, row.revision);
-        let gray = row.gray.as_ref().map(GrayRule::name);
-        let at_ms = row.entry.modified_ms;
-        let change = Change { at_ms, is_removal: row.operation == Operation::Delete };
-        self.expiry.insert((key.clone(), gray.clone()), row.revision, change);
-        let line = RowSummary { gray, at_ms, bytes: bytes_of(row) };
-        self.bytes.add(&key.namespace, line.bytes);
-        let aged = (line.at_ms, row.revision, key.clone());
-        self.by_namespace.entry(key.namespace.clone()).or_default().insert(aged.clone());
-        self.by_age.insert(aged);
-        self.by_key.entry(key).or_default().insert(row.revision, line);
+    pub fn insert(&mut self, key: &ConfigKey, row: RowSummary) {
+        self.edit(key, |versions| versions.insert(row));
     }
 
-    /// Drops the rows that exceed the limits of count and size, and returns their keys and revisions. Called after `key`
-    /// was changed.
-    pub fn prune(&mut self, retention: &Retention, key: &ConfigKey) -> Vec<(ConfigKey, Revision)> {
-        let mut pruned = Vec::new();
-        while let Some(lines) = self.by_key.get(key)
-            && lines.len() > retention.rows_max
-        {
-            let (&revision, _) = lines.first_key_value().expect("longer than the limit");
-            self.remove(key, revision);
-            pruned.push((key.clone(), revision));
+    /// Records whether clients can read this version.
+    pub fn set_current(&mut self, version: &Entry, is_current: bool) {
+        if self.row_of(version).is_some_and(|row| row.is_current != is_current) {
+            self.edit(&version.key, |versions| versions.set_current(version.revision, is_current));
         }
-        for _ in 0..retention.pruned_max {
-            let oldest = self.by_age.first().filter(|_| self.bytes.total() > retention.bytes_max);
-            let surplus = self.by_namespace.get(&key.namespace).and_then(BTreeSet::first);
-            let surplus =
-                surplus.filter(|_| self.bytes.exceeds(&key.namespace, retention.bytes_max));
-            let Some((_, revision, key)) = surplus.or(oldest).cloned() else {
-                break;
-            };
-            self.remove(&key, revision);
-            pruned.push((key, revision));
-        }
-        pruned
+    }
+
+    pub fn remove(&mut self, key: &ConfigKey, revisions: &[Revision]) -> Vec<Dropped> {
+        let mut dropped = Vec::new();
+        self.edit(key, |versions| {
+            for revision in revisions.iter().rev() {
+                let row = versions.remove(*revision).expect("the index has named this row");
+                let shares = |other: &RowSummary| other.content_revision == row.content_revision;
+                let unused_content =
+                    row.content_revision.filter(|_| !versions.rows().iter().any(shares));
+                dropped.push(Dropped { row, unused_content });
+            }
+        });
+        dropped
+    }
+
+    /// The row that holds the content of a current version. `None` if the content is inline.
+    pub fn content_row(&self, version: &Entry) -> Option<ContentRow> {
+        self.row_of(version)?.content_row()
+    }
+
+    /// Size of all past rows.
+    pub fn bytes(&self) -> u64 {
+        self.queues.bytes.total()
     }
 
     pub fn count(&self, key: &ConfigKey) -> usize {
-        self.by_key.get(key).map_or(0, BTreeMap::len)
+        self.rows(key).len()
     }
 
     /// Time of the newest row of a key.
     pub fn newest_ms(&self, key: &ConfigKey) -> Option<u64> {
-        Some(self.by_key.get(key)?.last_key_value()?.1.at_ms)
+        Some(self.rows(key).last()?.at_ms)
+    }
+
+    /// Revisions of the past rows of a key, oldest first.
+    pub fn past(&self, key: &ConfigKey) -> impl Iterator<Item = Revision> {
+        self.rows(key).iter().filter(|row| !row.is_current).map(|row| row.revision)
+    }
+
+    pub fn all(&self) -> impl Iterator<Item = (&ConfigKey, &RowSummary)> {
+        let keys = self.by_key.iter();
+        keys.flat_map(|(key, versions)| versions.rows().iter().map(move |row| (&**key, row)))
     }
 
     /// Returns one page of the revisions of `key` that are older than `before`, newest first. Skips
@@ -134,68 +112,94 @@ impl History {
         limit: usize,
         bytes_max: u64,
     ) -> Vec<Revision> {
-        let Some(lines) = self.by_key.get(key) else { return Vec::new() };
-        let before = before.unwrap_or(Revision(u64::MAX));
         let mut bytes = 0;
-        lines
-            .range(..before)
+        self.rows(key)
+            .iter()
             .rev()
+            .filter(|row| before.is_none_or(|before| row.revision < before))
             .skip(offset)
             .take(limit)
-            .take_while(|(_, line)| {
-                let first = bytes == 0;
-                bytes += line.bytes;
-                first || bytes <= bytes_max
+            .take_while(|row| {
+                let is_first = bytes == 0;
+                bytes += row.bytes();
+                is_first || bytes <= bytes_max
             })
-            .map(|(&revision, _)| revision)
+            .map(|row| row.revision)
             .collect()
     }
 
-    fn remove(&mut self, key: &ConfigKey, revision: Revision) {
-        let Some(lines) = self.by_key.get_mut(key) else { return };
-        let Some(line) = lines.remove(&revision) else { return };
-        if lines.is_empty() {
-            self.by_key.remove(key);
+    /// The next row to drop, if a config has more rows than this.
+    pub fn over_rows(&self, rows_max: usize) -> Option<RowId> {
+        let (_, key) = self.queues.by_rows.last().filter(|(rows, _)| *rows > rows_max)?;
+        self.oldest(key)
+    }
+
+    /// The next row to drop, if all deleted configs together have more rows than this.
+    pub fn over_deleted_rows(&self, rows_max: u64) -> Option<RowId> {
+        self.oldest(self.queues.deleted_rows.victim(rows_max)?)
+    }
+
+    /// The next row to drop, if all past rows together are larger than this.
+    pub fn over_bytes(&self, bytes_max: u64) -> Option<RowId> {
+        self.oldest(self.queues.bytes.victim(bytes_max)?)
+    }
+
+    /// The row that expires first, if it began to age before this time.
+    pub fn expired(&self, before_ms: u64) -> Option<RowId> {
+        let (_, key) = self.queues.by_age.first().filter(|(since_ms, _)| *since_ms < before_ms)?;
+        let (_, revision) = self.by_key[key].first_to_expire()?;
+        Some((Arc::clone(key), revision))
+    }
+
+    fn oldest(&self, key: &Arc<ConfigKey>) -> Option<RowId> {
+        Some((Arc::clone(key), self.past(key).next()?))
+    }
+
+    fn rows(&self, key: &ConfigKey) -> &[RowSummary] {
+        self.by_key.get(key).map_or(&[], Versions::rows)
+    }
+
+    fn row_of(&self, version: &Entry) -> Option<&RowSummary> {
+        self.by_key.get(&version.key)?.get(version.revision)
+    }
+
+    /// Changes the rows of a config, and moves it in the queues.
+    fn edit(&mut self, key: &ConfigKey, edit: impl FnOnce(&mut Versions)) {
+        let slot = self.by_key.entry(Arc::new(key.clone()));
+        let key = Arc::clone(slot.key());
+        let versions = slot.or_default();
+        if let Some(past) = versions.past() {
+            self.queues.remove(&key, past);
         }
-        self.bytes.remove(&key.namespace, line.bytes);
-        let aged = (line.at_ms, revision, key.clone());
-        self.by_age.remove(&aged);
-        self.expiry.remove((key.clone(), line.gray), revision);
-        if self
-            .by_namespace
-            .get_mut(&key.namespace)
-            .is_some_and(|rows| rows.remove(&aged) && rows.is_empty())
-        {
-            self.by_namespace.remove(&key.namespace);
+        edit(versions);
+        if let Some(past) = versions.past() {
+            self.queues.add(&key, past);
+        } else if versions.rows().is_empty() {
+            self.by_key.remove(&key);
         }
     }
 }
 
-impl Config {
-    /// Proposes to drop expired rows, if there are any.
-    pub(crate) fn propose_expiry(&mut self, now: Instant, reached_ms: u64) {
-        let before_ms = reached_ms.saturating_sub(HISTORY_AGE_MAX.as_millis() as u64);
-        let is_pending = self.expiry_proposed.is_some_and(|at| now.since(at) < EXPIRY_RETRY);
-        if !is_pending && self.history.expiry.first_before(before_ms).is_some() {
-            self.expiry_proposed = Some(now);
-            self.outputs.push_back(Output::ProposeInternal(Command::ExpireHistory { before_ms }));
+impl Queues {
+    fn add(&mut self, key: &Arc<ConfigKey>, past: Past) {
+        self.bytes.add(key, past.since, past.bytes);
+        self.by_rows.insert((past.rows, Arc::clone(key)));
+        if past.is_deleted {
+            self.deleted_rows.add(key, past.since, past.rows as u64);
+        }
+        if let Some(since_ms) = past.aging_since_ms {
+            self.by_age.insert((since_ms, Arc::clone(key)));
         }
     }
 
-    pub(crate) fn apply_expiry(&mut self, before_ms: u64) -> Applied {
-        self.expiry_proposed = None;
-        let mut rows = Vec::new();
-        while rows.len() < self.retention.pruned_max
-            && let Some((key, revision)) = self.history.expiry.first_before(before_ms)
-        {
-            self.history.remove(&key, revision);
-            rows.push(rows::no_history(&key, revision));
+    fn remove(&mut self, key: &Arc<ConfigKey>, past: Past) {
+        self.bytes.remove(key, past.since, past.bytes);
+        self.by_rows.remove(&(past.rows, Arc::clone(key)));
+        if past.is_deleted {
+            self.deleted_rows.remove(key, past.since, past.rows as u64);
         }
-        Applied { outcome: Outcome::Removed { existed: !rows.is_empty() }, rows }
+        if let Some(since_ms) = past.aging_since_ms {
+            self.by_age.remove(&(since_ms, Arc::clone(key)));
+        }
     }
-}
-
-fn bytes_of(row: &HistoryRow) -> u64 {
-    let rule = row.gray.as_ref().map_or(0, |rule| rule.text().len());
-    ROW_BYTES + weight_of(&row.entry) + (rule + row.message.len()) as u64
 }

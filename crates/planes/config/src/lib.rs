@@ -31,6 +31,8 @@
 //! | 1 | key of table 0, then the revision in 8 bytes, big-endian | version byte, postcard of `HistoryRow` |
 //! | 2 | key of table 0, then the name of the gray version (`beta`, `tag_…`, `rollout`) | version byte, postcard of `Gray` |
 //! | 3 | key of table 0 | version byte, postcard of `Rollout` |
+//! | 4 | as in table 1 | version byte, postcard of a content to which rows of the tables 0 to 2 refer (`rows.rs`) |
+//! | 5 | empty | version byte, postcard of `Retention` |
 //!
 //! Current contents are held in memory. The history is on disk. Memory holds only an index of the history (revision, time,
 //! size), which suffices to decide which rows to drop. A `Request::History` causes one `Effect::Load`, which reads exactly
@@ -70,9 +72,10 @@
 //! * `contents_bytes` is the total size of all entries and gray versions, as `weight` computes it.
 //!   It never grows above `CONTENTS_BYTES_MAX`.
 //! * `entry.revision ≤` the last applied index, and the revisions of a key increase.
-//! * Per key, `history rows ≤ HISTORY_ROWS_MAX`. Rows are also dropped, oldest first, if all rows together exceed
-//!   `HISTORY_BYTES_MAX`. Each new row drops at most `HISTORY_PRUNED_MAX` rows, which limits the cost of a command.
-//! * Only `Command::ExpireHistory` drops rows by age (`history/expiry.rs`). The leader proposes it by the time that the
+//! * A row of table 4 exists exactly as long as a history row refers to it. The history row of a current version is never
+//!   dropped, so neither is its content.
+//! * The history exceeds the limits of `Retention` only until the leader has trimmed it (`retention.rs`).
+//! * Only `Command::ExpireHistory` drops rows by age (`history/versions.rs`). The leader proposes it by the time that the
 //!   members agree on, so one wrong clock deletes nothing.
 //! * Unless a restore is in progress, `published_grays = grays`, and every listener has been notified of the md5 of the
 //!   version that its client sees, or waits in the outbox (`notify.rs`).
@@ -108,6 +111,8 @@ mod notify;
 mod past;
 mod patch;
 mod request;
+mod restore;
+mod retention;
 mod rollout;
 mod rows;
 mod surface;
@@ -120,10 +125,7 @@ pub use check::{
 pub use config::{CONTENTS_BYTES_MAX, Config, LOADS_MAX, Settings, md5_hex};
 pub use content::Content;
 pub use gray::GRAY_VERSIONS_MAX;
-pub use history::{
-    HISTORY_AGE_MAX, HISTORY_BYTES_MAX, HISTORY_PRUNED_MAX, HISTORY_REPLY_BYTES_MAX,
-    HISTORY_ROWS_MAX, HISTORY_VERSIONS_KEPT,
-};
+pub use history::{HISTORY_REPLY_BYTES_MAX, HISTORY_REPLY_ROWS_MAX, HistoryRead};
 pub use labels::{LabelRule, LabelRuleError, Labels};
 pub use listeners::{LISTENERS_MAX, LISTENERS_SHOWN_MAX};
 pub use many::{
@@ -136,10 +138,14 @@ pub use model::{
 pub use past::{PastVersion, StampedPastVersion};
 pub use patch::{DetailsPatch, GrayPatch, Patch};
 pub use request::{Command, KeyListener, Outcome, Refusal, Reply, Request};
+pub use retention::{
+    HISTORY_DELETED_ROWS_MAX, HISTORY_VERSIONS_KEPT, HistoryCommand, Retention, RetentionPatch,
+    SizeLimit, VoterDisks,
+};
 pub use rollout::{
     Baseline, GUARDED_INSTANCES_MAX, GuardedInstances, GuardedService, ROLLOUTS_MAX, Rollout,
     RolloutCommand, RolloutDecision, RolloutGuard, RolloutPlan, RolloutRefusal, RolloutRequest,
     RolloutState,
 };
-pub use rows::{DecodedRows, GRAYS as GRAYS_TABLE, HISTORY as HISTORY_TABLE, decode_history};
+pub use rows::{DecodedRows, GRAYS as GRAYS_TABLE, HISTORY as HISTORY_TABLE};
 pub use surface::{Applied, Effect, Input, LoadedRows, Output, ViewUpdate};

@@ -22,6 +22,15 @@ pub struct ConfigKey {
     pub data_id: Arc<str>,
 }
 
+impl ConfigKey {
+    /// Shares the memory of the parts that are equal in both keys.
+    pub fn share_texts(&mut self, other: &Self) {
+        share(&mut self.namespace, &other.namespace);
+        share(&mut self.group, &other.group);
+        share(&mut self.data_id, &other.data_id);
+    }
+}
+
 impl fmt::Display for ConfigKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}/{}/{}", self.namespace, self.group, self.data_id)
@@ -109,9 +118,34 @@ pub struct Entry {
 impl Entry {
     /// Whether publishing this entry over `current` would change nothing but revision, time and author.
     pub(crate) fn repeats(&self, current: &Self) -> bool {
-        self.md5 == current.md5
-            && self.details == current.details
-            && (Arc::ptr_eq(&self.content, &current.content) || self.content == current.content)
+        self.details == current.details && self.has_content_of(current)
+    }
+
+    /// Equal md5s do not prove this, because collisions can be constructed.
+    pub(crate) fn has_content_of(&self, other: &Self) -> bool {
+        self.md5 == other.md5
+            && (Arc::ptr_eq(&self.content, &other.content) || self.content == other.content)
+    }
+
+    /// Shares the memory of equal texts. Neighboring configs mostly differ only in their data ids and contents.
+    pub(crate) fn share_texts(&mut self, other: &Self) {
+        self.key.share_texts(&other.key);
+        share(&mut self.author.user, &other.author.user);
+        share(&mut self.author.address, &other.author.address);
+        share(&mut self.details.content_type, &other.details.content_type);
+        share(&mut self.details.encrypted_data_key, &other.details.encrypted_data_key);
+        share(&mut self.details.app_name, &other.details.app_name);
+        share(&mut self.details.description, &other.details.description);
+        share(&mut self.details.tags, &other.details.tags);
+        share(&mut self.details.usage, &other.details.usage);
+        share(&mut self.details.effect, &other.details.effect);
+        share(&mut self.details.schema, &other.details.schema);
+    }
+}
+
+fn share(text: &mut Arc<str>, other: &Arc<str>) {
+    if text == other {
+        *text = Arc::clone(other);
     }
 }
 

@@ -7,7 +7,7 @@
 
 use crate::{
     Applied, Author, Change, Command, Config, ConfigKey, Content, Details, HistoryRow, Operation,
-    Outcome, Refusal, StampedContent, apply::Publication, check, many,
+    Outcome, Refusal, StampedContent, apply::Publication, check, history::RowSummary, many, rows,
 };
 use base::{Now, Revision};
 use serde::{Deserialize, Serialize};
@@ -76,7 +76,11 @@ impl Config {
                 continue;
             }
             let entry = Publication { revision, at_ms, author }.entry(None, key, content);
-            self.record_history(&HistoryRow::new(revision, operation, entry, None), &mut rows);
+            let content = self.store_content(&entry, revision, &mut rows);
+            let row = HistoryRow::new(revision, operation, entry, None);
+            // The leader trims the history afterwards, because this command does not have the present time.
+            self.history.insert(&row.entry.key, RowSummary::new(&row, content, false));
+            rows.push(rows::history(&row, content));
         }
         Applied { outcome: Outcome::Published(revision), rows }
     }

@@ -2,9 +2,9 @@
 
 use crate::{
     Audience, Author, Change, ConfigKey, Conflict, Content, Details, DetailsPatch, GrayName,
-    GrayPatch, GrayRule, HistoryRow, LabelRuleError, PastVersion, Patch, Pattern, Rollout,
-    RolloutCommand, RolloutRefusal, RolloutRequest, StampedChange, StampedContent,
-    StampedPastVersion, limits,
+    GrayPatch, GrayRule, HistoryCommand, HistoryRow, LabelRuleError, PastVersion, Patch, Pattern,
+    RetentionPatch, Rollout, RolloutCommand, RolloutRefusal, RolloutRequest, StampedChange,
+    StampedContent, StampedPastVersion, limits,
 };
 use base::{Limit, Revision};
 use serde::{Deserialize, Serialize};
@@ -135,6 +135,14 @@ pub enum Request {
         /// As in `History`.
         limit: usize,
     },
+    /// Drop the history of a config, except the rows of the versions that clients can read now.
+    Purge {
+        key: ConfigKey,
+    },
+    /// Change the limits of the history.
+    SetRetention {
+        patch: RetentionPatch,
+    },
     /// Notify this connection whenever a config with a matching name is created or removed. The watch ends when the
     /// connection closes or sends `Unwatch`. To miss no config, read the existing names from the views after the reply has
     /// arrived.
@@ -228,6 +236,27 @@ pub enum Command {
     ExpireHistory {
         before_ms: u64,
     },
+    History(HistoryCommand),
+}
+
+impl Command {
+    /// Whether the command is short and only removes data. Such a command may use the reserve of a full disk.
+    #[must_use]
+    pub fn frees_space(&self) -> bool {
+        match self {
+            Self::Publish { changes, .. } => changes.iter().all(|change| change.to.is_none()),
+            Self::Remove { .. }
+            | Self::RemoveGray { .. }
+            | Self::ExpireHistory { .. }
+            | Self::History(_) => true,
+            Self::PublishGray { .. }
+            | Self::Rollout(_)
+            | Self::RecordPast { .. }
+            | Self::Describe { .. }
+            | Self::PatchGray { .. }
+            | Self::PromoteGray { .. } => false,
+        }
+    }
 }
 
 /// Result of a committed command, the same on every node.
@@ -246,6 +275,8 @@ pub enum Outcome {
         /// Whether the command removed something.
         existed: bool,
     },
+    /// This many history rows were dropped.
+    Purged { versions: usize },
     /// Nothing changed, because the CAS conditions of these changes were not met.
     Conflicts(Vec<Conflict>),
     /// Nothing changed, because this config is encrypted, and its new content has no key. That content may be an earlier
@@ -339,6 +370,8 @@ pub enum Refusal {
     RolloutVersion,
     #[error("invalid rollout: {0}")]
     InvalidRollout(&'static str),
+    #[error("invalid retention: {0}")]
+    InvalidRetention(&'static str),
     #[error("this connection listens to {limit} keys already: use a second connection")]
     TooManyListeners { limit: usize },
     #[error(
@@ -365,6 +398,7 @@ impl Reply {
                 Outcome::Published(_)
                 | Outcome::Unchanged
                 | Outcome::Missing
+                | Outcome::Purged { .. }
                 | Outcome::Removed { .. }
                 | Outcome::KeyMissing(_)
                 | Outcome::Conflicts(_)
@@ -402,6 +436,7 @@ impl Refusal {
             | Self::InvalidLabelRule(_)
             | Self::RolloutVersion
             | Self::InvalidRollout(_)
+            | Self::InvalidRetention(_)
             | Self::Unreadable(_) => None,
         }
     }

@@ -1,8 +1,14 @@
 //! Encoding of entries, gray versions, rollouts and history as rows of the state tables.
+//!
+//! A content has a row of its own, to which the current version and the history rows refer. So it is stored once, and a
+//! deletion or a new description does not write it again. A short content is *inline* instead: it is part of each row. So are
+//! contents of any size in the rows of older data directories and backups.
 
-use crate::{ConfigKey, Entry, Gray, GrayName, HistoryRow, Rollout};
+use crate::{
+    ConfigKey, Entry, Gray, GrayName, HistoryRow, Retention, Rollout, restore::CurrentVersion,
+};
 use base::{Deferred, Revision, Row, push_part};
-use serde::{Serialize, de::DeserializeOwned};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::sync::Arc;
 
 pub(crate) const ENTRIES: u8 = 0;
@@ -11,11 +17,30 @@ pub const HISTORY: u8 = 1;
 /// Id of the state table that holds the gray versions.
 pub const GRAYS: u8 = 2;
 pub(crate) const ROLLOUTS: u8 = 3;
+/// Must be greater than the tables that refer to it, so that a restore knows which contents to keep in memory.
+pub(crate) const CONTENTS: u8 = 4;
+pub(crate) const RETENTION: u8 = 5;
+
+/// Up to this size, a second copy of a content costs less than another row.
+pub(crate) const INLINE_BYTES_MAX: usize = 128;
 
 /// Format version, the first byte of every value.
 const VERSION: u8 = 2;
 /// Format version of history rows that have a message. The message is encoded after the other fields.
 const VERSION_WITH_MESSAGE: u8 = 3;
+/// Format version of rows whose content is left empty. A [`ContentRow`] follows the other fields.
+const VERSION_WITH_CONTENT_ROW: u8 = 4;
+
+/// Reference to a row of the table `CONTENTS`, within one config.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ContentRow {
+    /// The change that has stored the content.
+    pub revision: Revision,
+    pub bytes: u32,
+}
+
+/// A decoded value, and the row of its content unless that is inline.
+pub(crate) type Stored<T> = (T, Option<ContentRow>);
 
 /// Rows for `Input::Restore`, or the reason why one of them is unreadable. Decoding copies the contents, so the thread that
 /// has read the rows creates this value.
@@ -24,25 +49,52 @@ pub struct DecodedRows(pub(crate) Result<Vec<DecodedRow>, String>);
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum DecodedRow {
-    Entry(Arc<Entry>),
-    Gray(Box<Gray>),
-    History(Box<HistoryRow>),
+    Current(CurrentVersion, Option<ContentRow>),
+    History(Box<HistoryRow>, Option<ContentRow>),
     Rollout(Arc<Rollout>),
+    Content { key: Vec<u8>, content: Arc<str> },
+    Retention(Retention),
 }
 
 impl From<Vec<Row>> for DecodedRows {
     fn from(rows: Vec<Row>) -> Self {
-        Self(rows.into_iter().map(read).collect())
+        Self(read_all(rows))
     }
+}
+
+fn read_all(rows: Vec<Row>) -> Result<Vec<DecodedRow>, String> {
+    let mut decoded = Vec::with_capacity(rows.len());
+    for row in rows {
+        let mut row = read(row)?;
+        if let DecodedRow::Current(version, _) = &mut row
+            && let Some(DecodedRow::Current(neighbor, _)) = decoded.last()
+        {
+            Arc::make_mut(&mut version.entry).share_texts(&neighbor.entry);
+        }
+        decoded.push(row);
+    }
+    Ok(decoded)
 }
 
 fn read(Row { table, key, value }: Row) -> Result<DecodedRow, String> {
     let value =
         value.ok_or_else(|| format!("config table {table}: a deleted row in a snapshot"))?;
     match table {
-        ENTRIES => Ok(DecodedRow::Entry(read_entry(&key, &value)?.into())),
-        GRAYS => Ok(DecodedRow::Gray(read_gray(&key, &value)?.into())),
-        HISTORY => Ok(DecodedRow::History(read_history(&key, &value)?.into())),
+        ENTRIES => {
+            let (entry, content) = read_entry(&key, &value)?;
+            Ok(DecodedRow::Current(CurrentVersion { entry: entry.into(), rule: None }, content))
+        }
+        GRAYS => {
+            let (Gray { rule, entry }, content) = read_gray(&key, &value)?;
+            let version = CurrentVersion { entry: entry.into(), rule: Some(rule) };
+            Ok(DecodedRow::Current(version, content))
+        }
+        HISTORY => {
+            let (row, content) = read_history(&key, &value)?;
+            Ok(DecodedRow::History(row.into(), content))
+        }
+        CONTENTS => Ok(DecodedRow::Content { content: read_content(&key, &value)?, key }),
+        RETENTION => Ok(DecodedRow::Retention(read_retention(&key, &value)?)),
         ROLLOUTS => Ok(DecodedRow::Rollout(read_rollout(&key, &value)?.into())),
         _ => Err(format!(
             "config has no table {table}: a newer build wrote the data, so upgrade this node"
@@ -59,17 +111,36 @@ pub(crate) fn entry_key(key: &ConfigKey) -> Vec<u8> {
     bytes
 }
 
-pub(crate) fn history_key(key: &ConfigKey, revision: Revision) -> Vec<u8> {
+pub(crate) fn revision_key(key: &ConfigKey, revision: Revision) -> Vec<u8> {
     let mut bytes = entry_key(key);
     bytes.extend_from_slice(&revision.0.to_be_bytes());
     bytes
 }
 
-pub(crate) fn entry(entry: &Arc<Entry>) -> Deferred<Row> {
-    deferred(entry, |entry| Row {
-        table: ENTRIES,
-        key: entry_key(&entry.key),
-        value: Some(encoded(entry)),
+pub(crate) fn content(key: &ConfigKey, revision: Revision, content: &Arc<str>) -> Deferred<Row> {
+    let key = revision_key(key, revision);
+    deferred(content, move |content| Row {
+        table: CONTENTS,
+        key: key.clone(),
+        value: Some(encoded(content)),
+    })
+}
+
+pub(crate) fn no_content(key: &ConfigKey, revision: Revision) -> Deferred<Row> {
+    Row { table: CONTENTS, key: revision_key(key, revision), value: None }.into()
+}
+
+pub(crate) fn retention(retention: &Retention) -> Deferred<Row> {
+    Row { table: RETENTION, key: Vec::new(), value: Some(encoded(retention)) }.into()
+}
+
+pub(crate) fn entry(entry: &Arc<Entry>, content: Option<ContentRow>) -> Deferred<Row> {
+    deferred(entry, move |entry| {
+        let value = match content {
+            Some(content) => encoded_with(&without_content(entry), content),
+            None => encoded(entry),
+        };
+        Row { table: ENTRIES, key: entry_key(&entry.key), value: Some(value) }
     })
 }
 
@@ -77,10 +148,13 @@ pub(crate) fn no_entry(key: &ConfigKey) -> Deferred<Row> {
     Row { table: ENTRIES, key: entry_key(key), value: None }.into()
 }
 
-pub(crate) fn history(row: &HistoryRow) -> Deferred<Row> {
-    deferred(row, |row| {
-        let key = history_key(&row.entry.key, row.revision);
-        let value = if row.message.is_empty() {
+pub(crate) fn history(row: &HistoryRow, content: Option<ContentRow>) -> Deferred<Row> {
+    deferred(row, move |row| {
+        let key = revision_key(&row.entry.key, row.revision);
+        let value = if let Some(content) = content {
+            let row = HistoryRow { entry: without_content(&row.entry), ..row.clone() };
+            encoded_with(&(&row, &row.message), content)
+        } else if row.message.is_empty() {
             encoded(row)
         } else {
             encoded_as(VERSION_WITH_MESSAGE, &(row, &row.message))
@@ -90,7 +164,7 @@ pub(crate) fn history(row: &HistoryRow) -> Deferred<Row> {
 }
 
 pub(crate) fn no_history(key: &ConfigKey, revision: Revision) -> Deferred<Row> {
-    Row { table: HISTORY, key: history_key(key, revision), value: None }.into()
+    Row { table: HISTORY, key: revision_key(key, revision), value: None }.into()
 }
 
 pub(crate) fn gray_key(key: &ConfigKey, name: &GrayName) -> Vec<u8> {
@@ -99,10 +173,17 @@ pub(crate) fn gray_key(key: &ConfigKey, name: &GrayName) -> Vec<u8> {
     bytes
 }
 
-pub(crate) fn gray(gray: &Gray) -> Deferred<Row> {
-    deferred(gray, |gray| {
+pub(crate) fn gray(gray: &Gray, content: Option<ContentRow>) -> Deferred<Row> {
+    deferred(gray, move |gray| {
         let key = gray_key(&gray.entry.key, &gray.rule.name());
-        Row { table: GRAYS, key, value: Some(encoded(gray)) }
+        let value = match content {
+            Some(content) => {
+                let gray = Gray { rule: gray.rule.clone(), entry: without_content(&gray.entry) };
+                encoded_with(&gray, content)
+            }
+            None => encoded(gray),
+        };
+        Row { table: GRAYS, key, value: Some(value) }
     })
 }
 
@@ -130,54 +211,69 @@ pub(crate) fn read_rollout(key: &[u8], value: &[u8]) -> Result<Rollout, String> 
     Ok(rollout)
 }
 
-pub(crate) fn read_gray(key: &[u8], value: &[u8]) -> Result<Gray, String> {
-    let gray: Gray = decoded(value).map_err(|why| unreadable(GRAYS, key, &why))?;
+pub(crate) fn read_gray(key: &[u8], value: &[u8]) -> Result<Stored<Gray>, String> {
+    let (gray, content) =
+        decoded_stored::<Gray>(value).map_err(|why| unreadable(GRAYS, key, &why))?;
     if gray_key(&gray.entry.key, &gray.rule.name()) != key {
         let holds = format!("it holds {} of config {}", gray.rule.name(), gray.entry.key);
         return Err(unreadable(GRAYS, key, &holds));
     }
-    Ok(gray)
+    Ok((gray, content))
 }
 
-pub(crate) fn read_entry(key: &[u8], value: &[u8]) -> Result<Entry, String> {
-    let entry: Entry = decoded(value).map_err(|why| unreadable(ENTRIES, key, &why))?;
+pub(crate) fn read_entry(key: &[u8], value: &[u8]) -> Result<Stored<Entry>, String> {
+    let (entry, content) =
+        decoded_stored::<Entry>(value).map_err(|why| unreadable(ENTRIES, key, &why))?;
     if entry_key(&entry.key) != key {
         return Err(unreadable(ENTRIES, key, &format!("it holds config {}", entry.key)));
     }
-    Ok(entry)
+    Ok((entry, content))
 }
 
-pub(crate) fn read_history(key: &[u8], value: &[u8]) -> Result<HistoryRow, String> {
+pub(crate) fn read_history(key: &[u8], value: &[u8]) -> Result<Stored<HistoryRow>, String> {
     let row = match value.split_first() {
         Some((&VERSION_WITH_MESSAGE, fields)) => {
-            decoded_fields(fields).map(|(row, message)| HistoryRow { message, ..row })
+            decoded_fields(fields).map(|(row, message)| (HistoryRow { message, ..row }, None))
         }
-        Some(_) | None => decoded(value),
+        Some((&VERSION_WITH_CONTENT_ROW, _)) => decoded_stored(value)
+            .map(|((row, message), content)| (HistoryRow { message, ..row }, content)),
+        Some(_) | None => decoded_stored(value),
     };
-    let row = row.map_err(|why| unreadable(HISTORY, key, &why))?;
-    if history_key(&row.entry.key, row.revision) != key {
+    let (row, content) = row.map_err(|why| unreadable(HISTORY, key, &why))?;
+    if revision_key(&row.entry.key, row.revision) != key {
         let holds = format!("it holds config {} {}", row.entry.key, row.revision);
         return Err(unreadable(HISTORY, key, &holds));
     }
-    Ok(row)
+    Ok((row, content))
 }
 
-/// Decodes the keys and values that `Effect::Load` has asked for. The thread that has read them calls this.
-///
-/// # Errors
-/// If a row is unreadable.
-pub fn decode_history(rows: &[(Vec<u8>, Vec<u8>)]) -> crate::LoadedRows {
-    rows.iter().map(|(key, value)| read_history(key, value)).collect()
+pub(crate) fn read_content(key: &[u8], value: &[u8]) -> Result<Arc<str>, String> {
+    decoded::<&str>(value).map(Arc::from).map_err(|why| unreadable(CONTENTS, key, &why))
+}
+
+pub(crate) fn read_retention(key: &[u8], value: &[u8]) -> Result<Retention, String> {
+    decoded(value).map_err(|why| unreadable(RETENTION, key, &why))
+}
+
+fn without_content(entry: &Entry) -> Entry {
+    Entry { content: Arc::default(), ..entry.clone() }
 }
 
 /// Leaves the encoding of a row, which copies the content, to the thread that stores it.
-fn deferred<T: Clone + Send + Sync + 'static>(value: &T, encode: fn(&T) -> Row) -> Deferred<Row> {
+fn deferred<T: Clone + Send + Sync + 'static>(
+    value: &T,
+    encode: impl Fn(&T) -> Row + Send + Sync + 'static,
+) -> Deferred<Row> {
     let value = value.clone();
     Deferred::new(move || encode(&value))
 }
 
 fn encoded(value: &impl Serialize) -> Vec<u8> {
     encoded_as(VERSION, value)
+}
+
+fn encoded_with(value: &impl Serialize, content: ContentRow) -> Vec<u8> {
+    encoded_as(VERSION_WITH_CONTENT_ROW, &(value, content))
 }
 
 fn encoded_as(version: u8, value: &impl Serialize) -> Vec<u8> {
@@ -187,7 +283,14 @@ fn encoded_as(version: u8, value: &impl Serialize) -> Vec<u8> {
     postcard::to_extend(&(version, value), bytes).expect("a Vec takes any number of bytes")
 }
 
-fn decoded<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
+fn decoded_stored<T: DeserializeOwned>(bytes: &[u8]) -> Result<Stored<T>, String> {
+    if let Some((&VERSION_WITH_CONTENT_ROW, fields)) = bytes.split_first() {
+        return decoded_fields(fields).map(|(value, content)| (value, Some(content)));
+    }
+    Ok((decoded(bytes)?, None))
+}
+
+fn decoded<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, String> {
     let Some((&version, bytes)) = bytes.split_first() else {
         return Err("the value is empty".into());
     };
@@ -197,7 +300,7 @@ fn decoded<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     decoded_fields(bytes)
 }
 
-fn decoded_fields<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
+fn decoded_fields<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, String> {
     match postcard::take_from_bytes(bytes) {
         Ok((value, [])) => Ok(value),
         Ok((_, rest)) => Err(format!("{} bytes follow the value", rest.len())),
@@ -205,7 +308,7 @@ fn decoded_fields<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     }
 }
 
-fn unreadable(table: u8, key: &[u8], why: &str) -> String {
+pub(crate) fn unreadable(table: u8, key: &[u8], why: &str) -> String {
     format!(
         "config table {table}, row {}: {why}; restore this node from its peers or a backup",
         key.escape_ascii()

@@ -1,13 +1,13 @@
 //! Inputs and outputs of the plane.
 
 use crate::{
-    Command, ConfigKey, DecodedRows, Entry, Grays, GuardedInstances, GuardedService, Outcome,
-    Reply, Request, RolloutDecision,
+    Command, ConfigKey, DecodedRows, Entry, Grays, GuardedInstances, GuardedService, HistoryRead,
+    Outcome, Reply, Request, Retention, RolloutDecision, VoterDisks,
 };
 use base::{ConnectionId, Deferred, RequestId, Revision, Row};
 use std::sync::Arc;
 
-/// History rows from [`crate::decode_history`], newest first, or the reason why they are unreadable.
+/// History rows from [`HistoryRead::run`], newest first, or the reason why they are unreadable.
 pub type LoadedRows = Result<Vec<crate::HistoryRow>, String>;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -22,8 +22,8 @@ pub enum Input {
         id: RequestId,
         request: Request,
     },
-    /// Some rows of the state tables. The rows may arrive in any order. Used when the node starts, and while a snapshot is
-    /// installed.
+    /// Some rows of the state tables. A content must arrive after the rows that refer to it, as it does in the order of the
+    /// tables. Used when the node starts, and while a snapshot is installed.
     Restore(DecodedRows),
     /// Clear the state. The rows of a snapshot follow as `Restore`. Each restored entry is published at once. Readers keep
     /// all other old views until `Restored`.
@@ -54,7 +54,7 @@ pub enum Input {
     /// Answer to an `Effect::Decide`.
     Decided(RolloutDecision),
     /// This node leads, and the clocks of the cluster have reached this time, in milliseconds since 1970.
-    ExpireHistory { reached_ms: u64 },
+    MaintainHistory { reached_ms: u64, disks: Option<VoterDisks> },
     /// The deadline has passed.
     Wake,
 }
@@ -72,6 +72,8 @@ pub enum ViewUpdate {
     Removed(ConfigKey),
     /// Replace all gray versions of a key. An empty set removes them.
     Grays(Arc<Grays>),
+    /// Replace the limits of the history.
+    Retention(Retention),
 }
 
 /// Output that only this plane has.
@@ -88,16 +90,11 @@ pub enum Effect {
     },
     /// A config that matches a watched pattern was created or removed.
     Existence { to: ConnectionId, key: ConfigKey, exists: bool },
-    /// Read at most `limit` rows of a table in descending order, from key `from` down to key `until`, both inclusive.
-    /// Answer with `Input::Loaded`.
+    /// Read history rows from the disk. Answer with `Input::Loaded`.
     Load {
         /// Id that `Input::Loaded` must repeat.
         id: u64,
-        /// Number of the state table, as listed in the crate documentation.
-        table: u8,
-        from: Vec<u8>,
-        until: Vec<u8>,
-        limit: usize,
+        read: HistoryRead,
     },
     /// Collect the data that the leader needs to drive a rollout: the guarded instances and the
     /// listeners' buckets. Answer with `Input::Observed`. The plane repeats this request if there

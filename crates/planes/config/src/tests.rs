@@ -7,5 +7,6 @@ mod many;
 mod many_clients;
 mod patches;
 mod refusals;
+mod retention;
 mod rollouts;
 mod scripts;

@@ -149,6 +149,7 @@ fn lane(input: &Input) -> Lane {
         | Input::Computed(_)
         | Input::Secrets(_)
         | Input::DiskFull(_)
+        | Input::DiskCapacity(_)
         | Input::DiskPending(_)
         | Input::Stopping
         | Input::ElectionTimeout

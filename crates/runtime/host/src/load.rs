@@ -48,6 +48,12 @@ impl Host {
         self.views.set_memory(bytes);
     }
 
+    /// Sets the size of the disk in bytes, from which the leader derives the size limit of the config history.
+    pub fn set_disk_capacity(&self, now: Now, bytes: u64) {
+        self.push_input(node::Input::DiskCapacity(bytes));
+        self.run(now, &[]);
+    }
+
     /// Adds the load since the last call. `requests` is the number of all requests since the start.
     pub fn record_load(&self, now: Now, requests: u64) {
         let counters = lock(&self.node).node.counters();

@@ -77,7 +77,7 @@ impl Host {
         is_quiet.then(|| self.views.differences(&cell.node.views_from_scratch()))
     }
 
-    /// Hash of the configs and the access tables. Nodes that have applied the same entries have equal hashes.
+    /// Hash of the configs, their history and the access tables. Nodes that have applied the same entries have equal hashes.
     #[must_use]
     pub fn state_hash(&self) -> u64 {
         let mut hash = Fnv(0xcbf2_9ce4_8422_2325);
@@ -86,6 +86,9 @@ impl Host {
             writeln!(hash, "{key:?} {md5} {:?} {:?}", entry.revision, entry.created)
                 .expect("a sum");
         }
+        let revisions =
+            lock(&self.node).node.history_rows().map(|(_, it)| it.0).fold(0, u64::wrapping_add);
+        writeln!(hash, "{revisions} {:?}", self.views.config_retention()).expect("a sum");
         let access = self.views.access();
         writeln!(hash, "{:?} {:?}", access.revision, access.namespaces).expect("a sum");
         for (name, roles) in &access.roles {

@@ -60,6 +60,7 @@ struct PlaneViews {
     configs: RwLock<BTreeMap<ConfigKey, Arc<Entry>>>,
     config_counts: RwLock<BTreeMap<Arc<str>, usize>>,
     grays: RwLock<BTreeMap<ConfigKey, Arc<Grays>>>,
+    retention: RwLock<config::Retention>,
     access: RwLock<Arc<AccessView>>,
     cluster: RwLock<Option<Arc<membership::View>>>,
     shards: RwLock<Arc<shards::View>>,
@@ -207,6 +208,7 @@ impl ViewStore {
                     }
                 }
             }
+            config::ViewUpdate::Retention(retention) => *write(&self.planes.retention) = retention,
             config::ViewUpdate::Grays(grays) if grays.versions.is_empty() => {
                 write(&self.planes.grays).remove(&grays.key);
             }
@@ -400,6 +402,10 @@ impl Views for ViewStore {
 
     fn switches(&self) -> Switches {
         *read(&self.planes.switches)
+    }
+
+    fn config_retention(&self) -> config::Retention {
+        *read(&self.planes.retention)
     }
 
     fn config(&self, key: &ConfigKey) -> Option<Arc<Entry>> {

@@ -1,6 +1,6 @@
 //! Committed entries that wait to be applied.
 //!
-//! The log is limited in bytes, but a short entry can copy much stored data: a new description writes the whole config again.
+//! The log is limited in bytes, but a short entry can copy much stored data: an edit of instances writes all their metadata again.
 //! Consensus can deliver thousands of such entries at once, above all after a restart. Their rows and views would all be in
 //! memory together. So after [`COPIED_BYTES_MAX`], the node makes a checkpoint, and applies nothing until it is done. Elections
 //! and replication continue meanwhile.

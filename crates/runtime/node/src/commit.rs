@@ -187,6 +187,7 @@ impl Node {
         self.needs_checkpoint |= must_survive_restart(&entry.command);
         let copied_bytes = entry.command.copied_bytes(self);
         let origin = entry.origin;
+        let is_of_config = matches!(entry.command, Command::Config(_));
         let outcome = self.apply_entry(index, entry);
         // Publish the views before the reply, so a read after the reply returns the written data.
         self.pump_planes();
@@ -197,6 +198,9 @@ impl Node {
         }
         self.step_proposals(proposals::Input::Applied { proposal, origin, outcome });
         self.advanced(index);
+        if is_of_config {
+            self.maintain_history();
+        }
         if self.backlog.count(index, copied_bytes) {
             self.needs_checkpoint = true;
             self.flush_tables();
@@ -267,10 +271,14 @@ impl Node {
 }
 
 /// A restarted node does not know that its last entries are committed, and applies them only when a leader says so. A node that
-/// is cut off would then forget that a right was revoked, or that a namespace has a floor. These rare commands get a checkpoint.
+/// is cut off would then forget that a right was revoked, that a namespace has a floor, or that a secret was purged.
+/// These rare commands get a checkpoint.
 fn must_survive_restart(command: &Command) -> bool {
-    let Command::Access(command) = command else { return false };
-    !matches!(command.change, access::Change::Initialize { .. })
+    match command {
+        Command::Access(command) => !matches!(command.change, access::Change::Initialize { .. }),
+        Command::Config(config::Command::History(config::HistoryCommand::Purge(_))) => true,
+        _ => false,
+    }
 }
 
 /// Whether this output needs the planes to have the complete replicated state.

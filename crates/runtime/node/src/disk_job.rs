@@ -23,15 +23,13 @@ pub enum DiskJob {
     },
     /// Make the state tables durable. `Input::Checkpointed` follows.
     Checkpoint,
-    /// Read rows in descending key order, from `from` down to `until`, both inclusive. `Input::Loaded` follows.
+    /// Read rows of the config history. `Input::Loaded` follows.
     Load {
         /// Id for `Input::Loaded`.
         id: u64,
-        table: u8,
-        from: Vec<u8>,
-        until: Vec<u8>,
-        /// Maximum number of rows.
-        limit: usize,
+        /// Number on disk of the config plane's table 0.
+        first_table: u8,
+        read: config::HistoryRead,
     },
     /// Read the state tables, starting at `table`. `Input::Restore` follows for each batch of rows,
     /// and `Input::Restored` after the last batch.

@@ -40,6 +40,8 @@ pub struct HealthReport {
     /// The leader, if the sender hears it.
     pub leader: Option<NodeId>,
     pub(crate) commit: LogIndex,
+    /// Size of the sender's disk in bytes, if it knows it.
+    pub(crate) disk_capacity: Option<u64>,
 }
 
 impl HealthReport {

@@ -32,6 +32,11 @@ impl Node {
         self.planes.shards.check_invariants();
     }
 
+    /// Config and revision of every row of the config history.
+    pub fn history_rows(&self) -> impl Iterator<Item = (&config::ConfigKey, base::Revision)> {
+        self.planes.config.history_rows()
+    }
+
     /// Reads the events about a subject in the journal of this node, oldest first.
     #[must_use]
     pub fn events_of(&self, subject: &journal::Subject) -> Vec<journal::Event> {

@@ -271,9 +271,7 @@ impl Node {
             Input::Persisted(id) => self.persisted(id),
             Input::Checkpointed(applied) => self.checkpointed(applied),
             Input::CompactLog(it) => self.step_consensus(consensus::Input::Compact { through: it }),
-            Input::Loaded { id, rows } => {
-                self.planes.config.step(self.now, config::Input::Loaded { id, rows });
-            }
+            Input::Loaded { id, rows } => self.step_config(config::Input::Loaded { id, rows }),
             Input::Encoded(it) => self.step_proposals(proposals::Input::Encoded(it)),
             Input::Decoded(entries) => self.proposals.large.keep(entries),
             Input::Computed(result) => self.computed(*result),
@@ -283,6 +281,7 @@ impl Node {
             Input::StoreSuccession(at, it) => self.step_shards(shards::Input::Succession(at, it)),
             Input::Published(store, it) => self.step_shards(shards::Input::Publish(store, it)),
             Input::DiskFull(full) => self.set_disk_full(full),
+            Input::DiskCapacity(bytes) => self.set_disk_capacity(bytes),
             Input::DiskPending(since) => self.health.set_disk_pending(since),
             Input::Wake => self.wake(),
         }
@@ -405,7 +404,7 @@ impl Node {
         self.initialize();
         self.step_reads(reads::Input::Wake);
         self.expire_queries();
-        self.expire_history();
+        self.maintain_history();
         self.finish_reload();
     }
 

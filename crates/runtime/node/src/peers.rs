@@ -259,12 +259,10 @@ impl Node {
     fn proposal_message(&mut self, from: NodeId, message: ProposalMessage) {
         self.step_proposals(match message {
             ProposalMessage::Propose { proposal, term, leader_time, entry } => {
-                let is_readable = self
-                    .proposals
-                    .large
-                    .decode(&entry)
-                    .is_ok_and(|entry| self.refusal_of(&entry.command).is_none());
-                let is_disk_full = self.disk_full;
+                let decoded = self.proposals.large.decode(&entry);
+                let command = decoded.as_ref().map(|entry| &entry.command);
+                let is_readable = command.is_ok_and(|command| self.refusal_of(command).is_none());
+                let is_disk_full = command.is_ok_and(|command| self.lacks_space_for(command));
                 proposals::Input::Forwarded(ForwardedWrite {
                     from,
                     proposal,

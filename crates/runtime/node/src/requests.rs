@@ -80,7 +80,7 @@ impl Node {
     pub(crate) fn propose(&mut self, to: ConnectionId, id: RequestId, command: Command) {
         // The shards learn results from other nodes, too. So a follower can hand over its primaries without its own disk.
         let needs_disk = self.leader == Some(self.id) || !matches!(command, Command::Shards(_));
-        if self.disk_full && needs_disk {
+        if needs_disk && self.lacks_space_for(&command) {
             return self.reply(to, id, Reply::Unavailable(Unavailable::DiskFull));
         }
         if let Some(why) = self.refusal_of(&command) {
@@ -96,6 +96,11 @@ impl Node {
         let waiter = Waiter { to, id };
         let authorization = self.authorizations.take(waiter);
         self.step_proposals(proposals::Input::Write(waiter, command, authorization));
+    }
+
+    /// A full disk has released its reserve, which is left to the commands that free space.
+    pub(crate) fn lacks_space_for(&self, command: &Command) -> bool {
+        self.disk_full && !matches!(command, Command::Config(command) if command.frees_space())
     }
 
     /// Status of the node. It is available in every phase.
@@ -155,7 +160,11 @@ impl Node {
     /// Counters since the start of the node.
     #[must_use]
     pub fn counters(&self) -> Counters {
+        let retention = self.planes.config.retention();
         Counters {
+            history_bytes: self.planes.config.history_bytes(),
+            history_bytes_max: retention.bytes_max(),
+            is_history_evicting: retention.is_evicting(self.now.unix_ms),
             config_listeners: self.planes.config.listeners_len(),
             journal_bytes: self.journal.bytes(),
             journal_events: self.journal.len(),

@@ -162,6 +162,8 @@ pub enum Input {
     StoreSuccession(u8, shards::Succession),
     /// Whether the disk is too full for writes.
     DiskFull(bool),
+    /// Size of the file system that holds the data directory, in bytes.
+    DiskCapacity(u64),
     /// Time since which the disk has had jobs without completing any; `None` if it is idle.
     DiskPending(Option<Instant>),
     /// The shutdown has begun. The node reports this, but works as before until `Leave`.

@@ -46,6 +46,9 @@ fn published(update: &ViewUpdate) -> Option<String> {
             Some(format!("view {} = {}", entry.key.data_id, entry.content))
         }
         ViewUpdate::Config(config::ViewUpdate::Removed(key)) => Some(format!("gone {key}")),
+        ViewUpdate::Config(config::ViewUpdate::Retention(retention)) => {
+            Some(format!("{retention:?}"))
+        }
         ViewUpdate::Config(config::ViewUpdate::Grays(grays)) => {
             Some(format!("{} grays of {}", grays.versions.len(), grays.key.data_id))
         }

@@ -22,6 +22,7 @@ mod accept;
 mod bind;
 mod check;
 mod clock;
+mod disk_capacity;
 mod health_checks;
 mod http;
 mod lab;

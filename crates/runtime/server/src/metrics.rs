@@ -240,6 +240,15 @@ fn write_config(page: &mut Page, gauges: &Gauges) {
     }
     page.gauge("trine_config_listeners", "Pairs of a config and a client that listens to it")
         .set(gauges.counters.config_listeners);
+    page.gauge("trine_config_history_bytes", "Size of the past versions of all configs")
+        .set(gauges.counters.history_bytes);
+    page.gauge("trine_config_history_limit_bytes", "Size limit of the config history")
+        .set(gauges.counters.history_bytes_max);
+    page.gauge(
+        "trine_config_history_evicting",
+        "1 if the size limit has dropped config versions within the last day",
+    )
+    .set(gauges.counters.is_history_evicting);
     let publishes = page.counter("trine_config_publish", "Attempts to publish a config, by result");
     publishes.add(&[("result", "ok")], gauges.counters.published);
     publishes.add(&[("result", "conflict")], gauges.counters.publish_conflicts);

@@ -9,7 +9,7 @@ use crate::{
     accept::ConnectionPermits,
     bind,
     clock::Clock,
-    health_checks,
+    disk_capacity, health_checks,
     http::{connection::SharedState, listener::HttpListener, origins::OriginPolicy},
     load_report, log, machine_load,
     metrics::{self, MetricsAccess, requests::RequestCounters},
@@ -302,6 +302,9 @@ impl RunningServer {
             let task = password_reset::run(data.to_owned(), host(), self.clock, phase.clone());
             spawn(task.instrument(self.span.clone()))
         });
+        let capacity = data.map(|data| {
+            spawn(disk_capacity::run(host(), self.clock, data.to_owned(), phase.clone()))
+        });
         let notices = log::run_notices(host(), phase.clone()).instrument(self.span.clone());
         let denials = log::run_denials(host(), phase.clone()).instrument(self.span.clone());
         let udp = udp.map(|udp| spawn(udp.run(host(), self.clock, phase.clone())));
@@ -318,7 +321,7 @@ impl RunningServer {
             spawn(notices),
             spawn(denials),
         ];
-        self.tasks.extend(tasks.into_iter().chain(udp).chain(resets));
+        self.tasks.extend(tasks.into_iter().chain(udp).chain(resets).chain(capacity));
     }
 
     fn spawn_name_server(

@@ -3,7 +3,8 @@
 use super::{
     config_apply::{self, ApplyArgs},
     config_archive::{self, ExportArgs, ImportArgs},
-    config_gray, config_listeners, config_plan, config_rollback, config_rollout, service, watch,
+    config_gray, config_listeners, config_plan, config_retention, config_rollback, config_rollout,
+    service, watch,
 };
 use crate::{
     client::{Call, Client},
@@ -80,6 +81,10 @@ pub(crate) enum Verb {
     },
     /// Remove a config
     Delete(ConfigArgs),
+    /// Remove the past versions of a config permanently, for example after a leaked password
+    Purge(ConfigArgs),
+    /// Show or change how much config history the cluster keeps
+    Retention(config_retention::RetentionArgs),
     /// Show each change of a config, until interrupted
     Watch {
         #[command(flatten)]
@@ -194,6 +199,8 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             service::print_write_result(format, &written, "removed", "there was nothing to remove");
             Ok(())
         }
+        Verb::Purge(config) => config_retention::purge(client, format, &config).await,
+        Verb::Retention(args) => config_retention::run(client, format, args).await,
         Verb::Watch { config, content } => watch_config(client, format, &config, content).await,
         Verb::History { config, limit, before, revision, consistency } => {
             let call =

@@ -13,4 +13,5 @@ pub(crate) mod past;
 pub(crate) mod plan;
 pub(crate) mod publish;
 pub(crate) mod put;
+pub(crate) mod retention;
 pub(crate) mod rollout;

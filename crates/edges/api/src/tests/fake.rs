@@ -437,6 +437,10 @@ impl Views for Fake {
         Page { count: all.len(), items: all.into_iter().skip(offset).take(limit).collect() }
     }
 
+    fn config_retention(&self) -> config::Retention {
+        config::Retention::default()
+    }
+
     fn config(&self, key: &ConfigKey) -> Option<Arc<Entry>> {
         self.config.clone().filter(|entry| entry.key == *key)
     }

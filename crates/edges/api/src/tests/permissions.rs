@@ -25,6 +25,7 @@ fn success(request: &Request) -> &'static str {
         Request::Naming(naming::Request::Providers { .. }) => "providers",
         Request::Naming(naming::Request::EditInstances { .. }) => "edited",
         Request::Naming(_) => "done",
+        Request::Config(config::Request::Purge { .. }) => "purged",
         Request::Config(config::Request::History { .. }) => "rows",
         Request::Config(config::Request::Remove { .. } | config::Request::RemoveGray { .. }) => {
             "config removed"

@@ -187,6 +187,9 @@ impl Conversation {
                 rollout_refused(config::RolloutRefusal::TooMany { limit: config::ROLLOUTS_MAX })
             }
             "rows" => edge::Reply::Config(config::Reply::History(fake::rows())),
+            "purged" => {
+                edge::Reply::Config(config::Reply::Outcome(config::Outcome::Purged { versions: 2 }))
+            }
             "no rows" => edge::Reply::Config(config::Reply::History(Vec::new())),
             "listeners" => edge::Reply::Config(config::Reply::Listeners(fake::listeners())),
             "listener counts" => {

@@ -68,6 +68,9 @@ requests! {
     /// Finds the number of all rows, and the rows of the page.
     HistoryPage { key: ConfigKey, offset: usize, limit: usize } -> (usize, Vec<HistoryRow>)
         { Reply::HistoryPage { count, rows } => (count, rows) }
+    /// The answer is the number of dropped versions.
+    Purge { key: ConfigKey } -> usize { Reply::Outcome(Outcome::Purged { versions }) => versions }
+    SetRetention { patch: config::RetentionPatch } -> Published { Reply::Outcome(outcome) => published(outcome) }
     Watch { pattern: config::Pattern } -> () { Reply::Watching => () }
     Unwatch { pattern: config::Pattern } -> () { Reply::Watching => () }
     ListenersAt { address: Arc<str> } -> Vec<(ConfigKey, Arc<str>)> { Reply::ListenersAt(md5s) => Vec::from_iter(md5s) }
@@ -83,7 +86,7 @@ fn published(outcome: Outcome) -> Published {
         Outcome::QuotaExceeded { bytes_max } => NotPublished::QuotaExceeded { bytes_max },
         Outcome::TooManyVersions { limit } => NotPublished::TooManyVersions { limit },
         Outcome::RolloutRefused(why) => NotPublished::RolloutRefused(why),
-        Outcome::Removed { .. } => wrong_reply(&outcome),
+        Outcome::Removed { .. } | Outcome::Purged { .. } => wrong_reply(&outcome),
     })
 }
 

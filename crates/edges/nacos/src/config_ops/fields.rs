@@ -165,6 +165,7 @@ pub(crate) fn config_error(refusal: &Refusal) -> ApiError {
         | Refusal::AddressesBlank
         | Refusal::RolloutVersion
         | Refusal::InvalidRollout(_)
+        | Refusal::InvalidRetention(_)
         | Refusal::TooManyPatterns { .. }
         | Refusal::TooManyListeners { .. } => (StatusCode::BAD_REQUEST, 400),
         Refusal::ListenersFull { .. } => (StatusCode::SERVICE_UNAVAILABLE, 503),

@@ -13,7 +13,7 @@ pub(crate) const NACOS_VERSION: &str = "2.5.1";
 /// Nacos version that the v3 API reports. It differs from `NACOS_VERSION`, because Nacos 2 has no v3 API.
 const NACOS_V3_VERSION: &str = "3.3.0";
 
-const SECONDS_PER_DAY: u64 = 24 * 3600;
+const DAY_MS: u64 = 24 * 3_600_000;
 
 /// As in Nacos, this needs no login, because consoles read it first, and scripts use it as a health check.
 pub(crate) fn from_http(_: &Form) -> Result<Operation, ApiError> {
@@ -56,7 +56,7 @@ fn show(context: &mut Context<'_>) -> Next {
         login_page_enabled: auth_enabled,
         console_ui_enabled: "true",
         auth_admin_request: if needs_administrator { "true" } else { "false" },
-        config_retention_days: (config::HISTORY_AGE_MAX.as_secs() / SECONDS_PER_DAY).to_string(),
+        config_retention_days: (context.views.config_retention().age_ms / DAY_MS).to_string(),
         max_content: context.facts.limits.config_content_bytes_max.to_string(),
         server_port: context.facts.local.port().to_string(),
     }))

@@ -16,6 +16,15 @@ use storage::SimDisk;
 const REPLY_TIMEOUT: Duration = Duration::from_secs(6);
 
 impl World {
+    /// Tells the running node of a machine the size of its disk, as `server` does.
+    pub fn report_disk_capacity(&mut self, machine: usize, bytes: u64) {
+        let state = &self.machines[machine];
+        if let Some(host) = state.host() {
+            host.set_disk_capacity(state.now(self.now), bytes);
+            self.process_host_outputs(machine);
+        }
+    }
+
     /// Adds a registry client that acts only on command and knows only these machines. Returns its
     /// number.
     pub fn add_manual_client(&mut self, machines: Vec<usize>, services: &[&str]) -> usize {

@@ -14,6 +14,7 @@ mod cache_moves;
 mod cache_switch;
 mod cluster_seeds;
 mod common;
+mod config_history;
 mod crash_sweep;
 mod disk_workers;
 mod explain;

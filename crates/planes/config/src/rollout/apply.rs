@@ -148,7 +148,7 @@ impl Config {
             unreachable!("the name of a version follows from its rule")
         };
         gray.rule = GrayRule::Rollout { percent, below: below.max(former) };
-        rows.push(rows::gray(&gray));
+        rows.push(rows::gray(&gray, self.history.content_row(&gray.entry)));
         self.put_gray(gray);
         self.publish_grays(&key);
         if rollout.state == RolloutState::Pending {

@@ -1,6 +1,9 @@
 //! Compares the encoding of the rows of the state tables with golden files.
 
-use crate::{Entry, Gray, HistoryRow, Rollout, rows};
+use crate::{
+    Entry, Gray, HistoryRow, Retention, Rollout,
+    rows::{self, ContentRow, Stored},
+};
 use base::Row;
 use testkit::{Format, decode_row, encode_row, samples};
 
@@ -19,15 +22,15 @@ fn rows_keep_their_encoding() {
     let entries: Format<Entry> = Format {
         name: "entries",
         version_at: 0,
-        encode: |entry| encode_row(rows::entry(&entry.clone().into()).into_value()),
-        decode: |bytes| read(bytes, rows::read_entry),
+        encode: |entry| encode_row(rows::entry(&entry.clone().into(), None).into_value()),
+        decode: |bytes| read(bytes, rows::read_entry).map(|(inline, _)| inline),
     };
     entries.check(directory, &samples());
     let history: Format<HistoryRow> = Format {
         name: "history",
         version_at: 0,
-        encode: |row| encode_row(rows::history(row).into_value()),
-        decode: |bytes| read(bytes, rows::read_history),
+        encode: |row| encode_row(rows::history(row, None).into_value()),
+        decode: |bytes| read(bytes, rows::read_history).map(|(inline, _)| inline),
     };
     let mut changes: Vec<HistoryRow> = samples();
     changes.push(HistoryRow { message: "why".into(), ..changes[0].clone() });
@@ -35,8 +38,8 @@ fn rows_keep_their_encoding() {
     let grays: Format<Gray> = Format {
         name: "grays",
         version_at: 0,
-        encode: |gray| encode_row(rows::gray(gray).into_value()),
-        decode: |bytes| read(bytes, rows::read_gray),
+        encode: |gray| encode_row(rows::gray(gray, None).into_value()),
+        decode: |bytes| read(bytes, rows::read_gray).map(|(inline, _)| inline),
     };
     grays.check(directory, &samples());
     let rollouts: Format<Rollout> = Format {
@@ -46,4 +49,52 @@ fn rows_keep_their_encoding() {
         decode: |bytes| read(bytes, rows::read_rollout),
     };
     rollouts.check(directory, &samples());
+}
+
+#[test]
+fn rows_of_contents_and_retention_keep_their_encoding() {
+    let directory = env!("CARGO_MANIFEST_DIR");
+    let content = Some(ContentRow { revision: base::Revision(7), bytes: 300 });
+    let entries: Format<Stored<Entry>> = Format {
+        name: "entries-with-content-row",
+        version_at: 0,
+        encode: |(it, content)| encode_row(rows::entry(&it.clone().into(), *content).into_value()),
+        decode: |bytes| read(bytes, rows::read_entry),
+    };
+    entries.check(directory, &[(samples().remove(0), content)]);
+    let history: Format<Stored<HistoryRow>> = Format {
+        name: "history-with-content-row",
+        version_at: 0,
+        encode: |(row, content)| encode_row(rows::history(row, *content).into_value()),
+        decode: |bytes| read(bytes, rows::read_history),
+    };
+    history.check(
+        directory,
+        &[(HistoryRow { message: "why".into(), ..samples().remove(0) }, content)],
+    );
+    let grays: Format<Stored<Gray>> = Format {
+        name: "grays-with-content-row",
+        version_at: 0,
+        encode: |(gray, content)| encode_row(rows::gray(gray, *content).into_value()),
+        decode: |bytes| read(bytes, rows::read_gray),
+    };
+    grays.check(directory, &[(samples().remove(0), content)]);
+    let contents: Format<std::sync::Arc<str>> = Format {
+        name: "contents",
+        version_at: 0,
+        encode: |text| {
+            encode_row(
+                rows::content(&super::scripts::key("app"), base::Revision(7), text).into_value(),
+            )
+        },
+        decode: |bytes| read(bytes, rows::read_content),
+    };
+    contents.check(directory, &["a: 1".into()]);
+    let retention: Format<Retention> = Format {
+        name: "retention",
+        version_at: 0,
+        encode: |retention| encode_row(rows::retention(retention).into_value()),
+        decode: |bytes| read(bytes, rows::read_retention),
+    };
+    retention.check(directory, &samples());
 }

@@ -2,21 +2,27 @@
 
 use super::scripts::{connection, key, publish, publish_gray};
 use crate::{
-    Audience, Author, Command, Config, Effect, Entry, Gray, GrayName, GrayRule, HistoryRow, Input,
-    Operation, Outcome, Output, Settings, ViewUpdate, history::Retention, md5_hex, rows,
+    Audience, Author, Command, Config, Effect, Entry, Gray, GrayName, GrayRule, HistoryCommand,
+    HistoryRead, HistoryRow, Input, Operation, Outcome, Output, Settings, SizeLimit, ViewUpdate,
+    md5_hex, rows,
 };
 use base::{ConnectionId, Duration, LogIndex, Now, RequestId, Revision, Row};
 use proptest::prelude::*;
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 use testkit::Tables;
 
-const RETENTION: Retention = Retention { rows_max: 3, bytes_max: 2048 * 6 + 5000, pruned_max: 2 };
+const VERSIONS_MAX: usize = 4;
+const HISTORY_BYTES_MAX: u64 = 10_000;
 const QUOTA: u64 = 3 * 512 + 2500;
 
 #[derive(Clone, Debug)]
 enum Change {
     Publish { key: u8, content: String, cas: Option<String> },
     Remove { key: u8 },
+    Purge { key: u8 },
     PublishGray { key: u8, rule: GrayRule, content: String, cas: Option<String> },
     RemoveGray { key: u8, name: GrayName },
     Many(Vec<(u8, Option<String>, Option<String>)>),
@@ -42,6 +48,8 @@ fn changes() -> impl Strategy<Value = Vec<(Change, u64)>> {
         cas,
     });
     let remove = (0..4u8).prop_map(|key| Change::Remove { key });
+    let purge = (0..4u8).prop_map(|key| Change::Purge { key });
+    let remove = prop_oneof![3 => remove, 1 => purge];
     let some = || prop_oneof![Just("x".to_string()), Just("y".repeat(600))];
     let one = (proptest::option::weighted(0.7, some()), proptest::option::weighted(0.2, some()));
     let many = proptest::collection::btree_map(0..4u8, one, 1..4).prop_map(|changes| {
@@ -49,7 +57,7 @@ fn changes() -> impl Strategy<Value = Vec<(Change, u64)>> {
     });
     // Times may go back, because proposing nodes have different clocks.
     proptest::collection::vec(
-        (prop_oneof![4 => publish, 1 => remove, 2 => gray, 1 => ungray, 2 => many], 0..120u64),
+        (prop_oneof![4 => publish, 2 => remove, 2 => gray, 1 => ungray, 2 => many], 0..120u64),
         1..60,
     )
 }
@@ -86,6 +94,7 @@ fn command(change: &Change, at_ms: u64) -> Command {
             author: Author { user: "bob".into(), ..Author::default() },
             at_ms,
         },
+        Change::Purge { key: id } => Command::History(HistoryCommand::Purge(key(&id.to_string()))),
         Change::Remove { key: id } => Command::Remove {
             key: key(&id.to_string()),
             author: Author { user: "bob".into(), ..Author::default() },
@@ -94,7 +103,7 @@ fn command(change: &Change, at_ms: u64) -> Command {
     }
 }
 
-fn proposed(config: &mut Config, now: Now, request: crate::Request) -> Command {
+pub(super) fn proposed(config: &mut Config, now: Now, request: crate::Request) -> Command {
     let from = ConnectionId { node: base::NodeId(1), boot: base::HybridTime(0), counter: 1 };
     config.step(now, Input::Request { from, id: RequestId(1), request });
     match config.poll() {
@@ -105,8 +114,10 @@ fn proposed(config: &mut Config, now: Now, request: crate::Request) -> Command {
 
 fn small() -> Config {
     let mut config = Config::new(Settings::default());
-    // The model has one namespace, which gets half of each total.
-    config.retention = Retention { bytes_max: 2 * RETENTION.bytes_max, ..RETENTION };
+    config.retention.versions = VERSIONS_MAX as u32;
+    config.retention.size = SizeLimit::Bytes(HISTORY_BYTES_MAX);
+    config.published_retention = config.retention;
+    // The model has one namespace, which gets half of the total.
     config.contents_bytes_max = 2 * QUOTA;
     config
 }
@@ -238,6 +249,13 @@ impl Model {
                 self.remember(HistoryRow::new(revision, operation, entry, None));
                 Outcome::Removed { existed: true }
             }
+            Command::History(HistoryCommand::Purge(key)) => {
+                let past: Vec<_> =
+                    self.past().filter(|row| row.entry.key == key).cloned().collect();
+                self.history.retain(|row| !past.contains(row));
+                Outcome::Purged { versions: past.len() }
+            }
+            Command::History(_) => unreachable!("`retention.rs` tests them"),
             Command::Rollout(_) => unreachable!("`rollouts.rs` tests them"),
             Command::ExpireHistory { .. } => unreachable!("the model has no expiry"),
             Command::RecordPast { .. } => {
@@ -250,35 +268,61 @@ impl Model {
         let key = row.entry.key.clone();
         self.history.push(row);
         let of_key = self.history.iter().filter(|row| row.entry.key == key).count();
-        if of_key > RETENTION.rows_max {
-            let oldest = self.history.iter().position(|row| row.entry.key == key);
-            self.history.remove(oldest.expect("just counted"));
+        for _ in VERSIONS_MAX..of_key {
+            let oldest = self.past().find(|row| row.entry.key == key).cloned();
+            self.history.retain(|row| Some(row) != oldest.as_ref());
         }
-        for _ in 0..RETENTION.pruned_max {
-            let rule = |row: &HistoryRow| row.gray.as_ref().map_or(0, |rule| rule.text().len());
-            let size = |row: &HistoryRow| 2048 + row.entry.content.len() + rule(row);
-            let bytes: usize = self.history.iter().map(size).sum();
-            let age = |(_, row): &(usize, &HistoryRow)| (row.entry.modified_ms, row.revision);
-            let oldest = self.history.iter().enumerate().min_by_key(age);
-            let Some((at, _)) = oldest else { break };
-            if bytes as u64 > RETENTION.bytes_max {
-                self.history.remove(at);
-            }
+        while self.history_bytes() > HISTORY_BYTES_MAX {
+            let age =
+                |row: &&HistoryRow| (self.next(row).unwrap_or(row).revision, row.entry.key.clone());
+            let oldest = self.past().min_by_key(age).cloned();
+            self.history.retain(|row| Some(row) != oldest.as_ref());
         }
+    }
+
+    fn past(&self) -> impl Iterator<Item = &HistoryRow> {
+        self.history.iter().filter(|row| {
+            let mut current = self.entries.iter().chain(self.grays.iter().map(|gray| &gray.entry));
+            !current.any(|entry| *entry == row.entry)
+        })
+    }
+
+    fn next(&self, row: &HistoryRow) -> Option<&HistoryRow> {
+        self.history.iter().find(|it| it.entry.key == row.entry.key && it.revision > row.revision)
+    }
+
+    fn history_bytes(&self) -> u64 {
+        let version =
+            |row: &HistoryRow| (row.gray.as_ref().map(GrayRule::name), row.entry.md5.clone());
+        let size = |row: &HistoryRow| {
+            let is_shared = row.operation != Operation::Delete
+                && self.next(row).map(version) == Some(version(row));
+            let content = if is_shared { 0 } else { row.entry.content.len() };
+            1024 + "text".len() + content + row.gray.as_ref().map_or(0, |rule| rule.text().len())
+        };
+        self.past().map(size).sum::<usize>() as u64
     }
 
     fn weight(&self) -> usize {
         self.entries.iter().map(weight).chain(self.grays.iter().map(gray_weight)).sum()
     }
+}
 
-    fn tables(&self) -> BTreeMap<(u8, Vec<u8>), Vec<u8>> {
-        let entries = self.entries.iter().map(|entry| rows::entry(&entry.clone().into()));
-        let entries = entries.chain(self.grays.iter().map(rows::gray));
-        let rows = entries.chain(self.history.iter().map(rows::history));
-        rows.map(base::Deferred::into_value)
-            .map(|row| ((row.table, row.key), row.value.expect("a put")))
-            .collect()
+/// Reads the whole history, by key and revision. Asserts that the tables hold no other history row and no other content.
+pub(super) fn stored_history(config: &Config, tables: &Tables) -> Vec<HistoryRow> {
+    let keys = tables.0.keys().filter(|(table, _)| [rows::HISTORY, rows::CONTENTS].contains(table));
+    let unread = std::cell::RefCell::new(BTreeSet::from_iter(keys.cloned()));
+    let mut found = Vec::new();
+    for (key, revision) in config.history_rows() {
+        let rows = HistoryRead { key: key.clone(), revisions: vec![revision] }.run(|table, key| {
+            let key = (table, key.to_vec());
+            unread.borrow_mut().remove(&key);
+            Ok(tables.0.get(&key).cloned())
+        });
+        found.extend(rows.expect("readable"));
     }
+    assert_eq!(unread.into_inner(), BTreeSet::new());
+    found
 }
 
 fn weight(entry: &Entry) -> usize {
@@ -291,8 +335,12 @@ fn gray_weight(gray: &Gray) -> usize {
 
 fn restored(tables: &Tables, piece: usize) -> Config {
     let mut config = small();
-    // The rows are restored in reverse order, to test that any order works.
-    let rows: Vec<Row> = tables.rows().into_iter().rev().collect();
+    // Any order works, as long as the contents come last.
+    let mut rows = tables.rows();
+    if piece % 2 == 1 {
+        rows.reverse();
+        rows.sort_by_key(|row| row.table == rows::CONTENTS);
+    }
     for rows in rows.chunks(piece) {
         config.step(Now::START, Input::Restore(rows.to_vec().into()));
     }
@@ -318,7 +366,15 @@ proptest! {
             prop_assert_eq!(&applied.outcome, &model.apply(index, &command));
             while one.poll().is_some() {}
             tables.write(applied.rows);
-            prop_assert_eq!(&tables.0, &model.tables(), "after {}", index);
+            model.history.sort_by_key(|row| (row.entry.key.clone(), row.revision));
+            prop_assert_eq!(&stored_history(&one, &tables), &model.history, "after {}", index);
+            prop_assert_eq!(one.history_bytes(), model.history_bytes());
+            for entry in &model.entries {
+                prop_assert_eq!(entry, &*one.entries[&entry.key]);
+            }
+            for gray in &model.grays {
+                prop_assert_eq!(gray, &*one.grays[&gray.entry.key].versions[&gray.rule.name()]);
+            }
             prop_assert_eq!(one.contents_bytes(), model.weight() as u64);
             // Restores `two` from the rows, as after a restart. This must not change later results.
             two = restored(&tables, piece);
@@ -405,7 +461,7 @@ proptest! {
 #[test]
 fn namespace_uses_up_only_its_own_quotas() {
     let mut config = small();
-    config.retention.rows_max = 100;
+    config.retention.versions = 100;
     let mut index = LogIndex(0);
     let mut put = |namespace: &str, content: String| {
         index = index.next();
@@ -419,11 +475,12 @@ fn namespace_uses_up_only_its_own_quotas() {
         (matches!(outcome, Outcome::Published(_)), config.history.count(&key))
     };
     assert_eq!(put("quiet", "first".into()), (true, 1));
+    assert_eq!(put("quiet", "past".into()), (true, 2));
     assert_eq!(put("greedy", "x".repeat(QUOTA as usize)), (false, 0));
     for number in 0..20 {
         assert!(put("greedy", format!("{number:3000}")).0);
     }
-    assert_eq!(put("quiet", "second".into()), (true, 2));
+    assert_eq!(put("quiet", "second".into()), (true, 3));
 }
 
 #[test]

@@ -104,8 +104,8 @@ fn gray_name(text: &str) -> GrayName {
     GrayName::of(&text.replacen("tag:", "tag_", 1))
 }
 
-/// Fields of an `Effect::Load`: id, table, from, until and limit.
-type Load = (u64, u8, Vec<u8>, Vec<u8>, usize);
+/// Fields of an `Effect::Load`: its id and its rows.
+type Load = (u64, crate::HistoryRead);
 
 struct Conversation {
     config: Config,
@@ -370,17 +370,16 @@ impl Conversation {
     }
 
     fn disk(&mut self, how: &str) {
-        for (id, table, from, until, limit) in std::mem::take(&mut self.loads) {
-            let range = (table, until)..=(table, from);
-            let rows = self.tables.0.range(range).rev().take(limit);
-            let mut rows: Result<Vec<_>, String> =
-                Ok(rows.map(|((_, key), value)| (key.clone(), value.clone())).collect());
-            match how {
-                "ok" => {}
-                "flip" => rows.as_mut().expect("just made")[0].1[0] ^= 0x40,
-                fault => rows = Err(fault.into()),
-            }
-            let rows = rows.and_then(|rows| crate::decode_history(&rows));
+        for (id, read) in std::mem::take(&mut self.loads) {
+            let rows = read.run(|table, key| {
+                let mut value = self.tables.0[&(table, key.to_vec())].clone();
+                match how {
+                    "ok" => {}
+                    "flip" => value[0] ^= 0x40,
+                    fault => return Err(fault.into()),
+                }
+                Ok(Some(value))
+            });
             self.config.step(self.now, Input::Loaded { id, rows });
         }
     }
@@ -389,7 +388,7 @@ impl Conversation {
         self.config.step(self.now, Input::Reset);
         for ((table, key), value) in &self.tables.0 {
             let kept = *table != 0
-                || crate::rows::read_entry(key, value).is_ok_and(|entry| wanted(&entry));
+                || crate::rows::read_entry(key, value).is_ok_and(|(entry, _)| wanted(&entry));
             let row = Row { table: *table, key: key.clone(), value: Some(value.clone()) };
             self.config.step(self.now, Input::Restore(Vec::from_iter(kept.then_some(row)).into()));
         }
@@ -440,6 +439,7 @@ impl Conversation {
                 let versions: Vec<String> = grays.versions.values().map(version).collect();
                 format!("grays of {}: {versions:?}", grays.key.data_id)
             }
+            Output::Publish(ViewUpdate::Retention(retention)) => format!("{retention:?}"),
             Output::Publish(ViewUpdate::Removed(key)) => format!("view {} removed", key.data_id),
             Output::Effect(Effect::Notify { to, listener, key, md5 }) => {
                 let md5 = &self.contents[md5.as_ref()];
@@ -450,8 +450,9 @@ impl Conversation {
                 format!("{}: {} was {word}", to.counter, key.data_id)
             }
             Output::Reply { to, reply, .. } => format!("{}: {}", to.counter, self.reply(reply)),
-            Output::Effect(Effect::Load { id, table, from, until, limit }) => {
-                self.loads.push_back((id, table, from, until, limit));
+            Output::Effect(Effect::Load { id, read }) => {
+                let limit = read.revisions.len();
+                self.loads.push_back((id, read));
                 format!("load {limit}")
             }
             Output::Effect(Effect::Observe { rollout, started, guard, needs_listeners }) => {

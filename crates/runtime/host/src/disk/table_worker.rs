@@ -136,19 +136,14 @@ impl TableWorker {
             DiskJob::Checkpoint => {
                 self.checkpoint(done).inspect_err(|_| self.repeat(DiskJob::Checkpoint))
             }
-            DiskJob::Load { id, table, from, until, limit } => {
+            DiskJob::Load { id, first_table, read } => {
                 if let Err(error) = self.put_waiting() {
-                    self.repeat(DiskJob::Load { id, table, from, until, limit });
+                    self.repeat(DiskJob::Load { id, first_table, read });
                     return Err(error);
                 }
-                let range = storage::Range {
-                    from: Bound::Included(until),
-                    until: Bound::Included(from),
-                    reverse: true,
-                    ..storage::Range::all(table, limit)
-                };
-                let rows = self.store.range(&range).map_err(|error| error.to_string());
-                let rows = rows.and_then(|rows| config::decode_history(&rows));
+                let rows = read.run(|table, key| {
+                    self.store.get(first_table + table, key).map_err(|error| error.to_string())
+                });
                 done.push(DiskDone::Loaded { id, rows });
                 Ok(())
             }

@@ -35,6 +35,7 @@ impl PlaneViews {
         let configs = configs.values().cloned().map(config::ViewUpdate::Entry);
         let grays = grays.values().cloned().map(config::ViewUpdate::Grays);
         views.extend(configs.chain(grays).map(ViewUpdate::Config));
+        views.push(ViewUpdate::Config(config::ViewUpdate::Retention(*read(&self.retention))));
         views.extend(locks.values().cloned().map(lock::ViewUpdate::Held).map(ViewUpdate::Lock));
         views
     }

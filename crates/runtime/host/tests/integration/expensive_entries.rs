@@ -9,10 +9,20 @@ fn describe(number: usize) -> Call {
 }
 
 #[test]
-fn burst_of_expensive_entries_is_applied_in_parts() {
+fn description_and_deletion_copy_no_content() {
     let mut server = Server::start();
     server.succeed([Call::http("PUT /v1/configs/a", "x".repeat(1 << 20))]);
-    let mut accepted: Vec<_> = (0..150).map(|number| server.send(describe(number))).collect();
+    server.succeed([describe(1), describe(2), Call::http("DELETE /v1/configs/a", "")]);
+    assert_eq!(server.written.rows >> 20, 1, "{:?}", server.written);
+}
+
+#[test]
+fn burst_of_expensive_entries_is_applied_in_parts() {
+    let mut server = Server::start();
+    // Each change copies the details of the config, here 128 KiB.
+    let form = format!("group=DEFAULT_GROUP&dataId=a&content=x&schema={}", "𝄞".repeat(32_768));
+    server.succeed([Call::http("POST /nacos/v1/cs/configs", form)]);
+    let mut accepted: Vec<_> = (0..400).map(|number| server.send(describe(number))).collect();
     while server.written.rows < 16 << 20 {
         assert!(server.step());
     }
@@ -26,7 +36,7 @@ fn burst_of_expensive_entries_is_applied_in_parts() {
     assert!(server.response(expensive).is_err());
     assert_eq!(server.limits_hit(), [edge::limits::WRITES_PENDING]);
     let config = server.succeed([Call::http("GET /v1/configs/a", "")]).remove(0);
-    assert!(config.contains(r#""149""#), "the last description stays");
+    assert!(config.contains(r#""399""#), "the last description stays");
 }
 
 /// An operator can raise the limits of messages and bodies above that of a log entry.

@@ -43,8 +43,8 @@ const EXCEPTIONS: &[(&str, &[&str])] = &[
         "name × count",
         &["add metadata", "remove metadata", "register", "export", "clone", "delete by id"],
     ),
-    // The purpose of these calls is to copy each content once, into a config or the history. The namespace's quota limits that.
-    ("count × stored", &["clone", "delete by id", "delete atomically"]),
+    // The purpose of this call is to copy each content once. The namespace's quota limits that.
+    ("count × stored", &["clone"]),
     // A plan compares at most 8 MiB, and only reports the rest as changed.
     ("count × stored", &["plan"]),
     // The request is compressed. The crate `archive` limits and tests the ratio and the unpacked size.

@@ -89,6 +89,7 @@ pub(crate) struct Monitor {
     has_news: bool,
     is_stopping: bool,
     disk_pending_since: Option<Instant>,
+    disk_capacity: Option<u64>,
     conditions: Conditions,
     /// The last lag and its time, until the node has recovered.
     last_lag: Option<(Lag, Instant)>,
@@ -110,6 +111,7 @@ impl Monitor {
             has_news: false,
             is_stopping: false,
             disk_pending_since: None,
+            disk_capacity: None,
             conditions: Conditions::default(),
             last_lag: None,
         }
@@ -138,6 +140,15 @@ impl Monitor {
 
     pub(crate) fn set_disk_pending(&mut self, since: Option<Instant>) {
         self.disk_pending_since = since;
+    }
+
+    pub(crate) fn set_disk_capacity(&mut self, bytes: u64) {
+        self.disk_capacity = Some(bytes);
+    }
+
+    /// Size in bytes of the disk of this node, or of a peer with a recent report.
+    pub(crate) fn disk_capacity(&self, node: NodeId) -> Option<u64> {
+        if node == self.me { self.disk_capacity } else { self.reports.get(&node)?.0.disk_capacity }
     }
 
     /// Whether this is the node itself, or a peer with a recent report.
@@ -188,6 +199,7 @@ impl Monitor {
             serves_registry,
             leader,
             commit: node.commit,
+            disk_capacity: self.disk_capacity,
         })
     }
 

@@ -41,7 +41,14 @@ fn changes(change: impl Fn(u64, &mut Scene)) -> String {
         if let Some((state, leader)) = scene.peer {
             let sequence = (HybridTime(1), second);
             let commit = LogIndex(second);
-            let report = HealthReport { sequence, state, serves_registry: true, leader, commit };
+            let report = HealthReport {
+                sequence,
+                state,
+                serves_registry: true,
+                leader,
+                commit,
+                disk_capacity: None,
+            };
             monitor.receive(at(second), PEER, report);
         }
         monitor.set_disk_pending(scene.disk_pending_since.map(at));

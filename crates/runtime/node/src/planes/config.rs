@@ -3,7 +3,7 @@
 use super::{AppliedCommand, ListedPlane, NodeEvent, Plane, PlaneStart};
 use crate::{Computed, DiskJob, Node, rollouts::Observation};
 use base::{LogIndex, Now};
-use config::{Command, Config, Effect, Input, Reply};
+use config::{Command, Config, Effect, Input, Reply, VoterDisks};
 use edge::Notification;
 
 impl Plane for Config {
@@ -15,7 +15,7 @@ impl Plane for Config {
 
     fn command_protocol(command: &Command) -> u16 {
         match command {
-            Command::ExpireHistory { .. } => 3,
+            Command::ExpireHistory { .. } | Command::History(_) => 3,
             Command::Describe { .. }
             | Command::PatchGray { .. }
             | Command::PromoteGray { .. }
@@ -56,9 +56,8 @@ impl Plane for Config {
             Effect::Existence { to, key, exists } => {
                 node.notify(to, Notification::ConfigExistence { key, exists });
             }
-            Effect::Load { id, table, from, until, limit } => {
-                let table = Self::table_on_disk(table);
-                node.disk(DiskJob::Load { id, table, from, until, limit });
+            Effect::Load { id, read } => {
+                node.disk(DiskJob::Load { id, first_table: Self::table_on_disk(0), read });
             }
             Effect::Decide(it) => node.compute(it.map(Computed::Rollout)),
             Effect::Observe { rollout, started, guard, needs_listeners } => {
@@ -81,11 +80,26 @@ impl Node {
         self.planes.config.step(Now { unix_ms, ..self.now }, input);
     }
 
-    /// Lets the leader drop expired history. This needs no timer of its own, because a late expiry does no harm.
-    pub(crate) fn expire_history(&mut self) {
+    /// Lets the leader keep the history within its limits. This needs no timer of its own: it follows each change of a
+    /// config, and a late expiry does no harm.
+    pub(crate) fn maintain_history(&mut self) {
         if self.leader == Some(self.id) {
             let reached_ms = self.planes.membership.time(self.now).reached_ms;
-            self.planes.config.step(self.now, Input::ExpireHistory { reached_ms });
+            let disks = self.voter_disks();
+            self.planes.config.step(self.now, Input::MaintainHistory { reached_ms, disks });
         }
+    }
+
+    pub(crate) fn set_disk_capacity(&mut self, bytes: u64) {
+        self.health.set_disk_capacity(bytes);
+        self.maintain_history();
+    }
+
+    /// `None` if no voter has reported a capacity.
+    fn voter_disks(&self) -> Option<VoterDisks> {
+        let voters = &self.consensus.as_ref()?.members().voters;
+        let known = voters.iter().filter_map(|voter| self.health.disk_capacity(*voter));
+        let is_complete = known.clone().count() == voters.len();
+        Some(VoterDisks { smallest_bytes: known.min()?, is_complete })
     }
 }

@@ -146,7 +146,7 @@ impl OneNode {
                     self.checkpoint();
                     Some("checkpoint".to_owned())
                 }
-                Output::Disk(DiskJob::Load { table, .. }) => Some(format!("load table {table}")),
+                Output::Disk(DiskJob::Load { read, .. }) => Some(format!("load {}", read.key)),
                 Output::Notice(Notice::Warning(why)) => Some(format!("notice: {why}")),
                 Output::Notice(_) | Output::ReportHealth(_) => None,
                 Output::Order(..) | Output::Published { .. } => unreachable!("it has no stores"),

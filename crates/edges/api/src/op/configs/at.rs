@@ -8,9 +8,7 @@ use crate::{
 };
 use api_types::{Config, rfc3339};
 use base::Revision;
-use config::{
-    ConfigKey, Entry, HISTORY_AGE_MAX, HISTORY_ROWS_MAX, HistoryRow, Operation as Change,
-};
+use config::{ConfigKey, Entry, HistoryRow, Operation as Change, Retention};
 use edge::ask;
 
 /// Maximum number of changes to read from disk at once.
@@ -69,7 +67,7 @@ impl PastConfig {
             if let Some(last) = rows.last() {
                 return self.read_history(Some(last.revision), then);
             }
-            let oldest_ms = self.oldest_known_ms(cx.now.unix_ms);
+            let oldest_ms = self.oldest_known_ms(cx.now.unix_ms, &cx.views.config_retention());
             if self.at_ms < oldest_ms {
                 let what = format!("the content of {} at this time is not known", self.key);
                 return Err(Problem::too_old(what, oldest_ms));
@@ -91,17 +89,20 @@ impl PastConfig {
 
     /// Earliest time for which the config's state is known. Only valid after the whole history has
     /// been read.
-    fn oldest_known_ms(&self, now_ms: u64) -> u64 {
+    fn oldest_known_ms(&self, now_ms: u64, retention: &Retention) -> u64 {
+        let complete_since_ms =
+            now_ms.saturating_sub(retention.age_ms).max(retention.forgotten_until_ms);
         match self.oldest {
             Some((Change::Update | Change::PublishRollout | Change::Delete, oldest_ms)) => {
                 oldest_ms
             }
             // The history is full, so it may have dropped changes from before this insert. The
             // config may have existed then.
-            Some((Change::Insert, oldest_ms)) if self.read_count >= HISTORY_ROWS_MAX => oldest_ms,
-            Some((Change::Insert, _)) | None => {
-                now_ms.saturating_sub(HISTORY_AGE_MAX.as_millis() as u64)
+            Some((Change::Insert, oldest_ms)) if self.read_count >= retention.versions as usize => {
+                oldest_ms
             }
+            Some((Change::Insert, oldest_ms)) => complete_since_ms.min(oldest_ms),
+            None => complete_since_ms,
         }
     }
 

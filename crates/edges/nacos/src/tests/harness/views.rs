@@ -128,6 +128,10 @@ impl Views for TestViews {
     fn switches(&self) -> ::naming::Switches {
         self.switches
     }
+    fn config_retention(&self) -> config::Retention {
+        config::Retention::default()
+    }
+
     fn config(&self, key: &ConfigKey) -> Option<Arc<Entry>> {
         self.configs.get(key).cloned()
     }

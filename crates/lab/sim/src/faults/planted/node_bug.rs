@@ -215,7 +215,7 @@ impl NodeBug {
                         self.md5s.insert(entry.key.clone(), entry.md5.clone());
                     }
                     config::ViewUpdate::Removed(key) => drop(self.md5s.remove(key)),
-                    config::ViewUpdate::Grays(_) => {}
+                    config::ViewUpdate::Grays(_) | config::ViewUpdate::Retention(_) => {}
                 }
             }
             (

@@ -12,7 +12,7 @@ use std::{
 /// as a whole.
 pub const LISTENERS_MAX: usize = 10_000;
 
-/// Maximum number of keys of all listeners of a node. Each takes about 600 bytes.
+/// Maximum number of keys of all listeners of a node. Each takes about 300 bytes.
 const NODE_KEYS_MAX: usize = 2_000_000;
 /// A connection with more keys than this gets only the first half of `NODE_KEYS_MAX`, so that room remains for usual clients.
 const USUAL_KEYS_MAX: usize = 100;
@@ -37,8 +37,8 @@ pub(crate) struct ListenedKey {
 /// Invariant: `by_key` is the inverse of `by_listener`, and neither contains empty sets.
 #[derive(Debug, Default)]
 pub(crate) struct Listeners {
-    by_listener: BTreeMap<Listener, BTreeMap<ConfigKey, ListenedKey>>,
-    by_key: BTreeMap<ConfigKey, BTreeSet<Listener>>,
+    by_listener: BTreeMap<Listener, BTreeMap<Arc<ConfigKey>, ListenedKey>>,
+    by_key: BTreeMap<Arc<ConfigKey>, BTreeSet<Listener>>,
     /// Number of (listener, config key) pairs.
     len: usize,
 }
@@ -57,7 +57,7 @@ impl Listeners {
         let connection = listener.0;
         let held: usize = self.of(connection).map(|(_, keys)| keys.len()).sum();
         let own = self.by_listener.get(&listener);
-        let new = keys.keys().filter(|key| own.is_none_or(|own| !own.contains_key(key))).count();
+        let new = keys.keys().filter(|key| own.is_none_or(|own| !own.contains_key(*key))).count();
         if held + new > limit {
             return Err(Refusal::TooManyListeners { limit });
         }
@@ -73,7 +73,7 @@ impl Listeners {
             let held_md5 = if held_md5 == md5 { Arc::clone(&md5) } else { held_md5 };
             let held = ListenedKey { held_md5, md5, audience: Arc::clone(&audience) };
             let known = self.by_key.get_key_value(&key).map(|(key, _)| key.clone());
-            let key = known.unwrap_or(key);
+            let key = known.unwrap_or_else(|| Arc::new(key));
             self.by_key.entry(key.clone()).or_default().insert(listener);
             self.by_listener.entry(listener).or_default().insert(key, held);
         }
@@ -91,10 +91,10 @@ impl Listeners {
     /// Removes some keys of a listener, or all keys if `keys` is empty.
     pub fn unlisten(&mut self, listener: Listener, keys: &[ConfigKey]) {
         let Some(own) = self.by_listener.get_mut(&listener) else { return };
-        let ended: Vec<ConfigKey> = if keys.is_empty() {
+        let ended: Vec<Arc<ConfigKey>> = if keys.is_empty() {
             std::mem::take(own).into_keys().collect()
         } else {
-            keys.iter().filter(|key| own.remove(key).is_some()).cloned().collect()
+            keys.iter().filter_map(|key| own.remove_entry(key)).map(|(key, _)| key).collect()
         };
         if own.is_empty() {
             self.by_listener.remove(&listener);
@@ -170,7 +170,7 @@ impl Listeners {
         });
         let mut found = BTreeMap::new();
         for (key, listened) in at_address {
-            found.entry(key.clone()).or_insert_with(|| Arc::clone(&listened.held_md5));
+            found.entry(ConfigKey::clone(key)).or_insert_with(|| Arc::clone(&listened.held_md5));
             if found.len() == LISTENERS_SHOWN_MAX {
                 break;
             }
@@ -181,7 +181,7 @@ impl Listeners {
     fn of(
         &self,
         connection: ConnectionId,
-    ) -> impl Iterator<Item = (&Listener, &BTreeMap<ConfigKey, ListenedKey>)> {
+    ) -> impl Iterator<Item = (&Listener, &BTreeMap<Arc<ConfigKey>, ListenedKey>)> {
         self.by_listener.range((connection, 0)..=(connection, u64::MAX))
     }
 }

@@ -33,7 +33,11 @@ type ClientKey = (ConfigKey, Arc<str>);
 /// * `timers`: listeners by the time at which their confirmation timeout or retry delay ends.
 #[derive(Debug, Default)]
 pub(crate) struct ConfigListeners {
-    keys: BTreeMap<ConfigKey, BTreeMap<Arc<str>, Listener>>,
+    keys: BTreeSet<ClientKey>,
+    /// Number of different configs in `keys`.
+    len: usize,
+    /// The listeners that have a notification to deliver. All others are in the default state, which takes no memory.
+    busy: BTreeMap<ClientKey, Listener>,
     ready: BTreeSet<ClientKey>,
     in_flight: BTreeMap<u64, ClientKey>,
     timers: BTreeSet<(Instant, ClientKey)>,
@@ -41,7 +45,7 @@ pub(crate) struct ConfigListeners {
     pub(crate) lost_count: u32,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 struct Listener {
     /// Whether the client must be notified.
     pending: bool,
@@ -61,40 +65,47 @@ impl Listener {
 
 impl ConfigListeners {
     pub(crate) fn len(&self) -> usize {
-        self.keys.len()
+        self.len
     }
 
     pub(crate) fn contains(&self, key: &ConfigKey) -> bool {
-        self.keys.contains_key(key)
+        self.spellings(key).next().is_some()
     }
 
-    pub(crate) fn add(&mut self, key: ConfigKey, tenant: Arc<str>) {
-        self.keys.entry(key).or_default().entry(tenant).or_default();
+    fn spellings(&self, key: &ConfigKey) -> impl Iterator<Item = &ClientKey> {
+        self.keys.range((key.clone(), Arc::default())..).take_while(move |(other, _)| other == key)
+    }
+
+    pub(crate) fn add(&mut self, mut key: ConfigKey, mut tenant: Arc<str>) {
+        self.len += usize::from(!self.contains(&key));
+        // The keys of a client mostly have the same namespace and group.
+        if let Some((known_key, known_tenant)) = self.keys.last() {
+            key.share_texts(known_key);
+            if tenant == *known_tenant {
+                tenant = Arc::clone(known_tenant);
+            }
+        }
+        self.keys.insert((key, tenant));
     }
 
     /// Removes the listener for `key` whose tenant is spelled exactly like `tenant`. Returns
     /// whether this was the last listener of `key`.
     pub(crate) fn remove(&mut self, key: &ConfigKey, tenant: &str) -> bool {
-        let Some(listeners) = self.keys.get_mut(key) else { return false };
-        if let Some((tenant, listener)) = listeners.remove_entry(tenant) {
-            self.remove_from_indexes(&(key.clone(), tenant), listener);
-        }
-        let last = self.keys.get(key).is_some_and(BTreeMap::is_empty);
-        if last {
-            self.keys.remove(key);
-        }
-        last
+        let Some(removed) = self.keys.take(&(key.clone(), tenant.into())) else { return false };
+        self.update(&removed, |listener| *listener = Listener::default());
+        let was_last = !self.contains(key);
+        self.len -= usize::from(was_last);
+        was_last
     }
 
     /// Marks a changed key for notification. Ignores keys without a listener.
     pub(crate) fn record_change(&mut self, key: &ConfigKey) {
-        let Some(listeners) = self.keys.get_mut(key) else { return };
-        for (tenant, listener) in listeners {
-            listener.pending = true;
-            listener.attempts = 0;
-            if listener.is_ready() {
-                self.ready.insert((key.clone(), tenant.clone()));
-            }
+        let spellings: Vec<ClientKey> = self.spellings(key).cloned().collect();
+        for key in &spellings {
+            self.update(key, |listener| {
+                listener.pending = true;
+                listener.attempts = 0;
+            });
         }
     }
 
@@ -157,8 +168,7 @@ impl ConfigListeners {
 
     /// Changes a listener and updates the three indexes.
     fn update(&mut self, key: &ClientKey, change: impl FnOnce(&mut Listener)) {
-        let listener = self.keys.get_mut(&key.0).and_then(|listeners| listeners.get_mut(&key.1));
-        let mut listener = *listener.expect("indexes only contain keys with a listener");
+        let mut listener = self.busy.remove(key).unwrap_or_default();
         self.remove_from_indexes(key, listener);
         change(&mut listener);
         if listener.is_ready() {
@@ -171,7 +181,15 @@ impl ConfigListeners {
         if let Some(time) = listener.not_before {
             self.timers.insert((time, key.clone()));
         }
-        self.keys.entry(key.0.clone()).or_default().insert(key.1.clone(), listener);
+        if listener != Listener::default() {
+            self.busy.insert(key.clone(), listener);
+        } else if self.busy.is_empty() {
+            // A tree keeps its last node, of about 1 KB, until it is cleared.
+            self.busy.clear();
+            self.ready.clear();
+            self.in_flight.clear();
+            self.timers.clear();
+        }
     }
 
     fn remove_from_indexes(&mut self, key: &ClientKey, listener: Listener) {

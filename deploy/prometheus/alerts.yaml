@@ -60,6 +60,17 @@ groups:
           command: trine status
           runbook: docs/operate/runbooks/disk-full.md
 
+      - alert: TrineConfigHistoryFull
+        expr: max by (job) (trine_config_history_evicting{job="trine"}) == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The config history is at its size limit
+          description: Old config versions are dropped before their retention time ends. Current configs are not affected.
+          command: trine config retention
+          runbook: docs/operate/runbooks/disk-full.md
+
       # An fsync that never returns is missing from the histogram.
       - alert: TrineFsyncSlow
         expr: >-

@@ -50,6 +50,7 @@ cache:
   maxMemory: 384MiB
 
 storage:
+  # The config history takes up to an eighth of this; see `trine config retention`.
   size: 2Gi
   # By default, the default class of the cluster.
   className: ""

@@ -11,6 +11,7 @@ mod bus;
 mod bus_host;
 pub(crate) mod last_copy;
 mod lease;
+mod linearizable;
 mod load;
 mod member;
 mod move_request;

@@ -21,6 +21,7 @@
 //! * With [`Persist::Always`], no reply leaves before all changes that it can show are durable. With [`Persist::Everysec`],
 //!   no write is acknowledged while a change is older than a second and not durable.
 //! * With `shards::Acks::Replica`, a write is acknowledged only after every awaited replica has confirmed it.
+//! * With `shards::Acks::Durable`, no reply shows a change before it is durable here and on every awaited replica.
 //! * While the files take changes, `WAIT` counts no replica for a write that is not in the own log.
 //! * The reply to a `CLUSTER` command leaves after the nodes file has its change.
 //! * The replies of one client keep their order. If one cannot be sent, the connection closes.
@@ -61,7 +62,7 @@ enum Phase {
     Running,
     Written,
     Confirmed,
-    /// The files cannot be read. The store does nothing any more.
+    /// The files cannot be read, or must be read again. The store does nothing any more.
     Failed,
 }
 
@@ -85,7 +86,7 @@ impl StoreHost {
         Self::around(store, rng, setup)
     }
 
-    /// Starts over after a panic, with the same role and settings. The caller must have closed all connections, and
+    /// Starts over after a panic or [`Output::Restart`], with the same role and settings. The caller must have closed all connections, and
     /// the [`DiskWorker`].
     pub fn restart(&mut self, now: Now, mut rng: Rng) {
         let store = self.store.successor(now, rng.fork(), facts(&self.setup, &mut rng));
@@ -246,7 +247,11 @@ impl StoreHost {
             || self.store.awaits_quiet() && !self.replies.holds_any();
         let at_once = has_work.then_some(Instant::START);
         let piece = self.full_syncs.deadline(&self.replies);
-        [at_once, piece, self.store.deadline(), self.files.deadline()].into_iter().flatten().min()
+        let held = self.replies.deadline(&self.store);
+        [at_once, piece, held, self.store.deadline(), self.files.deadline()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// Lag of the replicas and progress of a move, as operators see them.
@@ -318,6 +323,10 @@ impl StoreHost {
 
     /// Passes the changes of the turn to the disk and the replicas. Snapshots follow, so they match the end of the log.
     fn write(&mut self, now: Instant) {
+        if self.store.state.needs_old_files() {
+            self.phase = Phase::Failed;
+            return self.outputs.push_back(Output::Restart);
+        }
         self.phase = Phase::Written;
         while self.store.must_rewrite_config() {
             self.outputs.extend(self.store.rewrite_config().map(Output::Notice));
@@ -383,6 +392,10 @@ impl StoreHost {
         // Keeps a limit that a client has set with `CONFIG SET`, unless the setting has changed.
         if (new.memory_bytes_max, new.eviction) != (old.memory_bytes_max, old.eviction) {
             self.store.limit_memory(new.memory_bytes_max, new.eviction);
+            if let Some(member) = &mut self.store.state.cluster {
+                member.suspended_eviction = None;
+            }
+            self.store.state.follow_consistency();
         }
         if new.login != old.login {
             // The new rule applies when the clients connect again.

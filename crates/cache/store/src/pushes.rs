@@ -28,7 +28,9 @@ impl Store {
     pub(crate) fn deliver_pushes(&mut self) {
         let turn = &mut PushTurn::default();
         while let Some(message) = self.state.keyspace.pubsub.take_message() {
-            self.push_message(message, turn);
+            if self.state.admit_message(message.client, &message.content.0) {
+                self.push_message(message, turn);
+            }
         }
         for client in self.state.keyspace.pubsub.take_lost() {
             self.drop_receiver(client);

@@ -46,6 +46,7 @@ const CONNECTION_MEMORY_MAX: usize = 1 << 30;
 /// Answer to a write on a replica.
 pub const READ_ONLY: &str = "READONLY You can't write against a read only replica.";
 pub(crate) const NO_REPLICAS: &str = "NOREPLICAS Not enough good replicas to write.";
+pub(crate) const NO_COMMIT: &str = "NOREPLICAS A linearizable cache needs an in-sync replica on a second node, and this shard has none: see `trine cluster warnings`";
 
 /// Facts and settings of a store that clients can see.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -465,7 +465,7 @@ impl Store {
                 // reply to any write.
                 if let Some(member) = &mut state.cluster
                     && member.view.map.has_slots()
-                    && !reply.starts_with(b"-")
+                    && (!reply.starts_with(b"-") || member.holds_error(&reply))
                 {
                     member.add_writer(client);
                 }

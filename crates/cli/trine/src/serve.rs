@@ -97,6 +97,9 @@ pub fn dev(dev: Dev) -> ExitCode {
     let shows_failover = dev.demo && dev.nodes >= DEV_NODES;
     let cache = if shows_failover { CacheCluster::Auto } else { CacheCluster::Single };
     let flags = dev::with_defaults(flags, cache);
+    if let Err(advice) = dev::check_consistency(&flags, dev.nodes) {
+        return fail(INVALID_SETTINGS, "the settings are invalid", advice);
+    }
     let mut settings = match Settings::resolve(flags, None) {
         Ok(settings) => settings,
         Err(error) => {

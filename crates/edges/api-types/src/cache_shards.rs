@@ -88,6 +88,9 @@ pub struct CachePolicy {
     /// Who must have a write before it is acknowledged: `primary` or `replica`.
     #[cfg_attr(feature = "schema", schemars(extend("enum" = ["primary", "replica"])))]
     pub acks: String,
+    /// The configured guarantee. Each shard shows the one that is in force.
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["eventual", "linearizable"])))]
+    pub consistency: String,
     /// Time for which a node that is down keeps its places, in seconds.
     pub replace_after_s: u64,
     /// What the planner evens out by moving slots.
@@ -107,6 +110,9 @@ pub struct CacheShard {
     pub slots: Vec<[u16; 2]>,
     /// Whether its primary works.
     pub state: ShardState,
+    /// The guarantee that is in force.
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["eventual", "linearizable"])))]
+    pub consistency: String,
     /// Log index of the entry that has named the primary; 0 before the first one.
     pub epoch: u64,
     /// Absent while the shard is new.
@@ -259,6 +265,7 @@ impl CacheShards {
             name: name.to_string(),
             replicas: policy.replicas,
             acks: acks_name(policy.acks).to_owned(),
+            consistency: consistency_name(policy.acks == Acks::Durable).to_owned(),
             replace_after_s: policy.replace_after.as_secs(),
             balance: balance_name(policy.balance).to_owned(),
         };
@@ -337,6 +344,7 @@ impl CacheShard {
             cache: shard.cache.to_string(),
             slots: shard.slots.iter().copied().map(Into::into).collect(),
             state: ShardState::of(view, id, shard),
+            consistency: consistency_name(shard.is_linearizable).to_owned(),
             epoch: shard.epoch.0,
             primary: shard.primary.map(primary),
             replicas: shard.replicas().map(replica).collect(),
@@ -374,8 +382,12 @@ pub(super) fn spares(view: &View) -> impl Iterator<Item = StoreName> {
 pub(super) fn acks_name(acks: Acks) -> &'static str {
     match acks {
         Acks::Primary => "primary",
-        Acks::Replica => "replica",
+        Acks::Replica | Acks::Durable => "replica",
     }
+}
+
+pub(super) fn consistency_name(is_linearizable: bool) -> &'static str {
+    if is_linearizable { "linearizable" } else { "eventual" }
 }
 
 pub(super) fn balance_name(balance: Balance) -> &'static str {

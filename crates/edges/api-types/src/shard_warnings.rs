@@ -2,7 +2,7 @@
 
 use super::{
     ShardState, Warning,
-    cache_shards::{acks_name, balance_name, is_up, sorted, spares, store_name},
+    cache_shards::{acks_name, balance_name, consistency_name, is_up, sorted, spares, store_name},
 };
 use base::NodeId;
 use shards::{
@@ -106,9 +106,15 @@ impl Layout<'_> {
             return None;
         }
         let awaited = self.view.waiting.get(&id);
-        let stores = awaited.unwrap_or(&shard.stores);
+        let stores = awaited.filter(|it| !it.is_empty()).unwrap_or(&shard.stores);
         let names = self.store_names(stores);
         let (detail, command) = match awaited {
+            Some(awaited) if awaited.is_empty() => (
+                format!(
+                    "none of {names} is known to have all its keys: restore their files, or give those keys up"
+                ),
+                format!("trine cache promote {id} --accept-loss"),
+            ),
             Some(_) => (
                 format!(
                     "waits for {names}, which may have its newest keys: start them, or give those keys up"
@@ -157,7 +163,10 @@ impl Layout<'_> {
             format!("check {}", self.store_names(&behind))
         };
         let (count, wanted) = (synced.len(), usize::from(policy.replicas));
-        let (kind, text) = if policy.acks == Acks::Replica && count == 0 {
+        let (kind, text) = if policy.acks == Acks::Durable && count == 0 {
+            let text = "rejects reads and writes, because the cache is linearizable, and no replica is in sync";
+            ("shard-read-only", text.to_owned())
+        } else if policy.acks == Acks::Replica && count == 0 {
             let text = "refuses writes, because `acks` is `replica`, and no replica is in sync";
             ("shard-read-only", text.to_owned())
         } else if count < wanted && count + 1 < self.nodes_of(&shard.cache).len() {
@@ -238,14 +247,17 @@ impl Layout<'_> {
 
     fn check_settings(&self, cache: &str, policy: Policy) -> Option<Warning> {
         let differing = self.view.nodes.iter().filter(|(_, node)| {
-            node.is_up && *node.stores.cache == *cache && node.stores.policy != policy
+            node.is_up
+                && *node.stores.cache == *cache
+                && node.stores.wanted_policy(policy) != policy
         });
         let nodes = self.node_names(differing.map(|(id, _)| id));
         let text = format!(
-            "the settings of {} differ from those that the cache {cache} follows ({}replicas {}, acks {}, \
+            "the settings of {} differ from those that the cache {cache} follows ({}consistency {}, replicas {}, acks {}, \
              replace_after {}, balance {}): give all its nodes the same ones, and restart them",
             nodes.join(", "),
             if policy.is_single { "mode single, " } else { "" },
+            consistency_name(policy.acks == Acks::Durable),
             policy.replicas,
             acks_name(policy.acks),
             humantime::format_duration(policy.replace_after),

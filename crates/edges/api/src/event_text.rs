@@ -98,6 +98,9 @@ fn shard(event: &ShardEvent) -> String {
                 "writes lost: {store} returned with {bytes} bytes of the stream after offset {offset}"
             )
         }
+        ShardEvent::Waiting(stores) if stores.is_empty() => {
+            "has no primary, and waits for an operator to accept a loss".to_owned()
+        }
         ShardEvent::Waiting(stores) => {
             format!("has no primary, and waits for {}", stores.join(", "))
         }

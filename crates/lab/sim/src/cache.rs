@@ -14,6 +14,7 @@ mod directory;
 mod disk;
 mod faults;
 mod laws;
+mod linearizability;
 mod links;
 mod process;
 mod turn;
@@ -25,6 +26,7 @@ use crate::world::{Endpoint, World, WorldSettings, machine_address, seeded};
 use base::{Duration, Instant};
 use clients::CacheClient;
 use laws::Laws;
+use linearizability::History;
 use links::{End, Link, Packet, Port};
 use process::{SimStore, StoreEvent};
 use std::collections::{BTreeMap, BTreeSet};
@@ -101,8 +103,10 @@ pub(crate) struct Cache {
     links: BTreeMap<u64, Link>,
     links_opened: u64,
     laws: Laws,
-    /// Number of the last write.
-    last_write: u64,
+    /// `Some` while the clients' history must be linearizable.
+    history: Option<History>,
+    /// Number of the last operation of a client.
+    last_operation: u64,
     /// Whether the clients have stopped sending new writes.
     has_ended: bool,
 }
@@ -151,6 +155,7 @@ impl World {
         world.cache = Cache { layout, stores, clients, ..Cache::default() };
         (0..layout.machines).for_each(|machine| world.stay_down(machine));
         layout.auto.into_iter().for_each(|policy| world.set_cache_policy(policy));
+        world.check_cache_history(layout.auto.is_some_and(|it| it.acks == shards::Acks::Durable));
         (0..layout.clients).for_each(|client| world.wake_cache_client_in(client, NODE_TIMEOUT));
         world
     }

@@ -29,12 +29,23 @@ pub struct NodeStores {
     pub policy: Policy,
     /// Whether the node has the setting `manual`. Its stores then follow the map only if it has their cache.
     pub has_bus: bool,
+    /// Whether the number of replicas in `policy` is only the default for a new cache.
+    pub keeps_replicas: bool,
 }
 
 impl NodeStores {
     /// The names of the stores, if they run on `node`.
     pub fn names(&self, node: NodeId) -> impl Iterator<Item = StoreName> + use<> {
         (1..=self.ports.len() as u8).map(move |number| StoreName { node, number })
+    }
+
+    /// The policy that this node wants for an existing cache.
+    #[must_use]
+    pub fn wanted_policy(&self, present: Policy) -> Policy {
+        if self.keeps_replicas && present.replicas > 0 {
+            return Policy { replicas: present.replicas, ..self.policy };
+        }
+        self.policy
     }
 
     pub(crate) fn memory_bytes(&self) -> u64 {

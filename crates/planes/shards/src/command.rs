@@ -133,6 +133,8 @@ pub enum ShardChange {
     Promote(Primary),
     /// Empties the in-sync list. The primary has stopped acknowledging writes at this position. See [`Shard::is_frozen`].
     Freeze(Position),
+    /// Sets [`Shard::is_linearizable`]. Every write beyond this position has waited for the disks.
+    Linearize(Position),
 }
 
 /// Why an entry leaves the map unchanged.
@@ -233,11 +235,12 @@ impl Map {
     }
 
     fn set_policy(&mut self, index: LogIndex, cache: Arc<str>, policy: Policy) {
-        if policy.acks == Acks::Primary {
-            // Acknowledgements resume without a replica. The new version also voids a late `Freeze`.
+        if policy.acks != Acks::Durable {
+            // Acknowledgements may become weaker. The new version also voids a late `Freeze` or `Linearize`.
             for shard in self.shards.values_mut().filter(|shard| shard.cache == cache) {
                 let shard = Arc::make_mut(shard);
-                shard.is_frozen = false;
+                shard.is_frozen &= policy.acks.needs_replica();
+                shard.is_linearizable = false;
                 shard.version = index;
             }
         }
@@ -285,13 +288,22 @@ impl Map {
                 shard.is_frozen &= in_sync.is_empty();
                 shard.in_sync = in_sync;
             }
-            ShardChange::Freeze(position) if position.lineage != shard.lineage => {
+            ShardChange::Freeze(position) | ShardChange::Linearize(position)
+                if position.lineage != shard.lineage =>
+            {
                 return Err(Rejection::Invalid);
             }
             ShardChange::Freeze(position) => {
                 shard.in_sync.clear();
                 shard.floor = shard.floor.max(Some(position));
                 shard.is_frozen = true;
+            }
+            ShardChange::Linearize(_) if self.policy(&shard).acks != Acks::Durable => {
+                return Err(Rejection::Invalid);
+            }
+            ShardChange::Linearize(position) => {
+                shard.floor = shard.floor.max(Some(position));
+                shard.is_linearizable = true;
             }
             ShardChange::Promote(primary) => shard.promote(index, primary)?,
         }
@@ -375,6 +387,7 @@ impl Shard {
             floor: None,
             is_frozen: false,
             lost_nodes: BTreeSet::new(),
+            is_linearizable: false,
         }
     }
 

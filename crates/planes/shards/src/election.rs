@@ -24,6 +24,8 @@ pub(crate) struct Election {
     round: Option<Round>,
     /// The stores without which no choice is safe.
     pub(crate) awaited: Vec<StoreName>,
+    /// Whether a linearizable shard has no store to promote. If none is awaited, only an operator can help.
+    is_undecided: bool,
 }
 
 /// One question to all stores.
@@ -44,7 +46,14 @@ impl Round {
 impl Election {
     pub(crate) fn new(now: Instant, shard: &Shard) -> Self {
         let (accepts_loss, round, awaited) = Default::default();
-        Self { version: shard.version, since: now, accepts_loss, round, awaited }
+        Self {
+            version: shard.version,
+            since: now,
+            accepts_loss,
+            round,
+            awaited,
+            is_undecided: false,
+        }
     }
 
     /// Begins a round if one is due, and returns its id. The caller must then ask all stores.
@@ -90,7 +99,9 @@ impl Election {
             expects_answer: self.awaited.iter().any(is_loading) || has_silent && is_early,
             accepts_loss: self.accepts_loss,
         };
-        let change = match ballot.decide() {
+        let decision = ballot.decide();
+        self.is_undecided = shard.is_linearizable && matches!(decision, Decision::Wait);
+        let change = match decision {
             Decision::Wait => return None,
             Decision::List(list) => ShardChange::SetInSync(list),
             Decision::Promote(Candidate { store, run, position, .. }, cause) => {
@@ -104,7 +115,7 @@ impl Election {
 
     /// Whether the election has lasted so long that an operator should know.
     pub(crate) fn is_stuck(&self, now: Instant) -> bool {
-        !self.awaited.is_empty() && now.since(self.since) > SILENCE
+        (self.is_undecided || !self.awaited.is_empty()) && now.since(self.since) > SILENCE
     }
 
     pub(crate) fn deadline(&self, now: Instant) -> Option<Instant> {

@@ -1,9 +1,10 @@
 //! The primary's judgement of its replicas: which of them keep up, and may therefore replace it.
 //!
 //! The primary awaits a replica *before* it proposes to list it, and until an entry has taken it off the list. So with
-//! [`crate::Acks::Replica`], a listed replica has every acknowledged write.
+//! [`crate::Acks::Replica`], a listed replica has every acknowledged write. With [`crate::Acks::Durable`] it has them
+//! on disk, because the store then reports only what its replicas have synced.
 
-use crate::{Acks, Cause, Report, Shard, StoreName, View, stores::REPORT_AGE_MAX};
+use crate::{Cause, Report, Shard, StoreName, View, stores::REPORT_AGE_MAX};
 use base::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -113,7 +114,7 @@ fn is_excluded(view: &View, shard: &Shard, report: &Report, store: StoreName) ->
             && shard.primary.is_some_and(|primary| primary.cause == Cause::Failover);
         !view.is_fit(store) || has_failed && !report.replicas.contains_key(&store)
     };
-    view.map.policy(shard).acks == Acks::Replica
+    view.map.policy(shard).acks.needs_replica()
         && has_departed(store)
         && shard.in_sync.iter().any(|other| !has_departed(*other))
 }

@@ -96,7 +96,10 @@ impl Map {
         }
         if shard.is_frozen {
             assert!(shard.in_sync.is_empty(), "a frozen shard has no replica in sync (3)");
-            assert_eq!(self.policy(shard).acks, Acks::Replica, "a frozen shard takes no write (3)");
+            assert!(self.policy(shard).acks.needs_replica(), "a frozen shard takes no write (3)");
+        }
+        if shard.is_linearizable {
+            assert_eq!(self.policy(shard).acks, Acks::Durable, "writes wait for the disks (4)");
         }
     }
 

@@ -35,7 +35,8 @@
 //! 2. At any instant, at most one store has the lease of a shard, if the rates of the clocks differ by less than 5 %.
 //! 3. A store becomes primary only if it has reached the floor, and is in sync or the shard is frozen. The exceptions are
 //!    recorded as a [`Loss`].
-//! 4. With [`Acks::Replica`], each replica that is in sync has received every acknowledged write.
+//! 4. With [`Acks::Replica`], each replica that is in sync has received every acknowledged write. In a
+//!    linearizable shard, it has them on disk.
 //! 5. Each command names the version that it expects. So it may be lost, late or repeated.
 //!
 //! `invariants.rs` asserts what they imply for the state of one node.

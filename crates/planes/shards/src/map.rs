@@ -87,6 +87,16 @@ pub enum Acks {
     Primary,
     /// Also every replica that is in sync. Without such a replica, writes are refused.
     Replica,
+    /// The same stores, on their disks. Reads wait as well, so that the cache is linearizable.
+    Durable,
+}
+
+impl Acks {
+    /// Whether writes wait for the in-sync replicas, and are rejected without one.
+    #[must_use]
+    pub fn needs_replica(self) -> bool {
+        self != Self::Primary
+    }
 }
 
 /// What the planner evens out by moving slots. Each value includes those before it.
@@ -192,12 +202,15 @@ pub struct Shard {
     pub in_sync: BTreeSet<StoreName>,
     /// A store below this position must not become primary. `None` while the shard is new.
     pub floor: Option<Position>,
-    /// Whether no write beyond the floor is acknowledged, because [`Acks::Replica`] lacks a replica. Any store that reaches
+    /// Whether no write beyond the floor is acknowledged, because writes lack the replica that they need. Any store that reaches
     /// the floor may then take over, like Kafka's eligible leader replicas (KIP-966).
     pub is_frozen: bool,
     /// The nodes that `trine cluster recover` has removed since the last promotion. They may have changed the shard in any
     /// way that this map has missed, so each of them may have its newest keys.
     pub lost_nodes: BTreeSet<NodeId>,
+    /// Whether [`Acks::Durable`] is in force: the floor lies beyond all writes that were acknowledged on weaker terms. An
+    /// eligible store then has every acknowledged write, even if it has restarted.
+    pub is_linearizable: bool,
 }
 
 impl Shard {

@@ -167,6 +167,9 @@ impl Moves {
 impl Shard {
     /// Whether keys of `source` would survive as many failures here, as far as that is none or some.
     pub(crate) fn may_receive_from(&self, source: &Self) -> bool {
+        if source.is_linearizable {
+            return self.is_linearizable && !self.in_sync.is_empty();
+        }
         source.in_sync.is_empty() || !self.in_sync.is_empty()
     }
 }

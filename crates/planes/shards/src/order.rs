@@ -135,7 +135,7 @@ pub struct Report {
 pub struct ReplicaReport {
     /// The present run of the replica.
     pub run: Run,
-    /// Offset up to which it has confirmed the stream.
+    /// Offset up to which it has confirmed the stream. With [`Acks::Durable`], only its disk counts.
     pub offset: u64,
 }
 

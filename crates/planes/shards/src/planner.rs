@@ -134,7 +134,9 @@ impl Cluster<'_> {
         // A node that has only just started may not know yet that its stores have several databases.
         let is_informed =
             |node: &&Node<'_>| !present.is_single || node.is_up && node.age >= START_TIME;
-        let wish = |node: NodeId| Some(self.nodes.get(&node).filter(is_informed)?.stores?.policy);
+        let wish = |node: NodeId| {
+            Some(self.nodes.get(&node).filter(is_informed)?.stores?.wanted_policy(present))
+        };
         let stores = self.map.shards_of(cache).flat_map(|(_, shard)| &shard.stores);
         let nodes = stores.map(|store| store.node).filter(|node| !self.removed.contains(node));
         let mut wishes = nodes.map(wish);

@@ -10,10 +10,15 @@
 //! A primary whose node stops never resumes. If it finds no successor, it leaves the list as it is, so that its shard fails
 //! over as after a crash.
 //!
-//! # Losing the last replica with `Acks::Replica`
+//! # Losing the last replica when writes need one
 //!
 //! 1. The primary stops acknowledging writes, and reports how far it has got.
 //! 2. It proposes to freeze the shard at that position. As in a handover, only an entry lets it resume.
+//!
+//! # Becoming linearizable
+//!
+//! 1. The primary obeys `Acks::Durable`, and reports its position. Earlier writes may still be on one disk only.
+//! 2. When all in-sync replicas have that position on disk, it proposes it as the floor.
 
 use crate::{
     Acks, Cause, Command, Epoch, Leading, Map, Mode, MoveReport, Position, Primary, Report, Shard,
@@ -37,6 +42,8 @@ pub(crate) struct Leadership {
     in_sync: InSync,
     handover: Option<Handover>,
     proposals: Proposals,
+    /// `None` until the store obeys [`Acks::Durable`].
+    durable_start: Option<DurableStart>,
     /// The last proposal to end a move, and its time.
     move_end: Option<(MoveReport, Instant)>,
 }
@@ -48,6 +55,14 @@ struct Handover {
     until: Instant,
     /// Whether the node stops. The primary then never resumes.
     is_last: bool,
+}
+
+/// The position from which a primary has waited for the disks.
+#[derive(Debug)]
+struct DurableStart {
+    position: Position,
+    /// The replicas that have it on disk.
+    reached_by: BTreeSet<StoreName>,
 }
 
 /// What was proposed for one version of the shard. Any of it can be applied as long as the shard has that version.
@@ -68,7 +83,17 @@ struct Proposals {
 impl Leadership {
     pub(crate) fn new(now: Instant, shard: ShardId, epoch: Epoch) -> Self {
         let (lease, in_sync, handover, proposals, move_end) = Default::default();
-        Self { shard, epoch, since: now, lease, in_sync, handover, proposals, move_end }
+        Self {
+            shard,
+            epoch,
+            since: now,
+            lease,
+            in_sync,
+            handover,
+            proposals,
+            durable_start: None,
+            move_end,
+        }
     }
 
     /// Begins a handover, unless one is running.
@@ -92,6 +117,12 @@ impl Leadership {
             if self.proposals.is_freezing && !leading.has_replica {
                 self.proposals.frozen_at = it.acknowledged;
             }
+            if leading.acks == Acks::Durable {
+                let position = self.durable_start.as_ref().map_or(position, |start| start.position);
+                let reached = it.replicas.iter().filter(|(_, it)| it.offset >= position.offset);
+                let reached_by = reached.map(|(store, _)| *store).collect();
+                self.durable_start = Some(DurableStart { position, reached_by });
+            }
         }
     }
 
@@ -106,6 +137,9 @@ impl Leadership {
         if self.proposals.version != shard.version {
             self.proposals = Proposals { version: shard.version, ..Proposals::default() };
         }
+        if view.map.policy(shard).acks != Acks::Durable {
+            self.durable_start = None;
+        }
         if self.proposals.successor.is_none() {
             self.proposals.successor = self.successor(now, view, shard, last);
             self.proposals.at.take_if(|_| self.proposals.successor.is_some());
@@ -116,7 +150,7 @@ impl Leadership {
         }
         let change = match self.proposals.successor {
             Some(successor) => ShardChange::Promote(successor),
-            None => self.next_list(now.instant, view, shard)?,
+            None => self.next_list(now.instant, view, shard).or_else(|| self.linearize(shard))?,
         };
         self.proposals.at = Some(now.instant);
         Some(Command::Change { shard: self.shard, expected: shard.version, change })
@@ -172,7 +206,7 @@ impl Leadership {
         }
         if list.is_empty()
             && !shard.in_sync.is_empty()
-            && view.map.policy(shard).acks == Acks::Replica
+            && view.map.policy(shard).acks.needs_replica()
         {
             self.proposals.is_freezing = true;
             return None;
@@ -183,6 +217,13 @@ impl Leadership {
         }
         self.proposals.listed.extend(&list);
         Some(ShardChange::SetInSync(list))
+    }
+
+    /// The change that puts [`Acks::Durable`] in force, if it is due.
+    fn linearize(&self, shard: &Shard) -> Option<ShardChange> {
+        let start = self.durable_start.as_ref().filter(|_| !shard.is_linearizable)?;
+        let is_durable = !shard.in_sync.is_empty() && shard.in_sync.is_subset(&start.reached_by);
+        is_durable.then_some(ShardChange::Linearize(start.position))
     }
 
     /// The terms for the store. `None` until the lease has begun.

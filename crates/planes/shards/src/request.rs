@@ -1,7 +1,7 @@
 //! Requests of operators. Any node answers them at once; the view then shows the effect.
 
 use crate::{
-    Acks, Action, Command, Epoch, MOVE_SLOTS_MAX, Move, Purpose, ShardId, Shards, SlotLoad, Step,
+    Action, Command, Epoch, MOVE_SLOTS_MAX, Move, Purpose, ShardId, Shards, SlotLoad, Step,
     StoreName, election::Election, message::Body,
 };
 use base::NodeId;
@@ -196,7 +196,7 @@ impl Shards {
             let nodes =
                 self.view.nodes.iter().filter(|(_, it)| it.is_up && it.stores.cache == shard.cache);
             let nodes: BTreeSet<NodeId> = nodes.map(|(id, _)| *id).collect();
-            let needed = if self.map.policy(shard).acks == Acks::Replica { 2 } else { 1 };
+            let needed = if self.map.policy(shard).acks.needs_replica() { 2 } else { 1 };
             if nodes.difference(&goals.draining).count() < needed {
                 return Err(Refusal::TooFewNodes);
             }

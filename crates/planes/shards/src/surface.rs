@@ -140,7 +140,7 @@ pub enum Notice {
     Waiting {
         /// Number of the shard.
         shard: ShardId,
-        /// The stores that are silent or loading.
+        /// The stores that are silent or loading. Empty if no store has the keys, and an operator must accept that.
         stores: Vec<StoreName>,
     },
     /// A move of a shard with a store on this node has ended.

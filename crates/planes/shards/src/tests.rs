@@ -47,6 +47,7 @@ fn node_stores(count: u8, policy: Policy) -> NodeStores {
     let ports = (0..count).map(|number| 6379 + u16::from(number)).collect();
     NodeStores {
         has_bus: false,
+        keeps_replicas: false,
         cache: "main".into(),
         zone: "".into(),
         ip: None,

@@ -17,6 +17,7 @@ pub struct View {
     /// For each reported primary, the voters that report it.
     pub reports: BTreeMap<ShardId, BTreeSet<NodeId>>,
     /// The shards of this node that stay without a primary, each with the stores that it waits for.
+    /// Without any, it waits for an operator to accept a loss.
     pub waiting: BTreeMap<ShardId, Vec<StoreName>>,
     /// The shards with a hot slot. Only voters know them.
     pub hot_slots: BTreeMap<ShardId, HotSlot>,

@@ -284,6 +284,7 @@ impl BoundServer {
             ports: self.cache.iter().zip(StoreNumber::all(u16::MAX)).map(port).collect(),
             memory_mib: u32::try_from(memory.bytes_max >> 20).unwrap_or(u32::MAX),
             policy: shards.policy,
+            keeps_replicas: shards.keeps_replicas,
             has_bus,
         };
         let problem = "it is too long: set a shorter announce_hostname in [cache]".to_owned();

@@ -162,6 +162,11 @@ fn log_shards(notice: shards::Notice, names: &Names) {
                 "the last failover has lost writes: a returning store had them, but the primary had not received them"
             ),
         },
+        shards::Notice::Waiting { shard, stores } if stores.is_empty() => tracing::warn!(
+            shard,
+            "shard has no primary, because no store is known to have all its keys: restore their files, or run \
+             `trine cache promote {shard} --accept-loss`"
+        ),
         shards::Notice::Waiting { shard, stores } => {
             let stores = stores.into_iter().map(name).collect::<Vec<_>>().join(",");
             tracing::warn!(

@@ -3,7 +3,7 @@
 use super::{ClusterBus, ClusterView, moves::SlotPause, shard::ShardMember, switch::Switcher};
 use crate::{Store, state::StoreState};
 use base::{Instant, Now};
-use keyspace::{ClientId, CommandError, KeyLocation, command::Command};
+use keyspace::{ClientId, CommandError, EvictionPolicy, KeyLocation, command::Command};
 use shards::StoreName;
 use slots::{Bus, ClusterInfo, Keys, NodeDescription, SLOTS, Shard, ShardNode, SlotSet};
 use std::sync::Arc;
@@ -77,6 +77,10 @@ pub(crate) struct Member {
     pub endpoint: PreferredEndpoint,
     /// Whether clients see a standalone server, in the mode `single` with replicas.
     pub is_standalone: bool,
+    /// Whether the map gives its cache `shards::Acks::Durable`.
+    pub is_linearizable: bool,
+    /// The configured eviction policy, while a linearizable cache overrides it.
+    pub suspended_eviction: Option<EvictionPolicy>,
     /// Sequence number of the last `CLUSTER` command that has run on the bus.
     pub last_command: u64,
     /// Number of `CLUSTER` commands whose changes are durable.
@@ -90,6 +94,7 @@ pub(crate) struct Member {
     /// The slots that no client may use, because their owner is about to change.
     pub paused: Option<Box<SlotPause>>,
     /// Clients whose replies in this turn confirm a write. These replies are sent only if the write lease is still valid.
+    /// In a linearizable cache, this includes every reply that shows a key.
     writers: Vec<ClientId>,
 }
 
@@ -192,7 +197,7 @@ impl Member {
             && if command.is_write {
                 !self.lacks_replica() && self.begin_write(client, now)
             } else {
-                self.may_read(now)
+                self.may_read(now) && (!self.is_linearizable || self.begin_read(client))
             }
     }
 
@@ -314,6 +319,8 @@ impl Store {
             view,
             endpoint,
             is_standalone,
+            is_linearizable: false,
+            suspended_eviction: None,
             last_command: 0,
             commands_done: 0,
             commanders: Vec::new(),
@@ -376,7 +383,11 @@ impl Store {
             }
             Authority::Node(shard) => {
                 let replication = &self.state.replication;
-                let reached = shard.replicated(replication).unwrap_or(0);
+                let mut reached = shard.replicated(replication).unwrap_or(0);
+                if member.is_linearizable {
+                    // A replica that disconnects takes nothing back, so reads of an idle shard go on.
+                    reached = reached.max(shard.acknowledged_offset());
+                }
                 Barrier { needed: replication.backlog.end, reached }
             }
         }

@@ -3,7 +3,7 @@
 use super::{ClusterView, Member, PreferredEndpoint};
 use crate::{
     session::{Asking, Session},
-    state::{NO_REPLICAS, READ_ONLY, StoreState},
+    state::{NO_COMMIT, NO_REPLICAS, READ_ONLY, StoreState},
 };
 use keyspace::{
     Arguments, CommandError, Database, Keyspace,
@@ -26,6 +26,10 @@ pub(crate) enum Redirect {
     /// The owner of the slot is about to change, and commands have waited long enough.
     Moving,
     NoReplica,
+    /// The same in a linearizable cache, where reads need a replica too.
+    NoCommit,
+    /// A read from a replica of a linearizable cache, without `READONLY`.
+    ReplicaRead,
     /// The client has selected another database before the cache became sharded.
     Database,
     /// A write to a standalone store that does not lead.
@@ -45,6 +49,10 @@ impl From<Redirect> for CommandError {
             Redirect::TryAgain => "TRYAGAIN Multiple keys request during rehashing of slot".into(),
             Redirect::Moving => "TRYAGAIN Slot is moving to another shard".into(),
             Redirect::NoReplica => NO_REPLICAS.into(),
+            Redirect::NoCommit => NO_COMMIT.into(),
+            Redirect::ReplicaRead => {
+                "MASTERDOWN The cache is linearizable: read from the master, or send READONLY to allow stale reads".into()
+            }
             Redirect::Database => "ERR this cache is sharded now, and has only database 0".into(),
             Redirect::ReadOnly => READ_ONLY.into(),
             Redirect::Stale => {
@@ -97,6 +105,8 @@ impl Session {
         let mut request = Request::default();
         if command.name == "exec" {
             self.queued().for_each(|(command, args)| request.add(command, args.borrow()));
+            // Even an empty transaction shows whether a watched key has changed.
+            request.uses_keys |= self.watched_bytes > 0 && state.is_linearizable();
         } else {
             request.add(command, args);
         }
@@ -124,9 +134,17 @@ impl Session {
         if let Some(first_view) = &self.first_write_view {
             return member.check_after_write(first_view, request, keyspace);
         }
+        let is_read = request.uses_keys && !request.access.writes;
         if member.is_standalone {
             let access = (request.uses_keys, request.access.writes);
             member.check_standalone(self.caller.client, access, keyspace.now().instant)?;
+            if is_read {
+                member.admit_read(
+                    self.caller.client,
+                    self.reads_replica,
+                    keyspace.now().instant,
+                )?;
+            }
             return Ok(None);
         }
         if self.caller.database != Database::FIRST && !request.keys.is_empty() {
@@ -141,8 +159,11 @@ impl Session {
         if is_mine && !member.may_read(keyspace.now().instant) {
             return Err(Redirect::ClusterDown);
         }
+        if is_read {
+            member.admit_read(self.caller.client, self.reads_replica, keyspace.now().instant)?;
+        }
         if request.access.writes && member.lacks_replica() {
-            return Err(Redirect::NoReplica);
+            return Err(member.no_replica());
         }
         // Every write needs the write lease, even `FLUSHALL` and a write to a slot that is being
         // imported. Only a store without slots needs no lease, because no failover can replace it.

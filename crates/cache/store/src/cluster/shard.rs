@@ -16,7 +16,7 @@ use super::{
 use crate::{
     Store, ToNode,
     pause::{Pause, PauseSource},
-    replication::{ReplicaState, Replication, Upstream},
+    replication::{Replica, ReplicaState, Replication, Upstream},
     role::Role,
     state::StoreState,
 };
@@ -193,18 +193,38 @@ impl ShardMember {
     }
 
     pub fn awaits_replicas(&self) -> bool {
-        self.leading.as_ref().is_some_and(|leading| leading.acks == Acks::Replica)
+        self.leading.as_ref().is_some_and(|leading| leading.acks.needs_replica())
     }
 
     pub fn lacks_replica(&self) -> bool {
-        self.leading.as_ref().is_some_and(|it| it.acks == Acks::Replica && !it.has_replica)
+        self.leading.as_ref().is_some_and(|it| it.acks.needs_replica() && !it.has_replica)
+    }
+
+    /// Offset up to which this primary or an earlier one may have acknowledged writes.
+    pub(super) fn acknowledged_offset(&self) -> u64 {
+        self.acknowledged.map_or(0, |position| position.offset)
+    }
+
+    /// The offsets that the replicas have confirmed, as far as they count on the present terms.
+    fn confirmations(
+        &self,
+        replication: &Replication,
+    ) -> impl Iterator<Item = (StoreName, ReplicaReport)> {
+        let needs_disk = self.leading.as_ref().is_some_and(|it| it.acks == Acks::Durable);
+        online(replication).map(move |(store, run, replica)| {
+            let offset =
+                if needs_disk { replica.durable_offset.unwrap_or(0) } else { replica.offset };
+            (store, ReplicaReport { run, offset })
+        })
     }
 
     /// Offset that all awaited replicas have confirmed. `None` if no replica is awaited.
     pub fn replicated(&self, replication: &Replication) -> Option<u64> {
         let awaited = self.leading.iter().flat_map(|leading| &leading.awaited);
         let offset = |store: &StoreName| {
-            online(replication).find(|(other, _)| other == store).map_or(0, |(_, it)| it.offset)
+            self.confirmations(replication)
+                .find(|(other, _)| other == store)
+                .map_or(0, |(_, it)| it.offset)
         };
         awaited.map(offset).min()
     }
@@ -233,11 +253,9 @@ impl ShardMember {
 }
 
 /// The stores that receive the stream.
-fn online(replication: &Replication) -> impl Iterator<Item = (StoreName, ReplicaReport)> {
+fn online(replication: &Replication) -> impl Iterator<Item = (StoreName, Run, &Replica)> {
     let online = replication.replicas.values().filter(|it| it.state == ReplicaState::Online);
-    online.filter_map(|it| {
-        it.store.map(|(name, run)| (name, ReplicaReport { run, offset: it.offset }))
-    })
+    online.filter_map(|it| it.store.map(|(name, run)| (name, run, it)))
 }
 
 impl StoreState {
@@ -273,14 +291,14 @@ impl StoreState {
     pub fn shard_progress(&self) -> ShardProgress {
         let end = self.replication.backlog.end;
         let lags =
-            online(&self.replication).map(|(store, it)| (store, end.saturating_sub(it.offset)));
+            online(&self.replication).map(|(store, _, it)| (store, end.saturating_sub(it.offset)));
         ShardProgress { lags: lags.collect(), moving: self.moving_keys() }
     }
 
     /// The offsets that this store knows: its own, and those that its replicas have confirmed.
     pub fn known_offsets(&self) -> Vec<(StoreName, u64)> {
         let own = self.shard().map(|shard| (shard.topology.me, self.replication.backlog.end));
-        online(&self.replication).map(|(store, it)| (store, it.offset)).chain(own).collect()
+        online(&self.replication).map(|(store, _, it)| (store, it.offset)).chain(own).collect()
     }
 
     /// Reports a store whose offset lies beyond the end of the former stream.
@@ -356,6 +374,8 @@ impl StoreState {
         self.take_over_stream();
         let empty = Position { lineage, epoch, offset: 0 };
         self.replication.id = stream_id(empty);
+        // A confirmation from an earlier epoch must not pass for one of this epoch.
+        self.replication.asked_offset = None;
         if let Some(shard) = self.shard_mut() {
             // Earlier primaries may have acknowledged all that it inherits.
             shard.acknowledged = Some(position.unwrap_or(empty));
@@ -468,6 +488,7 @@ impl Store {
             self.state.follow_single(primary);
             self.follow_slot_map(view);
         }
+        self.state.follow_consistency();
         self.state.assign_role(role);
         self.deliver();
     }
@@ -534,7 +555,7 @@ impl Store {
             has_refused: self.state.role.has_refused(),
             is_final,
             has_databases: self.state.other_database().is_some(),
-            replicas: online(replication).collect(),
+            replicas: shard.confirmations(replication).collect(),
             delay,
             moved: shard.transfer.as_ref().and_then(Transfer::report),
             switch: self.state.switcher().and_then(Switcher::answer),

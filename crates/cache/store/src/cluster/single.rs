@@ -31,7 +31,7 @@ impl Member {
             return Err(Redirect::ReadOnly);
         }
         if self.lacks_replica() {
-            return Err(Redirect::NoReplica);
+            return Err(self.no_replica());
         }
         self.add_writer(client);
         Ok(())

@@ -218,6 +218,14 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
+fn parse_eviction(state: &StoreState, value: &str) -> Result<EvictionPolicy, &'static str> {
+    let policy = EvictionPolicy::parse(value).ok_or("argument must be an eviction policy")?;
+    if policy != EvictionPolicy::NoEviction && state.is_linearizable() {
+        return Err("a linearizable cache evicts no keys");
+    }
+    Ok(policy)
+}
+
 /// Changes all of these settings, or none. Returns those that can change while the store runs.
 pub(crate) fn configure(
     state: &mut StoreState,
@@ -243,8 +251,7 @@ pub(crate) fn configure(
             let bytes = bytes.ok_or_else(|| failed("argument must be a memory value"))?;
             limit.0 = (bytes > 0).then_some(bytes);
         } else if name == "maxmemory-policy" {
-            let policy = EvictionPolicy::parse(&value);
-            limit.1 = policy.ok_or_else(|| failed("argument must be an eviction policy"))?;
+            limit.1 = parse_eviction(state, &value).map_err(failed)?;
         } else if name == "replica-serve-stale-data" {
             serves_stale =
                 parse_yes_no(&value).ok_or_else(|| failed("argument must be 'yes' or 'no'"))?;

@@ -202,7 +202,8 @@ impl Files {
         // before it learned of the error: these changes are lost with any policy.
         // While a primary's files are set aside, `everysec` could lose far more than a second.
         let waits_for_fsync = log.is_always || log.dropped_slots.is_some();
-        let must_be_durable = if log.has_failed { log.has_changed } else { waits_for_fsync };
+        let must_be_durable =
+            log.is_linearizable || if log.has_failed { log.has_changed } else { waits_for_fsync };
         let holds_replies = must_be_durable && log.confirms_changes && log.durable < log.end;
         let awaited = if holds_replies { log.end } else { 0 };
         Durability { awaited, durable: log.durable, has_failed: log.has_failed }
@@ -222,6 +223,8 @@ impl Files {
 #[derive(Default)]
 pub(super) struct Log {
     is_always: bool,
+    /// Whether the cache is linearizable. During a rolling restart, this overrides the node's own policy.
+    is_linearizable: bool,
     /// Position after the last turn.
     end: u64,
     /// The last mark that was given to the worker. `None` outside of the mode `auto`.
@@ -282,6 +285,7 @@ impl Log {
     }
 
     fn append(&mut self, store: &Store, bytes: Vec<u8>, now: Instant, outputs: &mut Outputs) {
+        self.is_linearizable = store.state.is_linearizable();
         let changes = store.changes();
         let is_replica = store.replication().is_replica;
         // Added up until the turn is confirmed, because a stalled turn comes here again.
@@ -371,6 +375,7 @@ impl Log {
     }
 
     fn push(&self, job: Job, outputs: &mut Outputs) {
-        outputs.push_back(Output::Disk(DiskJob { job, end: self.end, mark: self.mark }));
+        let must_sync = self.is_linearizable && !self.is_always;
+        outputs.push_back(Output::Disk(DiskJob { job, end: self.end, mark: self.mark, must_sync }));
     }
 }

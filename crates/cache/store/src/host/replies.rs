@@ -4,6 +4,9 @@
 //! show those changes. Meanwhile, the store runs the commands of other clients, and one sync releases all waiting replies.
 //! Some replies also wait for a *barrier*: those to a `CLUSTER` command until the nodes file is saved, and with
 //! `acks = replica` those to a write until the replicas have it.
+//!
+//! In a linearizable cache, every reply that shows a key waits for both the log and the barrier. Other output waits for
+//! neither, so the replicas write their disks while the primary does.
 
 use super::{Output, files::Durability};
 use crate::{Store, cluster::Barrier, pushes::SHARED_BYTES_MIN, store::Outgoing};
@@ -16,6 +19,12 @@ use std::{
     ops::Range,
     rc::Rc,
 };
+
+/// A reply that has waited this long for its commit closes its connection. A late replica is dropped much sooner, unless
+/// the consensus log stands still. The output budget limits the size of the waiting replies.
+const COMMIT_WAIT_MAX: Duration = Duration::from_secs(10);
+/// The barrier of a reply that may show changes of a running script. They enter the log when the script ends.
+const AFTER_SCRIPT: u64 = u64::MAX;
 
 /// Output that outlives its turn. It counts against the output budget once, however many connections wait to send it.
 #[derive(Debug)]
@@ -119,6 +128,38 @@ struct Held {
     confirms_write: bool,
 }
 
+/// The state at the end of a turn, as far as it decides about replies.
+#[derive(Clone, Copy)]
+struct Progress {
+    now: Instant,
+    disk: Durability,
+    barrier: Barrier,
+    has_lease: bool,
+    is_linearizable: bool,
+}
+
+impl Progress {
+    /// Whether the writes of this turn belong behind the barrier.
+    fn bars_writes(&self) -> bool {
+        self.barrier.needed > self.barrier.reached || self.is_linearizable && self.disk.awaited > 0
+    }
+
+    /// A reply of this turn, with all that it waits for.
+    fn hold(&self, receiver: Receiver, confirms_write: bool, is_barred: bool) -> Held {
+        // Otherwise it only keeps its place behind earlier replies.
+        let waits = confirms_write || !self.is_linearizable;
+        let end = if waits { self.disk.awaited } else { 0 };
+        let barrier = if waits && is_barred { self.barrier.needed } else { 0 };
+        Held { receiver, since: self.now, end, barrier, confirms_write }
+    }
+
+    fn is_decided(&self, reply: &Held) -> bool {
+        let is_logged = reply.end <= self.disk.durable || self.disk.has_failed;
+        let is_hopeless = || !self.has_lease || self.now.since(reply.since) >= COMMIT_WAIT_MAX;
+        is_logged && reply.barrier <= self.barrier.reached || self.is_linearizable && is_hopeless()
+    }
+}
+
 enum Receiver {
     Client(ClientId, Rc<Part>),
     Operator(RequestId, CacheReply),
@@ -134,6 +175,8 @@ pub(super) struct Replies {
     /// Clients that have met the barrier. All their replies go into `behind_barrier` until that queue is empty, so that
     /// the replies stay in order.
     barred: BTreeSet<ClientId>,
+    /// Whether any of these replies may have the barrier [`AFTER_SCRIPT`].
+    awaits_script: bool,
     /// Number of replies in both queues, by client.
     held: BTreeMap<ClientId, usize>,
     /// Clients whose sockets have not accepted all output.
@@ -185,6 +228,12 @@ impl Replies {
         self.log.front().map_or(Duration::ZERO, |held| now.since(held.since))
     }
 
+    /// Time at which the oldest reply stops waiting for its commit.
+    pub fn deadline(&self, store: &Store) -> Option<Instant> {
+        let oldest = self.behind_barrier.front().filter(|_| store.state.is_linearizable())?;
+        Some(oldest.since.after(COMMIT_WAIT_MAX))
+    }
+
     pub fn add_answer(&mut self, id: RequestId, reply: CacheReply) {
         self.answers.push((id, reply));
     }
@@ -197,37 +246,71 @@ impl Replies {
     /// Releases the earlier replies that no longer wait. Then releases or holds the replies of this turn.
     pub fn confirm(&mut self, store: &mut Store, disk: Durability, now: Instant) {
         let has_lease = store.has_write_lease(now);
-        let Barrier { needed, reached } = store.barrier(has_lease);
+        let barrier = store.barrier(has_lease);
         if has_lease {
-            store.state.note_acknowledged(reached);
+            store.state.note_acknowledged(barrier.reached);
+        }
+        let is_linearizable = store.state.is_linearizable();
+        let mut progress = Progress { now, disk, barrier, has_lease, is_linearizable };
+        if is_linearizable || self.awaits_script {
+            self.follow_script(store, &mut progress);
         }
         if self.holds_any() || !self.barred.is_empty() {
             // The queue `log` goes first: a client's replies in it are older than its replies in `behind_barrier`.
-            self.release(|replies| &mut replies.log, disk, reached, has_lease);
-            self.release(|replies| &mut replies.behind_barrier, disk, reached, has_lease);
-            if self.behind_barrier.is_empty() && needed <= reached {
+            self.release(|replies| &mut replies.log, &progress);
+            self.release(|replies| &mut replies.behind_barrier, &progress);
+            if self.behind_barrier.is_empty() && !progress.bars_writes() {
                 self.barred.clear();
             }
         }
         let mut writers = store.confirm_writes(has_lease);
         let barred = store.take_barred(&writers);
-        self.barred.extend(barred.into_iter().filter(|_| needed > reached));
+        self.barred.extend(barred.into_iter().filter(|_| progress.bars_writes()));
         // While older replies wait, newer ones must not overtake them.
-        let holds = !self.log.is_empty() || disk.awaited > 0;
-        let end = disk.awaited;
+        let holds = !self.log.is_empty() || disk.awaited > 0 && !is_linearizable;
         for (id, reply) in mem::take(&mut self.answers) {
-            let confirms_write =
-                matches!(reply, CacheReply::Set(Ok(())) | CacheReply::Import(Ok(_)));
-            let receiver = Receiver::Operator(id, reply);
-            let answer = Held { receiver, since: now, end, barrier: 0, confirms_write };
-            if confirms_write && needed > reached {
-                self.behind_barrier.push_back(Held { barrier: needed, ..answer });
+            let confirms_write = match reply {
+                CacheReply::Set(Ok(())) | CacheReply::Import(Ok(_)) => true,
+                CacheReply::Key(_) => is_linearizable,
+                // A shard that is down to its last copy can still be backed up.
+                CacheReply::Keys(..) | CacheReply::Export(_) => is_linearizable && has_lease,
+                _ => false,
+            };
+            let is_barred = confirms_write && progress.bars_writes();
+            let answer = progress.hold(Receiver::Operator(id, reply), confirms_write, is_barred);
+            if is_barred {
+                self.behind_barrier.push_back(answer);
             } else if holds {
                 self.log.push_back(answer);
             } else {
-                self.decide(answer, disk, has_lease);
+                self.decide(answer, &progress);
             }
         }
+        self.take_output(store, &progress, holds, &mut writers);
+        self.close_ended(store);
+    }
+
+    /// Lets replies wait for the end of a script that has written, and then for the commit of its changes.
+    fn follow_script(&mut self, store: &Store, progress: &mut Progress) {
+        if store.is_running_script() && store.state.keyspace.log_len() > 0 {
+            self.awaits_script = true;
+            progress.barrier.needed = AFTER_SCRIPT;
+        } else if mem::take(&mut self.awaits_script) {
+            for reply in self.behind_barrier.iter_mut().filter(|it| it.barrier == AFTER_SCRIPT) {
+                reply.end = progress.disk.awaited;
+                reply.barrier = progress.barrier.needed;
+            }
+        }
+    }
+
+    /// Releases or holds this turn's output to clients. With `holds`, all of it waits.
+    fn take_output(
+        &mut self,
+        store: &mut Store,
+        progress: &Progress,
+        holds: bool,
+        writers: &mut [ClientId],
+    ) {
         if holds || !self.barred.is_empty() {
             writers.sort_unstable();
         }
@@ -245,36 +328,30 @@ impl Replies {
                 Outgoing::Range(range) => Reply::of(store, range, &mut self.copies).keep(),
                 Outgoing::Part(part) => part,
             };
-            let (queue, barrier) =
-                if is_barred { (&mut self.behind_barrier, needed) } else { (&mut self.log, 0) };
-            let receiver = Receiver::Client(client, part);
+            let queue = if is_barred { &mut self.behind_barrier } else { &mut self.log };
             let confirms_write = writers.binary_search(&client).is_ok();
-            queue.push_back(Held { receiver, since: now, end, barrier, confirms_write });
+            queue.push_back(progress.hold(
+                Receiver::Client(client, part),
+                confirms_write,
+                is_barred,
+            ));
         }
-        self.close_ended(store);
     }
 
-    fn release(
-        &mut self,
-        queue: fn(&mut Self) -> &mut VecDeque<Held>,
-        disk: Durability,
-        reached: u64,
-        has_lease: bool,
-    ) {
-        let is_decided = |reply: &Held| {
-            reply.barrier <= reached && (reply.end <= disk.durable || disk.has_failed)
-        };
-        while queue(self).front().is_some_and(is_decided)
+    fn release(&mut self, queue: fn(&mut Self) -> &mut VecDeque<Held>, progress: &Progress) {
+        while queue(self).front().is_some_and(|reply| progress.is_decided(reply))
             && let Some(reply) = queue(self).pop_front()
         {
-            self.decide(reply, disk, has_lease);
+            self.decide(reply, progress);
         }
     }
 
-    /// Releases a reply that no longer waits. If the disk has failed or the lease has ended, its change may be lost. The
-    /// client is then disconnected, so it knows that the outcome is unknown.
-    fn decide(&mut self, reply: Held, disk: Durability, has_lease: bool) {
-        let is_lost = reply.end > disk.durable || reply.confirms_write && !has_lease;
+    /// Releases a reply that no longer waits. If the disk has failed, or the lease or the wait has ended, its change may be
+    /// lost. The client is then disconnected, so it knows that the outcome is unknown.
+    fn decide(&mut self, reply: Held, progress: &Progress) {
+        let Progress { disk, barrier, has_lease, .. } = *progress;
+        let is_incomplete = reply.end > disk.durable || reply.barrier > barrier.reached;
+        let is_lost = is_incomplete || reply.confirms_write && !has_lease;
         let released = match reply.receiver {
             Receiver::Operator(id, _) if is_lost => Released::Answer(id, CacheReply::Unavailable),
             Receiver::Operator(id, reply) => Released::Answer(id, reply),

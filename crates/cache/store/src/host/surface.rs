@@ -186,6 +186,8 @@ pub enum Output<'a> {
     Encode(Box<Encoding>),
     /// Write a line to the log.
     Notice(Notice),
+    /// The store must read its files again: call [`StoreHost::restart`](super::StoreHost::restart).
+    Restart,
     /// The files cannot be read. Close all connections, and drop the store.
     Failed(aof::Error),
 }

@@ -26,13 +26,15 @@ pub struct DiskJob {
     pub(super) end: u64,
     /// Position of the keys in the replication stream after this job, if the store records it.
     pub(super) mark: Option<Mark>,
+    /// Whether the worker must sync after this batch of jobs, even with [`Persist::Everysec`].
+    pub(super) must_sync: bool,
 }
 
 impl DiskJob {
     /// Whether the caller should pass it on at once, without collecting further jobs.
     #[must_use]
     pub fn is_urgent(&self) -> bool {
-        matches!(self.job, Job::Flush(_))
+        self.must_sync || matches!(self.job, Job::Flush(_))
     }
 }
 
@@ -89,7 +91,7 @@ impl Save {
     /// The job that reports the result to the worker.
     #[must_use]
     pub fn finish(self: Box<Self>) -> DiskJob {
-        DiskJob { job: Job::Saved(self), end: 0, mark: None }
+        DiskJob { job: Job::Saved(self), end: 0, mark: None, must_sync: false }
     }
 
     /// The job that reports that the caller could not write the file.
@@ -158,10 +160,11 @@ impl DiskWorker {
 
     /// Does the jobs in order, with one write for consecutive parts of the log. Then syncs the log, if that is due.
     pub fn step(&mut self, now: Now, jobs: impl IntoIterator<Item = DiskJob>) {
-        let mut jobs = jobs.into_iter().peekable();
-        while let Some(DiskJob { mut job, mut end, mut mark }) = jobs.next() {
+        let mut must_sync = self.setup.persist == Persist::Always;
+        let mut jobs = jobs.into_iter().inspect(|job| must_sync |= job.must_sync).peekable();
+        while let Some(DiskJob { mut job, mut end, mut mark, .. }) = jobs.next() {
             while let Job::Log(log) = &mut job
-                && let Some(DiskJob { job: Job::Log(more), end: later, mark: newer }) =
+                && let Some(DiskJob { job: Job::Log(more), end: later, mark: newer, .. }) =
                     jobs.next_if(|next| matches!(next.job, Job::Log(_)))
             {
                 log.extend_from_slice(&more);
@@ -171,8 +174,9 @@ impl DiskWorker {
             self.end = self.end.max(end);
             self.handle(now, job, mark).unwrap_or_else(|error| self.fail(now, error));
         }
+        drop(jobs);
         let is_due = self.deadline().is_some_and(|deadline| deadline <= now.instant);
-        if self.setup.persist == Persist::Always || is_due {
+        if must_sync || is_due {
             self.sync().unwrap_or_else(|error| self.fail(now, error));
         }
         self.outputs.push_back(DiskOutput::Report(self.report(now.instant)));

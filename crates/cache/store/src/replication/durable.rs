@@ -1,7 +1,11 @@
-//! `WAIT` and `WAITAOF`: how far the own disk and the disks of the replicas have come.
+//! `WAIT`, `WAITAOF` and commits: how far the own disk and the disks of the replicas have come.
 
 use super::ReplicaState;
 use crate::{Store, state::StoreState};
+use std::collections::VecDeque;
+
+/// Maximum number of turns whose offsets a replica remembers until their fsync. Further ones are confirmed together.
+const UNSYNCED_TURNS_MAX: usize = 1024;
 
 /// Bytes of the log since the start of the store.
 #[derive(Clone, Copy, Debug)]
@@ -15,8 +19,26 @@ pub(crate) struct LogProgress {
 #[derive(Debug, Default)]
 pub(super) struct DurableOffset {
     pub offset: Option<u64>,
-    /// A position of the log that is not durable yet, with the offset of the stream there.
-    next: Option<(u64, u64)>,
+    /// Positions of the log that are not durable yet, each with the offset of the stream there. Oldest first.
+    unsynced: VecDeque<(u64, u64)>,
+}
+
+impl DurableOffset {
+    /// Notes that the log ends at this offset of the stream. Returns whether the durable offset has changed.
+    fn advance(&mut self, log: LogProgress, offset: u64) -> bool {
+        if self.unsynced.back() != Some(&(log.end, offset)) {
+            self.unsynced.truncate(UNSYNCED_TURNS_MAX - 1);
+            self.unsynced.push_back((log.end, offset));
+        }
+        let before = self.offset;
+        while let Some(&(position, offset)) = self.unsynced.front()
+            && position <= log.durable
+        {
+            self.offset = Some(offset);
+            self.unsynced.pop_front();
+        }
+        self.offset != before
+    }
 }
 
 /// How far a change has come on its way to the own disk.
@@ -59,23 +81,22 @@ impl Store {
     /// Called after the log of a turn is written. `log` is `None` while nothing can become durable. Returns the stage
     /// for which a client has begun to wait.
     pub(crate) fn follow_disk(&mut self, log: Option<LogProgress>) -> Option<LogStage> {
+        let is_linearizable = self.state.is_linearizable();
         let replication = &mut self.state.replication;
         let log = log.filter(|_| !replication.replaces_files);
         let before = std::mem::replace(&mut replication.log, log);
         let reached = |log: Option<LogProgress>| log.map(|it| (it.written, it.durable));
         replication.has_offsets |= reached(before) != reached(log) && !replication.waits.is_empty();
-        let LogProgress { end, durable, .. } = log?;
+        let log = log?;
         if let Some(link) = replication.link.as_mut().filter(|link| link.is_online()) {
-            let (position, offset) =
-                *link.durable.next.get_or_insert((end, replication.backlog.end));
-            if position <= durable {
-                let offset = if end <= durable { replication.backlog.end } else { offset };
-                link.durable = DurableOffset { offset: Some(offset), next: None };
+            let has_advanced = link.durable.advance(log, replication.backlog.end);
+            if has_advanced && is_linearizable {
+                link.send_offset(replication.backlog.end, self.state.now.instant);
             }
         }
         let mut wanted = None;
         for wait in replication.waits.iter_mut().filter(|wait| wait.log_end.is_none()) {
-            wait.log_end = Some(end);
+            wait.log_end = Some(log.end);
             replication.has_offsets = true;
             wanted = wanted.max(Some(wait.stage));
         }

@@ -203,7 +203,7 @@ impl Link {
         write_command(&mut self.output, command.iter().copied());
     }
 
-    fn send_offset(&mut self, offset: u64, now: Instant) {
+    pub(super) fn send_offset(&mut self, offset: u64, now: Instant) {
         self.offset_sent_at = now;
         let offset = offset.to_string();
         match self.durable.offset.map(|durable| durable.to_string()) {
@@ -508,6 +508,8 @@ impl StoreState {
                     ..Stream::new(self.replication.database)
                 }));
                 link.has_synced = true;
+                // The primary knows no durable offset of this connection yet.
+                link.durable = DurableOffset::default();
                 link.last_failure.clear();
                 self.replication.events.push_back(event);
             }
@@ -578,6 +580,7 @@ impl StoreState {
 
     /// Runs the received commands, and passes them on to the replicas of this store.
     fn apply_stream(&mut self) -> Result<(), Failure> {
+        let confirms_after_fsync = self.is_linearizable();
         let Self { replication, keyspace, killed, scripts, .. } = self;
         let Some(link) = &mut replication.link else { return Ok(()) };
         let State::Streaming(stream) = &mut link.state else { return Ok(()) };
@@ -606,7 +609,7 @@ impl StoreState {
         // The log reader stops at a comment line (`#`). Only append-only files may contain
         // comments, so a comment in the replication stream is an error.
         let has_comment = link.input.get(rest) == Some(&b'#');
-        if wants_offset {
+        if wants_offset && !confirms_after_fsync {
             link.send_offset(replication.backlog.end, keyspace.now().instant);
         }
         if let Some(note) = note {

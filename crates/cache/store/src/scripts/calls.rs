@@ -6,7 +6,7 @@ use crate::{
     commands,
     pause::REPLICATED,
     session::{Session, Waits},
-    state::{NO_REPLICAS, READ_ONLY, StoreState},
+    state::{NO_COMMIT, NO_REPLICAS, READ_ONLY, StoreState},
 };
 use keyspace::{
     Arguments, CommandError, OwnedArguments, Protocol, Reply,
@@ -166,8 +166,9 @@ fn check_slot(
             "ERR Script attempted to execute a command while the cluster is down"
         }
         Redirect::ReadOnly => READ_ONLY,
-        Redirect::Stale => "ERR Script ran on a store that is no master",
+        Redirect::Stale | Redirect::ReplicaRead => "ERR Script ran on a store that is no master",
         Redirect::NoReplica => NO_REPLICAS,
+        Redirect::NoCommit => NO_COMMIT,
         // A client that repeats the script would repeat its writes.
         Redirect::Moving if has_written => "ERR Script attempted to access a slot that is moving",
         Redirect::Moving => "TRYAGAIN Script attempted to access a slot that is moving",

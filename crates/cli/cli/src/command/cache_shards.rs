@@ -181,8 +181,18 @@ fn cause_name(cause: PromotionCause) -> &'static str {
 
 fn shard_rows(shards: &[CacheShard]) -> Rows {
     let mut rows = Rows::new(&[
-        "SHARD", "CACHE", "SLOTS", "MEMORY", "CPU", "PRIMARY", "REPLICAS", "EPOCH", "CAUSE",
-        "SINCE", "STATE",
+        "SHARD",
+        "CACHE",
+        "SLOTS",
+        "MEMORY",
+        "CPU",
+        "PRIMARY",
+        "REPLICAS",
+        "EPOCH",
+        "CAUSE",
+        "SINCE",
+        "CONSISTENCY",
+        "STATE",
     ]);
     for shard in shards {
         let primary = shard.primary.as_ref();
@@ -197,6 +207,7 @@ fn shard_rows(shards: &[CacheShard]) -> Rows {
             shard.epoch.to_string(),
             joined(primary.map(|primary| cause_name(primary.cause).to_owned())),
             joined(primary.map(|primary| rfc3339(primary.since.unix_ms))),
+            shard.consistency.clone(),
             state(shard),
         ]);
     }
@@ -235,8 +246,8 @@ fn map_rows(map: &CacheShards) -> Rows {
         let (replicas, acks) = (cache.replicas, &cache.acks);
         let after = output::duration(cache.replace_after_s);
         let settings = format!(
-            "replicas {replicas}, acks {acks}, replace after {after}, balance {}",
-            cache.balance
+            "replicas {replicas}, acks {acks}, replace after {after}, balance {}, consistency {}",
+            cache.balance, cache.consistency
         );
         rows.push([format!("cache {}", cache.name), settings]);
     }

@@ -33,6 +33,18 @@ pub(super) fn with_defaults(mut flags: Flags, cache: CacheCluster) -> Flags {
     flags
 }
 
+/// # Errors
+/// Advice for the user, if a linearizable cache could never accept a command.
+pub(super) fn check_consistency(flags: &Flags, nodes: u16) -> Result<(), &'static str> {
+    if flags.is_cache_linearizable() && (nodes == 1 || flags.data.is_none()) {
+        return Err(
+            "a linearizable cache needs disks on at least two nodes: start a replicated one with \
+             `trine dev --nodes 3 --data trine-data --cache-cluster auto --cache-consistency linearizable`",
+        );
+    }
+    Ok(())
+}
+
 /// Derives the settings of several nodes from the given ones. Each node gets its own ports and
 /// directory.
 ///
@@ -64,7 +76,7 @@ fn settings_of_node(base: &Settings, node: u16) -> Result<Settings, String> {
     }
     if node > 0 {
         let cache = &mut settings.cache;
-        if cache.cluster == CacheCluster::Auto {
+        if cache.has_map() {
             let distance = PORT_DISTANCE.max(cache.stores);
             cache.listen = cache.listen.map(|it| shift_port(it, node * distance)).transpose()?;
         } else {
@@ -199,7 +211,19 @@ mod tests {
     }
 
     #[test]
-    fn only_the_mode_auto_has_stores_on_every_node() {
+    fn linearizable_cache_needs_several_nodes_and_disks() {
+        let level = clap::ValueEnum::from_str("linearizable", false).ok();
+        let mut flags = Flags { cache_consistency: level, ..Flags::default() };
+        assert!(check_consistency(&flags, 3).is_err());
+        flags.data = Some("d".into());
+        assert!(check_consistency(&flags, 1).is_err_and(|advice| advice.contains("--nodes 3")));
+        assert_eq!(check_consistency(&flags, 3), Ok(()));
+        let nodes = node_settings(&base(flags), 3).expect("valid");
+        assert!(nodes.iter().all(|node| node.cache.has_map()));
+    }
+
+    #[test]
+    fn only_a_replicated_cache_has_stores_on_every_node() {
         let ports = |mode| {
             let base = base(Flags { cache_cluster: Some(mode), ..Flags::default() });
             let caches = node_settings(&base, 3).expect("valid").into_iter().map(|node| node.cache);

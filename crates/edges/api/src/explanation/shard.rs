@@ -7,7 +7,7 @@ use api_types::{
 };
 use edge::{KeyOrSlot, SlotState, WriteObstacle};
 use membership::Names;
-use shards::{Acks, EndedMove, Move, Moves, Shard, ShardId, View};
+use shards::{EndedMove, Move, Moves, Shard, ShardId, View};
 
 /// Explains a slot of the cache `cache` as the store with the name `store` and its node see it.
 pub(crate) fn explain_shard(
@@ -70,7 +70,7 @@ fn causes_of(
             failed: health == ShardState::Failed,
             waits_for: awaited.map(|store| store_name(names, *store)).collect(),
         });
-    } else if view.map.policy(shard).acks == Acks::Replica && shard.in_sync.is_empty() {
+    } else if view.map.policy(shard).acks.needs_replica() && shard.in_sync.is_empty() {
         causes.push(SlotCause::ReplicasMissing {});
     }
     causes.extend(state.obstacles.iter().filter(|_| is_primary).map(|obstacle| match obstacle {

@@ -47,6 +47,7 @@ fn shard(group: &str, slots: (u16, u16)) -> Shard {
         epoch: LogIndex(3),
         primary: Some(Primary { store: stores[0], run: 1, position: None, cause, unix_ms }),
         is_frozen: false,
+        is_linearizable: false,
         lost_nodes: [].into(),
         former_primary: stores.get(1).copied(),
         in_sync: group.split(',').skip(1).filter(|it| !it.ends_with('?')).map(store).collect(),
@@ -58,6 +59,7 @@ fn shard(group: &str, slots: (u16, u16)) -> Shard {
 fn node(NodeId(number): NodeId) -> NodeView {
     let stores = NodeStores {
         has_bus: false,
+        keeps_replicas: false,
         cache: "default".into(),
         zone: "".into(),
         ip: Some([10, 0, 0, number as u8].into()),

@@ -12,7 +12,7 @@ use base::{Duration, Instant};
 use host::Host;
 use shards::{Acks, Cause, NodeStores, Policy, Request, Shard, StoreName, View};
 use std::sync::Arc;
-use store::{Input, ToNode};
+use store::{Input, Persist, ToNode};
 
 /// Longest time that a node may take to prepare its stop.
 const LEAVE_TIME_MAX: Duration = Duration::from_secs(9);
@@ -33,9 +33,15 @@ impl World {
                 memory_mib: 1024,
                 policy,
                 has_bus: self.cache.layout.is_adoptable,
+                keeps_replicas: false,
             };
             self.machines[machine].set_stores(stores);
         }
+    }
+
+    /// Changes the setting `persist` of all machines, from their next start on.
+    pub fn set_cache_persist(&mut self, persist: Persist) {
+        self.cache.layout.persist = persist;
     }
 
     /// Gives the stores of a cache in the mode `auto` new buses, from their next start on, as the setting `manual` does.
@@ -181,6 +187,7 @@ impl World {
             let primary = shard.primary.and_then(|primary| self.store_named(primary.store));
             primary.is_some_and(|primary| self.leased_stream(primary).is_some())
                 && shard.replicas().all(|replica| shard.in_sync.contains(&replica))
+                && shard.is_linearizable == (newest.map.policy(shard).acks == Acks::Durable)
         };
         (0..self.machines.len()).all(|machine| self.shards_at(machine).is_some_and(agrees))
             && newest.map.shards.values().all(is_whole)
@@ -218,6 +225,7 @@ impl World {
         let awaits_replicas = self.cache.layout.auto.is_some_and(|it| it.acks == Acks::Replica);
         let since = match primary.map(|primary| primary.cause) {
             Some(Cause::Handover) => Some(Instant::START),
+            Some(Cause::Failover) if shard.is_linearizable => Some(Instant::START),
             Some(Cause::Failover) if awaits_replicas => Some(self.cache.laws.started[&store]),
             Some(Cause::First | Cause::Failover | Cause::Loss) | None => None,
         };

@@ -1,7 +1,8 @@
-//! Clients that append numbers to lists, and follow redirects.
+//! Clients that append numbers to lists, and follow redirects. While their history is checked, they also read the lists.
 
 use super::{
     CacheEvent,
+    linearizability::{History, Outcome},
     links::{End, Packet, Port},
 };
 use crate::world::{QueuedEvent, World};
@@ -13,12 +14,40 @@ pub(super) const KEYS: usize = 16;
 const TIMEOUT: Duration = Duration::from_secs(1);
 /// Maximum interval between two writes of a client.
 const INTERVAL_MAX: Duration = Duration::from_millis(80);
+/// While the history is checked, one in this many operations is a script.
+const SCRIPT_ODDS: u64 = 8;
 
-/// Appends `number` to the list of `key`. A write with an unknown outcome is never repeated.
+/// Appends `number` to the list of `key`, or reads it. A write with an unknown outcome is never repeated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Write {
+pub(super) struct Operation {
     pub key: usize,
     pub number: u64,
+    pub is_read: bool,
+}
+
+impl Operation {
+    fn command(self, is_script: bool) -> String {
+        let Self { key, number, is_read } = self;
+        let name = if is_read { "LRANGE" } else { "RPUSH" };
+        let args = if is_read { "0 -1".to_owned() } else { number.to_string() };
+        if is_script {
+            return format!(
+                "EVAL \"return redis.call('{name}', KEYS[1], unpack(ARGV))\" 1 key{key} {args}"
+            );
+        }
+        format!("{name} key{key} {args}")
+    }
+}
+
+/// The outcome with which these replies end.
+fn outcome(replies: &str) -> Outcome {
+    if let Some(length) = acknowledged_length(replies.as_bytes()) {
+        Outcome::Appended(length)
+    } else if replies.lines().any(|line| line.starts_with('*')) {
+        Outcome::Read(replies.lines().flat_map(str::parse).collect())
+    } else {
+        Outcome::Rejected
+    }
 }
 
 #[derive(Default)]
@@ -27,11 +56,11 @@ pub(super) struct CacheClient {
     owners: BTreeMap<usize, usize>,
     /// Open connections by store.
     links: BTreeMap<usize, u64>,
-    /// The pending write, and its connection.
-    request: Option<(Write, u64)>,
+    /// The pending operation, and its connection.
+    request: Option<(Operation, u64)>,
     /// Number of the client's current timer. Events of earlier timers are ignored.
     timer: u64,
-    /// Number of writes that were refused, or whose outcome is unknown.
+    /// Number of operations that were refused, or whose outcome is unknown.
     pub errors: usize,
 }
 
@@ -46,11 +75,16 @@ impl CacheClient {
         self.links.retain(|_, other| *other != link);
         let pending = self.request.take_if(|(_, used)| *used == link);
         self.errors += usize::from(pending.is_some());
-        pending.map(|(write, _)| self.owners.remove(&write.key)).is_some()
+        pending.map(|(operation, _)| self.owners.remove(&operation.key)).is_some()
     }
 }
 
 impl World {
+    /// Begins or ends the check that the clients' history is linearizable. A cache that is created so has it from the start.
+    pub fn check_cache_history(&mut self, is_checked: bool) {
+        self.cache.history = is_checked.then(|| History::after(self.cache.last_operation));
+    }
+
     /// Replaces the timer of a client.
     pub(super) fn wake_cache_client_in(&mut self, client: usize, delay: Duration) {
         self.cache.clients[client].timer += 1;
@@ -67,25 +101,31 @@ impl World {
             self.send_packet(link, 1, Packet::Close);
         }
         if !self.cache.has_ended {
-            self.cache.last_write += 1;
-            let write =
-                Write { key: self.rng.below(KEYS as u64) as usize, number: self.cache.last_write };
-            self.send_write(client, write);
+            self.cache.last_operation += 1;
+            let key = self.rng.below(KEYS as u64) as usize;
+            let is_read = self.cache.history.is_some() && self.rng.below(2) == 0;
+            let operation = Operation { key, number: self.cache.last_operation, is_read };
+            if let Some(history) = &mut self.cache.history {
+                history.begin(operation);
+            }
+            self.send_operation(client, operation);
         }
     }
 
-    /// Sends a write to the owner of its key, or to a random store if the client does not know the owner.
-    fn send_write(&mut self, client: usize, write: Write) {
+    /// Sends an operation to the owner of its key, or to a random store if the client does not know the owner.
+    fn send_operation(&mut self, client: usize, operation: Operation) {
         let any = self.rng.below(self.cache.stores.len() as u64) as usize;
-        let store = self.cache.clients[client].owners.get(&write.key).copied().unwrap_or(any);
+        let store = self.cache.clients[client].owners.get(&operation.key).copied().unwrap_or(any);
         let known = self.cache.clients[client].links.get(&store).copied();
         let link =
             known.unwrap_or_else(|| self.dial_store(End::Client(client), store, Port::Clients));
         self.cache.clients[client].links.insert(store, link);
-        self.cache.clients[client].request = Some((write, link));
-        self.cache.links.get_mut(&link).expect("it is open").write = Some(write);
+        self.cache.clients[client].request = Some((operation, link));
+        self.cache.links.get_mut(&link).expect("it is open").write =
+            Some(operation).filter(|it| !it.is_read);
         let greeting = known.map_or_else(|| self.cache.layout.greeting(), |_| String::new());
-        let command = format!("{greeting}RPUSH key{} {}\r\n", write.key, write.number);
+        let is_script = self.cache.history.is_some() && self.rng.below(SCRIPT_ODDS) == 0;
+        let command = format!("{greeting}{}\r\n", operation.command(is_script));
         self.send_packet(link, 1, Packet::Bytes(command.into_bytes()));
         self.wake_cache_client_in(client, TIMEOUT);
     }
@@ -100,26 +140,30 @@ impl World {
                 let replies = String::from_utf8(bytes).expect("text");
                 let reply = replies.lines().last().filter(|reply| *reply != "+OK");
                 let Some(reply) = reply else { return };
-                let Some((write, _)) = state.request.take_if(|(_, used)| *used == link) else {
+                let Some((operation, _)) = state.request.take_if(|(_, used)| *used == link) else {
                     return;
                 };
-                self.trace.line(self.now, format_args!("cache client {client} {write:?} {reply}"));
+                self.trace
+                    .line(self.now, format_args!("cache client {client} {operation:?} {reply}"));
                 if let Some(moved) = reply.strip_prefix("-MOVED ") {
                     let address = moved.split(' ').nth(1).and_then(|text| text.parse().ok());
                     state.owners.insert(
-                        write.key,
+                        operation.key,
                         self.cache.layout.store_at(address.expect("an address")),
                     );
-                    return self.send_write(client, write);
+                    return self.send_operation(client, operation);
                 }
-                if !reply.starts_with(':') {
-                    state.owners.remove(&write.key);
+                if reply.starts_with('-') {
+                    state.owners.remove(&operation.key);
                     state.errors += 1;
                 }
                 // The error may be that of the login, and then the write's own reply is still to come.
                 if reply.starts_with('-') && self.cache.layout.login {
                     state.close(link);
                     self.send_packet(link, 1, Packet::Close);
+                } else if let Some(history) = &mut self.cache.history {
+                    let result = history.end(operation, outcome(&replies));
+                    self.check_law(result);
                 }
             }
         }

@@ -18,7 +18,7 @@
 //! move         every later primary of a slot has the writes that were acknowledged before the slot moved
 //! ```
 
-use super::clients::{KEYS, Write};
+use super::clients::{KEYS, Operation};
 use base::{Duration, Instant, LogIndex, Now, Rng};
 use keyspace::{Caller, ClientId, Keyspace, Loader, OwnedArguments, Rights, command};
 use shards::{Lineage, Map};
@@ -72,7 +72,7 @@ impl Content {
 
 #[derive(Debug)]
 struct Acknowledgement {
-    write: Write,
+    write: Operation,
     /// Length of the list after the write.
     length: usize,
     store: usize,
@@ -144,7 +144,7 @@ impl Laws {
         time: Instant,
         store: usize,
         probe: StoreProbe<'_>,
-        write: Write,
+        write: Operation,
         length: usize,
     ) -> Result<(), String> {
         let (stream, offset) = (probe.stream.to_owned(), probe.replication.offset);

@@ -1,6 +1,6 @@
 //! Connections of stores and their clients.
 
-use super::{CacheEvent, clients::Write, process::Thread};
+use super::{CacheEvent, clients::Operation, process::Thread};
 use crate::world::{Channel, Endpoint, QueuedEvent, Tapped, TappedMessage, World};
 use base::{Duration, Instant};
 
@@ -39,8 +39,8 @@ pub(super) struct Link {
     is_dead: [bool; 2],
     /// Last scheduled arrival at each end. Later packets must not arrive before it.
     last_arrival: [Instant; 2],
-    /// Last write that a client has sent.
-    pub write: Option<Write>,
+    /// Last operation that a client has sent, if it is a write.
+    pub write: Option<Operation>,
 }
 
 impl Link {

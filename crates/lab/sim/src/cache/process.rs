@@ -139,19 +139,24 @@ impl World {
 
     pub(crate) fn start_stores(&mut self, machine: usize) {
         for store in self.stores_on(machine) {
-            self.reset_links_of_store(store);
-            self.cache.laws.started.insert(store, self.now);
-            let node = self.machines[machine].host().expect("a store runs beside its node").id();
-            self.cache.stores[store].name =
-                Some(StoreName { node, number: self.store_number(store) });
-            let process = self.new_process(store, self.machines[machine].now(self.now));
-            let state = &mut self.cache.stores[store];
-            (state.generation, state.process, state.is_off) =
-                (state.generation + 1, Some(process), false);
-            self.ask_node(store, self.cache.layout.address(store), Arrival::WatchAccess);
-            self.wake_store(store);
-            self.run_in(store, Thread::Bus, Duration::ZERO);
+            self.start_store(store);
         }
+    }
+
+    /// Starts a store. A running one is replaced, while its node goes on.
+    pub(super) fn start_store(&mut self, store: usize) {
+        let machine = self.cache.stores[store].machine;
+        self.reset_links_of_store(store);
+        self.cache.laws.started.insert(store, self.now);
+        let node = self.machines[machine].host().expect("a store runs beside its node").id();
+        self.cache.stores[store].name = Some(StoreName { node, number: self.store_number(store) });
+        let process = self.new_process(store, self.machines[machine].now(self.now));
+        let state = &mut self.cache.stores[store];
+        (state.generation, state.process, state.is_off) =
+            (state.generation + 1, Some(process), false);
+        self.ask_node(store, self.cache.layout.address(store), Arrival::WatchAccess);
+        self.wake_store(store);
+        self.run_in(store, Thread::Bus, Duration::ZERO);
     }
 
     fn new_bus(&mut self, store: usize, now: Now) -> BusHost {

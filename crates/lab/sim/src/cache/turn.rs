@@ -182,6 +182,12 @@ impl World {
                 self.plan_store(store, delay, StoreEvent::Encode(encoding));
             }
             Output::Notice(notice) => self.take_notice(store, &notice),
+            Output::Restart => {
+                self.trace.line(self.now, format_args!("s{store} reloads its files"));
+                self.run_store_disk(store);
+                self.cache.laws.end_process(store);
+                self.start_store(store);
+            }
             Output::Failed(error) => {
                 self.check_law(Err(format!("store {store} cannot read its files: {error}")))
             }

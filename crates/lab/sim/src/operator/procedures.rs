@@ -114,6 +114,22 @@ impl Operator {
         Ok(())
     }
 
+    /// `trine cache promote --accept-loss` for each shard without a primary.
+    pub fn accept_losses(&mut self) -> ProcedureResult {
+        self.wait("all shards have a primary", |operator| {
+            let Some(map) = operator.call(Method::GET, "/v1/cache/shards", "") else {
+                return false;
+            };
+            let shards = map["shards"].as_array().into_iter().flatten();
+            let down: Vec<_> = shards.filter(|shard| shard["state"] != "ok").collect();
+            for shard in &down {
+                let path = format!("/v1/cache/shards/{}/promote", shard["id"]);
+                operator.call(Method::POST, &path, r#"{"accept_loss": true}"#);
+            }
+            down.is_empty()
+        })
+    }
+
     /// Creates a backup, loses all disks after `delay`, restores the first node, and lets the others join it.
     ///
     /// The backup has no cache keys, because the command line copies those, and it is not simulated.

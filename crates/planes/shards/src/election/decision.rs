@@ -6,12 +6,14 @@
 //! | a store certainly has every acknowledged write | promote the best eligible store |
 //! | a store is loading, or is silent and may still answer | wait |
 //! | the shard is new | promote its first store |
+//! | the shard is linearizable, and a store is eligible | promote the eligible store that is furthest ahead |
 //! | all listed and removed stores have answered, and the primary's files seem complete | promote the store that is furthest ahead |
-//! | all stores have answered, or an operator accepts the loss | the same, and record a loss |
+//! | an operator accepts the loss, or all stores have answered and the shard is not linearizable | the same, and record a loss |
 //! | anything else | wait for the silent stores |
 //!
 //! A restarted store cannot know how many writes its files lack: its disk may have failed, or may still hold the keys from
-//! before a full sync. That is why the fifth row needs the answers of the others, and a replica's files alone prove nothing.
+//! before a full sync. That is why the sixth row needs the answers of the others, and a replica's files alone prove nothing.
+//! In a linearizable shard they do, because a store has confirmed only what its files have.
 
 use crate::{Cause, KeyState, Members, Position, Run, Shard, StoreName};
 use std::{
@@ -53,8 +55,8 @@ pub(super) struct Candidate {
 impl Ballot<'_> {
     pub fn decide(&self) -> Decision {
         let Some(furthest) = self.furthest(|_| true) else { return Decision::Wait };
-        let may_accept_loss =
-            !self.expects_answer && (self.awaited.is_empty() || self.accepts_loss);
+        let needs_consent = self.shard.is_linearizable || !self.awaited.is_empty();
+        let may_accept_loss = !self.expects_answer && (self.accepts_loss || !needs_consent);
         if !self.shard.lost_nodes.is_empty() {
             if may_accept_loss { Decision::Promote(furthest, Cause::Loss) } else { Decision::Wait }
         } else if let Some(best) = self.best_with_all_writes() {
@@ -63,10 +65,17 @@ impl Ballot<'_> {
             Decision::Wait
         } else if self.shard.floor.is_none() {
             Decision::Promote(furthest, Cause::First)
+        } else if self.shard.is_linearizable
+            && let Some(best) = self.furthest(|it| self.is_eligible(it))
+        {
+            self.promote(best)
         } else if self.has_complete_files() && !self.may_lack_writes() {
             self.promote(furthest)
         } else if may_accept_loss {
             Decision::Promote(furthest, Cause::Loss)
+        } else if self.shard.is_linearizable {
+            // A store whose full sync has broken off stays listed, because it will read its files again.
+            Decision::Wait
         } else {
             self.unlist_outdated()
         }

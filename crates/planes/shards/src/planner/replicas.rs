@@ -61,7 +61,7 @@ impl Cluster<'_> {
     fn needs_substitute(&self, id: ShardId, shard: &Shard) -> bool {
         let policy = self.map.policy(shard);
         let patience = match policy.acks {
-            Acks::Replica => REJECTING_TIME_MAX,
+            Acks::Replica | Acks::Durable => REJECTING_TIME_MAX,
             Acks::Primary => policy.replace_after,
         };
         policy.replicas > 0

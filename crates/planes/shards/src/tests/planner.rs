@@ -4,7 +4,7 @@ use super::{
     layout::{Cluster, REPLACE_AFTER, layouts},
     secs,
 };
-use crate::StoreName;
+use crate::{Acks, StoreName};
 use base::NodeId;
 use proptest::{collection::vec, prelude::*, sample::Index};
 use std::collections::BTreeSet;
@@ -136,5 +136,20 @@ proptest! {
             cluster.settle();
         }
         prop_assert_eq!((both.groups("main"), both.groups("other")), (alone.groups("main"), others));
+    }
+}
+
+#[test]
+fn cache_that_becomes_linearizable_keeps_its_replicas() {
+    for (before, after) in [(0, 2), (1, 1)] {
+        let mut cluster = Cluster::placed(&vec![(0, 2); 3], before);
+        for node in cluster.nodes.values_mut() {
+            node.policy.acks = Acks::Durable;
+            node.policy.replicas = 2;
+            node.keeps_replicas = true;
+        }
+        cluster.settle();
+        let policy = cluster.map.caches["main"];
+        assert_eq!((policy.acks, policy.replicas), (Acks::Durable, after));
     }
 }

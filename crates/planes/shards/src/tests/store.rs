@@ -151,7 +151,7 @@ impl Store {
         let offset = |store| self.replicas.get(store).map_or(0, |it| it.offset);
         let reached = match acks {
             Acks::Primary => self.end(),
-            Acks::Replica => awaited.iter().map(offset).min().unwrap_or(0),
+            Acks::Replica | Acks::Durable => awaited.iter().map(offset).min().unwrap_or(0),
         };
         if reached <= self.replied {
             return None;

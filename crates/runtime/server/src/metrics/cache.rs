@@ -46,6 +46,16 @@ pub(super) fn write_shards(page: &mut Page, view: &shards::View) {
         "Shards without a working primary, as this node sees them",
     )
     .set(down.count() as u64);
+    let rejecting = view.map.shards.values().filter(|shard| {
+        view.map.policy(shard).acks.needs_replica()
+            && shard.in_sync.is_empty()
+            && !shard.slots.is_empty()
+    });
+    page.gauge(
+        "trine_cache_shards_without_replica",
+        "Shards that reject commands, because they need an in-sync replica and have none",
+    )
+    .set(rejecting.count() as u64);
     page.gauge(
         "trine_cache_unacknowledged_losses",
         "Promotions with possible data loss that no operator has acknowledged",

@@ -290,11 +290,16 @@ impl Loop {
             "cache restarted because of a bug in Trine: please report it. Keys that were not on disk are gone"
         );
         self.context.metrics.count_restart();
+        self.start_over();
+        true
+    }
+
+    /// Closes all connections, and continues with a new store. The disk thread must have ended.
+    fn start_over(&mut self) {
         self.context.metrics.set_idle();
         (self.connections, self.unfinished, self.primary) = Default::default();
         (self.operators, self.disk_reports) = Default::default();
         self.store.restart(self.context.clock.now(), self.context.rng.fork());
-        true
     }
 
     fn turn(&mut self, events: &mut Events) -> TurnResult {

@@ -1,8 +1,15 @@
 //! Settings of the cache.
 
 use super::{
-    Flags, SettingsError, bus::BusSettings, cluster::ClusterSettings, limit_table::parse_size,
-    row::Needs, shards::ShardSettings, stores, table::ROWS, time,
+    Flags, SettingsError,
+    bus::BusSettings,
+    cluster::ClusterSettings,
+    limit_table::parse_size,
+    row::Needs,
+    shards::{ShardSettings, check_linearizable},
+    stores,
+    table::ROWS,
+    time,
 };
 use keyspace::EvictionPolicy;
 use serde::Deserialize;
@@ -196,7 +203,7 @@ fn check_effect(mode: CacheCluster, flags: &Flags) -> Result<(), SettingsError> 
     };
     // The map can adopt a cache in the mode `manual`.
     let is_manual = mode == CacheCluster::Manual;
-    let has_map = is_manual || has_map(mode, flags.cache_replicas.unwrap_or(0));
+    let has_map = is_manual || has_map(mode, flags.replicas());
     let rules = [
         (Needs::RedisCluster, is_manual, "manual"),
         (Needs::Auto, is_manual || mode == CacheCluster::Auto, "auto"),
@@ -221,7 +228,8 @@ fn no_effect(key: &str, modes: &str) -> SettingsError {
 
 impl CacheSettings {
     /// Whether the plane `shards` gives the stores their roles.
-    pub(crate) fn has_map(&self) -> bool {
+    #[must_use]
+    pub fn has_map(&self) -> bool {
         let Policy { is_single, replicas, .. } = self.shards.policy;
         has_map(self.cluster, if is_single { replicas } else { 0 })
     }
@@ -235,6 +243,9 @@ impl CacheSettings {
         node: &ClusterSettings,
     ) -> Result<Self, SettingsError> {
         let cluster = flags.cache_cluster();
+        if flags.is_cache_linearizable() {
+            check_linearizable(flags, data.is_some())?;
+        }
         check_effect(cluster, flags)?;
         if cluster == CacheCluster::Off
             && flags.listen_redis.as_ref().is_some_and(|text| !text.is_empty())
@@ -251,6 +262,7 @@ impl CacheSettings {
                         .to_owned(),
                 });
             }
+            None if flags.is_cache_linearizable() => CachePersist::Always,
             None if has_data => CachePersist::Everysec,
             chosen => chosen.unwrap_or_default(),
         };
@@ -295,6 +307,36 @@ mod tests {
         }
         resolve("[listen]\nredis = ''").expect("a closed port");
         resolve("[cache]\ncluster = 'single'\nmax_memory = '1GiB'").expect("it has an effect");
+    }
+
+    #[test]
+    fn linearizable_implies_settings_and_rejects_others() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let resolve = |text: &str| {
+            let file = directory.path().join("trine.toml");
+            let text = format!("[cache]\nconsistency = 'linearizable'\n{text}");
+            std::fs::write(&file, text).expect("written");
+            let flags = Flags { data: Some(directory.path().join("data")), ..Flags::default() };
+            Settings::resolve(flags, Some(&file)).map_err(|error| error.to_string())
+        };
+        for text in ["cluster = 'single'", "cluster = 'auto'\nacks = 'replica'"] {
+            let cache = resolve(text).expect(text).cache;
+            assert!(cache.has_map() && cache.shards.keeps_replicas);
+            assert_eq!(cache.persist, super::CachePersist::Always);
+            assert_eq!(cache.shards.policy.acks, shards::Acks::Durable);
+            assert_eq!(cache.shards.policy.replicas, 2);
+        }
+        for (text, advice) in [
+            ("cluster = 'manual'", "set --cache-cluster"),
+            ("cluster = 'single'\nreplicas = 0", "remove --cache-replicas"),
+            ("cluster = 'auto'\nacks = 'primary'", "remove --cache-acks"),
+            ("cluster = 'auto'\npersist = 'everysec'", "remove --cache-persist"),
+            ("cluster = 'auto'\neviction = 'allkeys-lru'", "remove --cache-eviction"),
+            ("cluster = 'auto'\nconfig = ['maxmemory-policy allkeys-lru']", "from cache.config"),
+        ] {
+            let error = resolve(text).expect_err(text);
+            assert!(error.contains(advice), "{error}");
+        }
     }
 
     #[test]

@@ -1,6 +1,10 @@
 //! Settings for the cache in the mode `auto`.
 
-use super::{Flags, SettingsError, cache::CacheCluster, time};
+use super::{
+    Flags, SettingsError,
+    cache::{CacheCluster, CachePersist},
+    time,
+};
 use serde::Deserialize;
 use shards::{Acks, Balance, Policy};
 use std::sync::Arc;
@@ -9,6 +13,62 @@ use std::sync::Arc;
 const NAME_BYTES_MAX: usize = 16;
 const ZONE_BYTES_MAX: usize = 32;
 const REPLICAS_MAX: u8 = 8;
+/// With two replicas, a linearizable cache keeps serving while one node is down.
+const LINEARIZABLE_REPLICAS: u8 = 2;
+
+/// The guarantee that the cache gives its clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, clap::ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub enum CacheConsistency {
+    /// As in Redis: a failover can undo writes that clients have seen.
+    Eventual,
+    /// Clients see only writes that are on the disks of at least two nodes.
+    Linearizable,
+}
+
+impl Flags {
+    /// Whether the cache is set to be linearizable.
+    #[must_use]
+    pub fn is_cache_linearizable(&self) -> bool {
+        self.cache_consistency() == CacheConsistency::Linearizable
+    }
+
+    /// Number of replicas of each shard of a new cache.
+    pub(super) fn replicas(&self) -> u8 {
+        match self.cache_replicas {
+            Some(replicas) => replicas,
+            None if self.is_cache_linearizable() => LINEARIZABLE_REPLICAS,
+            None => (self.cache_cluster() != CacheCluster::Single).into(),
+        }
+    }
+}
+
+/// Rejects the settings that contradict a linearizable cache.
+pub(super) fn check_linearizable(flags: &Flags, has_data: bool) -> Result<(), SettingsError> {
+    let evicts = |line: &String| {
+        let line = line.to_lowercase();
+        line.contains("maxmemory-policy") && !line.contains("noeviction")
+    };
+    let need = if matches!(flags.cache_cluster(), CacheCluster::Off | CacheCluster::Manual) {
+        "Trine's own failover: set --cache-cluster to auto or single"
+    } else if !has_data {
+        "a data directory: set --data"
+    } else if flags.replicas() == 0 {
+        "a replica: remove --cache-replicas, or raise it"
+    } else if flags.cache_acks == Some(CacheAcks::Primary) {
+        "each write on a replica: remove --cache-acks"
+    } else if flags.cache_persist.is_some_and(|persist| persist != CachePersist::Always) {
+        "each write on disk: remove --cache-persist"
+    } else if !flags.cache_eviction().eq_ignore_ascii_case("noeviction") {
+        "to keep all keys: remove --cache-eviction"
+    } else if flags.cache_config.iter().flatten().any(evicts) {
+        "to keep all keys: remove `maxmemory-policy` from cache.config"
+    } else {
+        return Ok(());
+    };
+    let problem = format!("a linearizable cache needs {need}");
+    Err(SettingsError::Value { name: "cache-consistency", problem })
+}
 
 /// Who must have a write to the cache before it is acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, clap::ValueEnum)]
@@ -43,6 +103,8 @@ pub struct ShardSettings {
     pub zone: Arc<str>,
     /// The settings that all nodes of the cache should share.
     pub policy: Policy,
+    /// Whether an existing cache keeps its number of replicas.
+    pub keeps_replicas: bool,
 }
 
 impl ShardSettings {
@@ -50,12 +112,13 @@ impl ShardSettings {
     /// If a value is malformed, or writes could never be acknowledged.
     pub(super) fn resolve(flags: &Flags) -> Result<Self, SettingsError> {
         let acks = match flags.cache_acks() {
+            _ if flags.is_cache_linearizable() => Acks::Durable,
             CacheAcks::Primary => Acks::Primary,
             CacheAcks::Replica => Acks::Replica,
         };
         let is_single = flags.cache_cluster() == CacheCluster::Single;
-        let replicas = flags.cache_replicas.unwrap_or((!is_single).into());
-        let least = u8::from(acks == Acks::Replica);
+        let replicas = flags.replicas();
+        let least = u8::from(acks.needs_replica());
         if !(least..=REPLICAS_MAX).contains(&replicas) {
             let problem = format!(
                 "it is out of range for this --cache-acks: choose {least} to {REPLICAS_MAX}"
@@ -74,6 +137,7 @@ impl ShardSettings {
             name: label("cache.name", &flags.cache_name(), NAME_BYTES_MAX)?,
             zone: zone.transpose()?.unwrap_or_default(),
             policy: Policy { replicas, acks, replace_after, balance, is_single },
+            keeps_replicas: flags.is_cache_linearizable() && flags.cache_replicas.is_none(),
         })
     }
 }

@@ -18,7 +18,7 @@ use super::{
     bus::Endpoint,
     cache::{CacheCluster, CachePersist},
     row::settings,
-    shards::{CacheAcks, CacheBalance},
+    shards::{CacheAcks, CacheBalance, CacheConsistency},
 };
 use crate::{ForwardedHeader, Plaintext};
 use base::Engine;
@@ -66,7 +66,9 @@ settings! {
     /// Run this many stores, each with a thread and a port; several need the mode auto or manual
     cache_stores: u16, flag "COUNT", shown "1; with auto: 2", needs Cache;
     /// Keep this many replicas of each shard, on other nodes
-    cache_replicas: u8, flag "COUNT", shown "1; with single: 0", needs Cache;
+    cache_replicas: u8, flag "COUNT", shown "1; with single: 0; for a new linearizable cache: 2", needs Cache;
+    /// Choose the cache's guarantee; linearizable implies --cache-acks replica, --cache-persist always and noeviction
+    cache_consistency: CacheConsistency = "eventual", flag "LEVEL", needs Shards;
     /// Choose who must have a write to the cache before it is acknowledged
     cache_acks: CacheAcks = "primary", flag "WHO", needs Shards;
     /// Choose what the cache evens out by moving slots

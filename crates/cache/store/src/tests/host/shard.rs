@@ -1,5 +1,7 @@
 //! The stores of one shard, with orders that the test gives in place of their nodes.
 
+mod linearizable;
+
 use super::Machine;
 use crate::{AccountReply, BusHost, DiskOutput, Input, Membership, Persist, Setup, tests::terms};
 use base::{LogIndex, NodeId, Now, Rng};
@@ -35,6 +37,7 @@ fn view(mode: Mode, primary: StoreName) -> View {
             memory_mib: 64,
             policy,
             has_bus: false,
+            keeps_replicas: false,
         };
         (
             NodeId(number.into()),
@@ -63,6 +66,7 @@ fn shard(slots: (u16, u16), stores: Vec<StoreName>, store: StoreName) -> Arc<Sha
         epoch: LogIndex(2),
         primary: Some(Primary { store, run: 0, position: None, cause: Cause::First, unix_ms: 0 }),
         is_frozen: false,
+        is_linearizable: false,
         lost_nodes: [].into(),
         former_primary: None,
         in_sync: Default::default(),

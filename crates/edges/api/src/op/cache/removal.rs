@@ -3,7 +3,7 @@
 use crate::problem::Problem;
 use api_types::ShardState;
 use base::NodeId;
-use shards::{Acks, Shard, ShardId, StoreName, View};
+use shards::{Shard, ShardId, StoreName, View};
 use std::collections::BTreeSet;
 
 const NOT_REMOVED: &str = "the member was not removed";
@@ -73,7 +73,7 @@ fn check_copies(
         0 => {
             format!("shard {id} would lose its keys: no store outside of {name} is up and in sync")
         }
-        1 if view.map.policy(shard).acks == Acks::Replica => format!(
+        1 if view.map.policy(shard).acks.needs_replica() => format!(
             "shard {id} would refuse writes until a new replica is in sync, because `acks` is `replica`"
         ),
         _ => return Ok(()),

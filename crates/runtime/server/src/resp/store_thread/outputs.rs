@@ -60,6 +60,7 @@ impl Loop {
                 }
                 Output::Encode(encoding) => self.encode(encoding),
                 Output::Notice(notice) => self.log.write(notice),
+                Output::Restart => return self.reload_files(outlet),
                 Output::Failed(error) => {
                     refuse_files(&self.context, &error);
                     return ControlFlow::Break(Ok(()));
@@ -69,6 +70,13 @@ impl Loop {
         if let Err(error) = primary {
             self.primary.fail(error);
         }
+        ControlFlow::Continue(())
+    }
+
+    fn reload_files(&mut self, outlet: &mut Outlet) -> TurnResult {
+        tracing::warn!("store reloads its files, because its primary was lost during a full sync");
+        outlet.disk = None;
+        self.start_over();
         ControlFlow::Continue(())
     }
 

@@ -41,6 +41,31 @@ fn single_fails_over_twice_and_clients_follow_by_sentinel() {
 }
 
 #[test]
+fn linearizable_single_survives_a_kill_of_all_nodes() {
+    let mut cluster = started("--cache-cluster single --cache-consistency linearizable");
+    wait_until("the guarantee is in force", || {
+        json(&cluster, 0, "cache shards")["shards"][0]["consistency"] == "linearizable"
+    });
+    let (address, mut client) = primary(cluster.stores()[0]);
+    assert_eq!(client.ask("mset a 1 b 2").as_deref(), Some("+OK"));
+    let replica = cluster.stores().into_iter().find(|it| *it != address).expect("a replica");
+    assert!(Connection::open(replica).ask("get a").is_some_and(|it| it.contains("READONLY")));
+    let lost = node_at(&cluster, address);
+    for node in 0..3 {
+        cluster.kill(node);
+    }
+    let survivors = [(lost + 1) % 3, (lost + 2) % 3];
+    for node in survivors {
+        cluster.start(node);
+    }
+    for node in survivors {
+        cluster.wait_ready(node);
+    }
+    let (_, mut client) = primary(cluster.stores()[0]);
+    assert_eq!(client.ask("exists a b").as_deref(), Some(":2"));
+}
+
+#[test]
 fn handover_of_single_closes_clients_and_tells_subscribers() {
     let cluster = started("--cache-cluster single --cache-replicas 1");
     let map = json(&cluster, 0, "cache shards");

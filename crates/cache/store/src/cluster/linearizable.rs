@@ -1,0 +1,124 @@
+//! A store of a linearizable cache, whose policy is [`Acks::Durable`].
+//!
+//! A change is *committed* once it is on the disks of the primary and of all in-sync replicas, of which there must be one.
+//! Commands run at once, but **no reply shows a change before it is committed**. So a read is handled like a write: its
+//! client counts as a writer of the turn, and `host/replies.rs` holds its reply.
+//!
+//! ```text
+//!  primary    run ─┬─ fsync ────────────────────────┬─ check the lease ─ reply
+//!  replica         └─ apply ─ fsync ─ REPLCONF ACK ─┘
+//! ```
+//!
+//! * The disks work in parallel, and one fsync covers all commands since the previous one.
+//! * While everything is committed, a read needs only the lease.
+//! * A new primary first appends a request for confirmations to its stream. So its first reply waits until the inherited
+//!   changes are committed in its own epoch, as with the empty entry of a new Raft leader.
+//! * Commands that show no keys never wait, so clients can always look for the primary.
+
+use super::{Member, Redirect};
+use crate::state::StoreState;
+use base::Instant;
+use keyspace::{ClientId, EvictionPolicy};
+use shards::Acks;
+
+/// Errors with which a blocked client is sent elsewhere.
+const REDIRECTS: [&[u8]; 3] = [b"-MOVED", b"-CLUSTERDOWN", b"-READONLY"];
+
+impl Member {
+    fn leads(&self) -> bool {
+        self.shard().is_some_and(|shard| shard.leading().is_some())
+    }
+
+    /// Makes the client's reply wait for the commit. Returns false if nothing can be committed for lack of a replica.
+    pub(super) fn begin_read(&mut self, client: ClientId) -> bool {
+        let has_replica = !self.lacks_replica();
+        if has_replica {
+            self.add_writer(client);
+        }
+        has_replica
+    }
+
+    /// Admits a read that is routed to this store. `allows_stale` says whether the client has sent `READONLY`.
+    pub(super) fn admit_read(
+        &mut self,
+        client: ClientId,
+        allows_stale: bool,
+        now: Instant,
+    ) -> Result<(), Redirect> {
+        if !self.leads() {
+            let is_rejected = !allows_stale && self.may_be_linearizable();
+            return if is_rejected { Err(Redirect::ReplicaRead) } else { Ok(()) };
+        }
+        if !self.is_linearizable {
+            return Ok(());
+        }
+        if !self.may_read(now) {
+            return Err(Redirect::ClusterDown);
+        }
+        if self.begin_read(client) { Ok(()) } else { Err(self.no_replica()) }
+    }
+
+    /// A partitioned replica can miss the change of the policy, but its node had the setting before that.
+    fn may_be_linearizable(&self) -> bool {
+        let node = self.shard().and_then(|it| it.topology.view.nodes.get(&it.topology.me.node));
+        self.is_linearizable || node.is_some_and(|node| node.stores.policy.acks == Acks::Durable)
+    }
+
+    /// The error for a command that needs an in-sync replica.
+    pub(super) fn no_replica(&self) -> Redirect {
+        if self.is_linearizable { Redirect::NoCommit } else { Redirect::NoReplica }
+    }
+
+    /// Whether an error for a blocked client must wait for the commit, because it shows a change, as `WRONGTYPE` does.
+    pub fn holds_error(&self, error: &[u8]) -> bool {
+        self.is_linearizable && self.leads() && !REDIRECTS.iter().any(|it| error.starts_with(it))
+    }
+}
+
+impl StoreState {
+    pub fn is_linearizable(&self) -> bool {
+        self.cluster.as_ref().is_some_and(|member| member.is_linearizable)
+    }
+
+    /// Follows the policy in the map. During a rolling restart, it overrides the node's own eviction policy.
+    pub fn follow_consistency(&mut self) {
+        let Some(member) = &mut self.cluster else { return };
+        let policy = member.shard().and_then(|it| Some(it.topology.view.map.policy(it.shard()?.1)));
+        member.is_linearizable = policy.is_some_and(|policy| policy.acks == Acks::Durable);
+        let (limit, eviction) = self.keyspace.memory_limit();
+        if member.is_linearizable {
+            if eviction != EvictionPolicy::NoEviction {
+                member.suspended_eviction = Some(eviction);
+                self.keyspace.limit_memory(limit, EvictionPolicy::NoEviction);
+            }
+        } else if let Some(eviction) = member.suspended_eviction.take() {
+            self.keyspace.limit_memory(limit, eviction);
+        }
+    }
+
+    /// Returns whether a subscriber may receive a message. A keyspace event is handled like a read of its key.
+    pub fn admit_message(&mut self, client: ClientId, channel: &[u8]) -> bool {
+        let Some(member) = self.cluster.as_mut().filter(|it| it.is_linearizable) else {
+            return true;
+        };
+        if !channel.starts_with(b"__keyspace@") && !channel.starts_with(b"__keyevent@") {
+            return true;
+        }
+        if self.role.is_replica() {
+            let session = self.sessions.get(&client).and_then(Option::as_ref);
+            return session.is_some_and(|session| session.reads_replica);
+        }
+        member.add_writer(client);
+        true
+    }
+
+    /// Whether the shard has lost its primary during this store's full sync, and finds no other. The keys in memory are
+    /// then incomplete, while the files may be the last copy.
+    pub fn needs_old_files(&self) -> bool {
+        let Some(member) = self.shard().filter(|_| self.is_linearizable()) else { return false };
+        self.replication.replaces_files
+            && self.keyspace.is_loading
+            && self.persistence.sync.is_some()
+            && member.shard().is_some_and(|(id, _)| member.topology.view.waiting.contains_key(&id))
+    }
+}

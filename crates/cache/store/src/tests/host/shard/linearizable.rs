@@ -1,0 +1,219 @@
+//! A primary and a replica of a linearizable cache, whose disks and connection work only when the test lets them.
+
+use super::{FIRST, Machine, Mode, SECOND, SLOW, exchange, link, view};
+use crate::{
+    Membership, Persist, Setup,
+    tests::{host::directory, terms},
+};
+use aof::RealDirectory;
+use base::{Duration, Instant, LogIndex};
+use keyspace::{ClientId, EvictionPolicy};
+use shards::{Acks, Duty, Leading, Position, StoreName, View};
+use std::sync::Arc;
+use tempfile::TempDir;
+
+struct Pair {
+    primary: Machine,
+    replica: Machine,
+    link: ClientId,
+    _directories: [TempDir; 2],
+}
+
+fn linearizable(mode: Mode) -> View {
+    let mut view = view(mode, FIRST);
+    let map = Arc::make_mut(&mut view.map);
+    map.caches.get_mut("default").unwrap().acks = Acks::Durable;
+    let shard = Arc::make_mut(map.shards.get_mut(&0).unwrap());
+    shard.floor = Some(Position { lineage: 1, epoch: shard.epoch, offset: 0 });
+    view
+}
+
+fn durable_terms() -> Leading {
+    Leading { acks: Acks::Durable, awaited: [SECOND].into(), ..terms() }
+}
+
+/// A store with the settings of an eventual cache, which the map must override.
+fn store(name: StoreName, directory: &TempDir) -> Machine {
+    let directory = Arc::new(RealDirectory::new(directory.path()).unwrap());
+    let cluster = Some((Membership::Shards(name), Default::default()));
+    let mut setup =
+        Setup { cluster, files: Some((directory, Persist::Everysec)), ..Setup::default() };
+    setup.settings.eviction = EvictionPolicy::AllKeysLru;
+    Machine::new(setup)
+}
+
+impl Pair {
+    fn new(mode: Mode) -> Self {
+        let directories = [directory(), directory()];
+        let mut primary = store(FIRST, &directories[0]);
+        let mut replica = store(SECOND, &directories[1]);
+        primary.order(linearizable(mode), Duty::Lead(durable_terms()));
+        replica.order(linearizable(mode), Duty::Follow(FIRST, LogIndex(2)));
+        let link = link(&mut primary, &mut replica);
+        replica.run_disk();
+        replica.order(linearizable(mode), Duty::Follow(FIRST, LogIndex(2)));
+        let mut pair = Self { primary, replica, link, _directories: directories };
+        pair.commit();
+        pair
+    }
+
+    fn exchange(&mut self) {
+        exchange(&mut self.primary, &mut self.replica, self.link);
+    }
+
+    fn sync_replica(&mut self) {
+        self.exchange();
+        self.replica.run_disk();
+        self.exchange();
+    }
+
+    fn commit(&mut self) {
+        self.sync_replica();
+        self.primary.run_disk();
+    }
+
+    /// Sends commands to the primary, which must not reply yet.
+    #[track_caller]
+    fn hold(&mut self, commands: &str) -> ClientId {
+        let client = self.primary.connect();
+        assert_eq!(self.primary.ask(client, commands), "", "{commands}");
+        client
+    }
+}
+
+#[test]
+fn no_reply_shows_an_uncommitted_write() {
+    for mode in [Mode::Auto, Mode::Single] {
+        let mut pair = Pair::new(mode);
+        pair.primary.query("config set notify-keyspace-events E$");
+        pair.commit();
+        let subscriber = pair.primary.begin("subscribe __keyevent@0__:set");
+        let watcher = pair.primary.begin("watch b\r\nmulti");
+        let mut held = vec![(subscriber, "*3 $7 message"), (watcher, "*-1")];
+        for (commands, reply) in [
+            ("blmove {b}l b left left 0", "-WRONGTYPE"),
+            ("blpop {b}m 0", "*2"),
+            ("set b 1\r\nrpush {b}l 1\r\nrpush {b}m 1", "+OK"),
+            ("get b", "$1 1"),
+            ("mget b b", "*2 $1 1"),
+            ("llen b", "-WRONGTYPE"),
+            ("set b 2 nx", "$-1"),
+            ("keys b", "*1"),
+            ("multi\r\nget b\r\nexec", "+OK +QUEUED *1 $1 1"),
+            ("eval_ro \"return redis.call('get','b')\" 0", "$1 1"),
+        ] {
+            held.push((pair.hold(commands), reply));
+        }
+        assert_eq!(pair.primary.ask(watcher, "exec"), "");
+        assert_eq!(pair.primary.query("ping"), "+PONG");
+        pair.primary.run_disk();
+        pair.exchange();
+        for (client, reply) in &held {
+            assert_eq!(pair.primary.take(*client), "", "{reply}");
+        }
+        pair.sync_replica();
+        for (client, expected) in held {
+            let reply = pair.primary.take(client);
+            assert!(reply.starts_with(expected), "{reply} instead of {expected}");
+        }
+        assert_eq!(pair.primary.query("get b"), "$1 1", "an idle shard replies at once");
+    }
+}
+
+#[test]
+fn disks_work_in_parallel_and_share_one_fsync() {
+    let mut pair = Pair::new(Mode::Auto);
+    let clients = [pair.hold("incr b"), pair.hold("incr b")];
+    pair.sync_replica();
+    assert_eq!(clients.map(|client| pair.primary.take(client)), ["", ""]);
+    pair.primary.run_disk();
+    assert_eq!(clients.map(|client| pair.primary.take(client)), [":1", ":2"]);
+}
+
+#[test]
+fn expiry_is_committed_before_it_shows() {
+    let mut pair = Pair::new(Mode::Auto);
+    pair.hold("set b 1 px 10");
+    pair.commit();
+    pair.primary.pass(20);
+    let reader = pair.hold("get b");
+    pair.commit();
+    assert_eq!(pair.primary.take(reader), "$-1");
+}
+
+#[test]
+fn unfinished_transaction_shows_nothing() {
+    let mut pair = Pair::new(Mode::Auto);
+    let client = pair.hold(&format!("multi\r\nincr b\r\neval \"{SLOW}\" 0\r\nexec"));
+    pair.primary.idle(100);
+    assert_eq!(pair.primary.take(client), "");
+    pair.commit();
+    assert_eq!(pair.primary.take(client), "+OK +QUEUED +QUEUED *2 :1 $-1");
+}
+
+#[test]
+fn new_epoch_commits_before_it_serves() {
+    let mut pair = Pair::new(Mode::Auto);
+    let terms = Leading { epoch: LogIndex(9), ..durable_terms() };
+    pair.primary.order(linearizable(Mode::Auto), Duty::Lead(terms));
+    pair.primary.run_disk();
+    pair.hold("get b");
+}
+
+#[test]
+fn reply_that_cannot_commit_closes_its_connection() {
+    let lease_end = Instant::START.after(Duration::from_secs(60));
+    for (terms, milliseconds) in [
+        (Leading { has_replica: false, ..durable_terms() }, 0),
+        (durable_terms(), 3_001),
+        (Leading { lease_end, ..durable_terms() }, 10_001),
+    ] {
+        let mut pair = Pair::new(Mode::Auto);
+        let clients = [pair.hold("set b 1"), pair.hold("get b")];
+        pair.primary.order(linearizable(Mode::Auto), Duty::Lead(terms));
+        pair.primary.idle(milliseconds);
+        assert_eq!(clients.map(|client| pair.primary.take(client)), ["closed", "closed"]);
+    }
+}
+
+#[test]
+fn commands_without_a_replica_are_rejected_before_they_run() {
+    for mode in [Mode::Auto, Mode::Single] {
+        let mut pair = Pair::new(mode);
+        let alone = Leading { has_replica: false, ..durable_terms() };
+        pair.primary.order(linearizable(mode), Duty::Lead(alone));
+        for command in ["set b 1", "get b", "dbsize", "eval \"redis.call('incr','b')\" 0"] {
+            let reply = pair.primary.query(command);
+            assert!(reply.starts_with("-NOREPLICAS A linearizable cache"), "{command}: {reply}");
+        }
+        assert_eq!(pair.primary.host.status().cache.keys, 0);
+    }
+}
+
+#[test]
+fn replica_shows_keys_only_after_readonly() {
+    for (mode, error) in [(Mode::Auto, "-MOVED"), (Mode::Single, "-MASTERDOWN")] {
+        let mut pair = Pair::new(mode);
+        pair.replica.query("config set notify-keyspace-events E$");
+        let strict = pair.replica.begin("subscribe __keyevent@0__:set");
+        let tolerant = pair.replica.begin("readonly\r\nsubscribe __keyevent@0__:set");
+        pair.hold("set b 1");
+        pair.exchange();
+        assert_eq!(pair.replica.take(strict), "");
+        assert!(pair.replica.take(tolerant).contains("message"));
+        assert!(pair.replica.query("get b").starts_with(error));
+        assert!(pair.replica.query("keys *").starts_with("-MASTERDOWN"));
+        assert_eq!(pair.replica.query("readonly\r\nget b"), "+OK $1 1");
+    }
+}
+
+#[test]
+fn eviction_is_off_until_the_cache_is_eventual() {
+    let mut pair = Pair::new(Mode::Auto);
+    assert!(
+        pair.primary.query("config set maxmemory-policy allkeys-lfu").contains("evicts no keys")
+    );
+    assert_eq!(pair.primary.host.status().cache.eviction, "noeviction");
+    pair.primary.order(view(Mode::Auto, FIRST), Duty::Lead(terms()));
+    assert_eq!(pair.primary.host.status().cache.eviction, "allkeys-lru");
+}

@@ -53,6 +53,8 @@ impl Node {
     fn consensus_output(&mut self, output: consensus::Output) {
         match output {
             consensus::Output::Persist { id, write } => {
+                // Flush first: if this write installs a snapshot, older rows must not be written over it.
+                self.flush_tables();
                 self.disk_latency.write_started(id, self.now.instant);
                 self.disk(DiskJob::Persist { id, write });
             }

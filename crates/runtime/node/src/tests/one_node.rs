@@ -283,3 +283,19 @@ fn invalid_change_of_members_is_in_the_journal() {
         |kind: &Kind| matches!(kind, Kind::Refused(why) if why.contains("members is invalid"));
     assert_eq!(one.node.journal.select(9, |event| is_refusal(&event.kind)).len(), 1);
 }
+
+/// One batch of inputs can both apply entries and install a snapshot. Rows that followed its log write would overwrite it.
+#[test]
+fn rows_are_issued_before_the_next_log_write() {
+    let mut one = OneNode::new();
+    one.run_step(&["ready"]);
+    one.run_step(&["publish", "a", "1"]);
+    one.fsync();
+    one.publish("b", "2", None);
+    let jobs = std::iter::from_fn(|| one.node.poll()).filter_map(|output| match output {
+        Output::Disk(DiskJob::Tables { .. }) => Some("rows"),
+        Output::Disk(DiskJob::Persist { .. }) => Some("log"),
+        _ => None,
+    });
+    assert_eq!(Vec::from_iter(jobs), ["rows", "log"]);
+}

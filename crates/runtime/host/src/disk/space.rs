@@ -22,6 +22,11 @@ impl Space {
         self.is_stalled
     }
 
+    /// Whether the worker was stalled or the reserve was released after the last batch.
+    pub(super) fn is_full(&self) -> bool {
+        self.is_full
+    }
+
     /// Records the result of a batch of jobs. Returns the news for the host, if there are any.
     pub(super) fn record(&mut self, result: Result<(), Error>) -> Option<DiskDone> {
         self.is_stalled = match result {

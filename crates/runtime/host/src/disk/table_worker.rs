@@ -26,7 +26,7 @@ const WAITING_ROWS_MAX: usize = 4096;
 const KEPT_ROUNDS: usize = 5;
 /// Maximum size of the pieces of the warm-start snapshot that wait while the disk is full. Above it, the oldest pieces are
 /// dropped.
-const WARM_START_PIECES_BYTES_MAX: usize = 4 * 1024 * 1024;
+pub(super) const WARM_START_PIECES_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// Amount of buffered rows, which have not been written to the state tables yet.
 #[derive(Clone, Copy, Default)]
@@ -76,12 +76,19 @@ impl TableWorker {
     /// Executes jobs in order.
     pub fn run(&mut self, mut jobs: Vec<QueuedJob>) -> Vec<DiskDone> {
         let reclaims = take_reclaim(&mut jobs);
-        self.jobs.extend(jobs);
+        for job in jobs {
+            if let QueuedJob::Node(DiskJob::WarmStart(piece)) = job {
+                self.warm_start_pieces.push_back(piece);
+            } else {
+                self.jobs.push_back(job);
+            }
+        }
         let mut done = Vec::new();
         if reclaims || !self.space.is_stalled() {
             let result = self.run_batch(reclaims, &mut done);
             done.extend(self.space.record(result));
         }
+        self.write_warm_start();
         if self.space.is_stalled() {
             self.give_up_snapshots(&mut done);
         }
@@ -110,7 +117,6 @@ impl TableWorker {
                 }
             }
         }
-        self.write_warm_start();
         if reclaims {
             if !self.unsettled.is_empty() {
                 self.checkpoint(done)?;
@@ -148,10 +154,7 @@ impl TableWorker {
                 Ok(())
             }
             DiskJob::Restore { table, after } => self.piece(table, after, done),
-            DiskJob::WarmStart(piece) => {
-                self.warm_start_pieces.push_back(piece);
-                Ok(())
-            }
+            DiskJob::WarmStart(_) => unreachable!("pieces have their own queue"),
             DiskJob::Persist { .. } | DiskJob::Identity(_) => unreachable!("a job of the log"),
             DiskJob::OpenSnapshot { .. } | DiskJob::OpenBackup { .. } => {
                 unreachable!("the host queues `Snapshot` and `Backup` in their place")
@@ -260,9 +263,11 @@ impl TableWorker {
     }
 
     /// Writes the queued pieces of the warm-start snapshot. A piece that fails is dropped, because the snapshot is
-    /// optional. If the disk is full, the pieces wait for free space.
+    /// optional. If the disk is full, the pieces wait for free space, because deletes and purges need the released reserve.
     fn write_warm_start(&mut self) {
-        while let Some(piece) = self.warm_start_pieces.pop_front() {
+        while !self.space.is_full()
+            && let Some(piece) = self.warm_start_pieces.pop_front()
+        {
             if let Err(Error::Full { .. }) = self.write_piece(&piece) {
                 self.warm_start_pieces.push_front(piece);
                 break;

@@ -1,5 +1,5 @@
 use super::{
-    table_worker::{RESTORE_BYTES_MAX, RESTORE_ROWS_MAX},
+    table_worker::{RESTORE_BYTES_MAX, RESTORE_ROWS_MAX, WARM_START_PIECES_BYTES_MAX},
     *,
 };
 use base::Rng;
@@ -152,4 +152,28 @@ fn large_rows_are_restored_in_several_pieces() {
         next = rest;
     }
     assert_eq!(pieces, [vec![1, 2], vec![3]]);
+}
+
+#[test]
+fn warm_start_waits_in_a_limited_queue_on_a_full_disk() {
+    const PIECE_BYTES: usize = WARM_START_PIECES_BYTES_MAX / 4;
+    let piece = |is_first: bool| {
+        let bytes = vec![7; PIECE_BYTES];
+        let piece = naming::WarmStartPiece { begins: is_first, bytes, completes: is_first };
+        QueuedJob::Node(DiskJob::WarmStart(piece))
+    };
+    for fill in [SimDisk::fill, SimDisk::fill_with_reserve] {
+        let disk = SimDisk::new(Rng::from_seed([4; 32]));
+        let stored_pieces = || disk.len("hint") / PIECE_BYTES as u64;
+        let OpenedDisk { mut workers, .. } =
+            DiskWorkers::open(Location::Simulated(disk.clone())).expect("empty");
+        workers.run_all(vec![piece(true)]);
+        fill(&disk);
+        workers.run_all(vec![write(1, 1), tables(1), DiskJob::Checkpoint.into()]);
+        workers.run_all((0..6).map(|_| piece(false)).collect());
+        assert_eq!(stored_pieces(), 1, "the reserve is left to deletes and purges");
+        disk.free();
+        workers.reclaim();
+        assert_eq!(stored_pieces(), 1 + 4);
+    }
 }

@@ -350,6 +350,10 @@ impl Config {
         offset: usize,
         limit: usize,
     ) -> Result<Output, Refusal> {
+        // The index is incomplete, so versions that exist would seem to be absent.
+        if self.restoring {
+            return Err(Refusal::Unreadable("this node is loading a snapshot: try again".into()));
+        }
         let limit = limit.min(HISTORY_REPLY_ROWS_MAX);
         let wanted = self.history.newest(key, before, offset, limit, HISTORY_REPLY_BYTES_MAX);
         if wanted.is_empty() {

@@ -6,10 +6,10 @@ use super::{
 };
 use crate::{
     Author, Command, Config, DetailsPatch, GrayName, GrayRule, HistoryRow, Input, Operation,
-    Outcome, Output, Request, RetentionPatch, RolloutCommand, Settings, SizeLimit, VoterDisks,
-    rows,
+    Outcome, Output, Refusal, Reply, Request, RetentionPatch, RolloutCommand, Settings, SizeLimit,
+    VoterDisks, rows,
 };
-use base::{LogIndex, Now, Revision};
+use base::{ConnectionId, HybridTime, LogIndex, NodeId, Now, RequestId, Revision};
 use testkit::Tables;
 
 const MIB: u64 = 1 << 20;
@@ -259,5 +259,21 @@ fn invalid_limits_are_refused() {
         RetentionPatch { size: Some(SizeLimit::Bytes(MIB - 1)), ..none },
     ] {
         assert!(patch.into_command().is_err(), "{patch:?}");
+    }
+}
+
+#[test]
+fn history_is_not_reported_empty_while_a_snapshot_loads() {
+    let mut node = Node::new();
+    node.run(publish("app", "a", None));
+    node.config.step(Now::START, Input::Reset);
+    let from = ConnectionId { node: NodeId(1), boot: HybridTime(0), counter: 1 };
+    for request in [
+        Request::History { key: key("app"), before: None, limit: 1 },
+        Request::HistoryPage { key: key("app"), offset: 0, limit: 1 },
+    ] {
+        node.config.step(Now::START, Input::Request { from, id: RequestId(1), request });
+        let Some(Output::Reply { reply, .. }) = node.config.poll() else { panic!("no reply") };
+        assert!(matches!(reply, Reply::Refused(Refusal::Unreadable(_))), "{reply:?}");
     }
 }

@@ -1,7 +1,7 @@
 //! Connects the config center to the node.
 
 use super::{AppliedCommand, ListedPlane, NodeEvent, Plane, PlaneStart};
-use crate::{Computed, DiskJob, Node, rollouts::Observation};
+use crate::{Computed, DiskJob, Node, Phase, rollouts::Observation};
 use base::{LogIndex, Now};
 use config::{Command, Config, Effect, Input, Reply, VoterDisks};
 use edge::Notification;
@@ -83,7 +83,8 @@ impl Node {
     /// Lets the leader keep the history within its limits. This needs no timer of its own: it follows each change of a
     /// config, and a late expiry does no harm.
     pub(crate) fn maintain_history(&mut self) {
-        if self.leader == Some(self.id) {
+        // Until a restarted node has caught up, its log may hold a longer retention than the one that it knows.
+        if self.leader == Some(self.id) && self.phase == Phase::Ready {
             let reached_ms = self.planes.membership.time(self.now).reached_ms;
             let disks = self.voter_disks();
             self.planes.config.step(self.now, Input::MaintainHistory { reached_ms, disks });

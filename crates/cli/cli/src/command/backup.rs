@@ -6,7 +6,7 @@ mod owners;
 mod rewrite;
 mod target;
 
-use super::recover::random;
+use super::recover::{random, start_advice};
 use crate::{
     client::{Call, Client},
     options::{ConsistencyOption, GlobalOptions},
@@ -190,9 +190,9 @@ fn restore(format: Format, args: &RestoreArgs) -> Result<(), Failure> {
                 let place = if matches!(why, RestoreError::Disk(_)) { data } else { file };
                 failure("the backup was not restored", place, &why)
             })?;
-    let data = data.display().to_string();
+    let start = start_advice(data);
     let restored = Restored {
-        data: data.clone(),
+        data: data.display().to_string(),
         cluster: node.cluster.to_string(),
         node: node.node.to_string(),
         index: node.index.0,
@@ -201,7 +201,7 @@ fn restore(format: Format, args: &RestoreArgs) -> Result<(), Failure> {
     let report = Report { restored: Some(restored), ..Report::new(file, &summary) };
     output::write(format, &report, || report.rows());
     output::message(&format!(
-        "done: {} is the only member of the new cluster {}, with the consensus engine {consensus}. Next: start it with `trine server --data {data}`. Then add other nodes with empty data directories, by a join token or with the settings of a cluster",
+        "done: {} is the only member of the new cluster {}, with the consensus engine {consensus}. Next: {start}. Then add other nodes with empty data directories, by a join token or with the settings of a cluster",
         node.node, node.cluster
     ));
     if summary.keys.is_some() {

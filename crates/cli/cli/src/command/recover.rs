@@ -79,10 +79,20 @@ pub(crate) fn run(format: Format, args: &Args) -> Result<(), Failure> {
         return Ok(());
     }
     output::message(&format!(
-        "done: {} is the only voter of the new cluster {cluster}. Next: start it with `trine server --data {}` as before. On the other nodes, empty the data directory except for `cache*`, which may hold the only copy of some keys. Start them with their former names, and the cluster secret or a new join token",
-        recovery.node, recovery.data
+        "done: {} is the only voter of the new cluster {cluster}. Next: {}. On the other nodes, empty the data directory except for `cache*`, which may hold the only copy of some keys. Start them with their former names, and the cluster secret or a new join token",
+        recovery.node,
+        start_advice(&args.data)
     ));
     Ok(())
+}
+
+/// How to start a node on this data directory. `--data` alone would serve the data without the node's TLS settings.
+pub(super) fn start_advice(data: &Path) -> String {
+    format!(
+        "start it with its usual settings, because the data directory does not contain them (TLS, for example): \
+         `sudo systemctl start trine` if the service uses this directory, or `trine server --file SETTINGS --data {}`",
+        data.display()
+    )
 }
 
 fn plan(data: &Path, survivor: &Survivor) -> Recovery {
@@ -179,7 +189,9 @@ fn failure(data: &Path, why: &RecoverError) -> Failure {
         RecoverError::NeverFormed => {
             (Exit::Conflict, "never-formed", "start it with --join and a token to make it a member")
         }
-        RecoverError::SoleVoter => (Exit::Conflict, "sole-voter", "start it with `trine server`"),
+        RecoverError::SoleVoter => {
+            (Exit::Conflict, "sole-voter", "start it with its usual settings")
+        }
         RecoverError::NoMember => (
             Exit::Conflict,
             "no-member",

@@ -184,6 +184,7 @@ fn fencing_tokens_increase_across_recoveries() {
         let data = cluster.nodes[survivor].data.display();
         let (code, _, errors) = cluster.home.run(&format!("cluster recover --data {data} --yes"));
         assert_eq!(code, 0, "{errors}");
+        assert!(errors.contains("`trine server --file SETTINGS --data "), "{errors}");
         cluster.start(survivor);
         cluster.wait_ready(survivor);
         let token = acquire(cluster.api(survivor), "next");

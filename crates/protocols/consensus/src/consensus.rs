@@ -93,6 +93,9 @@ impl Consensus {
 
     /// On the leader: number of log entries that each member lacks. On other nodes: number of committed entries that
     /// this node has not applied.
+    ///
+    /// A member that has acknowledged nothing to this leader is left out. Its log is unknown, and the last index is no
+    /// count of entries, because the log of a restored cluster starts at a high index.
     #[must_use]
     pub fn behind(&self) -> Vec<(NodeId, u64)> {
         self.0.behind()

@@ -113,7 +113,7 @@ impl Protocol for Raft {
             return vec![(self.replica.id(), log.committed.saturating_sub(self.replica.applied))];
         }
         let last = log.last_index();
-        let known = self.raw.raft.prs().iter();
+        let known = self.raw.raft.prs().iter().filter(|(_, known)| known.matched > 0);
         let mut behind: Vec<(NodeId, u64)> =
             known.map(|(id, known)| (NodeId(*id), last.saturating_sub(known.matched))).collect();
         behind.sort_unstable();

@@ -253,11 +253,12 @@ impl Protocol for Zab {
         let State::Leading(leader) = &self.state else {
             return vec![(self.replica.id(), self.log.commit() - self.log.applied())];
         };
-        let lacks = |node| {
+        let lacks = |node: NodeId| {
             let own = (node == self.replica.id()).then(|| self.log.durable(&self.replica));
-            self.log.last() - own.or(leader.acknowledged.get(&node).copied()).unwrap_or(0)
+            let acknowledged = leader.acknowledged.get(&node).copied().filter(|index| *index > 0);
+            Some((node, self.log.last() - own.or(acknowledged)?))
         };
-        self.replica.members().all().into_iter().map(|node| (node, lacks(node))).collect()
+        self.replica.members().all().into_iter().filter_map(lacks).collect()
     }
 
     fn inspect(&self, from: LogIndex) -> Inspection {

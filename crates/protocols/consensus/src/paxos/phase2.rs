@@ -114,6 +114,7 @@ impl Commander {
     /// Number of proposed slots that each member lacks. This node has `durable` on its disk.
     pub(super) fn behind(&self, me: NodeId, durable: Slot) -> Vec<(NodeId, u64)> {
         let known = self.followers.iter().map(|(node, follower)| (*node, follower.acknowledged));
+        let known = known.filter(|(_, slot)| *slot > 0);
         let known: BTreeMap<NodeId, Slot> = known.chain([(me, durable)]).collect();
         known.into_iter().map(|(node, slot)| (node, self.proposed.saturating_sub(slot))).collect()
     }

@@ -90,6 +90,22 @@ fn node_joins_as_learner_then_votes(engine: Engine) {
     assert!(world.leader().is_some());
 }
 
+fn lag_of_a_learner_is_unknown_until_it_answers(engine: Engine) {
+    let behind = |world: &World| world.nodes[&1].running.as_ref().unwrap().behind();
+    let mut world = World::new(engine, 4, &[1]);
+    world.run(50);
+    world.add(2, &[]);
+    world.crash(2);
+    change(&mut world, 1, 1, vec![MemberChange::AddLearner(NodeId(2))]);
+    world.run(1000);
+    assert_eq!(behind(&world), [(NodeId(1), 0)]);
+    world.start(2);
+    world.run(5000);
+    world.propose(1, 2, "a");
+    world.run(1000);
+    assert_eq!(behind(&world), [(NodeId(1), 0), (NodeId(2), 0)]);
+}
+
 fn several_voters_change_at_once(engine: Engine) {
     let mut world = World::new(engine, 5, &[1, 2, 3]);
     world.run(3000);
@@ -426,6 +442,7 @@ for_each_engine! {
     three_voters_elect_and_replicate
     isolated_leader_reports_uncommitted_proposal_as_lost
     node_joins_as_learner_then_votes
+    lag_of_a_learner_is_unknown_until_it_answers
     several_voters_change_at_once
     invalid_member_changes_are_refused
     follower_behind_compacted_log_gets_snapshot

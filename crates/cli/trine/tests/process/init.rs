@@ -116,6 +116,16 @@ fn growing_names_the_settings_that_prevent_a_second_cluster() {
 }
 
 #[test]
+fn adding_a_known_host_points_to_its_files() {
+    let home = Home::new();
+    run(&home, 0, "init a.test 127.0.0.2");
+    for (node, name) in [("a.test", "a"), ("b=a.test", "a"), ("127.0.0.2", "n2")] {
+        let errors = run(&home, 5, &format!("init --add {node}"));
+        assert!(errors.contains(&format!("already in the subdirectory {name}")), "{errors}");
+    }
+}
+
+#[test]
 fn invalid_arguments_write_nothing() {
     let home = Home::new();
     for arguments in [

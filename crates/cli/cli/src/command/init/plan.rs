@@ -65,6 +65,14 @@ impl Node {
         Ok(Self { name, host })
     }
 
+    /// The plan does not know which nodes were removed from the cluster, so their files stay valid.
+    fn already_written(&self) -> Failure {
+        let Self { name, host } = self;
+        let next = "a removed node needs no new files: to add it again, empty its data directory (but keep `cache*`), \
+                    and start it with these";
+        conflict(format!("the files for {host} are already in the subdirectory {name}"), next)
+    }
+
     pub(super) fn has_dns_name(&self) -> bool {
         self.host.parse::<IpAddr>().is_err()
     }
@@ -103,6 +111,9 @@ impl Plan {
             let node = Node::parse(text, self.nodes.len() + 1).map_err(|why| {
                 Failure::usage(NOT_WRITTEN, format!("`{text}`: {why}"), "write HOST or NAME=HOST")
             })?;
+            if let Some(earlier) = self.nodes[..known].iter().find(|it| it.host == node.host) {
+                return Err(earlier.already_written());
+            }
             let clashes = |other: &&Node| other.name == node.name || other.host == node.host;
             if let Some(Node { name, host }) = self.nodes.iter().find(clashes) {
                 let why = format!("`{text}` has the name or the host of the node {name}={host}");

@@ -47,7 +47,7 @@ pub(super) fn load(servers: &[Server]) -> Result<Option<Login>, Failure> {
     Ok(servers.iter().find_map(|server| logins.remove(&server.to_string())))
 }
 
-/// Servers of the last login, in their order, except those that were logged out.
+/// Servers of the last login, in their order. Empty after its logout.
 pub(crate) fn remembered_servers() -> Result<Vec<Server>, Failure> {
     let Some(path) = path() else { return Ok(Vec::new()) };
     let mut servers = BTreeMap::new();
@@ -85,15 +85,14 @@ pub(crate) fn store(
     Ok(path)
 }
 
-/// Removes the login for this server. Returns whether there was one.
+/// Removes the login for this server, and the copies of its token for other servers. Returns whether there was one.
 pub(crate) fn remove(server: &Server) -> Result<bool, Failure> {
     let Some(path) = path() else { return Ok(false) };
     let mut logins = read(&path)?;
-    let found = logins.remove(&server.to_string()).is_some();
-    if found {
-        write(&path, &logins)?;
-    }
-    Ok(found)
+    let Some(removed) = logins.remove(&server.to_string()) else { return Ok(false) };
+    logins.retain(|_, login| login.token != removed.token);
+    write(&path, &logins)?;
+    Ok(true)
 }
 
 /// `$XDG_CONFIG_HOME/trine/token` or `~/.config/trine/token`.

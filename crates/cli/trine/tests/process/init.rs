@@ -83,6 +83,24 @@ fn commands_use_the_server_of_the_last_login() {
 }
 
 #[test]
+fn logout_removes_all_copies_of_the_token_and_no_other() {
+    let home = Home::new();
+    let login =
+        |token: &str| serde_json::json!({ "token": token, "username": "nacos", "expires_at": "" });
+    let logins = serde_json::json!({
+        "http://127.0.0.1:8848": login("shared"),
+        "http://127.0.0.2:8848": login("shared"),
+        "http://127.0.0.3:8848": login("other"),
+    });
+    let path = home.path("config/trine/token");
+    fs::create_dir_all(home.path("config/trine")).expect("a directory");
+    fs::write(&path, logins.to_string()).expect("a file");
+    run(&home, 0, "logout --server http://127.0.0.1:8848");
+    let left = fs::read_to_string(&path).expect("a file");
+    assert!(!left.contains("shared") && left.contains("other"), "{left}");
+}
+
+#[test]
 fn secrets_are_private_and_never_overwritten() {
     let home = Home::new();
     run(&home, 0, "init --dir c --tls n1 n2");

@@ -168,16 +168,16 @@ const LINK: [[&str; 2]; 3] = [
     ["One link fails", "一条链路中断"],
     ["between n1 and n2", "n1 与 n2 之间"],
     [
-        "Trine moves the leader to a node that reaches all others, which the consensus protocols alone would not do. A cache client needs a direct connection to the primary.",
-        "Trine 会把 Leader 转移到能连通所有节点的节点上，这不属于共识协议本身。缓存的客户端必须自己连得上主节点。",
+        "Trine moves the leader to a node that reaches all others, which the consensus protocols alone would not do. A cache client needs a direct connection to the primary. Distro repairs through a third node every 2 s, but here n2 keeps overwriting the same instance. Its own version is newer at each repair, so it never sees the other client's writes.",
+        "Trine 会把 Leader 转移到能连通所有节点的节点上，这不属于共识协议本身。缓存的客户端必须自己连得上主节点。Distro 每 2 秒通过第三个节点修复一次，但这里 n2 在不断覆盖同一个实例，每次修复时它自己的版本都更新，所以始终看不到另一个客户端的写入。",
     ],
 ];
 const STAR: [[&str; 2]; 3] = [
     ["Star network", "星形网络"],
     ["only the hub reaches all", "只有中心节点连通所有节点"],
     [
-        "Only the hub reaches a majority, so only it can lead. ZAB votes for the newest history and the highest ID, even if that node cannot reach a majority.",
-        "只有中心节点能连通多数派，所以只有它能当 Leader。ZAB 按历史和节点 ID 投票，不看连通性。",
+        "Only the hub reaches a majority, so only it can lead. ZAB votes for the newest history and the highest ID, even if that node cannot reach a majority. Gossip recovers about 6 s after the fault: the failure reports arrive only when the links return, a failed primary stays marked for 4 s, and a primary waits 2 s more before it serves.",
+        "只有中心节点能连通多数派，所以只有它能当 Leader。ZAB 按历史和节点 ID 投票，不看连通性。Gossip 在故障结束约 6 秒后才恢复：故障报告要等链路恢复才能送达，主节点的故障标记保留 4 秒，之后主节点再等 2 秒才提供服务。",
     ],
 ];
 const OLD_HUB: [[&str; 2]; 3] = [

@@ -43,8 +43,8 @@ fn availability(locations: &[Location], sides: &[Side]) -> Text {
             format!("只有{}可写，需等待 {pause:.1} 秒", only.subject[1]),
         ),
         ([_, _], [(late, _)]) => Text::new(
-            format!("Both sides write, {} after {pause:.1} s", late.subject[0]),
-            format!("两侧都可写，其中{}需等待 {pause:.1} 秒", late.subject[1]),
+            format!("Both clients write, {} after {pause:.1} s", late.subject[0]),
+            format!("两个客户端都可写，其中{}需等待 {pause:.1} 秒", late.subject[1]),
         ),
         (_, []) => Text::new("Writes continue", "写入不中断"),
         _ => Text::new(format!("Writes pause for {pause:.1} s"), format!("写入暂停 {pause:.1} 秒")),

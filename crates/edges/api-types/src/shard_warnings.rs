@@ -29,6 +29,7 @@ impl Warning {
         let mut found: Vec<Self> = view.map.open_losses().map(Self::of_loss).collect();
         for (id, shard) in &view.map.shards {
             found.extend(match ShardState::of(view, *id, shard) {
+                _ if layout.is_being_set_up(*id, shard) => None,
                 ShardState::Failed => layout.check_primary(*id, shard),
                 ShardState::Ok | ShardState::Suspect => {
                     layout.check_majority(*id, shard).or_else(|| layout.check_replicas(*id, shard))
@@ -97,6 +98,15 @@ impl Layout<'_> {
     /// `None` if the node has no zone, or has not announced it.
     fn zone(&self, node: NodeId) -> Option<&str> {
         self.view.nodes.get(&node).map(|node| &*node.stores.zone).filter(|zone| !zone.is_empty())
+    }
+
+    /// Whether a shard has no slots yet, and nothing is known to keep it from getting a primary and its replicas.
+    fn is_being_set_up(&self, id: ShardId, shard: &Shard) -> bool {
+        shard.slots.is_empty()
+            && shard.stores.len() > usize::from(self.view.map.policy(shard).replicas)
+            && shard.stores.iter().all(|store| self.view.is_fit(*store))
+            && !self.view.waiting.contains_key(&id)
+            && !self.view.reports.contains_key(&id)
     }
 
     /// Warns about a failed shard. Only its nodes hold the election, so the others leave the warning to them.

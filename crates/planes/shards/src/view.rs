@@ -52,6 +52,12 @@ impl View {
             || self.reports.get(&shard).is_some_and(is_reported)
     }
 
+    /// Whether a store belongs to a shard that has never had a primary.
+    #[must_use]
+    pub fn awaits_first_primary(&self, store: StoreName) -> bool {
+        self.map.shards.values().any(|it| it.primary.is_none() && it.stores.contains(&store))
+    }
+
     /// Memory limit of a shard in bytes: that of its smallest store whose node has announced one.
     #[must_use]
     pub fn capacity(&self, shard: &Shard) -> u64 {

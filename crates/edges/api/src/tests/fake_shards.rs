@@ -75,7 +75,7 @@ fn moved(from: u16, to: u16) -> Move {
     Move { from, to, slots: vec![(12_000, 12_999)], purpose: Purpose::Load }
 }
 
-/// Reports, waiting, heat and moves concern the last shard.
+/// Reports, waiting, heat, moves and `without` concern the last shard.
 fn change(view: &mut View, name: &str, value: &str) {
     let last = view.map.shards.len().saturating_sub(1) as u16;
     let mut set_policy = |change: &dyn Fn(&mut Policy)| {
@@ -94,6 +94,14 @@ fn change(view: &mut View, name: &str, value: &str) {
             let (index, unix_ms) = (LogIndex(value.parse().expect("an index")), 1_795_232_693_000);
             let ended = EndedMove { index, moved: moved(0, last), obstacle: None, unix_ms };
             Arc::make_mut(&mut view.map).moves.ended.push_back(ended);
+        }
+        "without" => {
+            let shard = Arc::make_mut(&mut view.map).shards.get_mut(&last).expect("a shard");
+            match value {
+                "slots" => Arc::make_mut(shard).slots.clear(),
+                "primary" => Arc::make_mut(shard).primary = None,
+                _ => panic!("unknown part {value}"),
+            }
         }
         "waiting" => view.waiting.entry(last).or_default().push(store(value)),
         _ => {

@@ -36,6 +36,31 @@ fn waiting_shard_is_reported_by_its_own_nodes() {
 }
 
 #[test]
+fn new_shard_is_reported_only_if_something_is_wrong() {
+    let found = |changes: &str| warnings(&format!("1/1,2/2 2/1,3/2 3/1,1/2? {changes}"));
+    assert_eq!(found("without=slots,primary"), [""; 0]);
+    assert_eq!(found("without=slots"), [""; 0]);
+    for fault in [
+        "without=primary",
+        "without=slots,primary down=3",
+        "without=slots,primary waiting=3/1",
+        "without=slots reported=1,2",
+    ] {
+        assert!(found(fault).iter().any(|it| it.starts_with("shard-down")), "{fault}");
+    }
+}
+
+#[test]
+fn only_stores_of_a_new_shard_await_their_first_primary() {
+    let view = fake_shards::view(&["1/1,2/2", "2/1,1/2?", "without=slots,primary"]);
+    for (id, shard) in &view.map.shards {
+        for store in &shard.stores {
+            assert_eq!(view.awaits_first_primary(*store), *id == 1);
+        }
+    }
+}
+
+#[test]
 fn shard_without_living_nodes_is_reported_by_all() {
     let layout = "1/1 1/2 2/1 2/2 3/1 replicas=0 down=3 reported=1,2";
     assert_eq!(warnings(layout), ["shard-down n3: trine cluster members"]);

@@ -52,13 +52,14 @@ fn follow_map(cx: &Context<'_>, stores: &mut [CacheStore]) {
     let placed = view.map.shards.values().flat_map(|shard| &shard.stores);
     let placed: BTreeMap<String, _> = placed.map(|store| (hex(store.id()), *store)).collect();
     for store in stores {
-        match store.id.as_ref().and_then(|id| placed.get(id)) {
-            Some(name) => store.name = store_name(&names, *name),
-            None => {
-                store.role = StoreRole::Spare;
-                // It waits like a replica, but has no primary to be linked to.
-                store.numbers.iter_mut().for_each(|numbers| numbers.link_up = None);
-            }
+        let name = store.id.as_ref().and_then(|id| placed.get(id)).copied();
+        match name {
+            Some(name) => store.name = store_name(&names, name),
+            None => store.role = StoreRole::Spare,
+        }
+        // Spares and the stores of a new shard wait like replicas, but have no primary to be linked to.
+        if name.is_none_or(|name| view.awaits_first_primary(name)) {
+            store.numbers.iter_mut().for_each(|numbers| numbers.link_up = None);
         }
     }
 }

@@ -5,6 +5,7 @@
 //! expected text. So a typing error or an unrelated failure is never taken for a proof.
 
 mod consensus;
+mod linearizable;
 mod list;
 mod moves;
 mod shards;
@@ -77,9 +78,16 @@ impl Test {
 
 /// All bugs that can be planted.
 pub fn mutations() -> impl Iterator<Item = &'static Mutation> {
-    [list::MUTATIONS, consensus::PAXOS, consensus::ZAB, shards::MUTATIONS, moves::MUTATIONS]
-        .into_iter()
-        .flatten()
+    [
+        list::MUTATIONS,
+        consensus::PAXOS,
+        consensus::ZAB,
+        shards::MUTATIONS,
+        moves::MUTATIONS,
+        linearizable::MUTATIONS,
+    ]
+    .into_iter()
+    .flatten()
 }
 
 /// Plants the bugs with these names, or all.

@@ -20,6 +20,7 @@ mod disk_workers;
 mod explain;
 mod gray_failures;
 mod last_copy;
+mod linearizable;
 mod node_loss;
 mod operations;
 mod outdated_permissions;

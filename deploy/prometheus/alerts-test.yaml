@@ -30,6 +30,7 @@ tests:
       - { series: 'trine_tls_certificate_expiry_timestamp_seconds{job="trine", instance="n1", used_by="clients"}', values: "1296000x64" }
       - { series: 'trine_cache_shards_down{job="trine", instance="n1"}', values: "0x20 1x1 0x42" }
       - { series: 'trine_cache_cluster_down{job="trine", instance="n1", store="1"}', values: "0x20 1x1 0x42" }
+      - { series: 'trine_cache_shards_without_replica{job="trine", instance="n1"}', values: "0x20 1x1 0x42" }
       - { series: 'trine_cache_unacknowledged_losses{job="trine", instance="n1"}', values: "0x64" }
     promql_expr_test:
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 11m }
@@ -211,6 +212,15 @@ tests:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineShardDown"}', value: 1 }]
+
+  - name: a linearizable shard has lost its last replica
+    interval: 30s
+    input_series:
+      - { series: 'trine_cache_shards_without_replica{job="trine", instance="n1"}', values: "1x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineShardWithoutReplica"}', value: 1 }]
 
   - name: a node with stores is partitioned
     interval: 30s

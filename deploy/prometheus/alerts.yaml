@@ -196,6 +196,17 @@ groups:
           command: trine cache shards
           runbook: docs/operate/runbooks/shard-down.md
 
+      - alert: TrineShardWithoutReplica
+        expr: quantile by (job) (0.5, trine_cache_shards_without_replica{job="trine"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: A cache shard has no in-sync replica, and rejects commands
+          description: Writes get NOREPLICAS. In a linearizable cache, so do reads.
+          command: trine cluster warnings
+          runbook: docs/operate/runbooks/shard-down.md
+
       - alert: TrineCacheDown
         expr: trine_cache_cluster_down{job="trine"} == 1 unless on (job) quantile by (job) (0.5, trine_cache_shards_down{job="trine"}) > 0
         for: 1m

@@ -42,10 +42,12 @@ cache:
   enabled: false
   # Stores of each node, on the ports from 6379 on. The first start fixes the number of shards.
   stores: 2
-  # Replicas of each shard.
-  replicas: 1
-  # With `replica`, a write is acknowledged only when the replicas have it.
-  acks: primary
+  # With `linearizable`, clients see only writes that are on the disks of at least two nodes. Leave `acks` unset then.
+  consistency: eventual
+  # Replicas of each shard. By default 1. With `linearizable`, a new cache gets 2, and an existing one keeps its number.
+  replicas: null
+  # By default `primary`. With `replica`, a write is acknowledged only when the replicas have it.
+  acks: null
   # For all stores of a node together. Keep it below half of the memory limit, and of the storage.
   maxMemory: 384MiB
 

@@ -84,12 +84,14 @@ export interface components {
         CachePolicy: {
             acks: "primary" | "replica";
             balance: "load" | "memory" | "slots" | "off";
+            consistency: "eventual" | "linearizable";
             name: string;
             replace_after_s: number;
             replicas: number;
         };
         CacheShard: {
             cache: string;
+            consistency: "eventual" | "linearizable";
             cpu_percent?: number;
             epoch: number;
             id: number;

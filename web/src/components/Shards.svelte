@@ -32,6 +32,7 @@
     { text: t('shards.slots'), isEnd: true },
     { text: t('shards.memory'), isEnd: true },
     { text: t('shards.cpu'), isEnd: true },
+    { text: t('shards.consistency') },
     { text: t('shards.state') },
   ])
 </script>
@@ -52,6 +53,7 @@
         <span role="cell" class="end" title={shard.slots.map((range) => range.join('–')).join(', ')}>{count(slotCount(shard.slots))}</span>
         <span role="cell" class="end">{shard.memory_bytes === undefined ? '–' : `${(shard.memory_bytes / 2 ** 20).toFixed(1)}\u00a0MiB`}</span>
         <span role="cell" class="end">{shard.cpu_percent === undefined ? '–' : `${shard.cpu_percent}\u00a0%`}</span>
+        <span role="cell">{t(shard.consistency === 'linearizable' ? 'shards.linearizable' : 'shards.eventual')}</span>
         <span
           role="cell"
           class={{ warn: shard.state === 'suspect', bad: shard.state === 'failed' }}
@@ -70,12 +72,12 @@
 {/if}
 
 <style>
-  :global(.shards .line) { grid-template-columns: minmax(40px, 0.6fr) minmax(0, 1fr) minmax(0, 2.4fr) 64px 88px 56px minmax(0, 1.4fr); }
+  :global(.shards .line) { grid-template-columns: minmax(40px, 0.6fr) minmax(0, 1fr) minmax(0, 2.4fr) 64px 88px 56px 96px minmax(0, 1.4fr); }
   .replicas { display: grid; padding: var(--s1) 0; white-space: normal; }
   section { display: grid; gap: var(--s2); }
   p { font: var(--t-row); }
   @media (max-width: 760px) {
     :global(.shards .line) { grid-template-columns: 40px minmax(0, 1fr) minmax(0, 2fr) minmax(0, 1fr); }
-    :global(.shards .line > :is(:nth-child(4), :nth-child(5), :nth-child(6))) { display: none; }
+    :global(.shards .line > :is(:nth-child(4), :nth-child(5), :nth-child(6), :nth-child(7))) { display: none; }
   }
 </style>

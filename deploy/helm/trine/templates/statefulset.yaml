@@ -42,8 +42,15 @@ spec:
             {{- if .Values.cache.enabled }}
             - --cache-cluster=auto
             - --cache-stores={{ .Values.cache.stores }}
+            {{- if eq .Values.cache.consistency "linearizable" }}
+            - --cache-consistency=linearizable
+            {{- end }}
+            {{- if not (kindIs "invalid" .Values.cache.replicas) }}
             - --cache-replicas={{ .Values.cache.replicas }}
-            - --cache-acks={{ .Values.cache.acks }}
+            {{- end }}
+            {{- with .Values.cache.acks }}
+            - --cache-acks={{ . }}
+            {{- end }}
             - --cache-max-memory={{ .Values.cache.maxMemory }}
             # Without TLS, clients are sent to this address. The name of a new pod can still resolve to that of its predecessor.
             - --listen-redis=$(POD_IP):6379

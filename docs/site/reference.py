@@ -26,7 +26,7 @@ ERROR_CODE = re.compile(
 CHINESE = {
     "disabled": "不启用",
     "1; with auto: 2": "1；auto 模式下为 2",
-    "1; with single: 0": "1；single 模式下为 0",
+    "1; with single: 0; for a new linearizable cache: 2": "1；single 模式下为 0；新建的线性一致缓存为 2",
     "that of the data directory, or raft": "数据目录中保存的引擎，否则为 raft",
     "the host name": "主机名",
     "the address of --listen-peer": "节点间通信的监听地址",

@@ -132,6 +132,8 @@ pub(crate) struct Observers {
     /// Clients whose transaction must fail, because a watched key has changed.
     touched: BTreeSet<ClientId>,
     pub events: EventSelection,
+    /// For each client, the Unix time in milliseconds at which the first of its watched keys expires.
+    pub watch_expiries: BTreeMap<ClientId, u64>,
     /// Whether changes must be recorded, because a client caches keys.
     pub records_changes: bool,
     pub changes: VecDeque<KeyChange>,
@@ -166,6 +168,7 @@ impl Observers {
                 watched.remove(&key);
             }
         }
+        self.watch_expiries.remove(&client);
         self.touched.remove(&client)
     }
 

@@ -190,6 +190,22 @@ fn changes_after_full_sync_wait_for_new_base() {
 }
 
 #[test]
+fn watched_key_that_expires_between_sweeps_fails_exec() {
+    let mut machine = Machine::new(Setup::default());
+    let client = machine.connect();
+    machine.ask(client, "set early 1 px 1\r\nset lock 1 px 20\r\nwatch lock");
+    // The sweep removes the first key, and then rests.
+    machine.pass(10);
+    machine.step(Input::Wake);
+    machine.pass(20);
+    assert_eq!(machine.ask(client, "multi\r\nincr n\r\nexec"), "+OK +QUEUED *-1");
+    assert_eq!(
+        machine.ask(client, "watch lock\r\nmulti\r\nincr n\r\nexec"),
+        "+OK +OK +QUEUED *1 :1"
+    );
+}
+
+#[test]
 fn bytes_of_a_former_primary_are_ignored() {
     let mut machine = Machine::new(Setup::default());
     let operator = machine.connect();

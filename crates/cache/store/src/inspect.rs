@@ -31,6 +31,9 @@ impl Store {
         if let Some(redirect) = self.state.redirect_operator(&request) {
             return CacheReply::Redirect(redirect);
         }
+        if self.state.rejects_operator_read(&request) {
+            return CacheReply::Unavailable;
+        }
         let keyspace = &mut self.state.keyspace;
         match request {
             // A store cannot restart itself.

@@ -18,6 +18,7 @@
 use super::{Member, Redirect};
 use crate::state::StoreState;
 use base::Instant;
+use edge::CacheRequest;
 use keyspace::{ClientId, EvictionPolicy};
 use shards::Acks;
 
@@ -58,6 +59,11 @@ impl Member {
         if self.begin_read(client) { Ok(()) } else { Err(self.no_replica()) }
     }
 
+    /// Whether a read of all slots is unsafe, because the target of a move may already accept writes for the paused ones.
+    pub(super) fn may_have_stale_slots(&self) -> bool {
+        self.is_linearizable && self.paused.is_some()
+    }
+
     /// A partitioned replica can miss the change of the policy, but its node had the setting before that.
     fn may_be_linearizable(&self) -> bool {
         let node = self.shard().and_then(|it| it.topology.view.nodes.get(&it.topology.me.node));
@@ -93,6 +99,21 @@ impl StoreState {
             }
         } else if let Some(eviction) = member.suspended_eviction.take() {
             self.keyspace.limit_memory(limit, eviction);
+        }
+    }
+
+    /// Whether an operator's request could show keys that are stale, or cannot be committed.
+    pub fn rejects_operator_read(&self, request: &CacheRequest) -> bool {
+        let Some(member) = self.cluster.as_ref().filter(|it| it.is_linearizable) else {
+            return false;
+        };
+        let can_commit = member.may_read(self.now.instant) && !member.lacks_replica();
+        match request {
+            CacheRequest::Key { key, .. } => member.is_paused(slots::slot(key.as_bytes())),
+            CacheRequest::Keys { .. } => {
+                member.may_have_stale_slots() || member.view.slots_len > 0 && !can_commit
+            }
+            _ => false,
         }
     }
 

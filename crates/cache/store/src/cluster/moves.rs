@@ -23,7 +23,7 @@ mod import;
 
 pub(crate) use export::CHECK;
 
-use super::last_copy::set_aside_slots;
+use super::{last_copy::set_aside_slots, redirect::reads_keyspace};
 use crate::{session::Session, state::StoreState};
 use base::{Duration, Instant};
 use edge::MovingKeys;
@@ -229,6 +229,7 @@ impl Session {
         let pause = state.cluster.as_ref().and_then(|member| member.paused.as_ref());
         let Some(pause) = pause.filter(|pause| pause.holds_until.is_some()) else { return false };
         let is_held = |command: &Command, args: Arguments<'_>| match command.keys_in(args).first() {
+            None if state.is_linearizable() && reads_keyspace(command) => true,
             Some((key, _)) => {
                 args.get(*key).is_some_and(|key| pause.slots.contains(slots::slot(key)))
             }

@@ -85,8 +85,7 @@ impl<'a> Request<'a> {
         self.access.asking |= command.has(Flag::Asking);
         let has_channels = SHARDED_CHANNELS.contains(&command.name);
         self.has_channels |= has_channels;
-        self.uses_keys |=
-            self.keys.len() > earlier && !has_channels || KEYSPACE_READS.contains(&command.name);
+        self.uses_keys |= self.keys.len() > earlier && !has_channels || reads_keyspace(command);
         self.access.migrates |= command.name == "migrate";
     }
 }
@@ -160,6 +159,9 @@ impl Session {
             return Err(Redirect::ClusterDown);
         }
         if is_read {
+            if slot.is_none() && member.may_have_stale_slots() {
+                return Err(Redirect::Moving);
+            }
             member.admit_read(self.caller.client, self.reads_replica, keyspace.now().instant)?;
         }
         if request.access.writes && member.lacks_replica() {
@@ -255,6 +257,11 @@ impl Member {
             Route::ClusterDown => Err(Redirect::ClusterDown),
         }
     }
+}
+
+/// Whether a command can show any slot, although it names no key.
+pub(super) fn reads_keyspace(command: &Command) -> bool {
+    KEYSPACE_READS.contains(&command.name)
 }
 
 fn find_keys(keys: &[&[u8]], keyspace: &mut Keyspace) -> KeysPresent {

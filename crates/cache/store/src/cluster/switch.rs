@@ -366,6 +366,7 @@ impl Store {
             member.lose_slots(&self.state.keyspace.foreign_slots());
         }
         self.state.keyspace.own_slots(&SlotSet::all());
+        self.state.follow_consistency();
         self.state.replication.asked_offset = None;
         self.state.set_pause(PauseSource::Lease, None);
         let pause = Pause { until: self.state.now.instant.after(LEASE_WAIT), only_writes: true };

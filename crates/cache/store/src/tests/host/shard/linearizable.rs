@@ -2,13 +2,14 @@
 
 use super::{FIRST, Machine, Mode, SECOND, SLOW, exchange, link, view};
 use crate::{
-    Membership, Persist, Setup,
+    Input, Membership, Persist, Setup,
     tests::{host::directory, terms},
 };
 use aof::RealDirectory;
-use base::{Duration, Instant, LogIndex};
+use base::{Duration, Instant, LogIndex, NodeId, RequestId};
+use edge::{CacheReply, CacheRequest};
 use keyspace::{ClientId, EvictionPolicy};
-use shards::{Acks, Duty, Leading, Position, StoreName, View};
+use shards::{Acks, Duty, Leading, Move, Position, Purpose, StoreName, View};
 use std::sync::Arc;
 use tempfile::TempDir;
 
@@ -30,6 +31,10 @@ fn linearizable(mode: Mode) -> View {
 
 fn durable_terms() -> Leading {
     Leading { acks: Acks::Durable, awaited: [SECOND].into(), ..terms() }
+}
+
+fn list_keys() -> CacheRequest {
+    CacheRequest::Keys { store: 1, pattern: "*".into(), cursor: 0, limit: 10 }
 }
 
 /// A store with the settings of an eventual cache, which the map must override.
@@ -70,6 +75,32 @@ impl Pair {
     fn commit(&mut self) {
         self.sync_replica();
         self.primary.run_disk();
+    }
+
+    fn ask_as_operator(&mut self, request: CacheRequest) -> Option<CacheReply> {
+        self.primary.step(Input::Request(RequestId(1), request));
+        self.primary.answer.take()
+    }
+
+    /// Moves the slot of `b` until the target has everything. The primary never learns how the move ends.
+    fn export_slot(&mut self) {
+        let mut moving = linearizable(Mode::Auto);
+        let map = Arc::make_mut(&mut moving.map);
+        let shard = Arc::make_mut(map.shards.get_mut(&0).unwrap());
+        shard.primary.as_mut().unwrap().run = self.primary.report.run;
+        let slot = slots::slot(b"b");
+        let open = Move { from: 0, to: 1, slots: vec![(slot, slot)], purpose: Purpose::Operator };
+        map.moves.open.insert(LogIndex(5), open);
+        self.primary.order(moving, Duty::Lead(Leading { has_leader: true, ..durable_terms() }));
+        let third = StoreName { node: NodeId(3), number: 1 };
+        let target = self.primary.host.connect_store(self.primary.now, third, "10.0.0.3:1");
+        self.primary.ask(target, "replconf import 5");
+        for _ in 0..3 {
+            self.commit();
+            self.primary.pass(1);
+        }
+        self.primary.ask(target, "replconf imported *");
+        assert!(self.primary.host.probe().pauses_slots);
     }
 
     /// Sends commands to the primary, which must not reply yet.
@@ -216,4 +247,34 @@ fn eviction_is_off_until_the_cache_is_eventual() {
     assert_eq!(pair.primary.host.status().cache.eviction, "noeviction");
     pair.primary.order(view(Mode::Auto, FIRST), Duty::Lead(terms()));
     assert_eq!(pair.primary.host.status().cache.eviction, "allkeys-lru");
+}
+
+#[test]
+fn source_shows_no_slot_that_may_have_a_new_owner() {
+    let mut pair = Pair::new(Mode::Auto);
+    pair.hold("set b 1");
+    pair.commit();
+    pair.export_slot();
+    for request in [CacheRequest::Key { key: "b".into(), cursor: 0 }, list_keys()] {
+        assert_eq!(pair.ask_as_operator(request), Some(CacheReply::Unavailable));
+    }
+    let readers = ["get b", "keys *", "scan 0", "dbsize", "randomkey"].map(|it| pair.hold(it));
+    pair.primary.idle(1001);
+    for reader in readers {
+        let reply = pair.primary.take(reader);
+        assert!(reply.starts_with("-TRYAGAIN"), "{reply}");
+    }
+}
+
+#[test]
+fn operator_lists_no_key_that_cannot_commit() {
+    let alone = Leading { has_replica: false, ..durable_terms() };
+    for (terms, milliseconds) in [(alone, 0), (durable_terms(), 3_001)] {
+        let mut pair = Pair::new(Mode::Auto);
+        assert!(matches!(pair.ask_as_operator(list_keys()), Some(CacheReply::Keys(..))));
+        pair.hold("set b 1");
+        pair.primary.order(linearizable(Mode::Auto), Duty::Lead(terms));
+        pair.primary.idle(milliseconds);
+        assert_eq!(pair.ask_as_operator(list_keys()), Some(CacheReply::Unavailable));
+    }
 }

@@ -315,10 +315,10 @@ impl StoreState {
         let start = replication.taken.len();
         keyspace.take_log(&mut replication.taken);
         if replication.writes_stream() {
-            let log = replication.taken.split_off(start);
-            replication.feed_log(&log);
+            let log = mem::take(&mut replication.taken);
+            replication.feed_log(&log[start..]);
             replication.database = keyspace.log_database();
-            replication.taken.extend_from_slice(&log);
+            replication.taken = log;
         }
     }
 

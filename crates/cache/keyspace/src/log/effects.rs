@@ -11,11 +11,14 @@ use crate::{
     reply::{Protocol, Reply},
 };
 use slots::SlotSet;
+use std::mem;
 
 const MULTI: &[u8] = b"*1\r\n$5\r\nMULTI\r\n";
 const EXEC: &[u8] = b"*1\r\n$4\r\nEXEC\r\n";
 /// Size of the items from which a long effect continues in another command.
 const PART_BYTES: usize = 1 << 20;
+/// Up to this size, effects are copied to their reader, so that the buffer is reused. Above it, the reader gets the buffer.
+const COPIED_BYTES_MAX: usize = 1 << 20;
 /// Least size of an argument's framing.
 const FRAME_BYTES: usize = "$0\r\n\r\n".len();
 
@@ -194,8 +197,14 @@ impl Effects {
 
     /// Moves all complete groups to the end of `log`.
     pub fn take(&mut self, log: &mut Vec<u8>) {
-        log.extend_from_slice(&self.log[..self.group]);
-        self.log.drain(..self.group);
+        if self.group > COPIED_BYTES_MAX.max(log.len()) {
+            let open_group = self.log.split_off(self.group);
+            let earlier = mem::replace(log, mem::replace(&mut self.log, open_group));
+            log.splice(..0, earlier);
+        } else {
+            log.extend_from_slice(&self.log[..self.group]);
+            self.log.drain(..self.group);
+        }
         (self.group, self.taken) = (0, self.at_group);
     }
 }

@@ -16,6 +16,8 @@ use std::{collections::VecDeque, io, sync::Arc};
 const SYNC_AFTER: Duration = Duration::from_millis(400);
 /// With [`Persist::Everysec`], jobs are collected for this long. Otherwise each turn would wake the worker.
 const COLLECT_TIME: Duration = Duration::from_millis(50);
+/// A longer part of the log is not copied behind the previous one, but gets its own write.
+const JOINED_BYTES_MAX: usize = 1 << 20;
 /// After a base could not be written, the worker waits this long before it requests another.
 const BASE_PAUSE: Duration = Duration::from_secs(60);
 
@@ -164,8 +166,10 @@ impl DiskWorker {
         let mut jobs = jobs.into_iter().inspect(|job| must_sync |= job.must_sync).peekable();
         while let Some(DiskJob { mut job, mut end, mut mark, .. }) = jobs.next() {
             while let Job::Log(log) = &mut job
-                && let Some(DiskJob { job: Job::Log(more), end: later, mark: newer, .. }) =
-                    jobs.next_if(|next| matches!(next.job, Job::Log(_)))
+                && let Some(DiskJob { job: Job::Log(more), end: later, mark: newer, .. }) = jobs
+                    .next_if(
+                        |next| matches!(&next.job, Job::Log(it) if it.len() <= JOINED_BYTES_MAX),
+                    )
             {
                 log.extend_from_slice(&more);
                 end = later;

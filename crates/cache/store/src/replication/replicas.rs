@@ -172,7 +172,12 @@ impl Store {
     /// Must be called at the end of each turn, before the output of the turn is sent.
     pub fn take_log(&mut self, log: &mut Vec<u8>) {
         let Self { state, .. } = self;
-        log.append(&mut state.replication.taken);
+        let taken = mem::take(&mut state.replication.taken);
+        if log.is_empty() && !taken.is_empty() {
+            *log = taken;
+        } else {
+            log.extend(taken);
+        }
         let start = log.len();
         state.keyspace.take_log(log);
         // Sends no `REPLCONF GETACK` during a manual failover or `CLIENT PAUSE`. The command is part of the stream,

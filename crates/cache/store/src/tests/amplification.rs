@@ -260,3 +260,26 @@ fn replica_receives_nothing_but_the_stream() {
     fixture.connect("hello 3\r\nsubscribe news\r\npsync ? -1");
     assert_eq!(fixture.ask("publish news x"), ":1");
 }
+
+#[test]
+fn large_transaction_is_not_copied_for_the_disk() {
+    for is_flushed in [false, true] {
+        let mut fixture = Fixture::new();
+        fixture.ask("set k x");
+        fixture.store.state.flush_log();
+        fixture.ask("multi");
+        for _ in 0..5 {
+            fixture.ask(&format!("append k {}", "x".repeat(MIB)));
+        }
+        fixture.ask("exec");
+        let mut log = Vec::new();
+        let memory = allocation_counter::measure(|| {
+            if is_flushed {
+                fixture.store.state.flush_log();
+            }
+            log = fixture.log();
+        });
+        assert!(memory.bytes_max < 1 << 20, "{memory:?}");
+        assert_eq!(Fixture::replaying(&log).ask("strlen k"), format!(":{}", 5 * MIB + 1));
+    }
+}

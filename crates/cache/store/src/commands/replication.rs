@@ -143,7 +143,10 @@ fn begin_sync(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         return Err("ERR this store has changed its role meanwhile".into());
     }
     if context.session.store.is_none() {
-        context.state.replication.check_replicas_max()?;
+        let user = context.session.user.as_deref();
+        let is_replication_user = user.is_some() && user == context.state.replication.user();
+        context.state.replication.check_replicas_max(is_replication_user)?;
+        replica(context).is_replication_user = is_replication_user;
     }
     context.session.is_replica = true;
     context.state.begin_stream();

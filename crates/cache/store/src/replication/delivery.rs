@@ -2,7 +2,7 @@
 //!
 //! A replica has no buffer, only an offset in the backlog. It receives nothing while it loads a snapshot or its socket is full.
 //! Any user who may read all keys can act as a replica, so the number of *external* replicas is limited: those that are no
-//! stores of the same shard.
+//! stores of the same shard. The limits apply separately to the replication user, so that other users cannot lock it out.
 
 use super::{Replica, ReplicaState, Replication};
 use crate::{Store, state::StoreState};
@@ -19,13 +19,16 @@ const LAG_BYTES_MAX: u64 = 256 << 20;
 const TURN_BYTES_MAX: u64 = 16 << 20;
 
 impl Replication {
-    fn external_replicas(&self) -> impl Iterator<Item = &Replica> {
-        self.replicas.values().filter(|it| it.store.is_none() && it.state != ReplicaState::Greeting)
+    fn external_replicas(&self, is_replication_user: bool) -> impl Iterator<Item = &Replica> {
+        self.replicas
+            .values()
+            .filter(|it| it.store.is_none() && it.state != ReplicaState::Greeting)
+            .filter(move |it| it.is_replication_user == is_replication_user)
     }
 
     /// Checks that there is room for another external replica.
-    pub fn check_replicas_max(&self) -> Result<(), CommandError> {
-        if self.external_replicas().count() < REPLICAS_MAX {
+    pub fn check_replicas_max(&self, is_replication_user: bool) -> Result<(), CommandError> {
+        if self.external_replicas(is_replication_user).count() < REPLICAS_MAX {
             return Ok(());
         }
         let text = format!(
@@ -36,11 +39,15 @@ impl Replication {
 
     /// A replica whose full synchronisation can begin.
     pub(super) fn next_full_sync(&self) -> Option<ClientId> {
-        let running = self.external_replicas().filter(|it| it.state == ReplicaState::Receiving);
-        let has_room = running.count() < FULL_SYNCS_MAX;
+        let [others_have_room, user_has_room] = [false, true].map(|is_replication_user| {
+            let replicas = self.external_replicas(is_replication_user);
+            replicas.filter(|it| it.state == ReplicaState::Receiving).count() < FULL_SYNCS_MAX
+        });
+        let has_room =
+            |it: &Replica| if it.is_replication_user { user_has_room } else { others_have_room };
         let mut waiting =
             self.replicas.iter().filter(|(_, it)| it.state == ReplicaState::Requested);
-        waiting.find(|(_, it)| has_room || it.store.is_some()).map(|(client, _)| *client)
+        waiting.find(|(_, it)| has_room(it) || it.store.is_some()).map(|(client, _)| *client)
     }
 
     /// The writes of the present turn do not count, so that a single large value disconnects nobody.

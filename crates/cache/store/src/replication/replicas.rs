@@ -39,6 +39,8 @@ pub(crate) struct Replica {
     pub id: Option<slots::StoreId>,
     /// Name and run of the replica, if it is a store of the mode `auto`.
     pub store: Option<(shards::StoreName, shards::Run)>,
+    /// Whether it has logged in as the user with which this store would follow a primary.
+    pub is_replication_user: bool,
     pub dialect: Dialect,
     /// Whether the replica has sent `SYNC` instead of `PSYNC`, as tools like `redis-cli --rdb` do. If so, the file is
     /// sent without a preceding `FULLRESYNC` reply.
@@ -63,6 +65,7 @@ impl Replica {
             port: 0,
             id: None,
             store: None,
+            is_replication_user: false,
             dialect: Dialect::default(),
             is_tool: false,
             accepts_mark: false,

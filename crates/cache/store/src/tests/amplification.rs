@@ -208,6 +208,21 @@ fn replicas_and_their_snapshots_are_limited() {
 }
 
 #[test]
+fn readers_cannot_take_the_places_of_the_replication_user() {
+    let mut fixture = Fixture::new();
+    fixture.store.set_primary_login(Some(("replica".to_owned(), "secret".to_owned())));
+    for user in ["reader", "replica"] {
+        for number in 0..=32 {
+            let (client, _) = fixture.connect("ping");
+            fixture.store.step(client, |session, _, _, _| session.user = Some(user.into()));
+            let reply = fixture.send(client, b"psync ? -1\r\n");
+            assert_eq!(reply.contains("already has 32 replicas"), number == 32, "{user}: {reply}");
+        }
+        assert_eq!(std::iter::from_fn(|| fixture.store.begin_full_sync()).count(), 4);
+    }
+}
+
+#[test]
 fn replicas_share_the_stream_while_they_lag() {
     let mut fixture = Fixture::new();
     let replicas: Vec<_> = (0..32).map(|_| fixture.online_replica()).collect();

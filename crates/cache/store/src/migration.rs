@@ -234,6 +234,13 @@ impl Store {
         let failed = result.failure.as_ref();
         let error = refused.or_else(|| failed.map(|reason| format!("IOERR {reason}")));
         let error = error.or_else(|| (is_replica && !keeps_keys).then(|| NOT_DELETED.to_owned()));
+        // The reply confirms the deletion, so it needs the lease and the replicas like that of any write.
+        if let Some(member) = &mut self.state.cluster
+            && member.shard().is_some()
+            && !is_replica
+        {
+            member.add_writer(client);
+        }
         self.step(client, |session, state, scratch, output| {
             let protocol = session.protocol();
             session.end_wait(output, |output| match error {

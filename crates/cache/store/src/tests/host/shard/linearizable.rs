@@ -2,7 +2,7 @@
 
 use super::{FIRST, Machine, Mode, SECOND, SLOW, exchange, link, view};
 use crate::{
-    Input, Membership, Persist, Setup,
+    Input, Membership, MigrationResult, Persist, Setup,
     tests::{host::directory, terms},
 };
 use aof::RealDirectory;
@@ -277,4 +277,17 @@ fn operator_lists_no_key_that_cannot_commit() {
         pair.primary.idle(milliseconds);
         assert_eq!(pair.ask_as_operator(list_keys()), Some(CacheReply::Unavailable));
     }
+}
+
+#[test]
+fn migrate_replies_after_its_deletion_is_committed() {
+    let mut pair = Pair::new(Mode::Single);
+    pair.hold("set b 1");
+    pair.commit();
+    let client = pair.hold("migrate 127.0.0.1 1 b 0 0");
+    let replies = vec![Ok("OK".to_owned()); 2];
+    pair.primary.step(Input::Migrated(MigrationResult { replies, failure: None }));
+    assert_eq!(pair.primary.take(client), "");
+    pair.commit();
+    assert_eq!(pair.primary.take(client), "+OK");
 }

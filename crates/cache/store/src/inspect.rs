@@ -16,6 +16,19 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
+fn set_command(key: &str, value: &[u8], ttl_ms: Option<u64>) -> OwnedArguments {
+    let ttl = ttl_ms.map(|ttl| ttl.to_string());
+    let mut args = OwnedArguments::default();
+    args.push(b"set");
+    args.push(key.as_bytes());
+    args.push(value);
+    if let Some(ttl) = &ttl {
+        args.push(b"px");
+        args.push(ttl.as_bytes());
+    }
+    args
+}
+
 impl Store {
     /// Answers a request. The caller has checked the rights.
     pub fn answer(&mut self, request: CacheRequest) -> CacheReply {
@@ -67,16 +80,7 @@ impl Store {
                 }))
             }
             CacheRequest::Set { key, value, ttl_ms } => {
-                let ttl = ttl_ms.map(|ttl| ttl.to_string());
-                let mut args = OwnedArguments::default();
-                args.push(b"set");
-                args.push(key.as_bytes());
-                args.push(&value);
-                if let Some(ttl) = &ttl {
-                    args.push(b"px");
-                    args.push(ttl.as_bytes());
-                }
-                CacheReply::Set(self.run_for_operator(&args))
+                CacheReply::Set(self.run_for_operator(&set_command(&key, &value, ttl_ms)))
             }
             CacheRequest::Export { request, .. } => CacheReply::Export(self.export_keys(request)),
             CacheRequest::Import { piece, .. } => CacheReply::Import(self.import_keys(&piece)),

@@ -259,6 +259,7 @@ impl<'a> Player<'a> {
         }
         match step {
             Step::Setup | Step::SetSeed => {}
+            Step::Configure(consistency) => self.scene.configure_cache(*consistency),
             Step::Fault(fault) => self.inject(fault)?,
             Step::Request(request) => self.send(request, false),
             Step::Every(interval, request) => self.repeat(*interval, request.clone()),

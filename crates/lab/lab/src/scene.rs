@@ -14,7 +14,7 @@ pub(crate) use sweep::sweep;
 
 use crate::{
     recorder::Recorder,
-    story::{ProcessChange, Request, Setup},
+    story::{CacheConsistency, ProcessChange, Request, Setup},
     trace::Protocol,
 };
 use base::{Duration, Instant};
@@ -42,6 +42,9 @@ pub(crate) trait Scene {
 
     /// Only for a running node that has an election timer.
     fn expire_election_timer(&mut self, machine: usize);
+
+    /// Only in the mode `auto`. A node reads the setting at its next start.
+    fn configure_cache(&mut self, consistency: CacheConsistency);
 
     /// Sends a request, whose values are all given.
     fn send(&mut self, request: &Request, routine: bool);

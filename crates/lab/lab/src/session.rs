@@ -38,13 +38,13 @@ const VERBS: [&str; 16] = [
 /// With this latency, a message is visible at a speed at which the election timers visibly move.
 const LATENCY: &str = "20ms";
 const NO_SUCH_CLUSTER: &str = "the sandbox has no such cluster: use raft, paxos, zab or distro with 1 to 7 nodes, \
-                               gossip with 2 to 9, or slots or auto with 6 or 8";
+                               gossip with 2 to 9, slots or auto with 6 or 8, or linearizable with 3 to 7";
 
 /// Body of `POST /v1/lab/sessions`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Session {
-    /// As in the step `cluster`.
+    /// As in the step `cluster`, or `linearizable` for one shard of a linearizable cache.
     pub protocol: String,
     /// In a cache, each store counts as a node.
     pub nodes: usize,
@@ -123,6 +123,9 @@ impl Session {
             }
             ("slots", 6 | 8) => vec![format!("cluster slots {shards}+{shards}")],
             ("auto", 6 | 8) => vec![format!("cluster auto {shards}")],
+            ("linearizable", 3..=7) => {
+                vec![format!("cluster shard {nodes}"), "set consistency linearizable".to_owned()]
+            }
             _ => return Err(NO_SUCH_CLUSTER.to_owned()),
         })
     }

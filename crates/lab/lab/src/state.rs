@@ -29,6 +29,7 @@ pub(crate) struct NodeState {
     /// Round in which the node has learned the news.
     pub(crate) learned: Option<u32>,
     pub(crate) ranges: Vec<(u16, u16)>,
+    pub(crate) is_linearizable: bool,
     load_percent: u64,
     hot_key: Option<String>,
     /// The stores that this one does not consider healthy.
@@ -75,6 +76,9 @@ impl NodeState {
             EventKind::Forget => self.learned.take().is_some(),
             EventKind::Slots { ranges } => replace(&mut self.ranges, ranges.clone()) != *ranges,
             EventKind::Load { percent } => replace(&mut self.load_percent, *percent) != *percent,
+            EventKind::Consistency { linearizable } => {
+                replace(&mut self.is_linearizable, *linearizable) != *linearizable
+            }
             EventKind::Hot { key } => replace(&mut self.hot_key, key.clone()) != *key,
             EventKind::Opinion { about, state } => {
                 put(&mut self.opinions, about, Some(state).filter(|state| **state != Health::Ok))
@@ -150,6 +154,9 @@ impl NodeState {
                 words
                     .extend((self.load_percent > 0).then(|| format!("cpu={}%", self.load_percent)));
                 words.extend(self.hot_key.iter().map(|key| format!("hot={key}")));
+                if !self.ranges.is_empty() && self.is_linearizable {
+                    words.push("linearizable".to_owned());
+                }
                 if !self.ranges.is_empty() && !self.has_lease(now) {
                     words.push("no-lease".to_owned());
                 }

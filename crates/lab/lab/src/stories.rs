@@ -81,6 +81,7 @@ pub static STORIES: &[StoryFile] = stories! {
     }
     "auto", "gossip.md" {
         "auto-failover": "planes/shards/src/voter.rs",
+        "linearizable-cache": "cache/store/src/cluster/linearizable.rs",
         "slot-move": "planes/shards/src/moves.rs",
         "hot-shard": "planes/shards/src/planner/balance.rs",
     }

@@ -15,7 +15,7 @@ mod setup;
 mod step;
 mod words;
 
-pub(crate) use setup::{Detail, Setup};
+pub(crate) use setup::{CacheConsistency, Detail, Setup};
 pub(crate) use step::{Fault, Goal, Operation, ProcessChange, Request, Resilience, Step};
 pub(crate) use words::nearest;
 

@@ -316,6 +316,10 @@ pub enum EventKind {
     Load {
         percent: u64,
     },
+    /// The guarantee that is in force for the shard of a store, as far as its node knows.
+    Consistency {
+        linearizable: bool,
+    },
     /// The key that the warning `hot-slot` names for the shard of a primary.
     Hot {
         #[serde(skip_serializing_if = "Option::is_none")]

@@ -67,4 +67,14 @@ pub(super) const CONTENDERS: &[Contender] = &[
         read_level: None,
         is_stale_fallback: false,
     },
+    // Like the consensus engines, it has a copy on each node.
+    Contender {
+        id: "linearizable",
+        name: ["Linearizable cache", "线性一致缓存"],
+        detail: ["a copy on each node", "每个节点一份副本"],
+        cluster: "shard",
+        settings: &["key hello", "consistency linearizable"],
+        read_level: None,
+        is_stale_fallback: false,
+    },
 ];

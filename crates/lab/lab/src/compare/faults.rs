@@ -144,8 +144,8 @@ const NONE: [[&str; 2]; 3] = [
     ["No fault", "无故障"],
     ["n1 is the leader or owner", "n1 是 Leader 或责任节点"],
     [
-        "Raft, Multi-Paxos and ZAB wait for a majority before they acknowledge a write. Asynchronous replication is faster, but can lose writes.",
-        "Raft、Multi-Paxos 和 ZAB 要等多数派保存后才确认写入。异步复制更快，但可能丢失写入。",
+        "Raft, Multi-Paxos and ZAB wait for a majority before they acknowledge a write, and the linearizable cache waits for all in-sync replicas. Asynchronous replication is faster, but can lose writes.",
+        "Raft、Multi-Paxos 和 ZAB 要等多数派保存后才确认写入，线性一致缓存则要等所有同步中的从节点。异步复制更快，但可能丢失写入。",
     ],
 ];
 const DIES: [[&str; 2]; 3] = [
@@ -160,8 +160,8 @@ const SPLIT: [[&str; 2]; 3] = [
     ["Partition", "网络分区"],
     ["n1 is isolated", "n1 被隔离"],
     [
-        "Consensus stays consistent: the minority rejects writes and linearizable reads. Distro stays available, but neither side sees the other's writes, and because both change the same instance, one side's writes are overwritten. In both caches, the majority promotes a replica, and the old primary's last writes are lost, so the next read can miss them.",
-        "共识协议保持一致：少数派拒绝写入和线性一致读。Distro 保持可用，但两侧互相看不到对方的写入，由于修改的是同一个实例，其中一侧的写入最终被覆盖。两种缓存的多数派都会提升一个从节点，旧主节点最后的写入随之丢失，紧接着的读取可能读到旧值。",
+        "Consensus stays consistent: the minority rejects writes and linearizable reads. Distro stays available, but neither side sees the other's writes, and because both change the same instance, one side's writes are overwritten. In the caches, the majority promotes a replica, and the old primary's last writes are lost. Only the linearizable cache has never acknowledged them.",
+        "共识协议保持一致：少数派拒绝写入和线性一致读。Distro 保持可用，但两侧互相看不到对方的写入，由于修改的是同一个实例，其中一侧的写入最终被覆盖。各种缓存的多数派都会提升一个从节点，旧主节点最后的写入随之丢失；只有线性一致缓存从未确认过这些写入。",
     ],
 ];
 const LINK: [[&str; 2]; 3] = [
@@ -192,8 +192,8 @@ const SLOW: [[&str; 2]; 3] = [
     ["Slow disk", "磁盘变慢"],
     ["400 ms per fsync on n1", "n1 每次写盘 400 毫秒"],
     [
-        "Consensus needs the disks of a majority, which need not include the leader. Only clients of n1 wait for its disk. Distro uses no disk.",
-        "共识需要多数派的磁盘，不一定包括 Leader 的，只有 n1 的客户端要等它的磁盘。Distro 不需要磁盘。",
+        "Consensus needs the disks of a majority, which need not include the leader. Only clients of n1 wait for its disk. In the linearizable cache, all clients do. Distro uses no disk.",
+        "共识需要多数派的磁盘，不一定包括 Leader 的，只有 n1 的客户端要等它的磁盘。线性一致缓存的所有客户端都要等。Distro 不需要磁盘。",
     ],
 ];
 

@@ -31,18 +31,40 @@ pub(super) struct Auto {
     roles: BTreeMap<usize, (LogIndex, bool)>,
     /// The share of a core that the reads of each key take, in percent.
     loads: BTreeMap<String, u64>,
+    /// The last acknowledgement of each replica.
+    acks: BTreeMap<Node, Ack>,
 }
 
-/// Names the first primaries `n1`, `n2` and so on, in the order of their slots. Returns their machines, and the name of each
-/// store of the world.
+/// Offsets in the replication stream, as a replica reports them with `REPLCONF ACK OFFSET FACK OFFSET`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Ack {
+    applied: u64,
+    durable: u64,
+}
+
+impl Ack {
+    fn last_in(bytes: &[u8]) -> Option<Self> {
+        let text = String::from_utf8_lossy(bytes);
+        let lines: Vec<&str> = text.lines().collect();
+        // In RESP, a line with its length precedes each argument.
+        let [.., "ACK", _, applied, _, "FACK", _, durable] = lines[..] else { return None };
+        Some(Self { applied: applied.parse().ok()?, durable: durable.parse().ok()? })
+    }
+}
+
+/// Names the first primaries `n1`, `n2` and so on, in the order of their slots. In `cluster shard`, the replicas continue
+/// this row. Returns the machines in that order, and the name of each store of the world.
 pub(super) fn name_stores(world: &World, setup: &Setup) -> Result<(Vec<usize>, Vec<Node>), String> {
     let view = world.shards().expect("the cache has formed");
     let primary = |shard: &Arc<Shard>| world.store_named(shard.primary?.store);
-    let primaries: Vec<usize> = view.map.shards.values().filter_map(primary).collect();
-    let machines: Vec<usize> = primaries.iter().map(|store| store % setup.machines).collect();
+    let mut firsts: Vec<usize> = view.map.shards.values().filter_map(primary).collect();
+    if let [only] = firsts[..] {
+        firsts.extend((1..setup.machines).map(|step| (only + step) % setup.machines));
+    }
+    let machines: Vec<usize> = firsts.iter().map(|store| store % setup.machines).collect();
     let name = |store: usize| {
         let index = machines.iter().position(|machine| *machine == store % setup.machines)?;
-        Some(Node { letter: if primaries[index] == store { 'n' } else { 's' }, index })
+        Some(Node { letter: if firsts[index] == store { 'n' } else { 's' }, index })
     };
     let names = (0..setup.nodes.len()).map(name).collect::<Option<_>>();
     Ok((machines, names.ok_or("a machine has no primary: try another seed")?))
@@ -130,6 +152,8 @@ impl Cluster {
             }
             self.recorder.update(node, EventKind::Role(role), false);
             self.observe_claim(node, slots);
+            let linearizable = shard.is_linearizable;
+            self.recorder.update(node, EventKind::Consistency { linearizable }, false);
         }
         self.observe_lease(node, lease);
         self.observe_shard_variables(store);
@@ -153,6 +177,21 @@ impl Cluster {
         Some(match markers.into_iter().find(|(marker, _)| lines.contains(marker)) {
             Some((_, name)) => Label::new(name, Weight::Notable).carrying(&values),
             None => Label::new("Writes", Weight::Routine).carrying(&values),
+        })
+    }
+
+    /// Labels an acknowledgement in a linearizable shard, where it is part of a write. `None` for other bytes, and for
+    /// the periodic repetitions.
+    pub(super) fn label_ack(&mut self, from: Node, bytes: &[u8]) -> Option<Label> {
+        let ack = Ack::last_in(bytes)?;
+        let previous = self.auto.acks.insert(from, ack);
+        if !self.recorder.states[&from].is_linearizable || previous == Some(ack) {
+            return None;
+        }
+        Some(if previous.is_some_and(|it| it.durable == ack.durable) {
+            Label::reply("Received", Weight::Routine)
+        } else {
+            Label::reply("Fsynced", Weight::Data)
         })
     }
 

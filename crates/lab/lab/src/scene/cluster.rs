@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     recorder::{Label, Recorder},
-    story::{Operation, ProcessChange, Request, Setup},
+    story::{CacheConsistency, Operation, ProcessChange, Request, Setup},
     trace::{Client, EventKind, Fate, Node, Process, Protocol, Time},
 };
 use base::{Duration, Instant, LogIndex, NodeId};
@@ -253,7 +253,8 @@ impl Cluster {
             }
             TappedMessage::Replication { from, to, bytes } => {
                 let ends = stores(from, to);
-                let label = self.label_move(ends, &bytes);
+                let label =
+                    self.label_move(ends, &bytes).or_else(|| self.label_ack(ends.0, &bytes));
                 let label = label.unwrap_or_else(|| super::stores::label_replication(&bytes));
                 Some((ends, label, bytes.len()))
             }
@@ -386,6 +387,11 @@ impl Scene for Cluster {
 
     fn expire_election_timer(&mut self, machine: usize) {
         self.world.plan_on(self.machines[machine], self.world.now(), Fault::ElectionTimeout);
+    }
+
+    fn configure_cache(&mut self, consistency: CacheConsistency) {
+        self.world.set_cache_policy(self.setup.cache_policy(consistency));
+        self.world.set_cache_persist(consistency.persist());
     }
 
     fn send(&mut self, Request { client, operation }: &Request, routine: bool) {

@@ -6,7 +6,7 @@ mod members;
 use super::{Scene, around};
 use crate::{
     recorder::{Label, Recorder, Weight},
-    story::{Detail, ProcessChange, Request, Setup},
+    story::{CacheConsistency, Detail, ProcessChange, Request, Setup},
     trace::{EventKind, Fate, Node, Process, Role},
 };
 use base::{Duration, Instant, NodeId, Now, Rng};
@@ -343,6 +343,10 @@ impl Scene for Swarm {
 
     fn expire_election_timer(&mut self, _: usize) {
         unreachable!("gossip has no elections")
+    }
+
+    fn configure_cache(&mut self, _: CacheConsistency) {
+        unreachable!("gossip has no cache")
     }
 
     fn send(&mut self, request: &Request, _: bool) {

@@ -4,15 +4,17 @@ use super::Operation;
 use super::words::{self, Words};
 use crate::trace::{Client, Node, Protocol};
 use base::{Duration, Engine};
+use shards::{Acks, Policy};
 use sim::CacheLayout;
 use std::{collections::BTreeSet, ops::RangeInclusive};
+use store::Persist;
 
 pub(super) const NO_CLUSTER: &str = "a story begins with a cluster, such as `> cluster raft 3`";
 
 /// Numbers of machines with nodes. Trine has at most seven voters.
 const FOUNDERS: RangeInclusive<u64> = 1..=7;
 const SPARES: RangeInclusive<u64> = 1..=2;
-/// Numbers of machines that run a primary and a replica each.
+/// Numbers of machines in `cluster slots N`, `auto N` and `shard N`.
 const STORE_MACHINES: RangeInclusive<u64> = 3..=7;
 /// Numbers of primaries if each store has a machine of its own.
 const LONE_PRIMARIES: RangeInclusive<u64> = 3..=4;
@@ -31,6 +33,34 @@ pub(crate) enum Detail {
     Normal,
     /// Adds Raft's previous entry, Distro's hashes, or SWIM's member lists.
     High,
+}
+
+/// The server's setting `--cache-consistency`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CacheConsistency {
+    Eventual,
+    Linearizable,
+}
+
+impl CacheConsistency {
+    pub(super) fn read(words: &mut Words<'_>) -> Result<Self, String> {
+        let word = words.one_of("a consistency", &["eventual", "linearizable"])?;
+        Ok(if word == "eventual" { Self::Eventual } else { Self::Linearizable })
+    }
+
+    fn acks(self) -> Acks {
+        match self {
+            Self::Eventual => Acks::Primary,
+            Self::Linearizable => Acks::Durable,
+        }
+    }
+
+    pub(crate) fn persist(self) -> Persist {
+        match self {
+            Self::Eventual => Persist::Everysec,
+            Self::Linearizable => Persist::Always,
+        }
+    }
 }
 
 /// What a story runs.
@@ -55,6 +85,10 @@ pub(crate) struct Setup {
     /// See [`sim::WorldSettings::refusals`]. Off by default, because stories show the election timers of the papers.
     pub(crate) refusals: bool,
     pub(crate) detail: Detail,
+    /// Number of replicas of each shard in the mode `auto`.
+    replicas: u8,
+    /// The setting with which the nodes first start.
+    consistency: CacheConsistency,
     /// Whether the run is a sandbox session, whose trace has the fields of nodes and messages.
     pub(crate) is_session: bool,
     /// Whether a step has acted. From then on, `set` would come too late.
@@ -79,6 +113,8 @@ impl Default for Setup {
             loss_percent: 0,
             refusals: false,
             detail: Detail::Normal,
+            replicas: 1,
+            consistency: CacheConsistency::Eventual,
             is_session: false,
             has_begun: false,
             has_sweep: false,
@@ -93,13 +129,14 @@ impl Setup {
         if !self.nodes.is_empty() {
             return Err("a story has only one cluster: remove this line".to_owned());
         }
-        let protocols =
-            [&Engine::ALL.map(Engine::name)[..], &["distro", "gossip", "slots", "auto"]].concat();
-        self.protocol = match words.one_of("a protocol", &protocols)? {
+        let others = ["distro", "gossip", "slots", "auto", "shard"];
+        let protocols = [&Engine::ALL.map(Engine::name)[..], &others[..]].concat();
+        let name = words.one_of("a protocol", &protocols)?;
+        self.protocol = match name {
             "distro" => Protocol::Distro,
             "gossip" => Protocol::Gossip,
             "slots" => Protocol::Slots,
-            "auto" => Protocol::Auto,
+            "auto" | "shard" => Protocol::Auto,
             engine => Protocol::Consensus(engine.parse()?),
         };
         let size = words.next("the number of nodes")?;
@@ -110,6 +147,11 @@ impl Setup {
             (Protocol::Gossip, None) => (count(size, GOSSIP_NODES)?, 0),
             (Protocol::Gossip, Some((founders, spares))) => {
                 (count(founders, GOSSIP_NODES)?, count(spares, SPARES)?)
+            }
+            (Protocol::Auto, _) if name == "shard" => {
+                let stores = count(size, STORE_MACHINES)?;
+                self.replicas = (stores - 1) as u8;
+                (stores, 0)
             }
             (Protocol::Slots, None) | (Protocol::Auto, _) => {
                 return count(size, STORE_MACHINES).map(|it| self.pair_stores(it));
@@ -144,13 +186,19 @@ impl Setup {
         }
         let name = words.one_of(
             "a setting",
-            &["seed", "latency", "key", "detail", "fanout", "loss", "refusals"],
+            &["seed", "latency", "key", "detail", "fanout", "loss", "refusals", "consistency"],
         )?;
         match (name, self.protocol == Protocol::Gossip) {
             ("seed", _) => self.seed = words.number("a seed", 0..=u64::MAX)?,
             ("latency", _) => self.latency = words.duration(LATENCY)?,
             ("detail", _) => self.detail = self.read_detail(words)?,
             ("refusals", _) => self.refusals = words.one_of("a switch", &["on", "off"])? == "on",
+            ("consistency", _) if self.protocol == Protocol::Auto => {
+                self.consistency = CacheConsistency::read(words)?;
+            }
+            ("consistency", _) => {
+                return Err("`set consistency` needs `cluster auto` or `shard`".to_owned());
+            }
             ("key", false) => self.key = Some(words.name("a key")?),
             ("key", true) => return Err("`cluster gossip` has no keys".to_owned()),
             ("fanout", true) => self.fanout = Some(words.number("a fanout", 1..=10)? as usize),
@@ -227,13 +275,17 @@ impl Setup {
         self.nodes.iter().copied().filter(move |node| self.machine(*node) == machine)
     }
 
+    pub(crate) fn cache_policy(&self, consistency: CacheConsistency) -> Policy {
+        Policy { replicas: self.replicas, acks: consistency.acks(), ..Policy::default() }
+    }
+
     pub(crate) fn cache_layout(&self) -> CacheLayout {
         CacheLayout {
             machines: self.machines,
             stores_per_machine: self.nodes.len() / self.machines,
             clients: 0,
-            auto: (self.protocol == Protocol::Auto).then(shards::Policy::default),
-            persist: store::Persist::Everysec,
+            auto: (self.protocol == Protocol::Auto).then(|| self.cache_policy(self.consistency)),
+            persist: self.consistency.persist(),
             ..CacheLayout::default()
         }
     }

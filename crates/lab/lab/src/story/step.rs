@@ -1,7 +1,7 @@
 //! The steps of a story, and their grammar.
 
 use super::{
-    Setup,
+    CacheConsistency, Setup,
     setup::{LATENCY, NO_CLUSTER},
     words::{self, ANY_TIME, Words},
 };
@@ -26,7 +26,7 @@ const COMMON: [&str; 14] = [
 const OF_CLIENTS: [&str; 6] = ["client", "write", "read", "every", "count", "slow-disk"];
 const OF_REGISTRY: [&str; 5] = ["register", "deregister", "list", "call", "crash"];
 const OF_CONSENSUS: [&str; 1] = ["timeout"];
-const OF_AUTO: [&str; 2] = ["move", "load"];
+const OF_AUTO: [&str; 3] = ["move", "load", "configure"];
 const OF_GOSSIP: [&str; 2] = ["announce", "sweep"];
 
 #[derive(Clone, Debug, PartialEq)]
@@ -34,6 +34,8 @@ pub(crate) enum Step {
     /// `cluster`, `set` or `client`. It has taken effect in the [`Setup`].
     Setup,
     SetSeed,
+    /// Changes the setting of all nodes, from their next start on.
+    Configure(CacheConsistency),
     Fault(Fault),
     Request(Request),
     /// Repeats a request at an interval.
@@ -183,6 +185,10 @@ impl Step {
             _ if setup.nodes.is_empty() => return Err(NO_CLUSTER.to_owned()),
             "client" => setup.read_client(words).map(|()| Self::Setup)?,
             "until" => Self::read_until(words, setup)?,
+            "configure" => {
+                words.one_of("a setting", &["consistency"])?;
+                Self::Configure(CacheConsistency::read(words)?)
+            }
             "show" => Self::Show,
             "measure" => Self::Measure,
             "count" => Self::Count,

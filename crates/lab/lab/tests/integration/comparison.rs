@@ -183,8 +183,8 @@ fn other_setups_do_not_get_the_recorded_results() {
 }
 
 #[test]
-fn consensus_never_loses_a_write_or_serves_a_stale_read() {
-    for engine in Engine::ALL.map(Engine::name) {
+fn linearizable_columns_have_no_lost_write_or_stale_read() {
+    for engine in Engine::ALL.map(Engine::name).into_iter().chain(["linearizable"]) {
         for row in recorded().faults {
             let Effects { sides, lost, .. } = &row.runs[engine].effects;
             let is_fresh = sides.iter().all(|side| side.staleness.max == 0.0);
@@ -247,6 +247,9 @@ fn comparison_of_five_nodes_has_the_known_outcomes() {
         ("split", "auto", &[&late, &leased], true),
         ("link", "auto", &[&always, &never], false),
         ("star", "auto", &[&leased, &never], false),
+        ("none", "linearizable", &[&always, &always], false),
+        ("dies", "linearizable", &[&late], false),
+        ("split", "linearizable", &[&late, &never], false),
     ] {
         let effects = effects(fault, protocol);
         let writes: Vec<f64> = effects.sides.iter().map(|side| side.writes.median).collect();

@@ -37,6 +37,10 @@ fn mistake_has_its_line_and_the_nearest_word() {
         ("cluster raft 3; cluster raft 3", 2, "only one cluster"),
         ("cluster raft 8", 1, "from 1 to 7"),
         ("cluster slots 3; set detail low", 2, "has no `detail low`"),
+        ("cluster slots 3; set consistency linearizable", 2, "needs `cluster auto` or `shard`"),
+        ("cluster gossip 3; configure consistency eventual", 2, "is not a step of this cluster"),
+        ("cluster shard 3; configure consistency linearisable", 2, "did you mean `linearizable`?"),
+        ("cluster shard 2", 1, "from 3 to 7"),
         ("cluster gossip 101", 1, "from 2 to 100"),
         ("cluster gossip 6; sweep 1000 1000", 2, "at most 1500 nodes"),
         ("write n1 a", 1, "begins with a cluster"),
@@ -110,6 +114,7 @@ fn each_cluster_recovers_from_each_fault_twice() {
         ("distro 3", "write"),
         ("slots 3", "write"),
         ("auto 3", "write"),
+        ("shard 3; set consistency linearizable", "write"),
         ("gossip 5", "announce"),
     ] {
         let faults = format!(
@@ -133,6 +138,16 @@ fn clean_stop_of_the_leader_needs_no_election_timeout() {
     };
     assert!(time("stop") < Duration::from_millis(1200));
     assert!(time("kill") > Duration::from_millis(1900));
+}
+
+#[test]
+fn isolated_primary_acknowledges_only_if_eventual() {
+    for (consistency, outcome) in [("eventual", "ok"), ("linearizable", "unknown")] {
+        let trace = play(&format!(
+            "cluster shard 3; set consistency {consistency}; split n1; write n1 a; until answer\nn1 {outcome}"
+        ));
+        assert_eq!(trace.failures, [""; 0], "{consistency}");
+    }
 }
 
 #[test]

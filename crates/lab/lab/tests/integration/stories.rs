@@ -133,6 +133,6 @@ stories! {
     zab_broadcast zab_recovery zab_star
     responsible_node new_node verify_and_repair node_dies two_plus_one
     rumour join_and_fail moved failover three_plus_three
-    auto_failover slot_move #[ignore = "simulates several minutes"] hot_shard
+    auto_failover linearizable_cache slot_move #[ignore = "simulates several minutes"] hot_shard
     strong_or_eventual stale_list adaptive_reads
 }

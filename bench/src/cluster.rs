@@ -21,6 +21,9 @@ const FORM_RETRY: Duration = Duration::from_millis(50);
 /// Cluster secret of the Trine nodes. A fixed value is enough for these temporary clusters.
 const SECRET: &str = "the secret of the load generator's clusters";
 
+/// Returns additional settings for the node with this index.
+type ExtraSettings<'a> = &'a dyn Fn(usize) -> Vec<(&'static str, String)>;
+
 /// A running cluster. Dropping it ends its nodes.
 pub(crate) struct Cluster {
     pub(crate) nodes: Vec<Server>,
@@ -30,19 +33,27 @@ pub(crate) struct Cluster {
 impl ServerSource {
     /// Starts a cluster and waits until it serves and has a leader.
     pub(crate) async fn cluster(&self) -> Result<Cluster, Problem> {
+        self.cluster_with(&|_| Vec::new()).await
+    }
+
+    pub(crate) async fn cluster_with(&self, extra: ExtraSettings<'_>) -> Result<Cluster, Problem> {
         let Self::Binary { name: _, kind, path } = self else { return Err(Problem::NoCluster) };
         for _ in 1..FORM_TRIES_MAX {
-            match Cluster::start(*kind, path).await {
+            match Cluster::start(*kind, path, extra).await {
                 Err(Problem::NotFormed(_)) => {}
                 ended => return ended,
             }
         }
-        Cluster::start(*kind, path).await
+        Cluster::start(*kind, path, extra).await
     }
 }
 
 impl Cluster {
-    async fn start(kind: ServerKind, path: &Path) -> Result<Self, Problem> {
+    async fn start(
+        kind: ServerKind,
+        path: &Path,
+        extra: ExtraSettings<'_>,
+    ) -> Result<Self, Problem> {
         let mut members = Vec::new();
         for _ in 0..NODES {
             members.push(Member::on_reserved_ports());
@@ -53,11 +64,13 @@ impl Cluster {
             let secret = data.path().join("secret");
             std::fs::write(&secret, SECRET)
                 .map_err(|source| Problem::System { what: "the secret", source })?;
-            let settings = match kind {
+            let mut settings = match kind {
                 ServerKind::Trine(_) => trine(&members, number, secret.display().to_string()),
                 ServerKind::Etcd => etcd(&members, number),
                 ServerKind::RNacos => r_nacos(&members, number),
+                ServerKind::Redis => redis(&members, number),
             };
+            settings.extend(extra(number));
             let mut node = server::launch(kind, path, data, members[number].api, &settings)?;
             // A node of r-nacos requests to join only once. So each node must be a member before
             // the next one starts.
@@ -114,6 +127,15 @@ fn trine(members: &[Member], number: usize, secret: String) -> Vec<(&'static str
     settings
 }
 
+/// The first member is the primary.
+fn redis(members: &[Member], number: usize) -> Vec<(&'static str, String)> {
+    if number == 0 {
+        return vec![("--repl-diskless-sync-delay", "0".to_owned())];
+    }
+    let primary = members[0].api;
+    vec![("--replicaof", format!("{} {}", primary.ip(), primary.port()))]
+}
+
 fn r_nacos(members: &[Member], number: usize) -> Vec<(&'static str, String)> {
     let grpc = |member: &Member| {
         SocketAddr::new(member.api.ip(), member.api.port() + server::GRPC_PORT_OFFSET).to_string()
@@ -151,6 +173,8 @@ impl Cluster {
             ServerKind::Trine(_) | ServerKind::Etcd => {
                 get_page(node.api, "/readyz").await.is_some()
             }
+            // `WAITAOF` waits for the replicas.
+            ServerKind::Redis => true,
             ServerKind::RNacos => get_page(node.api, "/nacos/v1/raft/metrics")
                 .await
                 .is_some_and(|metrics| knows_members(&metrics, NODES)),
@@ -163,6 +187,7 @@ impl Cluster {
             let (path, mark) = match self.kind {
                 ServerKind::Trine(_) => ("/metrics", "trine_raft_is_leader 1"),
                 ServerKind::Etcd => ("/metrics", "etcd_server_is_leader 1"),
+                ServerKind::Redis => return Some(0),
                 ServerKind::RNacos => ("/nacos/v1/raft/metrics", "\"state\":\"Leader\""),
             };
             if get_page(node.api, path).await.is_some_and(|page| page.contains(mark)) {

@@ -32,6 +32,7 @@ mod http;
 mod load;
 mod problem;
 mod process;
+mod resp;
 mod row;
 mod server;
 mod workload;
@@ -73,6 +74,9 @@ struct Cli {
     /// Binary of etcd to compare with
     #[arg(long, value_name = "PATH")]
     etcd: Option<PathBuf>,
+    /// Binary of Redis 7.2 or later to compare with
+    #[arg(long, value_name = "PATH")]
+    redis: Option<PathBuf>,
     /// Another build of Trine to compare with
     #[arg(long, value_name = "PATH")]
     other: Option<PathBuf>,
@@ -110,6 +114,7 @@ impl Cli {
         let peers = [
             ("r-nacos", ServerKind::RNacos, &self.r_nacos),
             ("etcd", ServerKind::Etcd, &self.etcd),
+            ("redis", ServerKind::Redis, &self.redis),
             ("other", ServerKind::Trine(None), &self.other),
         ];
         let peers = peers.map(|(name, kind, path)| {
@@ -212,6 +217,7 @@ async fn measure(
         Workload::ThreeCommit => {
             workload::commit::three_nodes(&source.cluster().await?, length).await
         }
+        Workload::Linearizable => workload::linearizable::run(source, length).await,
         Workload::ThreeListed => workload::three::listed(&source.cluster().await?, length).await,
         Workload::ThreePush => {
             workload::three::push(&source.cluster().await?, length, subscribers).await

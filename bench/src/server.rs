@@ -5,6 +5,7 @@ use crate::{
     cluster::{self, Member},
     grpc::Grpc,
     problem::Problem,
+    resp::Resp,
 };
 use base::Engine;
 use std::{
@@ -31,6 +32,7 @@ pub(crate) enum ServerKind {
     Trine(Option<Engine>),
     RNacos,
     Etcd,
+    Redis,
 }
 
 /// Origin of the servers: a running process, or a binary.
@@ -105,13 +107,13 @@ pub(crate) fn start(
     let settings = match kind {
         ServerKind::Trine(_) => vec![("--listen-peer", member.peer.to_string())],
         ServerKind::Etcd => cluster::etcd(&[member], 0),
-        ServerKind::RNacos => Vec::new(),
+        ServerKind::RNacos | ServerKind::Redis => Vec::new(),
     };
     launch(kind, path, data, member.api, &settings)
 }
 
 /// Starts a server at this address. `settings` make it a member of a cluster. They are command-line
-/// flags for Trine and etcd, and environment variables for r-nacos.
+/// flags for Trine, etcd and Redis, and environment variables for r-nacos.
 pub(crate) fn launch(
     kind: ServerKind,
     path: &Path,
@@ -134,6 +136,14 @@ pub(crate) fn launch(
         ServerKind::Etcd => {
             command.arg("--data-dir").arg(data.path().join("data"));
             command.args(settings.iter().map(|(flag, value)| format!("{flag}={value}")));
+        }
+        ServerKind::Redis => {
+            command.args(["--bind", "127.0.0.1", "--port"]).arg(api.port().to_string());
+            command.arg("--dir").arg(data.path());
+            command.args(["--save", "", "--appendonly", "yes", "--appendfsync", "always"]);
+            for (flag, words) in settings {
+                command.arg(flag).args(words.split(' '));
+            }
         }
         ServerKind::RNacos => {
             // By default, it writes a line for each request. Trine does not.
@@ -159,7 +169,8 @@ pub(crate) fn launch(
 impl Server {
     fn at(kind: ServerKind, api: SocketAddr, pid: u32, process: Option<ChildProcess>) -> Self {
         let grpc = SocketAddr::new(api.ip(), api.port().saturating_add(GRPC_PORT_OFFSET));
-        Self { kind, api, grpc: if kind == ServerKind::Etcd { api } else { grpc }, pid, process }
+        let has_one_port = matches!(kind, ServerKind::Etcd | ServerKind::Redis);
+        Self { kind, api, grpc: if has_one_port { api } else { grpc }, pid, process }
     }
 
     /// Stops the process in order, and starts it again with its data. Does not wait until it is ready.
@@ -176,10 +187,14 @@ impl Server {
     }
 
     async fn accepts_client(&self) -> bool {
-        if self.kind == ServerKind::Etcd {
-            return cluster::get_page(self.api, "/health").await.is_some();
+        match self.kind {
+            ServerKind::Trine(_) | ServerKind::RNacos => Grpc::open(self.grpc, None).await.is_ok(),
+            ServerKind::Etcd => cluster::get_page(self.api, "/health").await.is_some(),
+            ServerKind::Redis => match Resp::open(self.api).await {
+                Ok(mut client) => client.call(&[&["PING"]], "+PONG\r\n").await.is_ok(),
+                Err(_) => false,
+            },
         }
-        Grpc::open(self.grpc, None).await.is_ok()
     }
 
     /// Kills a process started by this program, without an orderly stop.

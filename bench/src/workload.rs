@@ -7,6 +7,7 @@ pub(crate) mod config;
 pub(crate) mod disk;
 pub(crate) mod footprint;
 pub(crate) mod instructions;
+pub(crate) mod linearizable;
 pub(crate) mod list_http;
 pub(crate) mod listen;
 pub(crate) mod long_polls;
@@ -78,6 +79,8 @@ pub(crate) enum Workload {
     Startup,
     /// Three nodes: durable writes of 512 B to 1 MB; also with etcd
     ThreeCommit,
+    /// Three nodes: writes and reads of the linearizable cache; also with etcd and Redis
+    Linearizable,
     /// Three nodes: time from a registration at one node until the others list it
     ThreeListed,
     /// Three nodes: time from a changed instance at one node until all subscribers of the others
@@ -111,11 +114,21 @@ impl Workload {
     pub(crate) fn runs_with(self, kind: ServerKind) -> bool {
         match kind {
             ServerKind::Trine(_) => true,
-            ServerKind::RNacos => {
-                !matches!(self, Self::V3Twins | Self::Steps | Self::Scale | Self::Disk | Self::Soak)
-            }
+            ServerKind::RNacos => !matches!(
+                self,
+                Self::V3Twins
+                    | Self::Steps
+                    | Self::Scale
+                    | Self::Linearizable
+                    | Self::Disk
+                    | Self::Soak
+            ),
+            ServerKind::Redis => self == Self::Linearizable,
             ServerKind::Etcd => {
-                matches!(self, Self::Commit | Self::ThreeCommit | Self::ThreeLeaderLost)
+                matches!(
+                    self,
+                    Self::Commit | Self::ThreeCommit | Self::Linearizable | Self::ThreeLeaderLost
+                )
             }
         }
     }

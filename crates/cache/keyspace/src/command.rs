@@ -116,6 +116,12 @@ impl Command {
         self.handler.is_some()
     }
 
+    /// Whether the command runs a Lua script or function.
+    #[must_use]
+    pub fn runs_script(&self) -> bool {
+        self.name.starts_with("eval") || self.name.starts_with("fcall")
+    }
+
     /// The first key, if it has a fixed position.
     #[must_use]
     pub fn first_key<'a>(&self, args: Arguments<'a>) -> Option<&'a [u8]> {

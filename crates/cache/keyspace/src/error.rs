@@ -102,3 +102,9 @@ impl From<&'static str> for CommandError {
         Self::Other(Cow::Borrowed(text))
     }
 }
+
+impl From<String> for CommandError {
+    fn from(text: String) -> Self {
+        Self::Other(Cow::Owned(text))
+    }
+}

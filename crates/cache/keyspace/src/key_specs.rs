@@ -130,12 +130,13 @@ pub fn migrate_keys(args: Arguments<'_>) -> Range<usize> {
 /// Returns the key permissions that this call needs, if it needs fewer than the key specification lists.
 /// For example, `SET` without `GET` or `IFEQ` needs only write access.
 pub(crate) fn narrower_use(command: &str, args: Arguments<'_>) -> Option<Use> {
-    let has_any = |first: usize, words: [&[u8]; 2]| {
+    let has_any = |first: usize, words: &[&[u8]]| {
         args.iter_from(first).any(|arg| words.iter().any(|word| arg.eq_ignore_ascii_case(word)))
     };
     match command {
-        "set" if !has_any(3, [b"get", b"ifeq"]) => Some(Use::WRITE),
-        "bitfield" if !has_any(2, [b"set", b"incrby"]) => Some(Use::READ),
+        "set" if !has_any(3, &[b"get", b"ifeq", b"ifne", b"ifdeq", b"ifdne"]) => Some(Use::WRITE),
+        "delex" if args.len() == 2 => Some(Use::WRITE),
+        "bitfield" if !has_any(2, &[b"set", b"incrby"]) => Some(Use::READ),
         _ => None,
     }
 }
@@ -144,12 +145,13 @@ pub(crate) fn narrower_use(command: &str, args: Arguments<'_>) -> Option<Use> {
 mod tests {
     use crate::{OwnedArguments, command};
 
-    /// The expected keys are the replies of `COMMAND GETKEYS` in Redis 7.0.15.
+    /// The expected keys are the replies of `COMMAND GETKEYS` in Redis.
     #[test]
     fn keys_are_found_as_in_redis() {
         for (line, expected) in [
             ("get a", "a"),
             ("mset a 1 b 2", "a b"),
+            ("msetex 2 a 1 b 2 ex 9", "a b"),
             ("bitop and a b c", "a b c"),
             ("blpop a b 0", "a b"),
             ("eval script 2 a b c", "a b"),

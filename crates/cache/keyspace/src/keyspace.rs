@@ -12,6 +12,7 @@ use crate::{
     expiry::Sweep,
     growth::KEY_BYTES_DEFAULT,
     key_map::{KeyLocation, KeyMap},
+    libraries::Libraries,
     log::Effects,
     observers::{Class, EventSelection, KeyChange, Observers},
     pubsub::PubSub,
@@ -32,6 +33,7 @@ pub struct Keyspace {
     /// The keys of the selected database.
     pub(crate) keys: KeyMap,
     pub(crate) databases: Databases,
+    pub(crate) libraries: Libraries,
     pub(crate) rng: Rng,
     /// Time of the current turn.
     pub(crate) now: Now,
@@ -92,6 +94,7 @@ impl Keyspace {
         let mut keyspace = Self {
             keys: KeyMap::new(&mut rng),
             databases: Databases::default(),
+            libraries: Libraries::default(),
             rng,
             now,
             access: Access::default(),
@@ -161,10 +164,10 @@ impl Keyspace {
         self.key_maps().map(|(_, keys)| keys.len()).sum()
     }
 
-    /// Whether there are no keys.
+    /// Whether there are neither keys nor function libraries.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.len() == 0
+        self.len() == 0 && self.libraries.is_empty()
     }
 
     /// Number of changes since the start.
@@ -461,6 +464,12 @@ impl Keyspace {
             }
             _ => {}
         }
+    }
+
+    /// Removes all keys and function libraries, without writing to the log.
+    pub fn reset(&mut self) {
+        self.clear();
+        self.libraries.clear();
     }
 
     /// Removes all keys. This function writes nothing to the log; if a command such as `FLUSHALL`

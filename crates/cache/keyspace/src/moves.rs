@@ -81,10 +81,11 @@ impl Keyspace {
         SlotWriter::new(&self.keys.slot_tables(slots))
     }
 
-    /// Returns the present keys of slots. Those of each database after the first follow a `SELECT`.
+    /// Returns the function libraries and the present keys of slots. The keys of each database after the first follow a `SELECT`.
     #[must_use]
     pub fn copy_slots(&self, slots: &SlotSet) -> SlotWriter {
         let mut writer = SlotWriter::new(&self.keys.slot_tables(slots));
+        writer.libraries = self.libraries.iter().cloned().collect();
         for (database, keys, _) in self.databases.others().filter(|(_, keys, _)| keys.len() > 0) {
             writer.add_database(database, &keys.slot_tables(slots));
         }

@@ -42,6 +42,9 @@ const GARBAGE_BYTES_MAX: usize = 8 << 20;
 
 pub(crate) struct Budget {
     clock: Clock,
+    created: Instant,
+    /// Memory of the Lua state after the last collection between runs.
+    pub live_bytes: Cell<usize>,
     /// Steps since the last pause.
     steps: Cell<usize>,
     /// Value of `steps` at which the clock is read next.
@@ -56,8 +59,11 @@ pub(crate) struct Budget {
 
 impl Budget {
     pub fn new(clock: Clock) -> Self {
+        let created = clock();
         Self {
-            slice_start: Cell::new(clock()),
+            created,
+            live_bytes: Cell::default(),
+            slice_start: Cell::new(created),
             clock,
             steps: Cell::default(),
             next_check: Cell::default(),
@@ -71,6 +77,11 @@ impl Budget {
     /// The budget of the script that runs in `lua`.
     pub fn of(lua: &Lua) -> Rc<Self> {
         lua.app_data_ref::<Rc<Self>>().expect("the engine has stored its budget").clone()
+    }
+
+    /// Time since the interpreter was created.
+    pub fn age(&self) -> Duration {
+        (self.clock)().since(self.created)
     }
 
     /// Begins a run.

@@ -6,14 +6,15 @@ use crate::{
     functions::{self, Host},
     libraries,
     random::Random48,
-    sandbox::{self, SCRIPT, Sandbox},
+    registration::Registration,
+    sandbox::{self, LIBRARY, SCRIPT, Sandbox},
     surface::{Input, Invocation, Output, ScriptId},
     value_to_reply::ResultWriter,
 };
 use corosensei::Yielder;
 use keyspace::{Arguments, Protocol, Reply};
 use mlua::{Function, HookTriggers, Lua, LuaOptions, StdLib, Table, Value, VmState};
-use std::{cell::Cell, rc::Rc};
+use std::{cell::Cell, fmt::Display, rc::Rc};
 
 /// Maximum memory by which one run, or one compilation, may grow the Lua state.
 const MEMORY_BYTES_MAX: usize = 64 << 20;
@@ -24,13 +25,11 @@ pub(crate) struct Engine<'e> {
     lua: &'e Lua,
     host: &'e Host<'e>,
     sandbox: Sandbox,
-    /// Compiled scripts by id. They are in a Lua table, because Rust can hold references to only a few thousand Lua
-    /// values.
+    /// Compiled scripts, and the functions of each library, by id. They are in a Lua table, because Rust can hold references
+    /// to only a few thousand Lua values.
     scripts: Table,
     /// Gives each run its own seed for `math.random`.
     seeds: Random48,
-    /// Memory of the Lua state after the last collection between runs.
-    live_bytes: usize,
 }
 
 impl Engine<'_> {
@@ -59,8 +58,7 @@ impl Engine<'_> {
                 budget.check(lua).map(|()| VmState::Continue)
             })?;
             let scripts = lua.create_table()?;
-            let mut engine =
-                Engine { lua: &lua, host: &host, sandbox, scripts, seeds, live_bytes: 0 };
+            let mut engine = Engine { lua: &lua, host: &host, sandbox, scripts, seeds };
             let mut next = first;
             while let Some(input) = next {
                 let output = engine.handle(input)?;
@@ -78,11 +76,17 @@ impl Engine<'_> {
             Input::Define(id, code) => {
                 self.define(id, &code).unwrap_or_else(|error| Output::Invalid(message(&error)))
             }
+            Input::Load(id, code) => {
+                self.load(id, &code).unwrap_or_else(|error| Output::Invalid(message(&error)))
+            }
             Input::Forget(id) => {
                 self.scripts.raw_set(self.lua.create_string(id.as_bytes())?, Value::Nil)?;
                 Output::Done
             }
-            Input::Run(invocation) => Output::Result(self.invoke(&invocation)),
+            Input::Run(invocation) => Output::Result(self.invoke(&invocation, None)),
+            Input::RunFunction(name, invocation) => {
+                Output::Result(self.invoke(&invocation, Some(&name)))
+            }
             Input::Reply(_) | Input::Continue | Input::Kill | Input::TimeOut(_) => Output::Done,
         };
         self.clean()?;
@@ -94,13 +98,14 @@ impl Engine<'_> {
         self.lua.set_memory_limit(self.lua.used_memory() + MEMORY_BYTES_MAX)?;
         self.sandbox.globals.raw_set("KEYS", false)?;
         self.sandbox.globals.raw_set("ARGV", false)?;
-        if self.lua.used_memory() > self.live_bytes / 4 * 5 + GARBAGE_BYTES_MAX {
+        let live_bytes = &self.host.budget.live_bytes;
+        if self.lua.used_memory() > live_bytes.get() / 4 * 5 + GARBAGE_BYTES_MAX {
             // Each collection halves Lua's buffer for concatenations and its table of strings.
             loop {
                 let before = self.lua.used_memory();
                 self.lua.gc_collect()?;
-                self.live_bytes = self.lua.used_memory();
-                if before < self.live_bytes + GARBAGE_BYTES_MAX / 4 {
+                live_bytes.set(self.lua.used_memory());
+                if before < live_bytes.get() + GARBAGE_BYTES_MAX / 4 {
                     break;
                 }
             }
@@ -123,12 +128,48 @@ impl Engine<'_> {
         Ok(Output::Defined(bytes))
     }
 
-    fn invoke(&mut self, invocation: &Invocation) -> Vec<u8> {
+    /// Compiles and runs a library, and stores the functions that it registers.
+    fn load(&self, id: ScriptId, code: &[u8]) -> mlua::Result<Output> {
+        let invalid = |step: &str, reason: Value| {
+            let reason = sandbox::text(self.lua, reason)?.unwrap_or_default();
+            Ok(Output::Invalid(format!("Error {step}: {reason}")))
+        };
+        // Every store must get the same functions from this code.
+        self.host.random.set(Random48::new(0));
+        self.sandbox.json.reset();
+        self.lua.gc_collect()?;
+        let before = self.lua.used_memory();
+        let library = match libraries::compile(self.lua, code, LIBRARY.as_bytes())? {
+            Ok(library) => library,
+            Err(reason) => return invalid("compiling function", reason),
+        };
+        let callbacks = self.lua.create_table()?;
+        self.lua.set_app_data(Registration { callbacks, declarations: Vec::new(), bytes: 0 });
+        let outcome = self.sandbox.run.call(library);
+        let registration: Registration = self.lua.remove_app_data().expect("it was just stored");
+        match outcome? {
+            (true, _) => {}
+            (false, Value::Table(error)) => {
+                return invalid("registering functions", error.raw_get("err")?);
+            }
+            (false, reason) => return invalid("registering functions", reason),
+        }
+        self.scripts.raw_set(self.lua.create_string(id.as_bytes())?, registration.callbacks)?;
+        self.lua.gc_collect()?;
+        let bytes = self.lua.used_memory().saturating_sub(before) + registration.bytes;
+        Ok(Output::Loaded(registration.declarations, bytes))
+    }
+
+    /// Runs a script, or this function of a library.
+    fn invoke(&mut self, invocation: &Invocation, function: Option<&str>) -> Vec<u8> {
         self.host.protocol.set(Protocol::V2);
         self.host.random.set(self.seeds.fork());
         self.sandbox.json.reset();
-        let script = invocation.script;
-        let text = match self.execute(invocation) {
+        let script: &dyn Display = match &function {
+            Some(name) => name,
+            None => &invocation.script,
+        };
+        let text = match self.execute(invocation, function, script) {
             Ok(Ok(reply)) => return reply,
             Ok(Err(text)) => text,
             Err(error) => match error.downcast_ref() {
@@ -143,13 +184,25 @@ impl Engine<'_> {
         reply
     }
 
-    /// Returns the reply of a script, or the text of its error.
-    fn execute(&self, invocation: &Invocation) -> mlua::Result<Result<Vec<u8>, String>> {
+    /// Returns the reply of a script, or the text of its error, which names the script by `label`.
+    fn execute(
+        &self,
+        invocation: &Invocation,
+        function: Option<&str>,
+        label: &dyn Display,
+    ) -> mlua::Result<Result<Vec<u8>, String>> {
         let id = self.lua.create_string(invocation.script.as_bytes())?;
-        let script: Function = self.scripts.raw_get(id)?;
-        self.sandbox.globals.raw_set("KEYS", self.list(invocation.keys.borrow())?)?;
-        self.sandbox.globals.raw_set("ARGV", self.list(invocation.arguments.borrow())?)?;
-        match self.sandbox.run.call(script)? {
+        let keys = self.list(invocation.keys.borrow())?;
+        let arguments = self.list(invocation.arguments.borrow())?;
+        let outcome = if let Some(name) = function {
+            let function: Function = self.scripts.raw_get::<Table>(id)?.raw_get(name)?;
+            self.sandbox.run.call((function, keys, arguments))?
+        } else {
+            self.sandbox.globals.raw_set("KEYS", keys)?;
+            self.sandbox.globals.raw_set("ARGV", arguments)?;
+            self.sandbox.run.call(self.scripts.raw_get::<Function>(id)?)?
+        };
+        match outcome {
             (true, result) => {
                 let mut writer = ResultWriter {
                     output: Buffer::new(self.lua),
@@ -159,7 +212,7 @@ impl Engine<'_> {
                 writer.write(&result, 0)?;
                 Ok(Ok(writer.output.into_bytes()))
             }
-            (false, Value::Table(error)) => describe(&error, invocation.script).map(Err),
+            (false, Value::Table(error)) => describe(&error, label).map(Err),
             (false, other) => {
                 self.host.budget.check_abort()?;
                 Err(mlua::Error::runtime(other.to_string()?))
@@ -187,7 +240,7 @@ fn new_state(budget: &Rc<Budget>) -> Lua {
 }
 
 /// Text of the error reply for a script that has failed.
-fn describe(error: &Table, script: ScriptId) -> mlua::Result<String> {
+fn describe(error: &Table, script: &dyn Display) -> mlua::Result<String> {
     let message: String = error.raw_get("err")?;
     Ok(match error.raw_get::<Option<String>>("place")? {
         Some(place) => format!("{message} script: {script}, on {place}."),

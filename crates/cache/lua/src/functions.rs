@@ -5,6 +5,7 @@ use crate::{
     budget::{Budget, Buffer},
     error::{self, ScriptError, complete, error_table, raise},
     random::Random48,
+    registration,
     reply_to_lua::ReplyReader,
     surface::{Input, LogLevel, Output, ScriptId},
 };
@@ -162,7 +163,7 @@ impl Host<'_> {
     }
 }
 
-fn reply_error(text: &str) -> mlua::Error {
+pub(crate) fn reply_error(text: &str) -> mlua::Error {
     ScriptError::Reply(format!("ERR {text}")).into()
 }
 
@@ -218,6 +219,8 @@ pub(crate) fn register<'s>(
     add("random", scope.create_function(|lua, args: MultiValue| host.random(lua, &args)))?;
     add("randomseed", scope.create_function(|lua, args: MultiValue| host.seed(lua, &args)))?;
     add("pause", scope.create_function(|_, ()| host.pause()))?;
+    add("clock", scope.create_function(|_, ()| Ok(host.budget.age().as_secs_f64())))?;
+    add("register_function", lua.create_function(registration::register_function))?;
     add("sha1hex", lua.create_function(|lua, args: MultiValue| sha1hex(lua, &args)))?;
     let reply = |is_error| move |lua: &Lua, args: MultiValue| single_text(lua, &args, is_error);
     add("error_reply", lua.create_function(reply(true)))?;

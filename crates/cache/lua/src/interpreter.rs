@@ -45,6 +45,12 @@ impl Interpreter {
         self.budget.keep(bytes);
     }
 
+    /// Memory that has survived the last garbage collection between runs. Functions can keep data in local variables.
+    #[must_use]
+    pub fn live_bytes(&self) -> usize {
+        self.budget.live_bytes.get()
+    }
+
     /// Runs the interpreter with an input until it returns the next output.
     ///
     /// # Panics
@@ -52,7 +58,14 @@ impl Interpreter {
     pub fn resume(&mut self, input: Input) -> Output {
         assert!(
             self.is_running
-                != matches!(input, Input::Run(_) | Input::Define(..) | Input::Forget(_)),
+                != matches!(
+                    input,
+                    Input::Run(_)
+                        | Input::RunFunction(..)
+                        | Input::Load(..)
+                        | Input::Define(..)
+                        | Input::Forget(_)
+                ),
             "the interpreter runs one script at a time"
         );
         // A panic is caught, so that it ends only the interpreter and not the store.

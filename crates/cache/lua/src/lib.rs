@@ -17,6 +17,7 @@ mod functions;
 mod interpreter;
 mod libraries;
 mod random;
+mod registration;
 mod reply_to_lua;
 mod sandbox;
 mod surface;
@@ -24,4 +25,4 @@ mod value_to_reply;
 
 pub use budget::is_limit_error;
 pub use interpreter::Interpreter;
-pub use surface::{Clock, Input, Invocation, LogLevel, Output, ScriptId};
+pub use surface::{Clock, Declaration, Input, Invocation, LogLevel, Output, ScriptId};

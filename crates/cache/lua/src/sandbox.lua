@@ -119,18 +119,23 @@ local redis = copy({
   breakpoint = function() return false end,
   debug = function() end,
   replicate_commands = function() return true end,
-}, native, {"call", "pcall", "acl_check_cmd", "log", "setresp", "set_repl", "sha1hex", "error_reply", "status_reply"})
+}, native, {
+  "call", "pcall", "acl_check_cmd", "log", "setresp", "set_repl", "sha1hex", "error_reply", "status_reply", "register_function",
+})
 
 local globals = {
   pcall = function(...) return result_of_pcall(pcall(...)) end,
   xpcall = xpcall_checked, unpack = unpack_checked, rawset = guard(rawset), setmetatable = guard(setmetatable),
   redis = protect(redis),
+  os = protect({clock = native.clock}),
   coroutine = protect(copy({resume = resume_checked, wrap = wrap}, coroutine, {"create", "running", "status", "yield"})),
   math = protect(copy({random = native.random, randomseed = native.randomseed}, math, {
     "abs", "acos", "asin", "atan", "atan2", "ceil", "cos", "cosh", "deg", "exp", "floor", "fmod", "frexp", "huge", "ldexp",
     "log", "log10", "max", "min", "mod", "modf", "pi", "pow", "rad", "sin", "sinh", "sqrt", "tan", "tanh",
   })),
 }
+-- Valkey's name.
+globals.server = globals.redis
 copy(globals, _G, {
   "_VERSION", "assert", "error", "gcinfo", "getmetatable", "ipairs", "next", "pairs", "rawequal", "rawget", "select",
   "tonumber", "tostring", "type",
@@ -148,8 +153,9 @@ globals._G = protect(globals)
 return {
   globals = globals, locked = locked, iterator = iterator, load = load, next = next, pcall = pcall,
   index = function(table, key) return table[key] end,
-  run = function(script)
+  run = function(script, keys, arguments)
     depth = 0
+    if keys then return xpcall(function() return script(keys, arguments) end, explain) end
     return xpcall(script, explain)
   end,
 }

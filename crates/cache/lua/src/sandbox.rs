@@ -12,6 +12,8 @@ use mlua::{Function, IntoLuaMulti, Lua, Table, Value};
 pub(crate) const SANDBOX: &str = "=sandbox";
 /// Chunk name of scripts, for error messages.
 pub(crate) const SCRIPT: &str = "@user_script";
+/// Chunk name of function libraries.
+pub(crate) const LIBRARY: &str = "@user_function";
 /// Registry key of the table that `getmetatable` returns for all read-only tables.
 const LOCKED: &str = "locked";
 /// Number of stack levels that are searched for the line of an error. Each tail call counts as a level.
@@ -61,7 +63,7 @@ impl Registered {
 pub(crate) struct Sandbox {
     /// Global variables of scripts. `KEYS` and `ARGV` are added to this table.
     pub globals: Table,
-    /// Runs a script. Returns true and the result, or false and an error from [`explain`].
+    /// Runs a script, or a function with its keys and arguments. Returns true and the result, or false and an error from [`explain`].
     pub run: Function,
     pub json: JsonSettings,
 }

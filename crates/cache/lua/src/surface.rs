@@ -5,7 +5,7 @@ use keyspace::{OwnedArguments, Protocol};
 use sha1::{Digest, Sha1};
 use std::{fmt, rc::Rc};
 
-/// Reads the time. The interpreter uses it only to decide when a script pauses.
+/// Reads the time. The interpreter uses it to decide when a script pauses, and for `os.clock`.
 pub type Clock = Rc<dyn Fn() -> Instant>;
 
 /// SHA-1 of the text of a script, as 40 hexadecimal digits in lower case.
@@ -54,7 +54,7 @@ impl fmt::Debug for ScriptId {
 /// One run of a script.
 #[derive(Clone, Debug)]
 pub struct Invocation {
-    /// Id of a script that was defined before.
+    /// Id of a script that was defined before, or of a library that was loaded.
     pub script: ScriptId,
     /// Content of the table `KEYS`.
     pub keys: OwnedArguments,
@@ -64,16 +64,31 @@ pub struct Invocation {
     pub protocol: Protocol,
 }
 
+/// A function that a library has registered.
+#[derive(Clone, Debug)]
+pub struct Declaration {
+    /// Letters, digits and underscores.
+    pub name: String,
+    /// Text for `FUNCTION LIST`.
+    pub description: Option<Vec<u8>>,
+    /// Flags such as `no-writes`, in lower case. The interpreter does not check them.
+    pub flags: Vec<Vec<u8>>,
+}
+
 /// Requests to the interpreter.
 #[derive(Debug)]
 pub enum Input {
     /// Compile a script. If the caller has removed a `#!` line, its line break must remain, so that errors name the
     /// right line.
     Define(ScriptId, Vec<u8>),
-    /// Forget a script.
+    /// Like `Define`, for a function library. It then runs like a script, to register its functions.
+    Load(ScriptId, Vec<u8>),
+    /// Forget a script or library.
     Forget(ScriptId),
     /// Run a script that is defined.
     Run(Invocation),
+    /// Run the function with this name. It receives keys and arguments as parameters.
+    RunFunction(String, Invocation),
     /// Continue the script with the encoded reply of its command.
     Reply(Vec<u8>),
     /// Continue after [`Output::Pause`] or [`Output::Log`].
@@ -102,9 +117,11 @@ pub enum LogLevel {
 pub enum Output {
     /// The script was compiled, and uses about this many bytes.
     Defined(usize),
+    /// The library has registered these functions, and uses about this many bytes.
+    Loaded(Vec<Declaration>, usize),
     /// The script was forgotten.
     Done,
-    /// The script cannot be compiled, for this reason.
+    /// The script cannot be compiled, or the library cannot be loaded, for this reason.
     Invalid(String),
     /// The script calls a command. Resume with [`Input::Reply`].
     Call {

@@ -16,7 +16,7 @@ const MAGIC_VALKEY: &[u8] = b"VALKEY";
 const MAGIC_LEN: usize = 9;
 
 /// Opcodes of a file. Any other number in their place is the type of a value.
-mod code {
+pub(crate) mod code {
     pub const SLOT_IMPORT: u8 = 243;
     pub const SLOT_INFO: u8 = 244;
     pub const FUNCTION: u8 = 245;

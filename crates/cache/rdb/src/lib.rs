@@ -25,7 +25,7 @@ pub use error::{Error, FileError};
 pub use file::{Event, FileReader, FileWriter, KeyFacts};
 pub use form::{Dialect, Form};
 pub use input::{Input, STRING_BYTES_MAX};
-pub use payload::{end_payload, read_payload};
+pub use payload::{end_payload, read_libraries, read_payload, write_libraries};
 pub use stream::{
     EntryFields, IdText, Scalar, StreamId, StreamPart, entry_size, node_head_size, write_node,
 };

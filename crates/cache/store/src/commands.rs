@@ -6,6 +6,7 @@ mod cluster;
 mod command;
 mod config;
 mod failover;
+mod function;
 pub(crate) mod hello;
 mod info;
 mod login;
@@ -59,13 +60,14 @@ impl Context<'_, '_> {
     }
 }
 
-const FAMILIES: [&[(&str, Handler)]; 19] = [
+const FAMILIES: [&[(&str, Handler)]; 20] = [
     acl::COMMANDS,
     client::COMMANDS,
     cluster::COMMANDS,
     command::COMMANDS,
     config::COMMANDS,
     failover::COMMANDS,
+    function::COMMANDS,
     hello::COMMANDS,
     info::COMMANDS,
     login::COMMANDS,

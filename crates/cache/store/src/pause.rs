@@ -86,10 +86,9 @@ impl Session {
     }
 
     fn starts_script(&self, args: Arguments<'_>) -> bool {
-        let is_script = |command: &Command| command.name.starts_with("eval");
         commands::resolve(args).is_ok_and(|command| {
-            is_script(command)
-                || command.name == "exec" && self.queued().any(|(queued, _)| is_script(queued))
+            command.runs_script()
+                || command.name == "exec" && self.queued().any(|(queued, _)| queued.runs_script())
         })
     }
 
@@ -108,11 +107,11 @@ impl Session {
         // The successor would miss a change of the key events.
         let hands_over = state.role.terms().is_some_and(|terms| terms.holds_writes);
         let writes = |command: &Command, args: Arguments<'_>| {
-            let is_script = command.name.starts_with("eval") && !command.name.ends_with("_ro");
+            let is_script = command.runs_script() && !command.name.ends_with("_ro");
             command.is_write
                 || REPLICATED.contains(&command.name)
                 || hands_over && command.name == "config|set"
-                || is_script && !state.scripts.only_reads(args)
+                || is_script && !state.scripts.only_reads(command, args, state.keyspace.libraries())
         };
         !pause.only_writes
             || writes(command, args)

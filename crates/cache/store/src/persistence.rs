@@ -134,7 +134,7 @@ impl Persistence {
         let is_refused = writes
             || command.is_write
             || command.name == "ping"
-            || command.name.starts_with("eval") && !command.name.ends_with("_ro");
+            || command.runs_script() && !command.name.ends_with("_ro");
         if !is_refused {
             return Ok(());
         }

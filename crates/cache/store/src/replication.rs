@@ -373,7 +373,7 @@ impl StoreState {
             self.replication.former = None;
         }
         if self.replication.replaces_files && self.keyspace.is_loading {
-            self.keyspace.clear();
+            self.keyspace.reset();
             self.keyspace.is_loading = false;
             self.persistence.loading = None;
         }

@@ -2,17 +2,23 @@
 
 mod calls;
 mod flags;
+mod functions;
 mod replay;
+mod runtime;
 mod shares;
 
 pub(crate) use calls::continue_script;
 pub(crate) use flags::{ScriptFlags, split_shebang};
+pub(crate) use runtime::Function;
 
 use base::{Duration, Instant};
-use keyspace::{Arguments, ClientId, CommandError, OwnedArguments, command::Command};
+use keyspace::{
+    Arguments, ClientId, CommandError, Libraries, OwnedArguments, Owner, command::Command,
+};
 use lua::{Clock, Input, Interpreter, Output, ScriptId};
+use runtime::Runtime;
 use shares::{Compiled, Shares};
-use std::{rc::Rc, sync::Arc};
+use std::{collections::BTreeMap, rc::Rc, sync::Arc};
 
 /// Default of `busy-reply-threshold`. If a script runs for this long, other clients receive `BUSY` errors.
 const BUSY_AFTER: Duration = Duration::from_secs(5);
@@ -46,6 +52,8 @@ impl ScriptSettings {
 pub(crate) struct Running {
     pub client: ClientId,
     pub user: Arc<str>,
+    /// The function that runs. `None` for a script of `EVAL`.
+    pub function: Option<Rc<Function>>,
     /// Start of the script, or of the transaction that contains it.
     started: Instant,
     /// Whether the script has run for at least `busy_after`, so that other clients receive `BUSY` errors instead of waiting.
@@ -74,6 +82,8 @@ pub(crate) struct Scripts {
     seed: u64,
     /// The Lua interpreter. `None` until a script needs it.
     interpreter: Option<Interpreter>,
+    /// The compiled function libraries.
+    runtimes: BTreeMap<Owner, Runtime>,
     pub of_primary: replay::PrimaryScripts,
     pub clock: Clock,
     pub settings: ScriptSettings,
@@ -95,6 +105,7 @@ impl Scripts {
         Self {
             seed,
             interpreter: None,
+            runtimes: BTreeMap::new(),
             clock: Rc::new(Instant::default),
             settings: ScriptSettings::default(),
             shares: Shares::default(),
@@ -115,9 +126,17 @@ impl Scripts {
         self.shares.get(id).is_some()
     }
 
-    /// Whether the script has the flag `no-writes`. `args` are the arguments of its `EVAL` or `EVALSHA`.
-    pub fn only_reads(&self, args: Arguments<'_>) -> bool {
+    /// Whether the script or function that a command runs is known to have the flag `no-writes`.
+    pub fn only_reads(
+        &self,
+        command: &Command,
+        args: Arguments<'_>,
+        libraries: &Libraries,
+    ) -> bool {
         let text = args.get(1).unwrap_or_default();
+        if command.name == "fcall" {
+            return self.function_only_reads(libraries, text);
+        }
         let known = ScriptId::parse(text).and_then(|id| self.flags(id));
         let flags = known.or_else(|| split_shebang(text).ok().map(|(flags, _)| flags));
         flags.is_some_and(|flags| flags.is_read_only)
@@ -127,8 +146,13 @@ impl Scripts {
         self.shares.get(id).map(|script| script.flags)
     }
 
-    /// Passes `input` to the interpreter, and runs it until its next output. Creates the interpreter if there is none.
+    /// Passes `input` to the interpreter of the running function, or else to that for scripts, which it creates if necessary.
+    /// Returns the next output.
     pub fn resume(&mut self, input: Input) -> Output {
+        if let Some(function) = self.running.as_ref().and_then(|it| it.function.as_ref()) {
+            let runtime = self.runtimes.get_mut(&function.owner);
+            return runtime.expect("a runtime outlives its calls").interpreter.resume(input);
+        }
         let interpreter = self.interpreter.get_or_insert_with(|| {
             self.seed = self.seed.wrapping_add(1);
             Interpreter::new(self.seed, self.clock.clone())
@@ -138,7 +162,9 @@ impl Scripts {
 
     /// Counts memory that a command of the running script has left behind.
     pub fn count_effects(&self, bytes: usize) {
-        if let Some(interpreter) = &self.interpreter {
+        if let Some(function) = self.running_function() {
+            self.runtimes[&function.owner].interpreter.count_effects(bytes);
+        } else if let Some(interpreter) = &self.interpreter {
             interpreter.count_effects(bytes);
         }
     }
@@ -233,11 +259,19 @@ impl Scripts {
         })
     }
 
-    pub fn begin(&mut self, client: ClientId, user: Arc<str>, now: Instant, flags: ScriptFlags) {
+    pub fn begin(
+        &mut self,
+        client: ClientId,
+        user: Arc<str>,
+        now: Instant,
+        flags: ScriptFlags,
+        function: Option<Rc<Function>>,
+    ) {
         let started = self.transaction_start.unwrap_or(now);
         self.running = Some(Running {
             client,
             user,
+            function,
             started,
             is_overdue: false,
             has_written: false,
@@ -250,6 +284,39 @@ impl Scripts {
             next: None,
             command: None,
         });
+    }
+
+    /// Ends the running script or function.
+    fn end(&mut self) {
+        let function = self.running.take().and_then(|running| running.function);
+        if let Some(function) = function
+            && self.runtimes[&function.owner].is_full()
+        {
+            self.runtimes.remove(&function.owner);
+        }
+    }
+
+    /// Ends the running script or function, and drops its interpreter. Returns the error for the client.
+    fn end_after_crash(&mut self) -> &'static str {
+        if let Some(function) = self.running.take().and_then(|running| running.function) {
+            self.runtimes.remove(&function.owner);
+            return runtime::FAILED;
+        }
+        self.clear();
+        FAILED
+    }
+
+    pub fn running_function(&self) -> Option<&Function> {
+        self.running.as_ref()?.function.as_deref()
+    }
+
+    /// The reply to other clients while a script is overdue.
+    pub fn busy_error(&self) -> CommandError {
+        let kind = if self.running_function().is_some() { "FUNCTION" } else { "SCRIPT" };
+        format!(
+            "BUSY Redis is busy running a script. You can only call {kind} KILL or SHUTDOWN NOSAVE."
+        )
+        .into()
     }
 
     /// Whether a script or transaction has begun and not ended.

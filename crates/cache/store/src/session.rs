@@ -434,7 +434,7 @@ impl Session {
     /// not those that it declares.
     fn remember_keys(&self, command: &Command, args: Arguments<'_>, state: &mut StoreState) {
         let is_tracking = self.tracking.as_ref().is_some_and(|tracking| tracking.remembers_reads());
-        if !is_tracking || !command.has(Flag::ReadOnly) || command.name.starts_with("eval") {
+        if !is_tracking || !command.has(Flag::ReadOnly) || command.runs_script() {
             return;
         }
         if self.caller.is_script {
@@ -510,9 +510,7 @@ impl Session {
     /// Checks whether the store can run a command in its present state.
     fn check_state(&self, command: &Command, state: &mut StoreState) -> Result<(), CommandError> {
         if state.is_busy && !command.has(Flag::AllowBusy) {
-            return Err(CommandError::from(
-                "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.",
-            ));
+            return Err(state.scripts.busy_error());
         }
         if state.refuses_commands() {
             let writes = command.name == "exec" && self.queued().any(|(queued, _)| queued.is_write);

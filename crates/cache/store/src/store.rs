@@ -621,6 +621,17 @@ mod tests {
     }
 
     #[test]
+    fn kill_by_age_spares_younger_clients() {
+        let mut clients = clients(false);
+        let old = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
+        clients.begin_turn(Now::START.after(Duration::from_secs(10)));
+        let young = clients.connect("10.0.0.9:2", "10.0.0.1:6379");
+        clients.receive(young, b"client kill maxage 10 skipme no\r\n");
+        assert_eq!(clients.take_output(), Some((young, &b":1\r\n"[..])));
+        assert_eq!(clients.take_output(), Some((old, &[][..])), "it is closed");
+    }
+
+    #[test]
     fn no_touch_keeps_last_access() {
         let mut clients = clients(false);
         let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");

@@ -3,6 +3,7 @@
 mod amplification;
 mod cluster;
 mod failover;
+mod functions;
 mod host;
 mod limits;
 mod logins;

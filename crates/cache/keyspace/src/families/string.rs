@@ -2,6 +2,7 @@
 
 mod access;
 mod compare;
+mod condition;
 mod number;
 mod options;
 mod range;
@@ -23,6 +24,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("getset", set::getset),
     ("getex", set::getex),
     ("mset", set::mset),
+    ("msetex", set::msetex),
     ("msetnx", set::msetnx),
     ("append", range::append),
     ("setrange", range::setrange),
@@ -34,5 +36,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("decrby", number::decrby),
     ("incrbyfloat", number::incrbyfloat),
     ("lcs", compare::lcs),
-    ("delifeq", compare::delifeq),
+    ("delifeq", condition::delifeq),
+    ("delex", condition::delex),
+    ("digest", condition::digest),
 ];

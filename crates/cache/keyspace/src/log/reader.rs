@@ -6,6 +6,7 @@ use crate::{
     command,
     databases::Database,
     keyspace::Keyspace,
+    libraries::OFFER_LIBRARIES,
     moves::DROP_SLOTS,
     pubsub::Subscription,
     request::{self, Parsed, Progress, RequestLimits},
@@ -243,6 +244,14 @@ impl LogReader {
             .any(|it| args[0].eq_ignore_ascii_case(it.as_bytes()))
         {
             return scripts(keyspace, &self.caller, args).map_err(|why| refused(why.as_bytes()));
+        }
+        if args[0] == *OFFER_LIBRARIES {
+            return keyspace.accept_libraries(args).map_err(|_| LogError::Malformed);
+        }
+        if args[0].eq_ignore_ascii_case(b"function") {
+            return keyspace
+                .replay_function(args)
+                .map_err(|why| refused(why.to_string().as_bytes()));
         }
         let command = command::find_for(args).filter(|command| command.is_built());
         let command = command.ok_or_else(|| refused(b"the cache does not support this command"))?;

@@ -7,6 +7,7 @@ use super::stream::{self, StreamStep};
 use crate::{
     databases::Database,
     double::format_double,
+    libraries::Library,
     log::write_command,
     segment::{Entry, NEVER, Segment, Stored},
     table::{IntoSegments, ReadCursor, Table},
@@ -24,6 +25,8 @@ const REPETITION_FACTOR_MAX: usize = 32;
 
 /// The keys of some slots at one moment. Each item has whole commands, which create these keys in a store without them.
 pub struct SlotWriter {
+    /// The function libraries that remain to be written, before the keys.
+    pub(super) libraries: Vec<Library>,
     segments: IntoSegments<Value>,
     /// The databases after the current one.
     databases: Vec<(Database, IntoSegments<Value>)>,
@@ -37,6 +40,7 @@ pub struct SlotWriter {
 impl SlotWriter {
     pub(super) fn new(tables: &[Table<Value>]) -> Self {
         Self {
+            libraries: Vec::new(),
             segments: IntoSegments::new(tables),
             databases: Vec::new(),
             segment: Arc::default(),
@@ -96,7 +100,9 @@ impl Iterator for SlotWriter {
     fn next(&mut self) -> Option<Vec<u8>> {
         let mut part = Vec::new();
         while part.len() < PART_BYTES {
-            if self.written == self.segment.len() {
+            if let Some(library) = self.libraries.pop() {
+                write_command(&mut part, library.load_command().into_iter());
+            } else if self.written == self.segment.len() {
                 let Some(segment) = self.next_segment(&mut part) else { break };
                 (self.segment, self.written) = (segment, 0);
             } else {

@@ -14,6 +14,8 @@ const ORDINARY_COMMANDS: &str = "+@all -@admin -@dangerous -randomkey -script|fl
 /// with these commands, and queues list their workers.
 const READER_COMMANDS: &str = "+keys +randomkey";
 const OWNER_COMMANDS: &str = "+flushdb +flushall +swapdb +restore +config|get +client|list";
+/// Further rules for users who may write no key. Function libraries are stored data.
+const READ_ONLY_COMMANDS: &str = "-function|load -function|delete";
 
 /// Reason why a rule is invalid. The texts are those of Redis, if Redis refuses the rule too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -53,10 +55,15 @@ impl Selector {
         let keys: Patterns = patterns.into_iter().map(|(it, usage)| (it.into(), usage)).collect();
         let has = |needed| keys.iter().any(|(it, usage)| &**it == "*" && usage.covers(needed));
         let (reads_all, owns_all) = (has(Use::READ), has(Use::READ) && has(Use::WRITE));
+        let only_reads = keys.iter().all(|(_, usage)| !usage.writes);
         let commands = ORDINARY.commands.clone();
         let mut selector =
             Self { commands, channels: keys.clone(), keys, selects_events: owns_all };
-        let further = [reads_all.then_some(READER_COMMANDS), owns_all.then_some(OWNER_COMMANDS)];
+        let further = [
+            reads_all.then_some(READER_COMMANDS),
+            owns_all.then_some(OWNER_COMMANDS),
+            only_reads.then_some(READ_ONLY_COMMANDS),
+        ];
         for rule in further.into_iter().flatten().flat_map(str::split_whitespace) {
             selector.apply(rule).expect("the rules are valid");
         }

@@ -1,4 +1,6 @@
-use crate::{databases::Database, keyspace::Keyspace, segment::NEVER, value::Value};
+use crate::{
+    databases::Database, keyspace::Keyspace, libraries::Library, segment::NEVER, value::Value,
+};
 use rdb::{Error, Event, FileError, FileReader, KeyFacts};
 
 /// Maximum number of auxiliary fields. Redis writes about ten, and up to version 6 one for each script.
@@ -67,6 +69,11 @@ fn accept(
             }
             let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
             facts.push((text(name), text(value)));
+        }
+        Event::Library(text) => {
+            let library = Library::parse(text)
+                .map_err(|_| Error::Unsupported("libraries without `#!lua name=NAME`"))?;
+            keyspace.libraries.insert(library);
         }
         Event::Key(key, kind, about) => *current = Some((key.into(), about, Value::empty(kind))),
         Event::Element(element) => {

@@ -59,10 +59,13 @@ impl DatabaseCopy {
 }
 
 impl Keyspace {
-    /// Begins a file with all keys. `facts` are auxiliary fields for the reader, such as the version of the server.
+    /// Begins a file with all keys and function libraries. `facts` are auxiliary fields for the reader, such as the version of the server.
     #[must_use]
     pub fn snapshot(&self, dialect: Dialect, facts: &[(&str, &str)]) -> SnapshotWriter {
         let mut file = FileWriter::new(dialect, facts);
+        for library in self.libraries.iter() {
+            file.add_library(library.text());
+        }
         let others = self.databases.others().filter(|(_, keys, _)| keys.len() > 0);
         let mut databases: Vec<_> =
             others.map(|(it, keys, _)| DatabaseCopy::new(it, keys)).collect();

@@ -29,6 +29,8 @@ pub enum Event<'a> {
     /// An auxiliary field (`AUX`), as name and value. It describes the server or the file, for
     /// example the replication offset.
     Fact(&'a [u8], &'a [u8]),
+    /// The source code of a function library.
+    Library(&'a [u8]),
     /// A key. Its value follows.
     Key(&'a [u8], Kind, KeyFacts),
     /// A part of the value.
@@ -189,7 +191,10 @@ impl FileReader {
             }
             code::IDLE => self.facts.idle = Some(input.length()?),
             code::FREQUENCY => self.facts.frequency = Some(input.byte()?),
-            code::FUNCTION | code::OLD_FUNCTION => return Err(Error::Unsupported("functions")),
+            code::FUNCTION => accept(Event::Library(&input.string()?))?,
+            code::OLD_FUNCTION => {
+                return Err(Error::Unsupported("functions of Redis 7.0 release candidates"));
+            }
             code::MODULE => return Err(Error::Unsupported("values of modules")),
             code::SLOT_IMPORT if self.is_valkey() => {
                 return Err(Error::Unsupported("unfinished imports of slots"));

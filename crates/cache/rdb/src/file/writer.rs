@@ -30,6 +30,12 @@ impl FileWriter {
         Self { output, digest: CRC.digest() }
     }
 
+    /// Writes the source code of a function library.
+    pub fn add_library(&mut self, text: &[u8]) {
+        self.output.push(code::FUNCTION);
+        write_string(&mut self.output, text);
+    }
+
     /// Begins a database. Writes the number of keys and of keys that expire, so that the reader can allocate its hash tables.
     pub fn begin_keys(&mut self, database: usize, keys: usize, expiring: usize) {
         self.output.push(code::DATABASE);

@@ -7,7 +7,7 @@
 //!    applies, logs       ◀──────────────  the keys as commands, #check
 //!    REPLCONF imported   ──────────────▶  (once the target's disk and replicas have everything)
 //!    applies, logs       ◀──────────────  the effects, #check; repeated until few are left
-//!    holds the slots     ◀──────────────  holds the slots, sends the waiting replies, #end
+//!    holds the slots     ◀──────────────  holds the slots, sends the waiting replies, its function libraries, #end
 //!    reports its position to its node, which proposes the new owner
 //! ```
 //!
@@ -233,7 +233,7 @@ impl Session {
             Some((key, _)) => {
                 args.get(*key).is_some_and(|key| pause.slots.contains(slots::slot(key)))
             }
-            None => command.is_write || command.name.starts_with("eval"),
+            None => command.is_write || command.runs_script(),
         };
         crate::commands::resolve(args).is_ok_and(|command| {
             is_held(command, args)

@@ -13,8 +13,9 @@ use slots::{KeyAccess, KeysPresent, Route, ShardNode, SlotMap};
 
 /// Commands whose first argument is a sharded Pub/Sub channel. A replica also serves these commands.
 const SHARDED_CHANNELS: [&str; 3] = ["spublish", "ssubscribe", "sunsubscribe"];
-/// Commands that read keys without naming any.
-const KEYSPACE_READS: [&str; 4] = ["dbsize", "keys", "randomkey", "scan"];
+/// Commands that read keys without naming any, or function libraries.
+const KEYSPACE_READS: [&str; 8] =
+    ["dbsize", "keys", "randomkey", "scan", "fcall", "fcall_ro", "function|dump", "function|list"];
 
 /// Reason why this store does not run a command. It is sent to the client as a Redis Cluster error.
 #[derive(Clone, Debug, PartialEq, Eq)]

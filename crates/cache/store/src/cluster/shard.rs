@@ -389,6 +389,7 @@ impl StoreState {
             // These are keys of another shard. Their files may be the last copy, so the deletion is not appended to them.
             if !self.keyspace.is_empty() {
                 self.replication.replaces_files = true;
+                self.keyspace.remove_libraries(|_| true);
                 self.run_internally(Database::FIRST, &[b"flushall", b"async"]);
             }
         }

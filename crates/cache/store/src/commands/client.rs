@@ -194,6 +194,8 @@ struct Victims {
     local_address: Option<String>,
     user: Option<String>,
     kind: Option<&'static str>,
+    /// `MAXAGE`: the connection was opened at this Unix time in milliseconds, or earlier.
+    connected_by: Option<i64>,
     /// Whether the caller's own connection stays open even if it meets the conditions (`SKIPME`).
     skips_own: bool,
 }
@@ -208,11 +210,12 @@ impl Victims {
                 .is_none_or(|address| address == &*session.local_address)
             && self.user.as_deref().is_none_or(|user| Some(user) == session.user.as_deref())
             && self.kind.is_none_or(|kind| kind == type_of(session))
+            && self.connected_by.is_none_or(|time| session.connected.unix_ms as i64 <= time)
     }
 }
 
 /// `CLIENT KILL ADDRESS`, or with conditions:
-/// `CLIENT KILL [ID id] [ADDR address] [LADDR address] [USER name] [TYPE type] [SKIPME yes|no]`
+/// `CLIENT KILL [ID id] [ADDR address] [LADDR address] [USER name] [TYPE type] [MAXAGE seconds] [SKIPME yes|no]`
 fn kill(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let by_address = context.args.len() == 3;
     let mut victims = Victims { skips_own: !by_address, ..Victims::default() };
@@ -231,6 +234,16 @@ fn kill(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
                     victims.id = Some(
                         id.ok_or(CommandError::from("ERR client-id should be greater than 0"))?,
                     );
+                }
+                "maxage" => {
+                    let seconds = context
+                        .integer(number + 1)
+                        .map_err(|_| "ERR maxage is not an integer or out of range")?;
+                    if seconds <= 0 {
+                        return Err("ERR maxage should be greater than 0".into());
+                    }
+                    victims.connected_by =
+                        Some(context.state.now.unix_ms as i64 - seconds.saturating_mul(1000));
                 }
                 "addr" => victims.address = Some(value),
                 "laddr" => victims.local_address = Some(value),

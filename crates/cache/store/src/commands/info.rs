@@ -120,6 +120,7 @@ fn memory(context: &Context<'_, '_>) -> Fields {
         ("used_memory_peak_human", human(peak)),
         ("used_memory_peak_perc", format!("{:.2}%", used as f64 * 100.0 / peak as f64)),
         ("used_memory_dataset", used.to_string()),
+        ("number_of_libraries", context.state.keyspace.libraries().iter().len().to_string()),
         ("number_of_cached_scripts", context.state.scripts.len().to_string()),
         ("maxmemory", limit.unwrap_or(0).to_string()),
         ("maxmemory_human", human(limit.unwrap_or(0))),

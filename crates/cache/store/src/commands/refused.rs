@@ -8,7 +8,6 @@ pub(super) const SINGLE_NODE: &str = "the cache has one node, which owns all slo
 /// Each entry lists commands or command groups, and the reason why they are refused. An entry for a command also covers
 /// its subcommands.
 const REASONS: &[(&[&str], &str)] = &[
-    (&["function", "fcall", "fcall_ro"], "functions are not supported"),
     (&["scripting"], "scripts cannot be debugged"),
     (&["module"], "modules are not supported"),
     (&["acl|load"], "users are replicated, and have no file"),

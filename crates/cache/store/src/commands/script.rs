@@ -1,13 +1,13 @@
-//! `EVAL` and `SCRIPT`.
+//! `EVAL` and `SCRIPT`, and what functions share with them.
 
 use super::{Context, Handler};
 use crate::{
-    scripts::{ScriptFlags, continue_script},
+    scripts::{Function, ScriptFlags, continue_script},
     session::Session,
 };
 use keyspace::{CommandError, OwnedArguments};
 use lua::{Input, Invocation, ScriptId};
-use std::sync::Arc;
+use std::{rc::Rc, sync::Arc};
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("eval", |context| eval(context, false)),
@@ -18,37 +18,15 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("script|exists", exists),
     ("script|flush", flush),
     ("script|kill", kill),
-    // Redis functions are not supported. These subcommands are answered anyway, because clients and `redis-cli --cluster
-    // add-node` send them. The replies are those of a Redis server that has no functions.
-    ("function|dump", |context| {
-        context.reply.bulk(&NO_FUNCTIONS);
-        Ok(())
-    }),
-    ("function|restore", restore_functions),
-    ("function|list", |context| {
-        context.reply.array(0);
-        Ok(())
-    }),
+    ("function|kill", kill),
 ];
-
-/// Reply of Redis 7.0 to `FUNCTION DUMP` when no functions are loaded. It contains only the format version and a checksum.
-const NO_FUNCTIONS: [u8; 10] = [10, 0, 0x5d, 0x9b, 0x5c, 0x40, 0x0f, 0x7f, 0xa2, 0xda];
-
-/// `FUNCTION RESTORE DUMP [POLICY]` accepts only a dump without functions.
-fn restore_functions(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    if context.args[2].len() > NO_FUNCTIONS.len() {
-        return Err("ERR the dump contains functions, which are not supported".into());
-    }
-    context.reply.ok();
-    Ok(())
-}
 
 /// `EVAL SCRIPT COUNT KEY... ARGUMENT...`
 fn eval(context: &mut Context<'_, '_>, only_reads: bool) -> Result<(), CommandError> {
     let keys = count_keys(context)?;
     let user = admit(context)?;
     let script = context.state.scripts.define(&user, &context.args[1], false)?;
-    run(context, script, keys, only_reads)
+    run(context, script, None, keys, only_reads)
 }
 
 /// `EVALSHA ID COUNT KEY... ARGUMENT...`
@@ -58,20 +36,20 @@ fn eval_by_id(context: &mut Context<'_, '_>, only_reads: bool) -> Result<(), Com
     let known = script.filter(|script| context.state.scripts.contains(*script));
     let known = known.ok_or("NOSCRIPT No matching script. Please use EVAL.");
     let keys = count_keys(context)?;
-    run(context, known?, keys, only_reads)
+    run(context, known?, None, keys, only_reads)
 }
 
 /// Checks whether a script may be compiled or started. Returns its user.
-fn admit(context: &Context<'_, '_>) -> Result<Arc<str>, CommandError> {
+pub(super) fn admit(context: &Context<'_, '_>) -> Result<Arc<str>, CommandError> {
     context.state.scripts.admit(context.state.now.instant)?;
     Ok(user(context.session))
 }
 
-fn user(session: &Session) -> Arc<str> {
+pub(super) fn user(session: &Session) -> Arc<str> {
     session.user.clone().unwrap_or_default()
 }
 
-fn count_keys(context: &Context<'_, '_>) -> Result<usize, CommandError> {
+pub(super) fn count_keys(context: &Context<'_, '_>) -> Result<usize, CommandError> {
     match context.integer(2)? {
         ..0 => Err("ERR Number of keys can't be negative".into()),
         count if count > context.args.len() as i64 - 3 => {
@@ -81,14 +59,19 @@ fn count_keys(context: &Context<'_, '_>) -> Result<usize, CommandError> {
     }
 }
 
-fn run(
+/// Starts a script, or a function of the library `script`.
+pub(super) fn run(
     context: &mut Context<'_, '_>,
     script: ScriptId,
+    function: Option<Rc<Function>>,
     keys: usize,
     only_reads: bool,
 ) -> Result<(), CommandError> {
     let Context { session, state, args, reply } = context;
-    let mut flags = state.scripts.flags(script).unwrap_or_default();
+    let mut flags = match &function {
+        Some(function) => function.flags,
+        None => state.scripts.flags(script).unwrap_or_default(),
+    };
     check_flags(flags, only_reads)?;
     if flags.refuses_cluster && state.is_sharded() {
         return Err("ERR Can not run script on cluster, 'no-cluster' flag is set.".into());
@@ -110,8 +93,12 @@ fn run(
         arguments: args.iter_from(3 + keys).collect(),
         protocol: reply.protocol(),
     };
-    state.scripts.begin(session.caller.client, user(session), state.now.instant, flags);
-    continue_script(session, state, Input::Run(invocation), reply.output());
+    let input = match &function {
+        Some(function) => Input::RunFunction(function.name.clone(), invocation),
+        None => Input::Run(invocation),
+    };
+    state.scripts.begin(session.caller.client, user(session), state.now.instant, flags, function);
+    continue_script(session, state, input, reply.output());
     Ok(())
 }
 
@@ -158,8 +145,10 @@ fn flush(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// `SCRIPT KILL` ends the running script, unless it has changed keys. Only an administrator ends the script of another user.
+/// `SCRIPT KILL` and `FUNCTION KILL` end the running script or function, unless it has changed keys.
+/// Only an administrator ends the script of another user.
 fn kill(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    let means_function = context.is_word(0, "function");
     let running = context.state.scripts.running.as_mut();
     let running = running.ok_or("NOTBUSY No scripts in execution right now.")?;
     if running.user != user(context.session) && !context.session.caller.rights.is_administrator {
@@ -170,6 +159,9 @@ fn kill(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     }
     if running.has_written {
         return Err("UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.".into());
+    }
+    if running.function.is_some() != means_function {
+        return Err(context.state.scripts.busy_error());
     }
     running.is_killed = true;
     context.reply.ok();

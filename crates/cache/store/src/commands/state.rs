@@ -23,7 +23,6 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
         context.reply.array(0);
         Ok(())
     }),
-    ("function|flush", flush_functions),
 ];
 
 /// `PING [MESSAGE]`
@@ -113,20 +112,5 @@ fn time(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     context.reply.array(2);
     context.reply.bulk((ms / 1000).to_string().as_bytes());
     context.reply.bulk((ms % 1000 * 1000).to_string().as_bytes());
-    Ok(())
-}
-
-/// `FUNCTION FLUSH [ASYNC | SYNC]` does nothing, because Redis functions are not supported. The command is accepted because
-/// tools send it when they clear a server.
-fn flush_functions(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let is_valid = match context.args.len() {
-        2 => true,
-        3 => context.is_word(2, "async") || context.is_word(2, "sync"),
-        _ => false,
-    };
-    if !is_valid {
-        return Err("ERR FUNCTION FLUSH only supports SYNC|ASYNC option".into());
-    }
-    context.reply.ok();
     Ok(())
 }

@@ -94,6 +94,10 @@ fn not_serving(why: &str) -> KeysRefusal {
     KeysRefusal::NotServing(why.to_owned())
 }
 
+fn loads_library(args: Arguments<'_>) -> bool {
+    args.len() == 4 && &args[0] == b"FUNCTION" && &args[1] == b"LOAD"
+}
+
 /// The keys of a command, if a batch may contain it.
 fn keys_of<'a>(args: Arguments<'a>) -> Option<impl Iterator<Item = &'a [u8]>> {
     let is = |name: &&str| name.as_bytes() == &args[0];
@@ -180,7 +184,7 @@ impl StoreState {
             if &args[0] == b"SELECT" && self.is_sharded() {
                 let why = "the backup has keys outside of database 0, which only the mode single can take";
                 return Err(KeysRefusal::Failed(why.to_owned()));
-            } else if &args[0] == b"SELECT" {
+            } else if &args[0] == b"SELECT" || loads_library(args) {
                 continue;
             }
             let mut slots = keys_of(args).ok_or_else(invalid)?.map(slots::slot);

@@ -530,7 +530,7 @@ impl StoreState {
         if !transfer.has_begun() {
             let Some(line) = take_line(&mut link.input)? else { return Ok(false) };
             transfer.begin(&line)?;
-            keyspace.clear();
+            keyspace.reset();
             // The old keys are deleted, so most commands must be refused until a complete RDB file is loaded. The flag is set
             // before parsing, so that it also applies if the file is invalid.
             keyspace.is_loading = true;

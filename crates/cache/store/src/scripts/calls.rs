@@ -1,6 +1,5 @@
 //! Runs the commands that a script calls.
 
-use super::FAILED;
 use crate::{
     cluster::Redirect,
     commands,
@@ -48,16 +47,14 @@ pub(crate) fn continue_script(
             Output::Result(reply) => {
                 output.extend_from_slice(&reply);
                 state.errors.end_script(&reply);
-                state.scripts.running = None;
-                return;
+                return state.scripts.end();
             }
             Output::Failed => {
                 state.errors.end_script(&[]);
-                state.scripts.clear();
-                state.scripts.running = None;
-                return Reply::new(output, session.protocol()).error(&FAILED);
+                let error = state.scripts.end_after_crash();
+                return Reply::new(output, session.protocol()).error(&error);
             }
-            Output::Defined(_) | Output::Done | Output::Invalid(_) => {
+            Output::Defined(_) | Output::Loaded(..) | Output::Done | Output::Invalid(_) => {
                 panic!("the interpreter has not run the script")
             }
         }

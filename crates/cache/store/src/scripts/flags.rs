@@ -6,7 +6,7 @@ use keyspace::CommandError;
 /// Maximum length of the first line, if it begins with `#!`.
 const LINE_BYTES_MAX: usize = 64 * 1024;
 
-/// Flags that a script declares in its first line.
+/// Flags that a script declares in its first line, or a function when it is registered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ScriptFlags {
     /// Whether the script has a `#!` line. If such a script lacks `no-writes` and the store refuses
@@ -23,6 +23,36 @@ pub(crate) struct ScriptFlags {
     pub refuses_cluster: bool,
     /// `allow-stale`
     pub allows_stale: bool,
+}
+
+impl ScriptFlags {
+    /// Reads the flags of a function. Returns `None` if one is unknown.
+    pub fn of_function(names: &[Vec<u8>]) -> Option<Self> {
+        let mut flags = Self { are_declared: true, ..Self::default() };
+        for name in names {
+            *flags.field(name)? = true;
+        }
+        Some(flags)
+    }
+
+    /// Names of the flags that are set.
+    pub fn names(mut self) -> Vec<&'static str> {
+        self.fields().into_iter().filter(|(_, is_set)| **is_set).map(|(name, _)| name).collect()
+    }
+
+    fn field(&mut self, wanted: &[u8]) -> Option<&mut bool> {
+        self.fields().into_iter().find(|(name, _)| name.as_bytes() == wanted).map(|(_, it)| it)
+    }
+
+    fn fields(&mut self) -> [(&'static str, &mut bool); 5] {
+        [
+            ("no-writes", &mut self.is_read_only),
+            ("allow-oom", &mut self.ignores_memory_limit),
+            ("allow-stale", &mut self.allows_stale),
+            ("no-cluster", &mut self.refuses_cluster),
+            ("allow-cross-slot-keys", &mut self.allows_slots),
+        ]
+    }
 }
 
 /// Parses the first line if it begins with `#!`, and returns the flags and the remaining code. The returned code begins
@@ -45,14 +75,9 @@ pub(crate) fn split_shebang(text: &[u8]) -> Result<(ScriptFlags, &[u8]), Command
         let names = word.strip_prefix(b"flags=");
         let names = names.ok_or_else(|| refuse("Unknown lua shebang option", word))?;
         for name in names.split(|byte| *byte == b',').filter(|_| !names.is_empty()) {
-            match name {
-                b"no-writes" => flags.is_read_only = true,
-                b"allow-oom" => flags.ignores_memory_limit = true,
-                b"allow-cross-slot-keys" => flags.allows_slots = true,
-                b"no-cluster" => flags.refuses_cluster = true,
-                b"allow-stale" => flags.allows_stale = true,
-                _ => return Err(refuse("Unexpected flag in script shebang", name)),
-            }
+            *flags
+                .field(name)
+                .ok_or_else(|| refuse("Unexpected flag in script shebang", name))? = true;
         }
     }
     Ok((flags, code))

@@ -116,7 +116,7 @@ pub(super) fn check_size(bytes: usize) -> Result<(), CommandError> {
     Ok(())
 }
 
-fn full(subject: &str, advice: &str) -> CommandError {
+pub(super) fn full(subject: &str, advice: &str) -> CommandError {
     let mebibytes = SHARE_BYTES_MAX >> 20;
     CommandError::Other(format!("ERR {subject} more than {mebibytes} MiB: {advice}").into())
 }

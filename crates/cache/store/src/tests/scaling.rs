@@ -68,9 +68,10 @@ const EXCEPTIONS: &[Exception] = &[
 const UNSCALED: &[(&str, &str)] = &[
     (
         "they read no stored data, and have a fixed number of arguments",
-        "asking readonly readwrite auth hello quit reset time lastsave lolwut role dbsize function module script|kill \
+        "asking readonly readwrite auth hello quit reset time lastsave lolwut role dbsize module script|kill \
          client|id client|getredir client|reply client|caching client|no-evict client|no-touch command|count",
     ),
+    ("they handle each library once, and each user has at most 16 MiB of them", "function"),
     (
         "they manage the store or describe its topology, within the 1 MiB of a command without data",
         "acl cluster sentinel failover replicaof slaveof bgrewriteaof bgsave save config|rewrite config|resetstat latency \

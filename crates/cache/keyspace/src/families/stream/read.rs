@@ -154,6 +154,9 @@ pub(super) fn xread(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         if index == positions.len() {
             positions.push(match id {
                 b"$" => stream.map_or(StreamId::MIN, |stream| stream.entries.last_id),
+                b"+" => stream
+                    .and_then(|it| it.entries.last()?.0.predecessor())
+                    .unwrap_or(StreamId::MIN),
                 b">" => return Err(NEW_WITHOUT_GROUP.into()),
                 _ => ids::exact(id)?,
             });

@@ -3,24 +3,10 @@
 use crate::{
     call::Call,
     error::CommandError,
-    observers::Class,
     segment::{Entry, Stored},
     strings::VALUE_BYTES_MAX,
 };
 use std::ops::Range;
-
-/// `DELIFEQ` of Valkey 9: deletes a key if it has the expected value.
-pub fn delifeq(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let (key, expected) = (call.arg(1)?, call.arg(2)?);
-    let is_equal = call.keyspace.string(call.at, key)? == Some(expected);
-    if is_equal {
-        call.keyspace.remove(call.at, key);
-        call.keyspace.effects.name([&b"DEL"[..], key]);
-        call.keyspace.changed(key, Class::Generic, "del");
-    }
-    call.reply.integer(i64::from(is_equal));
-    Ok(())
-}
 
 #[derive(Default)]
 struct LcsOptions {

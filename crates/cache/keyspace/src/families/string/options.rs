@@ -1,5 +1,6 @@
 //! Options of `SET` and `GETEX`.
 
+use super::condition::Condition;
 use crate::{
     arguments::Arguments,
     call::{Call, parse_integer},
@@ -21,19 +22,6 @@ impl TimeUnit {
             Self::Milliseconds => Some(number),
         }
     }
-}
-
-/// Condition under which `SET` writes.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Condition<'a> {
-    #[default]
-    Always,
-    /// `NX`
-    Missing,
-    /// `XX`
-    Exists,
-    /// `IFEQ`
-    Equals(&'a [u8]),
 }
 
 /// Option for the expiry of a key.
@@ -75,10 +63,10 @@ pub struct Options<'a> {
 }
 
 impl<'a> Options<'a> {
-    /// Reads the options of `SET`, which begin at argument 3.
-    pub fn of_set(args: Arguments<'a>) -> Result<Self, CommandError> {
+    /// Reads the options of `SET`, which begin at argument `first`.
+    pub fn of_set(args: Arguments<'a>, first: usize) -> Result<Self, CommandError> {
         let mut options = Self::default();
-        let mut words = args.iter_from(3);
+        let mut words = args.iter_from(first);
         while let Some(word) = words.next() {
             let condition = options.condition;
             match word.to_ascii_uppercase().as_slice() {
@@ -88,9 +76,9 @@ impl<'a> Options<'a> {
                 b"XX" if matches!(condition, Condition::Always | Condition::Exists) => {
                     options.condition = Condition::Exists;
                 }
-                b"IFEQ" if condition == Condition::Always => {
-                    options.condition =
-                        Condition::Equals(words.next().ok_or(CommandError::Syntax)?);
+                b"IFEQ" | b"IFNE" | b"IFDEQ" | b"IFDNE" if condition == Condition::Always => {
+                    let comparison = words.next().and_then(|it| Condition::comparison(word, it));
+                    options.condition = comparison.ok_or(CommandError::Syntax)?;
                 }
                 b"GET" => options.returns_old = true,
                 b"KEEPTTL" if matches!(options.expiry, Expiry::Unspecified | Expiry::Keep) => {
@@ -100,6 +88,17 @@ impl<'a> Options<'a> {
             }
         }
         Ok(options)
+    }
+
+    /// Reads the options of `MSETEX`: those of `SET` that do not read the value.
+    pub fn of_msetex(args: Arguments<'a>, first: usize) -> Result<Self, CommandError> {
+        let options = Self::of_set(args, first)?;
+        match options.condition {
+            Condition::Always | Condition::Missing | Condition::Exists if !options.returns_old => {
+                Ok(options)
+            }
+            _ => Err(CommandError::Syntax),
+        }
     }
 
     /// Reads the options of `GETEX`, which begin at argument 2.

@@ -1,7 +1,12 @@
 //! `SET` and similar commands.
 
-use super::options::{Condition, Expiry, Options, TimeUnit};
-use crate::{call::Call, error::CommandError, observers::Class, segment::NEVER};
+use super::{
+    condition::Condition,
+    options::{Expiry, Options, TimeUnit},
+};
+use crate::{
+    call::Call, error::CommandError, key_map::KeyLocation, observers::Class, segment::NEVER,
+};
 
 pub fn set(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     if call.args.len() == 3 {
@@ -10,7 +15,7 @@ pub fn set(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         call.reply.ok();
         return Ok(());
     }
-    let options = Options::of_set(call.args)?;
+    let options = Options::of_set(call.args, 3)?;
     let is_set = set_with(call, 2, options)?;
     if !options.returns_old {
         if is_set { call.reply.ok() } else { call.reply.null() }
@@ -59,28 +64,33 @@ fn set_with(
             None => call.reply.null(),
         }
     }
-    let old = call.keyspace.entry(call.at, key);
-    let is_met = match options.condition {
-        Condition::Always => true,
-        Condition::Missing => old.is_none(),
-        Condition::Exists => old.is_some(),
-        Condition::Equals(expected) => call.keyspace.string(call.at, key)? == Some(expected),
-    };
-    if !is_met {
-        return Ok(false);
+    let is_met = options.condition.is_met(call.keyspace, call.at, key)?;
+    if is_met {
+        store(call, call.at, (key, value), options.expiry, expires_at);
     }
-    let kept = if options.expiry == Expiry::Keep {
-        call.keyspace.entry(call.at, key).map_or(NEVER, |entry| entry.expires_at)
+    Ok(is_met)
+}
+
+/// Sets one key, and logs that as a `SET` without a condition. `expires_at` is the resolved time of `expiry`.
+fn store(
+    call: &mut Call<'_, '_>,
+    at: KeyLocation,
+    (key, value): (&[u8], &[u8]),
+    expiry: Expiry<'_>,
+    expires_at: Option<u64>,
+) {
+    let kept = if expiry == Expiry::Keep {
+        call.keyspace.entry(at, key).map_or(NEVER, |entry| entry.expires_at)
     } else {
         NEVER
     };
-    call.keyspace.set_string(call.at, key, value, expires_at.unwrap_or(kept));
+    call.keyspace.set_string(at, key, value, expires_at.unwrap_or(kept));
     match expires_at {
         Some(time) => {
             let time = time.to_string();
             call.keyspace.effects.name([&b"SET"[..], key, value, b"PXAT", time.as_bytes()]);
         }
-        None if options.expiry == Expiry::Keep => {
+        None if expiry == Expiry::Keep => {
             call.keyspace.effects.name([&b"SET"[..], key, value, b"KEEPTTL"]);
         }
         None => call.keyspace.effects.name([&b"SET"[..], key, value]),
@@ -89,7 +99,6 @@ fn set_with(
     if expires_at.is_some() {
         call.keyspace.changed(key, Class::Generic, "expire");
     }
-    Ok(true)
 }
 
 pub fn getex(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
@@ -126,6 +135,30 @@ pub fn msetnx(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         call.keyspace.effects.name([&b"MSET"[..]].into_iter().chain(call.args.iter_from(1)));
     }
     call.reply.integer(i64::from(!exists));
+    Ok(())
+}
+
+/// `MSETEX COUNT KEY VALUE... [NX|XX] [EXPIRY]` of Redis 8.4. It sets all keys or none.
+pub fn msetex(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
+    let count = call.integer_from(1, 1, "ERR invalid numkeys value")?;
+    let args = call.args;
+    if count > (args.len() - 2) / 2 {
+        return Err("ERR wrong number of key-value pairs".into());
+    }
+    let options = Options::of_msetex(args, 2 + 2 * count)?;
+    let expires_at = options.expiry.resolve(call)?;
+    let pairs = || args.iter_from(2).zip(args.iter_from(3)).step_by(2).take(count);
+    for (key, _) in pairs() {
+        let at = call.keyspace.locate(key);
+        if !options.condition.is_met(call.keyspace, at, key)? {
+            call.reply.integer(0);
+            return Ok(());
+        }
+    }
+    for (key, value) in pairs() {
+        store(call, call.keyspace.locate(key), (key, value), options.expiry, expires_at);
+    }
+    call.reply.integer(1);
     Ok(())
 }
 

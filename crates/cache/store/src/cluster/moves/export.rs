@@ -191,6 +191,10 @@ impl Store {
         let marker = export.next_marker(may_pause);
         let paused = (marker == END).then(|| transfer.slots.clone());
         let mut bytes = mem::take(state.keyspace.exported().expect("the export is still open"));
+        if marker == END {
+            // The pause also holds changes of libraries, so these stay current until the target owns the slots.
+            state.keyspace.libraries().write_offer(&mut bytes);
+        }
         bytes.extend_from_slice(marker.as_bytes());
         if paused.is_some() {
             state.keyspace.end_export();

@@ -138,6 +138,9 @@ impl Case {
     }
 }
 
+const LIBRARY: &str = "#!lua name=l\nredis.register_function{function_name='echo', flags={'no-writes'}, \
+                       callback=function(_, args) return args end}";
+
 fn expand_word(word: &str, number: usize, sizes: Sizes) -> String {
     let padded = |dimension| {
         let start = format!("{}{}", &word[..1], if word.ends_with('#') { number } else { 1 });
@@ -149,6 +152,7 @@ fn expand_word(word: &str, number: usize, sizes: Sizes) -> String {
         "V" | "V#" => padded(Dimension::Value),
         "N" => sizes.of(Dimension::Arguments).to_string(),
         "N-" => format!("-{}", sizes.of(Dimension::Arguments)),
+        "LIBRARY" => LIBRARY.to_owned(),
         "''" => String::new(),
         _ => word.replace('#', &number.to_string()).replace('~', " "),
     }

@@ -99,7 +99,7 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// Sends the keys of one cache.
+    /// Sends the keys and function libraries of one cache.
     async fn send(
         mut self,
         saved: &SavedKeys,
@@ -127,6 +127,9 @@ impl<'a> Reader<'a> {
                 )
             })?;
             target.add(changes).await?;
+        }
+        for library in rewriter.libraries.values() {
+            target.add_library(library).await?;
         }
         Ok(())
     }

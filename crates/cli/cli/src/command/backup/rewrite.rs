@@ -3,15 +3,15 @@
 //! A store runs each change in one turn. A large value grows under a temporary key of the same slot, which is renamed at the
 //! end. So clients never see half a value, even if the restore is interrupted.
 
-use keyspace::{Arguments, LogError, OwnedArguments, read_command, slot, write_command};
-use std::mem;
+use keyspace::{Arguments, Library, LogError, OwnedArguments, read_command, slot, write_command};
+use std::{collections::BTreeMap, mem, sync::Arc};
 
 /// A change ends with the command that exceeds this size.
 pub(super) const CHANGE_BYTES: usize = 128 << 10;
 /// The temporary key of an interrupted restore expires after this time.
 const TEMPORARY_MS: &[u8] = b"600000";
 
-/// Commands for one key.
+/// Commands for one key or function library.
 pub(super) struct Change {
     pub slot: u16,
     pub commands: Vec<u8>,
@@ -27,6 +27,8 @@ pub(super) struct Rewriter {
     /// Number of the database, unless it is 0.
     database: Option<Vec<u8>>,
     changes: Vec<Change>,
+    /// The function libraries by name. Each section has those of its shard; if they differ, the later snapshot wins.
+    pub libraries: BTreeMap<Arc<str>, Library>,
 }
 
 /// The key whose commands are being read.
@@ -85,6 +87,11 @@ impl Rewriter {
     fn accept(&mut self, args: Arguments<'_>, length: usize) -> Option<()> {
         if &args[0] == b"SELECT" {
             return args.get(1).map(|database| self.select(Some(database.to_vec())));
+        }
+        if &args[0] == b"FUNCTION" {
+            let library = Library::parse(args.get(3)?).ok()?;
+            self.libraries.insert(library.name().clone(), library);
+            return Some(());
         }
         let key = args.get(key_position(args))?;
         self.changes.extend(self.value.take_if(|value| value.key != key).map(Value::finish));

@@ -10,6 +10,7 @@ use crate::{
 };
 use api_types::{Base64, CacheBatch, CacheBatchResult, CacheOwner, CacheOwners};
 use http::Method;
+use keyspace::{Library, write_command};
 use std::collections::BTreeMap;
 
 /// Size of a piece of a batch. In Base64, it stays below the default of the limit `request_body`.
@@ -114,6 +115,18 @@ impl<'a> Target<'a> {
             }
         }
         Ok(())
+    }
+
+    /// Sends a function library to every shard. A shard that gets its first slots later receives it with them.
+    pub(super) async fn add_library(&mut self, library: &Library) -> Result<(), Failure> {
+        let mut commands = Vec::new();
+        write_command(&mut commands, library.load_command().into_iter());
+        self.owners = owners::list(self.client).await?;
+        let shards = self.owners.owners.iter().filter(|owner| owner.cache == self.cache);
+        let ranges = shards.filter_map(|owner| owner.slots.first());
+        let changes = ranges.map(|[slot, _]| Change { slot: *slot, commands: commands.clone() });
+        self.waiting.extend(changes);
+        self.flush().await
     }
 
     /// Repeats only a batch that a store has refused as a whole. Any other failure leaves its outcome unknown.

@@ -3,6 +3,7 @@
 mod backup;
 mod busy;
 mod faults;
+mod functions;
 mod runbooks;
 mod single;
 
@@ -158,6 +159,7 @@ fn operator_hands_a_shard_over_and_removes_its_node() {
 fn cache_grows_moves_slots_and_shrinks() {
     let mut cluster = started("--cache-acks replica");
     write_round(&cluster, 1);
+    functions::load(&cluster);
     let (token, join) = cluster.create_token(0);
     cluster.start_with_token(&token, &join);
     let counts = |cluster: &Cluster| {
@@ -174,6 +176,7 @@ fn cache_grows_moves_slots_and_shrinks() {
     write_round(&cluster, 2);
     json(&cluster, 0, "cache move 0-9999 --to 3");
     assert!(counts(&cluster)[3] >= 10_000);
+    functions::call_everywhere(&cluster);
     write_round(&cluster, 3);
     let name = json(&cluster, 3, "status")["node"].as_str().expect("a name").to_owned();
     json(&cluster, 0, &format!("cache drain {name}"));

@@ -1,0 +1,182 @@
+//! Compiles the keyspace's function libraries on demand, and checks new ones before they are stored.
+
+use super::{
+    Scripts,
+    runtime::{self, Compiled, Function, LoadLimits, Runtime},
+    shares::{self, SHARE_BYTES_MAX},
+};
+use crate::state::StoreState;
+use base::{Duration, Instant};
+use keyspace::{CommandError, Libraries, Library, Owner};
+use lua::Interpreter;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    rc::Rc,
+};
+
+/// A new library may run for about half a second, as in Redis.
+const NEW_SLICES_MAX: usize = 500;
+/// A stored library gets more, because a faster machine may have accepted it.
+const STORED_SLICES_MAX: usize = 10 * NEW_SLICES_MAX;
+/// After this time, a command begins no further stored library. The next command continues.
+const PREPARATION_MAX: Duration = Duration::from_secs(1);
+
+impl Scripts {
+    /// Brings the runtimes of these owners up to date.
+    pub fn prepare<'a>(
+        &mut self,
+        libraries: &Libraries,
+        owners: impl IntoIterator<Item = &'a Owner>,
+    ) -> Result<(), CommandError> {
+        assert!(self.running.is_none(), "libraries are compiled between scripts");
+        let mut started = None;
+        for owner in owners {
+            if !self.runtimes.get(owner).is_some_and(|runtime| runtime.is_current(libraries)) {
+                let started = *started.get_or_insert_with(|| (self.clock)());
+                self.update_runtime(libraries, owner, started)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn update_runtime(
+        &mut self,
+        libraries: &Libraries,
+        owner: &Owner,
+        started: Instant,
+    ) -> Result<(), CommandError> {
+        let former = self.runtimes.remove(owner);
+        let mut own = libraries.iter().filter(|library| library.owner() == owner).peekable();
+        if own.peek().is_none() {
+            return Ok(());
+        }
+        let mut runtime = former.unwrap_or_else(|| self.new_runtime());
+        runtime.remove_outdated(libraries);
+        let mut missing: Vec<_> = own.filter(|it| runtime.compiled(it).is_none()).collect();
+        let limits = self.load_limits(STORED_SLICES_MAX);
+        while (self.clock)().since(started) < PREPARATION_MAX
+            && let Some(library) = missing.pop()
+        {
+            runtime.add(library, &limits);
+        }
+        if runtime.has_crashed {
+            return Err(runtime::FAILED.into());
+        }
+        let runtime = self.runtimes.entry(owner.clone()).or_insert(runtime);
+        if !missing.is_empty() {
+            return Err("TRYAGAIN the store is still compiling its function libraries".into());
+        }
+        runtime.build_index(libraries);
+        Ok(())
+    }
+
+    /// Frees the runtimes of owners who have no library left.
+    pub fn remove_unused_runtimes(&mut self, libraries: &Libraries) {
+        let owners: BTreeSet<_> = libraries.iter().map(Library::owner).collect();
+        self.runtimes.retain(|owner, _| owners.contains(owner));
+    }
+
+    fn new_runtime(&mut self) -> Runtime {
+        self.seed = self.seed.wrapping_add(1);
+        Runtime::new(Interpreter::new(self.seed, self.clock.clone()))
+    }
+
+    fn load_limits(&self, slices: usize) -> LoadLimits {
+        LoadLimits { clock: self.clock.clone(), settings: self.settings, slices }
+    }
+
+    fn compiled(&self, library: &Library) -> Option<&Result<Compiled, CommandError>> {
+        self.runtimes.get(library.owner())?.compiled(library)
+    }
+
+    /// The functions of a library. Empty unless [`Self::prepare`] has compiled it.
+    pub fn functions_of(&self, library: &Library) -> &[Rc<Function>] {
+        match self.compiled(library) {
+            Some(Ok(compiled)) => &compiled.functions,
+            Some(Err(_)) | None => &[],
+        }
+    }
+
+    /// Finds a function in the libraries of the owners whom its caller trusts.
+    pub fn find_function(
+        &mut self,
+        libraries: &Libraries,
+        trusted: &[Owner],
+        name: &[u8],
+    ) -> Result<Rc<Function>, CommandError> {
+        for owner in trusted {
+            self.prepare(libraries, [owner])?;
+            if let Some(function) = self.runtimes.get(owner).and_then(|it| it.find(name)) {
+                return Ok(function.clone());
+            }
+        }
+        let mut hint = String::new();
+        for library in libraries.iter() {
+            if !trusted.contains(library.owner()) {
+                hint = ": libraries of other users count only if an administrator has loaded them"
+                    .to_owned();
+            } else if let Some(Err(error)) = self.compiled(library) {
+                hint = format!(": the library '{}' has failed to load: {error}", library.name());
+                break;
+            }
+        }
+        Err(format!("ERR Function not found{hint}").into())
+    }
+
+    /// Whether a call of this name cannot write. False while any library remains to be compiled.
+    pub(super) fn function_only_reads(&self, libraries: &Libraries, name: &[u8]) -> bool {
+        libraries.iter().all(|library| {
+            let runtime = self.runtimes.get(library.owner()).filter(|it| it.is_current(libraries));
+            runtime.is_some_and(|it| it.find(name).is_none_or(|found| found.flags.is_read_only))
+        })
+    }
+}
+
+impl StoreState {
+    /// Checks that new libraries compile, and fit beside those that are `kept`: function names are unique, and no owner
+    /// exceeds the share. They run in a scratch interpreter, so a failure leaves no trace.
+    pub fn check_libraries(
+        &mut self,
+        new: &[Library],
+        kept: &[Library],
+    ) -> Result<(), CommandError> {
+        self.scripts.admit(self.now.instant)?;
+        self.scripts.prepare(self.keyspace.libraries(), kept.iter().map(Library::owner))?;
+        let mut names = BTreeSet::new();
+        let mut used_bytes = BTreeMap::<&Owner, usize>::new();
+        for library in kept {
+            let compiled = self.scripts.compiled(library).and_then(|it| it.as_ref().ok());
+            *used_bytes.entry(library.owner()).or_default() +=
+                compiled.map_or(library.text().len(), |compiled| compiled.bytes);
+            names
+                .extend(self.scripts.functions_of(library).iter().map(|it| it.name.to_lowercase()));
+        }
+        let mut scratch = self.scripts.new_runtime();
+        let limits = self.scripts.load_limits(NEW_SLICES_MAX);
+        let started = (limits.clock)();
+        for library in new {
+            if limits.settings.is_over(started, (limits.clock)()) {
+                return Err(
+                    "ERR the libraries exceed cache.script_time_limit: load them one by one".into(),
+                );
+            }
+            shares::check_size(library.text().len())?;
+            let compiled =
+                scratch.compile(library, &limits, &mut |level, line| self.log_line(level, line))?;
+            for function in &compiled.functions {
+                if !names.insert(function.name.to_lowercase()) {
+                    return Err(format!("ERR Function {} already exists", function.name).into());
+                }
+            }
+            let used = used_bytes.entry(library.owner()).or_default();
+            *used += compiled.bytes;
+            if *used > SHARE_BYTES_MAX {
+                return Err(shares::full(
+                    "the libraries of this user need",
+                    "remove some with FUNCTION DELETE",
+                ));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,7 +1,7 @@
 """Replicates values between the cache and other servers, in both directions: `replicate.py [--quick] SERVER...`, for example `replicate.py redis-server`.
 
 Clients write during the transfer of the keys. Then the connection breaks, and at last the two servers exchange their roles, by hand and back with `FAILOVER`. After each step, all
-keys, values and expiry times must be equal. The clock of the other server is an hour behind in one run, and an hour ahead in another one,
+keys, values, expiry times and function libraries must be equal. The clock of the other server is an hour behind in one run, and an hour ahead in another one,
 which needs the package libfaketime. `--quick` leaves out the first run. TRINE_BIN is the server's binary. `python/run --prepare` installs the client library into python/.venv.
 """
 
@@ -22,9 +22,19 @@ WRITERS = 3
 SKEWS = (-3600, 3600)
 
 
+def library(name, step=1):
+    return f"#!lua name={name}\nredis.register_function('{name}', function(keys) return redis.call('INCRBY', keys[1], {step}) end)"
+
+
+def libraries(client):
+    return sorted(map(str, client.function_list(withcode=True)))
+
+
 def write(client, seed, stopped):
     """Sends random commands whose effect depends on the order, on time or on chance."""
     rng = random.Random(seed)
+    # An unknown command would abort its transaction.
+    known = {name.decode() for name in client.command_list()}
     while not stopped.is_set():
         pipe = client.pipeline(transaction=rng.random() < 0.2)
         for _ in range(20):
@@ -51,9 +61,15 @@ def write(client, seed, stopped):
                 ("XAUTOCLAIM", "stream:small", "busy", "second", number, "-", "COUNT", 3),
                 ("XACK", "stream:large", "busy", f"{number}-{name}"),
                 ("DEL", f"counter{name}"),
+                ("FUNCTION", "LOAD", "REPLACE", library(f"add{name}", number)),
+                ("FUNCTION", "DELETE", f"add{name}"),
+                ("FCALL", f"add{name}", 1, f"counter{name}"),
+                ("MSETEX", 2, f"lasting{name}", number, f"lasting{number}", name, "XX", "EX", 100_000),
+                ("SET", f"lasting{name}", number, "IFNE", name),
+                ("DELEX", f"lasting{number}", "IFNE", number),
                 ("EVAL", "redis.call('INCR', KEYS[1]) return redis.call('SADD', KEYS[2], math.random())", 2, f"counter{name}", f"group{name}"),
             )
-            pipe.execute_command(*rng.choice(commands))
+            pipe.execute_command(*rng.choice([it for it in commands if it[0].lower() in known]))
         pipe.execute(raise_on_error=False)
 
 
@@ -85,7 +101,7 @@ def compare(primary, replica):
     primary.incr("comparisons")
     if primary.execute_command("WAIT", 1, PATIENCE * 1000) != 1:
         return 0, ["the replica does not confirm"]
-    expected, found = all_content(primary), all_content(replica)
+    expected, found = ({b"(libraries)": libraries(it), **all_content(it)} for it in (primary, replica))
     return len(expected), [key.decode() for key in expected.keys() | found.keys() if expected.get(key) != found.get(key)]
 
 
@@ -98,6 +114,8 @@ def replicate(primary, replica):
         # Redis before 7.4 has no fields that expire.
         primary.delete("fields:small", "fields:large")
     replica.set("old", "must vanish")
+    replica.function_load(library("must_vanish"))
+    primary.function_load(library("in_snapshot"))
     port = primary.connection_pool.connection_kwargs["port"]
     stopped = threading.Event()
     writers = [threading.Thread(target=write, args=(redis.Redis(port=port), seed, stopped)) for seed in range(WRITERS)]

@@ -185,6 +185,13 @@ fn config_refusal(refusal: &config::Refusal) -> Problem {
         config::Refusal::ListenersFull { .. } => {
             Problem::limit("nothing is watched", refusal.to_string(), "try again later")
         }
+        config::Refusal::HistoryBusy(_) => Problem::new(
+            503,
+            "overloaded",
+            "the history was not read",
+            refusal.to_string(),
+            "wait a moment, or ask another node",
+        ),
         config::Refusal::Unreadable(_) => Problem::new(
             500,
             "unreadable",

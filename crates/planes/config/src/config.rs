@@ -352,7 +352,7 @@ impl Config {
     ) -> Result<Output, Refusal> {
         // The index is incomplete, so versions that exist would seem to be absent.
         if self.restoring {
-            return Err(Refusal::Unreadable("this node is loading a snapshot: try again".into()));
+            return Err(Refusal::HistoryBusy("this node is loading a snapshot: try again".into()));
         }
         let limit = limit.min(HISTORY_REPLY_ROWS_MAX);
         let wanted = self.history.newest(key, before, offset, limit, HISTORY_REPLY_BYTES_MAX);
@@ -360,7 +360,7 @@ impl Config {
             return Ok(reader.reply(Ok(Vec::new())));
         }
         if self.loads.len() >= LOADS_MAX {
-            return Err(Refusal::Unreadable(format!(
+            return Err(Refusal::HistoryBusy(format!(
                 "{LOADS_MAX} history reads are waiting for the disk: try again"
             )));
         }

@@ -382,6 +382,9 @@ pub enum Refusal {
     TooManyPatterns { limit: usize },
     #[error("history is unreadable: {0}")]
     Unreadable(String),
+    /// The same read can succeed later, or on another node.
+    #[error("history is unavailable: {0}")]
+    HistoryBusy(String),
 }
 
 impl Reply {
@@ -437,7 +440,8 @@ impl Refusal {
             | Self::RolloutVersion
             | Self::InvalidRollout(_)
             | Self::InvalidRetention(_)
-            | Self::Unreadable(_) => None,
+            | Self::Unreadable(_)
+            | Self::HistoryBusy(_) => None,
         }
     }
 }

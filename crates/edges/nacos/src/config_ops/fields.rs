@@ -168,7 +168,9 @@ pub(crate) fn config_error(refusal: &Refusal) -> ApiError {
         | Refusal::InvalidRetention(_)
         | Refusal::TooManyPatterns { .. }
         | Refusal::TooManyListeners { .. } => (StatusCode::BAD_REQUEST, 400),
-        Refusal::ListenersFull { .. } => (StatusCode::SERVICE_UNAVAILABLE, 503),
+        Refusal::ListenersFull { .. } | Refusal::HistoryBusy(_) => {
+            (StatusCode::SERVICE_UNAVAILABLE, 503)
+        }
         Refusal::Unreadable(_) => (StatusCode::INTERNAL_SERVER_ERROR, 500),
     };
     ApiError::new(ErrorFormat::Caused, status, code, refusal.to_string())

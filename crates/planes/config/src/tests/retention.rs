@@ -274,6 +274,6 @@ fn history_is_not_reported_empty_while_a_snapshot_loads() {
     ] {
         node.config.step(Now::START, Input::Request { from, id: RequestId(1), request });
         let Some(Output::Reply { reply, .. }) = node.config.poll() else { panic!("no reply") };
-        assert!(matches!(reply, Reply::Refused(Refusal::Unreadable(_))), "{reply:?}");
+        assert!(matches!(reply, Reply::Refused(Refusal::HistoryBusy(_))), "{reply:?}");
     }
 }

@@ -12,8 +12,10 @@ use redb::{
 };
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// Format version of the log and the tables. It increases when older versions of Trine can no longer read the files.
-pub const FORMAT_VERSION: u32 = 1;
+/// Format version of the tables. It increases when older versions of Trine can no longer read the files.
+pub const FORMAT_VERSION: u32 = 2;
+/// The format before large rows were split into chunks. Its files are valid in the present format.
+const FORMAT_WITHOUT_CHUNKS: u32 = 1;
 
 /// Small named records of a file.
 pub(crate) const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");
@@ -53,9 +55,7 @@ impl File {
     pub(crate) fn create(area: &Area, spec: FileSpec) -> Result<Self, Error> {
         area.file(spec.fresh)?.set_len(0).map_err(|error| Fault::of(&error).error(spec.name))?;
         let file = Self::open_as(area, spec.fresh, spec)?;
-        let write = file.write()?;
-        file.put_meta(&write, FORMAT, &FORMAT_VERSION.to_le_bytes())?;
-        file.commit(write)?;
+        file.write_format()?;
         Ok(file)
     }
 
@@ -98,11 +98,18 @@ impl File {
             .and_then(|bytes| bytes.try_into().ok())
             .map(u32::from_le_bytes)
             .ok_or(Error::corrupt(self.name, "format version"))?;
-        if found == FORMAT_VERSION {
-            Ok(())
-        } else {
-            Err(Error::Version { file: self.name, found, known: FORMAT_VERSION })
+        match found {
+            FORMAT_VERSION => Ok(()),
+            // From now on the file can get chunks, which an older build would take for damage.
+            FORMAT_WITHOUT_CHUNKS => self.write_format(),
+            _ => Err(Error::Version { file: self.name, found, known: FORMAT_VERSION }),
         }
+    }
+
+    fn write_format(&self) -> Result<(), Error> {
+        let write = self.write()?;
+        self.put_meta(&write, FORMAT, &FORMAT_VERSION.to_le_bytes())?;
+        self.commit(write)
     }
 
     pub(crate) fn convert_error(&self, error: impl Into<redb::Error>) -> Error {

@@ -9,7 +9,7 @@
 mod change;
 mod segment;
 
-use crate::{Error, FORMAT_VERSION, area::Area};
+use crate::{Error, area::Area};
 use base::{LogIndex, LogRecord, LogWrite};
 use change::Change;
 use segment::{Segment, StoredSegment};
@@ -91,6 +91,8 @@ impl State {
 }
 
 const BEGIN: Change<'static> = Change::Begin { version: FORMAT_VERSION };
+/// Format version of the segments. It increases when older versions of Trine can no longer read them.
+const FORMAT_VERSION: u32 = 1;
 
 impl Log {
     /// Opens or creates the log, and returns its entries. At least `acknowledged` groups must be there. Damaged files are

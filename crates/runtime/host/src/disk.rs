@@ -19,6 +19,14 @@ use storage::{Disk, Error, Location};
 pub(crate) const RECLAIM_INTERVAL: Duration = Duration::from_secs(60);
 /// The same while the disk is full.
 pub(crate) const RECLAIM_INTERVAL_FULL: Duration = Duration::from_secs(1);
+
+/// Time from the start to the first [`QueuedJob::Reclaim`]. Replicas free the same rows, so nodes that start together would
+/// otherwise compact together, and leave no majority that writes. Node ids are random.
+pub(crate) fn first_reclaim_delay(node: base::NodeId) -> Duration {
+    const SPREAD_MS: u64 = 45_000;
+    RECLAIM_INTERVAL.saturating_sub(Duration::from_millis(node.0 % SPREAD_MS))
+}
+
 /// Name under which the disk stores the upper bound of the issued hybrid times.
 const CLOCK_VALUE: &str = "clock";
 

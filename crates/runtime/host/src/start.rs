@@ -202,12 +202,13 @@ impl Host {
             denial_signal: crate::Signal::default(),
             state_signal: crate::Signal::default(),
         });
-        host.start_disk_work(now);
+        host.start_disk_work(now, id);
         Ok(StartedHost { host, workers })
     }
 
-    fn start_disk_work(&self, now: Now) {
-        self.schedule_reclaim(now);
+    fn start_disk_work(&self, now: Now, id: NodeId) {
+        let reclaim = now.instant.after(crate::disk::first_reclaim_delay(id));
+        self.change_timers(|timers| timers.reclaim = Some(reclaim));
         let tables = node::DiskJob::Restore { table: RESTORED_TABLES.start, after: None };
         self.push_disk_job(tables.into());
     }

@@ -150,6 +150,7 @@ fn lane(input: &Input) -> Lane {
         | Input::Secrets(_)
         | Input::DiskFull(_)
         | Input::DiskCapacity(_)
+        | Input::DiskAvailable(_)
         | Input::DiskPending(_)
         | Input::Stopping
         | Input::ElectionTimeout

@@ -54,6 +54,12 @@ impl Host {
         self.run(now, &[]);
     }
 
+    /// Sets the free space of the disk in bytes. Configs stop growing before it runs out.
+    pub fn set_disk_available(&self, now: Now, bytes: u64) {
+        self.push_input(node::Input::DiskAvailable(bytes));
+        self.run(now, &[]);
+    }
+
     /// Adds the load since the last call. `requests` is the number of all requests since the start.
     pub fn record_load(&self, now: Now, requests: u64) {
         let counters = lock(&self.node).node.counters();

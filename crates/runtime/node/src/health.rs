@@ -42,6 +42,8 @@ pub struct HealthReport {
     pub(crate) commit: LogIndex,
     /// Size of the sender's disk in bytes, if it knows it.
     pub(crate) disk_capacity: Option<u64>,
+    /// Whether the sender's disk is low on free space.
+    pub(crate) is_disk_low: bool,
 }
 
 impl HealthReport {

@@ -78,6 +78,7 @@ mod commit;
 mod computation;
 mod disk_job;
 mod disk_latency;
+mod disk_space;
 mod explain;
 mod health;
 mod inspect;
@@ -281,6 +282,7 @@ impl Node {
             Input::StoreSuccession(at, it) => self.step_shards(shards::Input::Succession(at, it)),
             Input::Published(store, it) => self.step_shards(shards::Input::Publish(store, it)),
             Input::DiskFull(full) => self.set_disk_full(full),
+            Input::DiskAvailable(bytes) => self.health.set_disk_available(bytes),
             Input::DiskCapacity(bytes) => self.set_disk_capacity(bytes),
             Input::DiskPending(since) => self.health.set_disk_pending(since),
             Input::Wake => self.wake(),

@@ -100,7 +100,9 @@ impl Node {
 
     /// A full disk has released its reserve, which is left to the commands that free space.
     pub(crate) fn lacks_space_for(&self, command: &Command) -> bool {
-        self.disk_full && !matches!(command, Command::Config(command) if command.frees_space())
+        // Locks, failovers and changes of members are small, and must go on for as long as they can.
+        let Command::Config(command) = command else { return self.disk_full };
+        !command.frees_space() && (self.disk_full || self.is_quorum_low_on_space())
     }
 
     /// Status of the node. It is available in every phase.

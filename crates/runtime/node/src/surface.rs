@@ -164,6 +164,8 @@ pub enum Input {
     DiskFull(bool),
     /// Size of the file system that holds the data directory, in bytes.
     DiskCapacity(u64),
+    /// Free space of the disk in bytes. It has no effect before the first `DiskCapacity`.
+    DiskAvailable(u64),
     /// Time since which the disk has had jobs without completing any; `None` if it is idle.
     DiskPending(Option<Instant>),
     /// The shutdown has begun. The node reports this, but works as before until `Leave`.

@@ -1,4 +1,4 @@
-//! Reports the size of the disk to `Host`. A volume can grow while the node runs.
+//! Reports the size and the free space of the disk to `Host`. A volume can grow while the node runs.
 
 use crate::{clock::Clock, phase::Phase};
 use host::Host;
@@ -9,7 +9,15 @@ use std::{
 };
 use tokio::sync::watch;
 
-const INTERVAL: Duration = Duration::from_secs(60);
+const INTERVAL: Duration = Duration::from_secs(5);
+/// The interval below [`SCARCE_BYTES`] of free space, which writes could use up within [`INTERVAL`].
+const INTERVAL_SCARCE: Duration = Duration::from_millis(100);
+const SCARCE_BYTES: u64 = 2 << 30;
+
+struct Space {
+    capacity_bytes: u64,
+    available_bytes: u64,
+}
 
 /// Reports until the node stops.
 pub(crate) async fn run(
@@ -21,11 +29,16 @@ pub(crate) async fn run(
     let report = async {
         loop {
             let data = data.clone();
+            let mut interval = INTERVAL;
             // The call can hang with the disk.
-            if let Ok(Some(bytes)) = tokio::task::spawn_blocking(move || capacity(&data)).await {
-                host.set_disk_capacity(clock.now(), bytes);
+            if let Ok(Some(space)) = tokio::task::spawn_blocking(move || measure(&data)).await {
+                host.set_disk_capacity(clock.now(), space.capacity_bytes);
+                host.set_disk_available(clock.now(), space.available_bytes);
+                if space.available_bytes < SCARCE_BYTES {
+                    interval = INTERVAL_SCARCE;
+                }
             }
-            tokio::time::sleep(INTERVAL).await;
+            tokio::time::sleep(interval).await;
         }
     };
     tokio::select! {
@@ -35,8 +48,10 @@ pub(crate) async fn run(
     }
 }
 
-/// Size of the file system in bytes. `None` if it reports none.
-fn capacity(directory: &Path) -> Option<u64> {
+/// `None` if the file system reports no size.
+fn measure(directory: &Path) -> Option<Space> {
     let statistics = rustix::fs::statvfs(directory).ok()?;
-    Some(statistics.f_blocks.saturating_mul(statistics.f_frsize)).filter(|bytes| *bytes > 0)
+    let capacity_bytes = statistics.f_blocks.saturating_mul(statistics.f_frsize);
+    let available_bytes = statistics.f_bavail.saturating_mul(statistics.f_frsize);
+    (capacity_bytes > 0).then_some(Space { capacity_bytes, available_bytes })
 }

@@ -90,6 +90,7 @@ pub(crate) struct Monitor {
     is_stopping: bool,
     disk_pending_since: Option<Instant>,
     disk_capacity: Option<u64>,
+    is_disk_low: bool,
     conditions: Conditions,
     /// The last lag and its time, until the node has recovered.
     last_lag: Option<(Lag, Instant)>,
@@ -112,6 +113,7 @@ impl Monitor {
             is_stopping: false,
             disk_pending_since: None,
             disk_capacity: None,
+            is_disk_low: false,
             conditions: Conditions::default(),
             last_lag: None,
         }
@@ -144,6 +146,23 @@ impl Monitor {
 
     pub(crate) fn set_disk_capacity(&mut self, bytes: u64) {
         self.disk_capacity = Some(bytes);
+    }
+
+    pub(crate) fn set_disk_available(&mut self, bytes: u64) {
+        let is_low = self.disk_capacity.is_some_and(|size| crate::disk_space::is_low(bytes, size));
+        if is_low != self.is_disk_low {
+            self.is_disk_low = is_low;
+            self.report_now();
+        }
+    }
+
+    /// Whether a node is low on disk space. `None` for a peer without a recent report.
+    pub(crate) fn is_disk_low(&self, node: NodeId) -> Option<bool> {
+        Some(if node == self.me {
+            self.is_disk_low
+        } else {
+            self.reports.get(&node)?.0.is_disk_low
+        })
     }
 
     /// Size in bytes of the disk of this node, or of a peer with a recent report.
@@ -200,6 +219,7 @@ impl Monitor {
             leader,
             commit: node.commit,
             disk_capacity: self.disk_capacity,
+            is_disk_low: self.is_disk_low,
         })
     }
 

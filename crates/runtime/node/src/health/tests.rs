@@ -48,6 +48,7 @@ fn changes(change: impl Fn(u64, &mut Scene)) -> String {
                 leader,
                 commit,
                 disk_capacity: None,
+                is_disk_low: false,
             };
             monitor.receive(at(second), PEER, report);
         }

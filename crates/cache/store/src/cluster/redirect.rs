@@ -13,9 +13,10 @@ use slots::{KeyAccess, KeysPresent, Route, ShardNode, SlotMap};
 
 /// Commands whose first argument is a sharded Pub/Sub channel. A replica also serves these commands.
 const SHARDED_CHANNELS: [&str; 3] = ["spublish", "ssubscribe", "sunsubscribe"];
-/// Commands that read keys without naming any, or function libraries.
-const KEYSPACE_READS: [&str; 8] =
-    ["dbsize", "keys", "randomkey", "scan", "fcall", "fcall_ro", "function|dump", "function|list"];
+/// Commands that read keys without naming any.
+const KEYSPACE_READS: [&str; 4] = ["dbsize", "keys", "randomkey", "scan"];
+/// Commands that read function libraries.
+const LIBRARY_READS: [&str; 4] = ["fcall", "fcall_ro", "function|dump", "function|list"];
 
 /// Reason why this store does not run a command. It is sent to the client as a Redis Cluster error.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,6 +76,8 @@ struct Request<'a> {
     has_channels: bool,
     /// Whether the reply depends on keys, named or not.
     uses_keys: bool,
+    /// Whether the reply can show every slot, whichever keys are named.
+    reads_all_slots: bool,
 }
 
 impl<'a> Request<'a> {
@@ -87,6 +90,7 @@ impl<'a> Request<'a> {
         let has_channels = SHARDED_CHANNELS.contains(&command.name);
         self.has_channels |= has_channels;
         self.uses_keys |= self.keys.len() > earlier && !has_channels || reads_keyspace(command);
+        self.reads_all_slots |= KEYSPACE_READS.contains(&command.name);
         self.access.migrates |= command.name == "migrate";
     }
 }
@@ -226,7 +230,8 @@ impl Member {
             self.route(map, request, keyspace)?;
         }
         let flushes = request.access.writes && self.paused.is_some();
-        if slot.map_or(flushes, |slot| self.is_paused(slot)) {
+        let shows_stale_slots = request.reads_all_slots && self.may_have_stale_slots();
+        if shows_stale_slots || slot.map_or(flushes, |slot| self.is_paused(slot)) {
             return Err(Redirect::Moving);
         }
         Ok(slot)
@@ -260,9 +265,9 @@ impl Member {
     }
 }
 
-/// Whether a command can show any slot, although it names no key.
+/// Whether a command can show any slot or a library, although it names no key.
 pub(super) fn reads_keyspace(command: &Command) -> bool {
-    KEYSPACE_READS.contains(&command.name)
+    KEYSPACE_READS.contains(&command.name) || LIBRARY_READS.contains(&command.name)
 }
 
 fn find_keys(keys: &[&[u8]], keyspace: &mut Keyspace) -> KeysPresent {

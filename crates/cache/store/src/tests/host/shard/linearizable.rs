@@ -267,6 +267,19 @@ fn source_shows_no_slot_that_may_have_a_new_owner() {
 }
 
 #[test]
+fn script_on_another_slot_lists_no_paused_slot() {
+    let mut pair = Pair::new(Mode::Auto);
+    pair.hold("set b 1");
+    pair.commit();
+    pair.export_slot();
+    let script = "redis.call('set',KEYS[1],1) return redis.call('keys','*')";
+    let client = pair.hold(&format!("eval \"{script}\" 1 f"));
+    pair.commit();
+    let reply = pair.primary.take(client);
+    assert!(reply.starts_with("-ERR"), "{reply}");
+}
+
+#[test]
 fn operator_lists_no_key_that_cannot_commit() {
     let alone = Leading { has_replica: false, ..durable_terms() };
     for (terms, milliseconds) in [(alone, 0), (durable_terms(), 3_001)] {

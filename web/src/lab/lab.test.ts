@@ -137,6 +137,6 @@ test('wrapped text fits its width', () => {
 
 test('every combination of answers has its advice', () => {
   const advice = range(8).map((bits) => adviceFor({ keeps_all: bits > 3, writes_alone: bits % 4 > 1, fits: bits % 2 > 0 }))
-  expect(advice).toEqual(['slots', 'slots', 'elsewhere', 'distro', 'elsewhere', 'raft', 'impossible', 'impossible'])
+  expect(advice).toEqual(['gossip', 'gossip', 'elsewhere', 'distro', 'linearizable', 'raft', 'impossible', 'impossible'])
   expect(adviceFor({ keeps_all: true, fits: true })).toBe('open')
 })

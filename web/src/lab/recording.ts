@@ -33,6 +33,7 @@ export interface NodeState {
   /** Percent of a core. */
   load: number
   hotKey?: string
+  isLinearizable?: boolean
   opinions: Map<string, TraceEvent<'opinion'>['state']>
   vote?: TraceEvent<'vote'>
 }
@@ -79,6 +80,7 @@ function apply(node: NodeState, event: TraceEvent) {
     case 'slots': node.ranges = event.ranges; break
     case 'load': node.load = event.percent; break
     case 'hot': node.hotKey = event.key; break
+    case 'consistency': node.isLinearizable = event.linearizable; break
     case 'opinion': node.opinions.set(event.about, event.state); break
     case 'vote': node.vote = event; break
     case 'commit':

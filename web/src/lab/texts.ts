@@ -186,6 +186,8 @@ export const texts = {
   'shards.notes': ['State', '状态'],
   'shards.reports': ['reports {about}', '报告 {about} 故障'],
   'shards.failed': ['a majority reports {about}', '多数派报告 {about} 故障'],
+  'shards.eventual': ['eventual', '最终一致'],
+  'shards.linearizable': ['linearizable', '线性一致'],
   'shards.hot': ['hot: {key}', '热点：{key}'],
 
   'compare.name': ['Compare the protocols', '协议对比'],
@@ -233,9 +235,10 @@ export const texts = {
   'choose.writes_alone': ['Must a node that is cut off accept writes?', '被隔离的节点也必须能写入吗？'],
   'choose.fits': ['Does all the data fit on one node?', '全部数据放得进一个节点吗？'],
   'advice.open': ['Answer all three.', '请回答这三个问题。'],
-  'advice.raft': ['Raft: keep it as a config, a lock or a persistent instance.', 'Raft：存为配置、锁或持久实例。'],
+  'advice.raft': ['Raft: keep it as a config, a lock or a persistent instance. For Redis clients, use the linearizable cache.', 'Raft：存为配置、锁或持久实例。Redis 客户端请使用线性一致缓存。'],
   'advice.distro': ['Distro: register it as an ephemeral instance. Readers may see an old list for a while.', 'Distro：注册为临时实例。读到的列表可能暂时是旧的。'],
   'advice.gossip': ['Gossip: keep it in the cache. A failover can lose the newest writes.', 'Gossip：放进缓存。故障转移可能丢失最新的写入。'],
+  'advice.linearizable': ['The linearizable cache: it shards the keys, which must fit in the cluster’s memory. Each write waits for the replicas’ disks.', '线性一致缓存：键分片保存，但必须放得进集群的内存。每次写入都要等从节点写盘。'],
   'advice.impossible': ['None. If both sides of a cut confirm different values, one must give way later. This is the CAP theorem.', '没有这样的协议。分区两侧若确认了不同的值，事后必有一个作废。这就是 CAP 定理。'],
-  'advice.elsewhere': ['None in Trine: Raft and Distro keep everything on every node. Use a sharded database.', 'Trine 不适合：Raft 和 Distro 都在每个节点保存全量数据。请使用分片数据库。'],
+  'advice.elsewhere': ['None in Trine: Distro keeps everything on every node. Use a sharded database.', 'Trine 不适合：Distro 在每个节点保存全量数据。请使用分片数据库。'],
 } satisfies Record<string, readonly [string, string]>

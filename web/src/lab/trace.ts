@@ -88,6 +88,7 @@ interface Fields {
   slots: { node: string; ranges: SlotRange[] }
   /** Share of a core. */
   load: { node: string; percent: number }
+  consistency: { node: string; linearizable: boolean }
   hot: { node: string; key?: string }
   opinion: { node: string; about: string; state: 'ok' | 'pfail' | 'fail' }
   vote: { node: string; for: string; term: number }

@@ -12,6 +12,7 @@
   let width = $state(0)
   const isNarrow = $derived(width < 560)
   const hasLoad = $derived(recording.events('load').length > 0)
+  const showsConsistency = $derived(recording.events('consistency').length > 0)
 </script>
 
 <Panel title="shards.title" key={[]} bind:width>
@@ -41,6 +42,7 @@
         {/if}
         <td>
           {#if isRunning}
+            {#if isPrimary && showsConsistency}<b class="note">{t(node.isLinearizable ? 'shards.linearizable' : 'shards.eventual')}</b>{/if}
             {#each [...node.opinions].filter(([, state]) => state !== 'ok') as [about, state]}
               <span class="note"><Sentence text={t(state === 'fail' ? 'shards.failed' : 'shards.reports', { about })} {recording} /></span>
             {/each}

@@ -21,7 +21,7 @@
   import { PROTOCOLS, readSession, readTime, setupQuery, SIZES, TIME_MAX } from './session'
   import { t } from './texts'
 
-  const PANELS = { raft: Logs, paxos: Logs, zab: Logs, distro: Records, gossip: Members, slots: Slots, auto: Shards }
+  const PANELS = { raft: Logs, paxos: Logs, zab: Logs, distro: Records, gossip: Members, slots: Slots, auto: Shards, linearizable: Shards }
 
   const replay = untrack(() => new Replay(readSession(router.route.query), readTime(router.route.query.get('t'))))
   let selection = $state.raw<Selection>({ node: 'n1' })

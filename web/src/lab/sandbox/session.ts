@@ -9,7 +9,7 @@ export const ACTION_DELAY = 0.01
 
 const VOTERS = [1, 2, 3, 4, 5, 6, 7]
 /** The numbers of nodes with which each protocol runs. */
-export const SIZES = { raft: VOTERS, paxos: VOTERS, zab: VOTERS, distro: VOTERS, gossip: [2, 3, 4, 5, 6, 7, 8, 9], slots: [6, 8], auto: [6, 8] }
+export const SIZES = { raft: VOTERS, paxos: VOTERS, zab: VOTERS, distro: VOTERS, gossip: [2, 3, 4, 5, 6, 7, 8, 9], slots: [6, 8], auto: [6, 8], linearizable: [3, 4, 5, 6, 7] }
 export type Protocol = keyof typeof SIZES
 export const PROTOCOLS = Object.keys(SIZES) as Protocol[]
 

@@ -14,6 +14,7 @@ export const texts = {
   'protocol.gossip': ['Gossip: SWIM', 'Gossip：SWIM'],
   'protocol.slots': ['Gossip: Redis Cluster', 'Gossip：Redis Cluster'],
   'protocol.auto': ['Cache in auto mode', '缓存的 auto 模式'],
+  'protocol.linearizable': ['Linearizable cache', '线性一致缓存'],
   'clock.back': ['Previous event', '上一个事件'],
   'clock.next': ['Next event', '下一个事件'],
   'clock.speed': ['Speed', '速度'],

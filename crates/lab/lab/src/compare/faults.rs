@@ -145,7 +145,7 @@ const NONE: [[&str; 2]; 3] = [
     ["n1 is the leader or owner", "n1 是 Leader 或责任节点"],
     [
         "Raft, Multi-Paxos and ZAB wait for a majority before they acknowledge a write, and the linearizable cache waits for all in-sync replicas. Asynchronous replication is faster, but can lose writes.",
-        "Raft、Multi-Paxos 和 ZAB 要等多数派保存后才确认写入，线性一致缓存则要等所有同步中的从节点。异步复制更快，但可能丢失写入。",
+        "Raft、Multi-Paxos 和 ZAB 要等多数派保存后才确认写入，线性一致缓存则要等所有同步副本。异步复制更快，但可能丢失写入。",
     ],
 ];
 const DIES: [[&str; 2]; 3] = [

@@ -80,6 +80,7 @@ fn each_protocol_has_fields_and_droppable_messages() {
         ("gossip", "announce n1", "Gossip", "report", "incarnation"),
         ("slots", "write n1", "Ping", "configEpoch", "slots"),
         ("auto", "write n1", "Renew", "epoch", "mapVersion"),
+        ("linearizable", "write n1", "Renew", "epoch", "mapVersion"),
     ] {
         let trace = play(protocol, &[(0, action)], 800);
         let (at, sent) = first_message(&trace, message);

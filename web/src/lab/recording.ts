@@ -122,6 +122,9 @@ export const isSplit = ({ sides }: Cluster, a: string, b: string) => sides.some(
 /** Share of a node's timer that is left. */
 export const timeLeft = ({ timer }: NodeState, now: number) => (timer ? clamp((timer.until! - now) / timer.full!, 0, 1) : 0)
 
+/** The legend of `shards` explains the second store of a node, which a cluster with a single shard lacks. */
+export const legendOf = ({ panel, nodes }: Trace) => (panel === 'shards' && !nodes.some(({ id }) => id === 's1') ? 'slots' : panel)
+
 export interface Span {
   at: number
   until: number

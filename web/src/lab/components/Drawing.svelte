@@ -4,6 +4,7 @@
   import { layoutOf } from '../layout'
   import type { Player } from '../player.svelte'
   import { stageInWords } from '../stage'
+  import { legendOf } from '../recording'
   import { t } from '../text'
   import Menu from './Menu.svelte'
   import SpaceTime from './SpaceTime.svelte'
@@ -50,7 +51,7 @@
     </svg>
   {/if}
   <p class="unseen">{stageInWords(recording, player.state)}</p>
-  <figcaption>{t(isStage ? `legend.${recording.isPaxos && !recording.isPlain ? 'paxos' : recording.trace.panel}` : 'legend.spacetime')}</figcaption>
+  <figcaption>{t(isStage ? `legend.${recording.isPaxos && !recording.isPlain ? 'paxos' : legendOf(recording.trace)}` : 'legend.spacetime')}</figcaption>
 </figure>
 {#if menu && addLine}
   {#key menu}<Menu {recording} moment={player.state} ids={menu.ids} target={menu.target} {addLine} close={() => (menu = undefined)} />{/key}

@@ -5,7 +5,7 @@
   import Stage from '../components/Stage.svelte'
   import { coordinates, line } from '../geometry'
   import { layoutOf } from '../layout'
-  import { Recording, type State } from '../recording'
+  import { legendOf, Recording, type State } from '../recording'
   import { messageName } from '../shapes'
   import { stageInWords } from '../stage'
   import { t as labText } from '../text'
@@ -28,7 +28,7 @@
   const layout = $derived(layoutOf(new Recording({ ...recording.trace, events: [] }), width))
   const packets = $derived(packetsOf(recording, moment, layout, withRoutine))
   const legend = $derived.by(() => {
-    const { panel } = recording.trace
+    const panel = legendOf(recording.trace)
     if (panel === 'logs' || panel === 'members') return t(`board.${panel}`)
     return panel === 'records' ? '' : labText(`legend.${panel}`)
   })

@@ -46,7 +46,54 @@ impl Sweep {
 impl Keyspace {
     /// Whether expired keys stay stored: until the primary sends their removal, or until a pause ends.
     pub(crate) fn keeps_expired(&self) -> bool {
-        self.is_replica || self.is_paused && !self.is_writing
+        self.is_replica || self.is_paused && !self.is_writing && !self.commits_expiry
+    }
+
+    /// Whether a read must remove everything that it omits as expired.
+    #[must_use]
+    pub fn must_remove_expired(&self) -> bool {
+        self.commits_expiry && !self.is_replica
+    }
+
+    /// The latest expiry time of the keys that a listing may omit without removing them.
+    pub(crate) fn hidden_until(&self) -> u64 {
+        if self.must_remove_expired() { 0 } else { self.now.unix_ms }
+    }
+
+    /// Whether any stored key or field may have expired.
+    #[must_use]
+    pub fn may_have_expired(&self) -> bool {
+        self.key_maps().any(|(_, keys)| keys.next_expiry() <= self.now.unix_ms)
+    }
+
+    /// Whether a stored key with this name, or one of its fields, may have expired in any database.
+    #[must_use]
+    pub fn key_may_have_expired(&self, key: &[u8]) -> bool {
+        let at = self.locate(key);
+        self.key_maps().any(|(_, keys)| {
+            keys.find(at, key).is_some_and(|found| found.first_expiry() <= self.now.unix_ms)
+        })
+    }
+
+    /// Removes what has expired of a key that a command uses. Fields of a large hash can remain, if they may be hidden.
+    pub(crate) fn expire_on_access(&mut self, at: KeyLocation, key: &[u8]) {
+        self.expire_part(at, key);
+        while self.must_remove_expired()
+            && self.keys.find(at, key).is_some_and(|rest| rest.first_expiry() <= self.now.unix_ms)
+        {
+            self.expire_part(at, key);
+        }
+    }
+
+    /// Removes the expired keys that a listing has omitted.
+    pub(crate) fn expire_omitted(&mut self, keys: &[Box<[u8]>]) {
+        for key in keys {
+            self.expire(self.locate(key), key);
+        }
+    }
+
+    fn may_sweep(&self) -> bool {
+        !self.is_replica && !self.is_paused
     }
 
     /// Removes a key that has expired, unless the store keeps such keys.
@@ -113,7 +160,7 @@ impl Keyspace {
 
     /// Time at which the store must wake up to remove expired keys, even if no client sends a command.
     pub(crate) fn expiry_deadline(&self) -> Option<Instant> {
-        if self.keeps_expired() {
+        if !self.may_sweep() {
             return None;
         }
         let others =
@@ -126,7 +173,7 @@ impl Keyspace {
     pub(crate) fn sweep(&mut self) {
         let mut steps = STEPS_MIN + 2 * (self.changes - self.sweep.changes);
         self.sweep.changes = self.changes;
-        if self.keeps_expired() {
+        if !self.may_sweep() {
             return;
         }
         if self.keys.next_expiry() > self.now.unix_ms || self.now.instant < self.sweep.rest_until {

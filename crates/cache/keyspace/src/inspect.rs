@@ -146,7 +146,7 @@ impl Keyspace {
     ) -> Result<(Vec<Vec<u8>>, Option<u64>), CommandError> {
         let (search, mut found) = (glob::Search::new(pattern)?, Vec::new());
         let next = self.keys.scan(Cursor::from_number(cursor), limit, |entry| {
-            if entry.expires_at > self.now.unix_ms && search.matches(entry.key) {
+            if entry.expires_at > self.hidden_until() && search.matches(entry.key) {
                 found.push(shortened(entry.key, LISTED_BYTES_MAX));
             }
         });

@@ -56,6 +56,9 @@ pub struct Keyspace {
     /// Whether writes are paused. Reads then treat expired keys as missing without removing them, and background expiry and
     /// eviction wait. A write that still runs, such as the rest of a transaction, removes keys as usual.
     pub is_paused: bool,
+    /// Whether a primary must log the removal of an expired key or field before it treats it as missing. Otherwise, a
+    /// successor whose clock is behind would show it again. This overrides `is_paused`, so the caller delays such reads.
+    pub commits_expiry: bool,
     /// Whether a write command is running.
     pub(crate) is_writing: bool,
     /// Whether the store has only the keys of some slots. `SORT` then refuses patterns, because they can name keys of any slot.
@@ -107,6 +110,7 @@ impl Keyspace {
             is_loading: false,
             is_replica: false,
             is_paused: false,
+            commits_expiry: false,
             is_writing: false,
             is_in_cluster: false,
             awaits_sharding: false,
@@ -379,7 +383,7 @@ impl Keyspace {
     /// Returns an entry that has not expired, without marking it as used.
     pub(crate) fn peek(&mut self, at: KeyLocation, key: &[u8]) -> Option<Entry<'_, Value>> {
         if self.keys.find(at, key)?.first_expiry() <= self.now.unix_ms {
-            self.expire_part(at, key);
+            self.expire_on_access(at, key);
             if self.is_hidden(at, key) {
                 return None;
             }
@@ -392,7 +396,7 @@ impl Keyspace {
         // Counts a miss in advance. The count is corrected below if the key is found.
         self.usage.lookups.misses += 1;
         if self.keys.find(at, key)?.first_expiry() <= self.now.unix_ms {
-            self.expire_part(at, key);
+            self.expire_on_access(at, key);
             if self.is_hidden(at, key) {
                 return None;
             }
@@ -629,7 +633,7 @@ impl Keyspace {
 
     /// Returns the keys in a hash slot.
     pub fn slot_keys(&self, slot: u16) -> impl Iterator<Item = &[u8]> {
-        self.keys.slot_keys(slot, self.now.unix_ms)
+        self.keys.slot_keys(slot, self.hidden_until())
     }
 
     /// Counts of key lookups: hits and misses. Lookups by write commands are not counted.

@@ -110,6 +110,7 @@ impl Session {
             let is_script = command.runs_script() && !command.name.ends_with("_ro");
             command.is_write
                 || REPLICATED.contains(&command.name)
+                || state.may_commit_expiry(command, args)
                 || hands_over && command.name == "config|set"
                 || is_script && !state.scripts.only_reads(command, args, state.keyspace.libraries())
         };

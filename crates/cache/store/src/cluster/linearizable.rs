@@ -15,11 +15,11 @@
 //!   changes are committed in its own epoch, as with the empty entry of a new Raft leader.
 //! * Commands that show no keys never wait, so clients can always look for the primary.
 
-use super::{Member, Redirect};
+use super::{Member, Redirect, redirect::reads_keyspace};
 use crate::state::StoreState;
 use base::Instant;
 use edge::CacheRequest;
-use keyspace::{ClientId, EvictionPolicy};
+use keyspace::{Arguments, ClientId, EvictionPolicy, command::Command};
 use shards::Acks;
 
 /// Errors with which a blocked client is sent elsewhere.
@@ -91,6 +91,7 @@ impl StoreState {
         let Some(member) = &mut self.cluster else { return };
         let policy = member.shard().and_then(|it| Some(it.topology.view.map.policy(it.shard()?.1)));
         member.is_linearizable = policy.is_some_and(|policy| policy.acks == Acks::Durable);
+        self.keyspace.commits_expiry = member.is_linearizable;
         let (limit, eviction) = self.keyspace.memory_limit();
         if member.is_linearizable {
             if eviction != EvictionPolicy::NoEviction {
@@ -102,6 +103,18 @@ impl StoreState {
         }
     }
 
+    /// Whether a read may have to remove an expired key or field, so that a write pause applies to it.
+    pub fn may_commit_expiry(&self, command: &Command, args: Arguments<'_>) -> bool {
+        let keyspace = &self.keyspace;
+        if !keyspace.must_remove_expired() || !keyspace.may_have_expired() {
+            return false;
+        }
+        let uses_unnamed_keys =
+            reads_keyspace(command) || command.runs_script() || command.name == "sort_ro";
+        let mut keys = command.keys_in(args).into_iter().filter_map(|(number, _)| args.get(number));
+        uses_unnamed_keys || keys.any(|key| keyspace.key_may_have_expired(key))
+    }
+
     /// Whether an operator's request could show keys that are stale, or cannot be committed.
     pub fn rejects_operator_read(&self, request: &CacheRequest) -> bool {
         let Some(member) = self.cluster.as_ref().filter(|it| it.is_linearizable) else {
@@ -109,7 +122,10 @@ impl StoreState {
         };
         let can_commit = member.may_read(self.now.instant) && !member.lacks_replica();
         match request {
-            CacheRequest::Key { key, .. } => member.is_paused(slots::slot(key.as_bytes())),
+            CacheRequest::Key { key, .. } => {
+                member.is_paused(slots::slot(key.as_bytes()))
+                    || self.pause.is_some() && self.keyspace.key_may_have_expired(key.as_bytes())
+            }
             CacheRequest::Keys { .. } => {
                 member.may_have_stale_slots() || member.view.slots_len > 0 && !can_commit
             }

@@ -304,3 +304,41 @@ fn migrate_replies_after_its_deletion_is_committed() {
     pair.commit();
     assert_eq!(pair.primary.take(client), "+OK");
 }
+
+/// A pair whose background expiry rests, so that only commands remove what `write` lets expire after 20 ms.
+fn pair_between_sweeps(write: &str) -> Pair {
+    let mut pair = Pair::new(Mode::Auto);
+    pair.hold("set f 1 px 1");
+    pair.hold(write);
+    pair.commit();
+    pair.primary.pass(2);
+    pair.commit();
+    pair
+}
+
+#[test]
+fn listing_commits_the_expiry_of_omitted_keys() {
+    for (command, reply) in [("keys *", "*0"), ("scan 0", "*2 $1 0 *0")] {
+        let mut pair = pair_between_sweeps("set b 1 px 20");
+        pair.primary.pass(30);
+        assert_eq!(pair.primary.query("dbsize"), ":1");
+        let reader = pair.hold(command);
+        pair.commit();
+        assert_eq!(pair.primary.take(reader), reply);
+        assert_eq!(pair.replica.host.status().cache.keys, 0);
+    }
+}
+
+#[test]
+fn write_pause_delays_reads_of_expired_keys() {
+    let mut pair = pair_between_sweeps("set b 1 px 20\r\nset {b}live 1");
+    assert_eq!(pair.primary.query("client pause 1000 write"), "+OK");
+    pair.primary.pass(30);
+    let readers = ["get b", "keys b"].map(|it| pair.hold(it));
+    assert_eq!(pair.primary.query("get {b}live"), "$1 1");
+    assert_eq!(pair.primary.host.status().cache.keys, 2);
+    pair.primary.query("client unpause");
+    pair.primary.pass(1);
+    pair.commit();
+    assert_eq!(readers.map(|it| pair.primary.take(it)), ["$-1", "*0"]);
+}

@@ -93,7 +93,7 @@ impl Keyspace {
     }
 
     fn may_sweep(&self) -> bool {
-        !self.is_replica && !self.is_paused
+        !self.is_replica && !self.is_paused && self.paused_slots.is_none()
     }
 
     /// Removes a key that has expired, unless the store keeps such keys.

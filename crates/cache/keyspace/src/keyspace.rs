@@ -24,6 +24,7 @@ use crate::{
     waiting::{self, Ticket, Waiter, Waiting},
 };
 use base::{Instant, Now, Rng};
+use slots::SlotSet;
 
 /// Removed values are freed gradually, in parts of up to 128 entries. One turn frees at most this many parts.
 const FREED_PARTS: usize = 64;
@@ -59,6 +60,9 @@ pub struct Keyspace {
     /// Whether a primary must log the removal of an expired key or field before it treats it as missing. Otherwise, a
     /// successor whose clock is behind would show it again. This overrides `is_paused`, so the caller delays such reads.
     pub commits_expiry: bool,
+    /// Slots for which the target of a move may already accept writes. Only set with `commits_expiry`. The sweep waits
+    /// meanwhile, because the target may have extended the life of their keys.
+    pub paused_slots: Option<Box<SlotSet>>,
     /// Whether a write command is running.
     pub(crate) is_writing: bool,
     /// Whether the store has only the keys of some slots. `SORT` then refuses patterns, because they can name keys of any slot.
@@ -111,6 +115,7 @@ impl Keyspace {
             is_replica: false,
             is_paused: false,
             commits_expiry: false,
+            paused_slots: None,
             is_writing: false,
             is_in_cluster: false,
             awaits_sharding: false,

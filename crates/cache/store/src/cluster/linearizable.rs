@@ -19,7 +19,7 @@ use super::{Member, Redirect, redirect::reads_keyspace};
 use crate::state::StoreState;
 use base::Instant;
 use edge::CacheRequest;
-use keyspace::{Arguments, ClientId, EvictionPolicy, command::Command};
+use keyspace::{Arguments, ClientId, EvictionPolicy, Keyspace, command::Command};
 use shards::Acks;
 
 /// Errors with which a blocked client is sent elsewhere.
@@ -64,6 +64,13 @@ impl Member {
         self.is_linearizable && self.paused.is_some()
     }
 
+    /// Tells the keyspace how keys may expire. Call it when the policy or the paused slots change.
+    pub(super) fn restrict_expiry(&self, keyspace: &mut Keyspace) {
+        let pause = self.paused.as_ref().filter(|_| self.is_linearizable);
+        keyspace.commits_expiry = self.is_linearizable;
+        keyspace.paused_slots = pause.map(|pause| Box::new(pause.slots.clone()));
+    }
+
     /// A partitioned replica can miss the change of the policy, but its node had the setting before that.
     fn may_be_linearizable(&self) -> bool {
         let node = self.shard().and_then(|it| it.topology.view.nodes.get(&it.topology.me.node));
@@ -91,7 +98,7 @@ impl StoreState {
         let Some(member) = &mut self.cluster else { return };
         let policy = member.shard().and_then(|it| Some(it.topology.view.map.policy(it.shard()?.1)));
         member.is_linearizable = policy.is_some_and(|policy| policy.acks == Acks::Durable);
-        self.keyspace.commits_expiry = member.is_linearizable;
+        member.restrict_expiry(&mut self.keyspace);
         let (limit, eviction) = self.keyspace.memory_limit();
         if member.is_linearizable {
             if eviction != EvictionPolicy::NoEviction {

@@ -171,6 +171,7 @@ impl StoreState {
         if let Some(member) = &mut self.cluster {
             self.has_pause_ended |= member.paused.is_some();
             member.paused = slots.map(|slots| Box::new(SlotPause { slots, holds_until }));
+            member.restrict_expiry(&mut self.keyspace);
         }
     }
 

@@ -342,3 +342,20 @@ fn write_pause_delays_reads_of_expired_keys() {
     pair.commit();
     assert_eq!(readers.map(|it| pair.primary.take(it)), ["$-1", "*0"]);
 }
+
+#[test]
+fn key_of_a_paused_slot_expires_only_after_the_move() {
+    let mut pair = Pair::new(Mode::Auto);
+    pair.primary.query("config set notify-keyspace-events Ex");
+    pair.hold("set b 1 px 200");
+    pair.commit();
+    let subscriber = pair.primary.begin("subscribe __keyevent@0__:expired");
+    pair.export_slot();
+    pair.primary.pass(300);
+    pair.commit();
+    assert_eq!(pair.primary.take(subscriber), "");
+    pair.primary.order(linearizable(Mode::Auto), Duty::Lead(durable_terms()));
+    pair.primary.pass(1);
+    pair.commit();
+    assert!(pair.primary.take(subscriber).contains("message"), "the move is cancelled");
+}

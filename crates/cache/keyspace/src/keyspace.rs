@@ -540,32 +540,12 @@ impl Keyspace {
     }
 }
 
-/// Functions for commands that the connection handles itself, such as `WATCH`.
+/// Functions for commands that the connection handles itself, such as `CLIENT UNBLOCK`.
 impl Keyspace {
     /// Time of the current turn.
     #[must_use]
     pub fn now(&self) -> Now {
         self.now
-    }
-
-    /// Makes the next transaction of this client fail if the key changes before the transaction runs. Returns false if
-    /// the client watches the key already.
-    pub fn watch(&mut self, client: ClientId, key: &[u8]) -> bool {
-        let at = self.locate(key);
-        let expires_at = self.keys.find(at, key).map(|found| found.entry().expires_at);
-        if let Some(time) = expires_at.filter(|time| *time > self.now.unix_ms) {
-            let first = self.observers.watch_expiries.entry(client).or_insert(time);
-            *first = time.min(*first);
-        }
-        self.observers.watch(client, key)
-    }
-
-    /// Ends all watches of a client. Returns whether one of the watched keys has changed or expired.
-    pub fn unwatch(&mut self, client: ClientId) -> bool {
-        // The sweep may not have removed the key yet.
-        let first = self.observers.watch_expiries.get(&client);
-        let has_expired = first.is_some_and(|time| *time <= self.now.unix_ms);
-        self.observers.unwatch(client) || has_expired
     }
 
     /// Ends the wait of a client, either with the reply for a timeout or with an error. Returns false if the client was

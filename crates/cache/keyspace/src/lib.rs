@@ -40,6 +40,7 @@ mod trash;
 mod usage;
 mod value;
 mod waiting;
+mod watch;
 
 pub use arguments::{Arguments, OwnedArguments, Span};
 pub use call::parse_integer;

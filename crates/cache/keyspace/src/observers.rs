@@ -134,6 +134,8 @@ pub(crate) struct Observers {
     pub events: EventSelection,
     /// For each client, the Unix time in milliseconds at which the first of its watched keys expires.
     pub watch_expiries: BTreeMap<ClientId, u64>,
+    /// Unix time in milliseconds since which a client watches a hash with expiring fields.
+    pub watches_fields_since: BTreeMap<ClientId, u64>,
     /// Whether changes must be recorded, because a client caches keys.
     pub records_changes: bool,
     pub changes: VecDeque<KeyChange>,
@@ -169,7 +171,13 @@ impl Observers {
             }
         }
         self.watch_expiries.remove(&client);
+        self.watches_fields_since.remove(&client);
         self.touched.remove(&client)
+    }
+
+    /// Keys that one client watches.
+    pub fn watches_of(&self, client: ClientId) -> impl Iterator<Item = &(Database, Box<[u8]>)> {
+        self.watched_by.get(&client).into_iter().flatten()
     }
 
     /// Keys that any client watches.

@@ -116,6 +116,7 @@ impl Session {
         };
         !pause.only_writes
             || writes(command, args)
+            || command.name == "exec" && state.keyspace.must_expire_watched(self.caller.client)
             || command.name == "exec"
                 && self.queued().any(|(command, args)| writes(command, args.borrow()))
     }

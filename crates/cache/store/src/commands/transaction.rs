@@ -35,6 +35,7 @@ fn multi(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 fn exec(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let transaction =
         context.session.transaction.take().ok_or(CommandError::from("ERR EXEC without MULTI"))?;
+    context.state.keyspace.expire_watched(context.session.caller.client);
     let changed = end_watches(context);
     if transaction.is_broken {
         return Err(CommandError::from(

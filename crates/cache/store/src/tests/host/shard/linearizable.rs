@@ -359,3 +359,22 @@ fn key_of_a_paused_slot_expires_only_after_the_move() {
     pair.commit();
     assert!(pair.primary.take(subscriber).contains("message"), "the move is cancelled");
 }
+
+#[test]
+fn watch_notices_an_expired_field_before_the_sweep() {
+    let hash = "hset b x 1 y 2\r\nhpexpire b 20 fields 1 x";
+    let mut pair = pair_between_sweeps(hash);
+    let watcher = pair.primary.begin("watch b\r\nmulti");
+    pair.primary.pass(30);
+    assert_eq!(pair.primary.ask(watcher, "exec"), "");
+    pair.commit();
+    assert_eq!(pair.primary.take(watcher), "*-1");
+
+    for (change, reply) in [("ping", "*-1"), ("hpersist b fields 1 x", "*0")] {
+        let mut eventual = Machine::new(Setup::default());
+        eventual.query(&format!("{hash}\r\n{change}\r\nclient pause 1000 write"));
+        let watcher = eventual.begin("watch b\r\nmulti");
+        eventual.pass(30);
+        assert_eq!(eventual.ask(watcher, "exec"), reply, "{change}");
+    }
+}

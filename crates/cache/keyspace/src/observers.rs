@@ -176,7 +176,7 @@ impl Observers {
     }
 
     /// Keys that one client watches.
-    pub fn watches_of(&self, client: ClientId) -> impl Iterator<Item = &(Database, Box<[u8]>)> {
+    pub fn watches_of(&self, client: ClientId) -> impl Iterator<Item = &(Database, Key)> {
         self.watched_by.get(&client).into_iter().flatten()
     }
 

@@ -311,7 +311,7 @@ fn pair_between_sweeps(write: &str) -> Pair {
     pair.hold("set f 1 px 1");
     pair.hold(write);
     pair.commit();
-    pair.primary.pass(2);
+    pair.primary.idle(2);
     pair.commit();
     pair
 }
@@ -320,7 +320,7 @@ fn pair_between_sweeps(write: &str) -> Pair {
 fn listing_commits_the_expiry_of_omitted_keys() {
     for (command, reply) in [("keys *", "*0"), ("scan 0", "*2 $1 0 *0")] {
         let mut pair = pair_between_sweeps("set b 1 px 20");
-        pair.primary.pass(30);
+        pair.primary.idle(30);
         assert_eq!(pair.primary.query("dbsize"), ":1");
         let reader = pair.hold(command);
         pair.commit();
@@ -333,12 +333,12 @@ fn listing_commits_the_expiry_of_omitted_keys() {
 fn write_pause_delays_reads_of_expired_keys() {
     let mut pair = pair_between_sweeps("set b 1 px 20\r\nset {b}live 1");
     assert_eq!(pair.primary.query("client pause 1000 write"), "+OK");
-    pair.primary.pass(30);
+    pair.primary.idle(30);
     let readers = ["get b", "keys b"].map(|it| pair.hold(it));
     assert_eq!(pair.primary.query("get {b}live"), "$1 1");
     assert_eq!(pair.primary.host.status().cache.keys, 2);
     pair.primary.query("client unpause");
-    pair.primary.pass(1);
+    pair.primary.idle(1);
     pair.commit();
     assert_eq!(readers.map(|it| pair.primary.take(it)), ["$-1", "*0"]);
 }
@@ -351,11 +351,11 @@ fn key_of_a_paused_slot_expires_only_after_the_move() {
     pair.commit();
     let subscriber = pair.primary.begin("subscribe __keyevent@0__:expired");
     pair.export_slot();
-    pair.primary.pass(300);
+    pair.primary.idle(300);
     pair.commit();
     assert_eq!(pair.primary.take(subscriber), "");
     pair.primary.order(linearizable(Mode::Auto), Duty::Lead(durable_terms()));
-    pair.primary.pass(1);
+    pair.primary.idle(1);
     pair.commit();
     assert!(pair.primary.take(subscriber).contains("message"), "the move is cancelled");
 }
@@ -365,7 +365,7 @@ fn watch_notices_an_expired_field_before_the_sweep() {
     let hash = "hset b x 1 y 2\r\nhpexpire b 20 fields 1 x";
     let mut pair = pair_between_sweeps(hash);
     let watcher = pair.primary.begin("watch b\r\nmulti");
-    pair.primary.pass(30);
+    pair.primary.idle(30);
     assert_eq!(pair.primary.ask(watcher, "exec"), "");
     pair.commit();
     assert_eq!(pair.primary.take(watcher), "*-1");

@@ -31,7 +31,7 @@ impl Target {
     }
 
     pub async fn with_settings(settings: Settings) -> Self {
-        let running = server::start(settings).await.expect("free ports");
+        let running = Box::pin(server::start(settings)).await.expect("free ports");
         tokio::time::timeout(PATIENCE, running.ready()).await.expect("ready");
         let (api, grpc) = (running.api.expect("open"), running.grpc.expect("open"));
         let mut target = Self { running, api, grpc, token: String::new() };

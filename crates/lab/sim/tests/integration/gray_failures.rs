@@ -181,8 +181,7 @@ fn transfer_snapshot(engine: Engine, megabytes: u64, bytes_per_s: u64) {
     let (mut world, [leader, away, other]) = three(engine);
     stop(&mut world, away);
     let content = "x".repeat(50_000);
-    // The tables contain each content twice, because of its history.
-    for number in 0..megabytes * 10 {
+    for number in 0..megabytes * 20 {
         let reply = world.publish(leader, &format!("large{number}"), &content, secs(5));
         assert_eq!(reply.expect("a reply").status, 200);
     }

@@ -56,6 +56,9 @@ fn lose_disk(world: &mut World, store: usize) {
     world.wipe_store(store);
 }
 
+/// Not every partition has a read that follows an unconfirmed write, so the test and its control use several.
+const PARTITION_SEEDS: std::ops::Range<u64> = 1..5;
+
 /// Partitions the primary together with all clients, until it is replaced.
 fn partition_primary(world: &mut World) {
     let [primary, ..] = roles(world);
@@ -69,8 +72,8 @@ fn partition_primary(world: &mut World) {
 
 #[test]
 fn partitioned_primary_shows_no_uncommitted_write() {
-    for is_single in [false, true] {
-        let mut world = start(1, one_shard(Policy { is_single, ..policy(2) }));
+    for seed in PARTITION_SEEDS {
+        let mut world = start(seed, one_shard(Policy { is_single: seed % 2 == 0, ..policy(2) }));
         partition_primary(&mut world);
         finish_intact(world);
     }
@@ -79,11 +82,14 @@ fn partitioned_primary_shows_no_uncommitted_write() {
 /// The control: `acks = replica` loses no acknowledged write in the same partition, but has dirty reads.
 #[test]
 fn eventual_cache_fails_the_check() {
-    let mut world = start(1, one_shard(Policy { acks: Acks::Replica, ..policy(2) }));
-    world.check_cache_history(true);
-    partition_primary(&mut world);
-    world.heal_cache();
-    assert!(anomaly(&world).is_some());
+    let has_anomaly = |seed| {
+        let mut world = start(seed, one_shard(Policy { acks: Acks::Replica, ..policy(2) }));
+        world.check_cache_history(true);
+        partition_primary(&mut world);
+        world.heal_cache();
+        anomaly(&world).is_some()
+    };
+    assert!(PARTITION_SEEDS.into_iter().any(has_anomaly));
 }
 
 #[test]

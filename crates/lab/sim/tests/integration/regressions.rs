@@ -354,8 +354,9 @@ fn link_reset_makes_reads_stale_only_with_zab() {
         let pause = Duration::from_millis(40);
         let workload = ConfigWorkload { pause, only_publishes: false, ..publisher(1_000, 20) };
         world.add_config_client_of(vec![follower], workload);
-        for (from, to) in [(follower, leader), (leader, follower)].repeat(2) {
-            world.run(secs(1));
+        for (from, to) in [(follower, leader), (leader, follower)].repeat(6) {
+            // Not a multiple of the pause, so that some reset meets a read.
+            world.run(Duration::from_millis(707));
             world.inject_network(NetworkFault::Reset(from, to));
         }
         world.run(secs(4));

@@ -9,7 +9,7 @@ use storage::SimDisk;
 const AWAY: usize = 2;
 
 const LOG_BYTES_MAX: usize = 1 << 20;
-const CONFIGS: usize = 60;
+const CONFIGS: usize = 120;
 
 /// Creates three nodes with a short log. The third node is stopped, and has missed more writes than the log holds.
 fn far_behind() -> (Net, usize) {

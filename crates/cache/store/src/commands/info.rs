@@ -125,8 +125,6 @@ fn memory(context: &Context<'_, '_>) -> Fields {
         ("maxmemory", limit.unwrap_or(0).to_string()),
         ("maxmemory_human", human(limit.unwrap_or(0))),
         ("maxmemory_policy", policy.name().to_owned()),
-        ("number_of_functions", "0".to_owned()),
-        ("number_of_libraries", "0".to_owned()),
         ("mem_fragmentation_ratio", format!("{:.2}", resident as f64 / used as f64)),
         ("mem_fragmentation_bytes", (resident as i64 - used as i64).to_string()),
         ("mem_replication_backlog", (backlog.end - backlog.start()).to_string()),

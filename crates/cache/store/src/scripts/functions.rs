@@ -23,7 +23,7 @@ const PREPARATION_MAX: Duration = Duration::from_secs(1);
 
 impl Scripts {
     /// Brings the runtimes of these owners up to date.
-    pub fn prepare<'a>(
+    fn prepare<'a>(
         &mut self,
         libraries: &Libraries,
         owners: impl IntoIterator<Item = &'a Owner>,
@@ -34,6 +34,26 @@ impl Scripts {
             if !self.runtimes.get(owner).is_some_and(|runtime| runtime.is_current(libraries)) {
                 let started = *started.get_or_insert_with(|| (self.clock)());
                 self.update_runtime(libraries, owner, started)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Like [`Self::prepare`] for the owners of `wanted`. Only those for whom `is_required` holds can cause an error, so that
+    /// a user's slow or crashing library does not fail the commands of others.
+    pub fn prepare_where_possible(
+        &mut self,
+        libraries: &Libraries,
+        wanted: &[Library],
+        is_required: impl Fn(&Owner) -> bool,
+    ) -> Result<(), CommandError> {
+        let owners: BTreeSet<&Owner> = wanted.iter().map(Library::owner).collect();
+        let started = (self.clock)();
+        self.prepare(libraries, owners.iter().copied().filter(|owner| is_required(owner)))?;
+        for owner in owners {
+            if !self.runtimes.get(owner).is_some_and(|runtime| runtime.is_current(libraries)) {
+                // The owner's next call tries again, and reports the error.
+                self.update_runtime(libraries, owner, started).ok();
             }
         }
         Ok(())
@@ -141,7 +161,10 @@ impl StoreState {
         kept: &[Library],
     ) -> Result<(), CommandError> {
         self.scripts.admit(self.now.instant)?;
-        self.scripts.prepare(self.keyspace.libraries(), kept.iter().map(Library::owner))?;
+        // A name that is missed among other users' functions is never called in place of a new one.
+        self.scripts.prepare_where_possible(self.keyspace.libraries(), kept, |owner| {
+            *owner == Owner::Administrator || new.iter().any(|library| library.owner() == owner)
+        })?;
         let mut names = BTreeSet::new();
         let mut used_bytes = BTreeMap::<&Owner, usize>::new();
         for library in kept {

@@ -6,6 +6,7 @@ use keyspace::{
     ClientId, Dialect, Library, Loader, LogReader, Rights, Selector, Use, write_command,
 };
 use slots::SlotSet;
+use std::{cell::Cell, rc::Rc};
 
 const ADMIN: &str = "admin";
 
@@ -58,6 +59,16 @@ impl TestStore {
     fn turn(&mut self, second: u64) -> String {
         self.0.begin_turn(Now::START.after(Duration::from_secs(second)));
         self.output()
+    }
+
+    /// Makes the next command run out of time for stored libraries: each of the next five clock readings takes a second.
+    fn slow_down(&mut self) {
+        let start = (self.0.state.scripts.clock)();
+        let seconds = Cell::new(0_u64);
+        self.0.state.scripts.clock = Rc::new(move || {
+            seconds.set((seconds.get() + 1).min(5));
+            start.after(Duration::from_secs(seconds.get()))
+        });
     }
 
     fn output(&mut self) -> String {
@@ -231,4 +242,25 @@ fn write_pause_holds_a_function_that_may_write() {
     store.ask(ADMIN, "client pause 1000 write");
     assert_eq!(store.ask(ADMIN, "fcall f 0"), "");
     assert_eq!(store.turn(1), ":1");
+}
+
+#[test]
+fn slow_library_fails_only_the_commands_of_its_owner() {
+    let mut store = TestStore::new();
+    store.load("ann", &library("slow", ""));
+    store.slow_down();
+    assert_eq!(store.load("bob", &library("f", "")), "$1 f");
+    store.slow_down();
+    assert_has(&store.ask(ADMIN, "function list"), "slow");
+    store.slow_down();
+    assert_has(&store.load("ann", &library("g", "")), "-TRYAGAIN");
+}
+
+#[test]
+fn info_reports_the_number_of_libraries_once() {
+    let mut store = TestStore::new();
+    store.load(ADMIN, &library("f", ""));
+    let info = store.ask(ADMIN, "info memory");
+    assert_has(&info, "number_of_libraries:1");
+    assert_eq!(info.matches("number_of_libraries").count(), 1);
 }

@@ -17,12 +17,16 @@ fn visible(context: &Context<'_, '_>) -> Vec<Library> {
 
 /// Finds the functions of the libraries, unless no Lua code may run now.
 fn compile(context: &mut Context<'_, '_>, libraries: &[Library]) -> Result<(), CommandError> {
+    let client = identity(context);
     let state = &mut *context.state;
     if !state.scripts.settings.are_enabled || state.scripts.running.is_some() {
         return Ok(());
     }
     state.scripts.admit(state.now.instant)?;
-    state.scripts.prepare(state.keyspace.libraries(), libraries.iter().map(Library::owner))
+    // An administrator must be able to list a user's faulty library in order to delete it.
+    state.scripts.prepare_where_possible(state.keyspace.libraries(), libraries, |owner| {
+        *owner == Owner::Administrator || *owner == client
+    })
 }
 
 /// `FUNCTION DUMP`

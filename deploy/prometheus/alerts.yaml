@@ -56,7 +56,7 @@ groups:
           severity: critical
         annotations:
           summary: The disk of {{ $labels.instance }} is full
-          description: The node refuses writes until there is space. If it is the leader, the leadership moves.
+          description: The disk is full or nearly full. The node rejects publishes until there is space.
           command: trine status
           runbook: docs/operate/runbooks/disk-full.md
 

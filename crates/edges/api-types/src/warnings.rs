@@ -121,7 +121,7 @@ impl Warning {
             found.push(Self::without_leader(status));
         }
         if status.disk_full {
-            let text = format!("the disk of {this} is nearly full: it accepts no writes");
+            let text = format!("the disk of {this} is nearly full: configs cannot be published");
             found.push(Self::new("disk-full", vec![this.clone()], text, "trine status"));
         }
         for member in status.cluster.members.iter().filter(|member| !member.is_self) {

@@ -23,7 +23,7 @@ pub struct Status {
     pub applied: LogIndex,
     /// Voters of the Raft group.
     pub voters: Vec<NodeId>,
-    /// Writes are refused because the disk is full.
+    /// Writes are refused because the disk is full, or publishes because it is nearly full.
     pub disk_full: bool,
     /// Time since the node started.
     pub uptime: Duration,

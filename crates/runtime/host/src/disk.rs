@@ -17,7 +17,7 @@ use storage::{Disk, Error, Location};
 
 /// Time between two [`QueuedJob::Reclaim`].
 pub(crate) const RECLAIM_INTERVAL: Duration = Duration::from_secs(60);
-/// The same while the disk is full.
+/// The same while the disk is full, or so low on space that publishes are rejected.
 pub(crate) const RECLAIM_INTERVAL_FULL: Duration = Duration::from_secs(1);
 
 /// Time from the start to the first [`QueuedJob::Reclaim`]. Replicas free the same rows, so nodes that start together would
@@ -72,6 +72,8 @@ pub enum QueuedJob {
     InstallLog(WriteId, LogWrite),
     /// Return unused space to the file system. If the disk was full, also retry the failed jobs and check the free space.
     Reclaim(DiskLane),
+    /// Make the next `Reclaim` compact the tables even for a small gain.
+    UrgeReclaim,
 }
 
 impl QueuedJob {
@@ -82,9 +84,11 @@ impl QueuedJob {
             Self::Node(DiskJob::Persist { .. } | DiskJob::Identity(_))
             | Self::Clock(_)
             | Self::InstallLog(..) => DiskLane::Log,
-            Self::Node(_) | Self::Snapshot(_) | Self::Backup(_) | Self::InstallTables(..) => {
-                DiskLane::Tables
-            }
+            Self::Node(_)
+            | Self::Snapshot(_)
+            | Self::Backup(_)
+            | Self::InstallTables(..)
+            | Self::UrgeReclaim => DiskLane::Tables,
             Self::Reclaim(lane) => *lane,
         }
     }

@@ -19,6 +19,8 @@ pub(crate) struct DiskQueues {
     /// Size of the entries that were appended since the table worker last took jobs.
     lead_bytes: usize,
     lead_bytes_max: usize,
+    /// See [`node::Node::needs_disk_space`].
+    pub(crate) needs_space: bool,
 }
 
 #[derive(Default)]
@@ -43,7 +45,13 @@ enum Activity {
 impl DiskQueues {
     pub(crate) fn new(log_bytes_max: usize) -> Self {
         let lead_bytes_max = log_bytes_max / LEAD_DIVISOR;
-        Self { log: Queue::default(), tables: Queue::default(), lead_bytes: 0, lead_bytes_max }
+        Self {
+            log: Queue::default(),
+            tables: Queue::default(),
+            lead_bytes: 0,
+            lead_bytes_max,
+            needs_space: false,
+        }
     }
 
     /// Queues a job. Returns whether its worker must be woken.
@@ -92,6 +100,11 @@ impl DiskQueues {
     /// Whether either worker finds the disk full.
     pub(crate) fn is_disk_full(&self) -> bool {
         self.log.is_disk_full || self.tables.is_disk_full
+    }
+
+    /// Whether space is needed before the disk is full. On a full disk, the workers know that themselves.
+    pub(crate) fn must_urge_reclaim(&self) -> bool {
+        self.needs_space && !self.is_disk_full()
     }
 
     /// Records the report of a worker. Returns whether [`Self::is_disk_full`] has changed.

@@ -44,6 +44,10 @@ impl Host {
         drop(timers);
         if reclaims {
             self.schedule_reclaim(now);
+            let must_urge = lock(&self.disk_jobs).must_urge_reclaim();
+            if must_urge {
+                self.push_disk_job(QueuedJob::UrgeReclaim);
+            }
             for lane in DiskLane::ALL {
                 self.push_disk_job(QueuedJob::Reclaim(lane));
             }
@@ -136,8 +140,9 @@ impl Host {
 
     pub(crate) fn schedule_reclaim(&self, now: Now) {
         self.change_timers(|timers| {
-            let is_full = lock(&self.disk_jobs).is_disk_full();
-            let interval = if is_full { RECLAIM_INTERVAL_FULL } else { RECLAIM_INTERVAL };
+            let queues = lock(&self.disk_jobs);
+            let is_urgent = queues.is_disk_full() || queues.needs_space;
+            let interval = if is_urgent { RECLAIM_INTERVAL_FULL } else { RECLAIM_INTERVAL };
             timers.reclaim = Some(now.instant.after(interval));
         });
     }

@@ -58,6 +58,12 @@ impl Host {
     pub fn set_disk_available(&self, now: Now, bytes: u64) {
         self.push_input(node::Input::DiskAvailable(bytes));
         self.run(now, &[]);
+        // If another thread is stepping the node, the next measurement sees the change.
+        let needs_space = lock(&self.node).node.needs_disk_space();
+        let needed_space = std::mem::replace(&mut lock(&self.disk_jobs).needs_space, needs_space);
+        if needs_space && !needed_space && self.halted().is_none() {
+            self.schedule_reclaim(now);
+        }
     }
 
     /// Adds the load since the last call. `requests` is the number of all requests since the start.

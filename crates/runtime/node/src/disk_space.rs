@@ -18,6 +18,12 @@ fn quorum_needs_low_disk(are_low: &[Option<bool>]) -> bool {
 }
 
 impl Node {
+    /// Whether publishes are rejected for low space, and the disk of this node is among the low ones.
+    #[must_use]
+    pub fn needs_disk_space(&self) -> bool {
+        self.health.is_disk_low(self.id) == Some(true) && self.is_quorum_low_on_space()
+    }
+
     pub(crate) fn is_quorum_low_on_space(&self) -> bool {
         let voters = self.consensus.iter().flat_map(|engine| &engine.members().voters);
         let are_low: Vec<_> = voters.map(|voter| self.health.is_disk_low(*voter)).collect();

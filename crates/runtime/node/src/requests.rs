@@ -118,7 +118,7 @@ impl Node {
             applied: self.applied,
             uptime: self.now.instant.since(self.started),
             voters: self.consensus.as_ref().map_or_else(Vec::new, |e| e.members().voters.to_vec()),
-            disk_full: self.disk_full,
+            disk_full: self.disk_full || self.needs_disk_space(),
             peers: self.peers.iter().copied().collect(),
             unreachable: self.unreachable_voters(),
             lags: self

@@ -18,13 +18,14 @@ pub struct TableStore {
     warm_start: WarmStart,
     /// Progress of a snapshot that is being received.
     incoming: Option<SnapshotProgress>,
+    is_reclaim_urgent: bool,
     shared: Arc<Shared>,
 }
 
 impl TableStore {
     pub(crate) fn new(tables: Tables, shared: Arc<Shared>) -> Self {
         let warm_start = WarmStart::new(shared.area.clone());
-        Self { tables: Some(tables), warm_start, incoming: None, shared }
+        Self { tables: Some(tables), warm_start, incoming: None, is_reclaim_urgent: false, shared }
     }
 
     /// Reopens the tables after [`Error::Full`], and returns their applied index. Rows applied since the last checkpoint may
@@ -72,18 +73,24 @@ impl TableStore {
         Ok(applied)
     }
 
+    /// Makes the next [`Self::reclaim_space`] act as on a full disk, where even a small gain justifies the work.
+    pub fn urge_reclaim(&mut self) {
+        self.is_reclaim_urgent = true;
+    }
+
     /// Returns free pages to the file system, if there are enough to justify the work. Rows move within the file, so there
     /// need not be room for a copy. Does nothing while a [`SnapshotReader`] exists, because it may still need these pages.
     ///
     /// # Errors
     /// As [`Self::apply_rows`].
     pub fn reclaim_space(&mut self) -> Result<(), Error> {
-        let is_disk_full = !self.shared.area.has_reserve();
+        let is_urgent =
+            std::mem::take(&mut self.is_reclaim_urgent) || !self.shared.area.has_reserve();
         // Without a running transfer, staged rows are the remains of one that a crash or a full disk has ended.
         if self.incoming.is_none() && self.opened()?.has_staged_rows()? {
             self.abandon_install()?;
         }
-        self.change(|tables| tables.reclaim_space(is_disk_full))
+        self.change(|tables| tables.reclaim_space(is_urgent))
     }
 
     /// Reads one row.

@@ -142,10 +142,10 @@ impl Tables {
     }
 
     /// See [`crate::TableStore::reclaim_space`].
-    pub(crate) fn reclaim_space(&mut self, is_disk_full: bool) -> Result<(), Error> {
+    pub(crate) fn reclaim_space(&mut self, is_urgent: bool) -> Result<(), Error> {
         let occupied = self.raw.occupied().map_err(|error| io_error(FILE, &error))?;
         let is_worthwhile = |bytes: u64, divisor: u64| {
-            bytes >= RECLAIMED_BYTES_MIN && (is_disk_full || bytes >= occupied / divisor)
+            bytes >= RECLAIMED_BYTES_MIN && (is_urgent || bytes >= occupied / divisor)
         };
         let has_views = Arc::strong_count(&self.views) > 1;
         if has_views || !is_worthwhile(self.freed_bytes.unwrap_or(occupied), MEASURE_AT) {

@@ -91,6 +91,7 @@ impl LogWorker {
             | QueuedJob::Snapshot(_)
             | QueuedJob::Backup(_)
             | QueuedJob::InstallTables(..)
+            | QueuedJob::UrgeReclaim
             | QueuedJob::Reclaim(_) => unreachable!("not queued for the log"),
         }
         Ok(())

@@ -112,6 +112,7 @@ impl TableWorker {
                 QueuedJob::Snapshot(job) => self.snapshot(job, done)?,
                 QueuedJob::Backup(job) => self.open_backup(job, done)?,
                 QueuedJob::InstallTables(id, write) => self.install(id, write, done)?,
+                QueuedJob::UrgeReclaim => self.store.urge_reclaim(),
                 QueuedJob::InstallLog(..) | QueuedJob::Clock(_) | QueuedJob::Reclaim(_) => {
                     unreachable!("not queued for the tables")
                 }

@@ -2,6 +2,7 @@
 
 mod chaos;
 mod junk;
+mod low_disk;
 pub(crate) mod net;
 mod seeds;
 mod several;

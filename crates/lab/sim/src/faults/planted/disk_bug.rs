@@ -209,6 +209,7 @@ pub(crate) fn completions(jobs: &[QueuedJob]) -> Vec<DiskDone> {
             | QueuedJob::Backup(_)
             | QueuedJob::Clock(_)
             | QueuedJob::InstallTables(..)
+            | QueuedJob::UrgeReclaim
             | QueuedJob::Reclaim(_) => None,
         })
         .collect()

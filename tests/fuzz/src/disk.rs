@@ -56,6 +56,7 @@ impl ModelDisk {
             )
             | QueuedJob::InstallTables(..)
             | QueuedJob::InstallLog(..)
+            | QueuedJob::UrgeReclaim
             | QueuedJob::Reclaim(_) => None,
         }
     }

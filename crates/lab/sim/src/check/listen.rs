@@ -38,6 +38,9 @@ struct Listener {
     until: Instant,
     /// md5 of the client's copy; empty if it has none.
     md5: String,
+    /// md5 of its first copy since the last notification. A client can fetch a change by itself and listen again, while the
+    /// notification about that first copy is still queued.
+    first_md5: String,
 }
 
 /// Keys, and the md5 of the client's copy of each.
@@ -136,6 +139,8 @@ impl Listeners {
                     return;
                 };
                 for (key, md5) in copies {
+                    let renewed =
+                        self.open.get(&(client, key.clone())).map(|it| it.first_md5.clone());
                     self.close(at, |listener| listener.client == client && listener.key == key);
                     if changed.contains(&key) {
                         if *stale {
@@ -144,15 +149,23 @@ impl Listeners {
                             self.notified.insert((client, key), (at, md5));
                         }
                     } else {
-                        let listener =
-                            Listener { client, machine, key: key.clone(), since, until: at, md5 };
+                        let first_md5 = renewed.unwrap_or_else(|| md5.clone());
+                        let listener = Listener {
+                            client,
+                            machine,
+                            key: key.clone(),
+                            since,
+                            until: at,
+                            md5,
+                            first_md5,
+                        };
                         self.open.insert((client, key), listener);
                     }
                 }
             }
             ClientEvent::Notified { key } => {
                 if let Some(listener) = self.open.get(&(client, key.clone())) {
-                    self.notified.insert((client, key.clone()), (at, listener.md5.clone()));
+                    self.notified.insert((client, key.clone()), (at, listener.first_md5.clone()));
                 }
                 self.close(at, |listener| listener.client == client && listener.key == *key);
             }
@@ -342,6 +355,15 @@ mod tests {
         let script = |read| format!("1-2 set a; 10-11 set b; 13-14 get {read}");
         assert_eq!(found(&script("b"), &[listens(5, "a"), notified(12)]), 0);
         assert!(found(&script("a"), &[listens(5, "a"), notified(12)]) > 0);
+    }
+
+    #[test]
+    fn change_fetched_early_excuses_only_its_own_notification() {
+        let early = [listens(5, "a"), listens(11, "b"), notified(12)];
+        assert_eq!(found("1-2 set a; 9-10 set b; 13-14 get b", &early), 0);
+        assert_eq!(found("1-2 set a; 9-10 set b; 13-14 get a", &early), 1);
+        let again = [early.concat(), listens(15, "b"), notified(16)];
+        assert_eq!(found("1-2 set a; 9-10 set b; 13-14 get b; 17-18 get b", &again), 1);
     }
 
     #[test]

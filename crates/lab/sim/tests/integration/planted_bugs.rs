@@ -75,16 +75,16 @@ macro_rules! bugs {
 }
 
 bugs! {
-    log_write_acked_early: "log-write-acked-early" by "durable" from 3;
+    log_write_acked_early: "log-write-acked-early" by "durable" from 21;
     fsync_error_ignored: "fsync-error-ignored" by "linear" from 24;
     row_checksum_ignored: "row-checksum-ignored" by "sound" from 27;
     warm_start_not_written: "warm-start-not-written" by "living" from 3;
     warm_start_changes_lost: "warm-start-changes-lost" by "living" from 3;
     warm_start_read_late: "warm-start-read-late" by "living" from 3;
-    table_writes_lost: "table-writes-lost" by "persistent" from 55;
+    table_writes_lost: "table-writes-lost" by "persistent" from 32;
     clock_mark_ignored: "clock-mark-ignored" by "versions" from 1;
     config_view_late: "config-view-late" by "listen" from 1;
-    cas_checked_early: "cas-checked-early" by "linear" from 30;
+    cas_checked_early: "cas-checked-early" by "linear" from 2;
     notifications_lost: "notifications-lost" by "listen" from 1;
     missing_beats_ignored: "missing-beats-ignored" by "gone" from 17;
     closed_connections_ignored: "closed-connections-ignored" by "gone" from 3;

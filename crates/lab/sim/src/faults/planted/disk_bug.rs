@@ -15,8 +15,6 @@ pub(crate) struct DiskBug {
     count: u64,
     /// Index of the last rows that the table worker has received.
     applied: LogIndex,
-    /// Whether a row was already damaged in this run of the host.
-    damaged: bool,
     /// True from the installation of a Raft snapshot until all its rows have been read.
     installed: bool,
     /// Log writes that are held back until the table rows of their entries are written.
@@ -35,7 +33,7 @@ impl DiskBug {
     /// # Errors
     /// If the disk cannot be used.
     pub(crate) fn begin(&mut self, disk: &SimDisk) -> Result<(), storage::Error> {
-        (self.damaged, self.installed) = (false, false);
+        self.installed = false;
         self.applied = LogIndex(0);
         self.held.clear();
         self.due.clear();
@@ -148,9 +146,7 @@ impl DiskBug {
             Some(PlantedBug::SnapshotRowsLost) => {
                 done.iter_mut().for_each(|done| self.lose_rows(done))
             }
-            Some(PlantedBug::RowChecksumIgnored) => {
-                done.iter_mut().for_each(|done| self.damage(done))
-            }
+            Some(PlantedBug::RowChecksumIgnored) => done.iter_mut().for_each(Self::damage),
             _ => {}
         }
         done
@@ -183,13 +179,11 @@ impl DiskBug {
         jobs
     }
 
-    /// Flips a bit in the middle of the first row that contains the content of a config.
-    fn damage(&mut self, done: &mut DiskDone) {
+    /// Flips a bit in the middle of each row that contains the content of a config. One row would rarely be a current version.
+    fn damage(done: &mut DiskDone) {
         let DiskDone::Piece { rows, .. } = done else { return };
         let values = rows.iter_mut().filter_map(|row| row.value.as_mut());
-        if let Some(value) = values.into_iter().find(|value| value.len() > CONFIG_ROW_BYTES)
-            && !std::mem::replace(&mut self.damaged, true)
-        {
+        for value in values.filter(|value| value.len() > CONFIG_ROW_BYTES) {
             let middle = value.len() / 2;
             value[middle] ^= 1;
         }

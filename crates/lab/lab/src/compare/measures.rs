@@ -12,8 +12,8 @@ use crate::{
 use base::Duration;
 use std::collections::BTreeSet;
 
-/// A success that is overdue by more than this ends a pause. Shorter delays are network jitter.
-const PAUSE_MIN: Duration = Duration::from_millis(100);
+/// A success that is overdue by more than this ends a pause. Without any fault, a read can be one WAN round trip late.
+const PAUSE_MIN: Duration = Duration::from_millis(80);
 
 /// The end of a call and its answer, if it has succeeded.
 fn success(call: &Call) -> Option<(Duration, &Answer)> {

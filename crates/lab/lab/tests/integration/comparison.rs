@@ -208,8 +208,10 @@ fn isolated_node_is_stale_even_if_it_accepts_writes() {
 
 #[test]
 fn short_election_counts_as_a_pause() {
-    let pause = effects("dies", "zab").sides[0].pause;
-    assert!(pause.min > 0.1 && pause.max < 0.3, "{pause:?}");
+    for engine in Engine::ALL {
+        let pause = effects("dies", engine.name()).sides[0].pause;
+        assert!(pause.min > 0.05 && pause.max < 0.3, "{engine}: {pause:?}");
+    }
     for column in recorded().protocols {
         assert!(effects("none", column.id).sides.iter().all(|side| side.write.is_empty()));
     }
@@ -220,7 +222,7 @@ fn short_election_counts_as_a_pause() {
 fn comparison_of_five_nodes_has_the_known_outcomes() {
     let [never, leased, late, soon, always] =
         [0.0..0.3, 0.3..0.43, 0.4..0.95, 0.95..0.99, 0.99..1.01];
-    let recovers = late.start..always.end;
+    let recovers = soon.start..1.0;
     for (fault, protocol, sides, loses) in [
         ("none", "raft", [&always, &always].as_slice(), false),
         ("none", "distro", &[&always, &always], false),

@@ -5,7 +5,8 @@
 mod decision;
 
 use crate::{
-    KeyState, Members, Primary, Run, SILENCE, Shard, ShardChange, StoreName, primary::PROPOSE_AGAIN,
+    Epoch, KeyState, Members, Primary, Run, SILENCE, Shard, ShardChange, StoreName,
+    primary::PROPOSE_AGAIN,
 };
 use base::{Duration, Instant, LogIndex, Now};
 use decision::{Ballot, Candidate, Decision, candidates};
@@ -17,7 +18,9 @@ const ANSWER_TIME: Duration = Duration::from_millis(200);
 #[derive(Debug)]
 pub(crate) struct Election {
     /// Version of the shard that it is for.
-    pub(crate) version: LogIndex,
+    version: LogIndex,
+    /// Epoch of the primary that it replaces.
+    pub(crate) epoch: Epoch,
     since: Instant,
     /// Whether an operator has allowed the loss of acknowledged writes.
     pub(crate) accepts_loss: bool,
@@ -45,14 +48,21 @@ impl Round {
 
 impl Election {
     pub(crate) fn new(now: Instant, shard: &Shard) -> Self {
-        let (accepts_loss, round, awaited) = Default::default();
         Self {
             version: shard.version,
+            epoch: shard.epoch,
             since: now,
-            accepts_loss,
-            round,
-            awaited,
+            accepts_loss: false,
+            round: None,
+            awaited: Vec::new(),
             is_undecided: false,
+        }
+    }
+
+    /// Starts over if the shard has changed. The operator's consent remains, because it is about the failed primary.
+    pub(crate) fn follow(&mut self, now: Instant, shard: &Shard) {
+        if shard.version != self.version {
+            *self = Self { accepts_loss: self.accepts_loss, ..Self::new(now, shard) };
         }
     }
 

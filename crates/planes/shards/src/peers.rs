@@ -171,7 +171,7 @@ impl Shards {
         let now = self.now;
         let failed = self.failed_local_shards();
         self.elections.retain(|id, election| {
-            map.shards.get(id).is_some_and(|shard| shard.version == election.version)
+            map.shards.get(id).is_some_and(|shard| shard.epoch == election.epoch)
                 && (failed.contains(id) || election.accepts_loss && self.view.has_failed(*id))
         });
         for id in failed {
@@ -183,6 +183,7 @@ impl Shards {
             let shard = &map.shards[&id];
             let holders = self.possible_holders(shard);
             let election = self.elections.get_mut(&id).expect("listed");
+            election.follow(now.instant, shard);
             let change = election.decide(now, shard, &self.members, &holders);
             if let Some(round) = election.ask(now.instant, || self.rng.next_u64()) {
                 for store in &shard.stores {

@@ -1,7 +1,7 @@
 //! The choice of a new primary, the list of replicas, and handovers. The primary is on node 1.
 
 use super::{N1, N2, N3, ms, secs, store::Write, store_of, world::World};
-use crate::{Acks, Cause, Input, Request, StoreName};
+use crate::{Acks, Cause, Command, Input, Request, ShardChange, StoreName};
 use base::{NodeId, Now};
 use std::collections::BTreeSet;
 use testkit::Faults;
@@ -61,6 +61,24 @@ fn empty_primary_waits_for_its_silent_replica() {
     world.start(N2);
     world.settle();
     // Nobody can tell how many writes the primary had acknowledged beyond the replica's files.
+    assert_eq!(world.primary(), (N2, Cause::Loss));
+}
+
+#[test]
+fn accepted_loss_survives_a_change_of_the_in_sync_list() {
+    let mut world = World::with_one_shard(3, 2, Acks::Primary);
+    world.crash(N2, 0);
+    world.run(secs(6));
+    world.crash(N1, 0);
+    world.start(N2);
+    world.run(secs(20));
+    world.request(N3, Request::AcceptLoss(0));
+    let expected = world.shard(0).version;
+    let change = ShardChange::SetInSync(BTreeSet::new());
+    world.commit(Command::Change { shard: 0, expected, change });
+    world.run(ms(100));
+    assert!(world.shard(0).version > expected);
+    world.run(secs(2));
     assert_eq!(world.primary(), (N2, Cause::Loss));
 }
 

@@ -257,7 +257,7 @@ fn comparison_of_five_nodes_has_the_known_outcomes() {
     ] {
         let effects = effects(fault, protocol);
         let writes: Vec<f64> = effects.sides.iter().map(|side| side.writes.median).collect();
-        let lost = effects.lost.max;
+        let lost = effects.lost.median;
         let fits = writes.iter().zip(sides).all(|(share, range)| range.contains(share));
         assert!(fits && (lost > 0.0) == loses, "{fault}, {protocol}: {writes:?}, {lost} lost");
     }

@@ -101,6 +101,9 @@ def compare(ours, theirs, protocol, seed, prefix):
     ours, theirs = Connection(ours, protocol), Connection(theirs, protocol)
     for number in range(COMMANDS):
         words = draw(rng, patterns)
+        # The cache accepts this id of Redis 7.4, which the reference server rejects.
+        if words[0] == "XREAD" and "+" in words:
+            continue
         found, expected = ours.ask(words), theirs.ask(words)
         if words[0].startswith("X"):
             found, expected = VARYING.sub(b"", found), VARYING.sub(b"", expected)

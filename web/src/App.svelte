@@ -25,12 +25,12 @@
   import { t } from './lib/text'
   import Login from './pages/Login.svelte'
   import Overview from './pages/Overview.svelte'
-  import Service from './pages/Service.svelte'
   import Services from './pages/Services.svelte'
 
-  const PAGES: Record<string, Component> = { '': Overview, services: Services, service: Service }
+  const PAGES: Record<string, Component> = { '': Overview, services: Services }
   /** Pages that are loaded when they are first opened. */
   const LATER: Record<string, () => Promise<{ default: Component }>> = {
+    service: () => import('./pages/Service.svelte'),
     configs: () => import('./pages/Configs.svelte'),
     config: () => import('./pages/Config.svelte'),
     locks: () => import('./pages/Locks.svelte'),

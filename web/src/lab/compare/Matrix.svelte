@@ -69,7 +69,7 @@
 
 <style>
   .faults { width: 260px; }
-  thead th { padding: var(--s1) var(--s2); font-weight: 600; vertical-align: top; }
+  thead th { padding: var(--s1) 0 var(--s1) var(--s2); font-weight: 600; vertical-align: top; white-space: normal; overflow-wrap: anywhere; }
   small { display: block; line-height: 15px; font-weight: 400; }
   tbody tr { border-top: 1px solid var(--line); }
   tbody :is(td, th) { position: relative; padding: 10px var(--s2) 6px; vertical-align: top; }

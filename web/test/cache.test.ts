@@ -30,7 +30,7 @@ afterAll(async () => {
 test('shards show their replicas with the lag, and the plan', async () => {
   await openPlace(tab, ['/cache'])
   await expect.poll(() => shards().getByText('in sync · lag 0 B').count(), PATIENCE).toBe(3)
-  expect(await shards().getByRole('row').nth(1).innerText()).toMatch(/5,461\s+[\d.]+\s\w*B\s+\d+\s%\s+works/)
+  expect(await shards().getByRole('row').nth(1).innerText()).toMatch(/5,461\s+[\d.]+\s\w*B\s+\d+\s%\s+eventual\s+works/)
   await tab.page.getByText('No step is due.').waitFor()
 })
 

@@ -250,14 +250,15 @@ fn comparison_of_five_nodes_has_the_known_outcomes() {
         ("dies", "auto", &[&late], false),
         ("split", "auto", &[&late, &leased], true),
         ("link", "auto", &[&always, &never], false),
-        ("star", "auto", &[&leased, &never], false),
+        // Only some seeds lose writes here, so the median in the manual shows none.
+        ("star", "auto", &[&leased, &never], true),
         ("none", "linearizable", &[&always, &always], false),
         ("dies", "linearizable", &[&late], false),
         ("split", "linearizable", &[&late, &never], false),
     ] {
         let effects = effects(fault, protocol);
         let writes: Vec<f64> = effects.sides.iter().map(|side| side.writes.median).collect();
-        let lost = effects.lost.median;
+        let lost = effects.lost.max;
         let fits = writes.iter().zip(sides).all(|(share, range)| range.contains(share));
         assert!(fits && (lost > 0.0) == loses, "{fault}, {protocol}: {writes:?}, {lost} lost");
     }

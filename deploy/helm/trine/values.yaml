@@ -32,6 +32,10 @@ tls:
   # Who may connect without TLS: only programs in the pod (`local`), or anyone (`allow`). Probes and metrics always may.
   plaintext: local
 
+# Existing Secret with the passwords and CA certificates for LDAP and OIDC. Its keys become files in /etc/trine-identity,
+# which the settings in `env` can name.
+identitySecretName: ""
+
 # Further settings, as the variables of `trine server --help`.
 env: {}
 #  TRINE_LOG_LEVEL: debug

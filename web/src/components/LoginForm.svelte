@@ -4,6 +4,7 @@
   import type { Problem } from '../api/types'
   import { t } from '../lib/text'
   import ProblemView from './ProblemView.svelte'
+  import ReloadNotice from './ReloadNotice.svelte'
 
   let user = $state(session.user || 'nacos')
   let password = $state('')
@@ -28,8 +29,10 @@
 <form class="login-form" onsubmit={submit}>
   <label>{t('login.user')}<input name="user" bind:value={user} required autocomplete="username" autocapitalize="off" spellcheck="false"></label>
   <label>{t('login.password')}<input name="password" type="password" bind:value={password} required autocomplete="current-password"></label>
-  {#if problem?.status === 401 || problem?.status === 403}<p class="bad" role="alert">{t('login.wrong')}</p>{:else if problem}<ProblemView {problem} />{/if}
+  {#if problem?.code === 'login-refused'}<p class="bad" role="alert">{problem.why}</p>
+  {:else if problem?.status === 401 || problem?.status === 403}<p class="bad" role="alert">{t('login.wrong')}</p>{:else if problem}<ProblemView {problem} />{/if}
   <button class="button strong" disabled={isBusy}>{t('login.go')}</button>
+  {#await import('./SingleSignOn.svelte') then { default: SingleSignOn }}<SingleSignOn />{:catch}<ReloadNotice />{/await}
 </form>
 
 <style>

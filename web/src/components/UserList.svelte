@@ -46,7 +46,7 @@
   <Table kind="users" label={t('users.title')} columns={[{ text: t('login.user') }, { text: t('roles.title') }, ...shown.map((text) => ({ text }))]}>
     {#each users.data.items as user (user.name)}
       <Row onclick={() => (open = open === user.name ? '' : user.name)} isOpen={open === user.name}>
-        {#snippet name()}<span>{user.name}</span>{/snippet}
+        {#snippet name()}<span>{user.name}</span>{#if user.provider}<span class="quiet">&nbsp;{user.provider.toUpperCase()}</span>{/if}{/snippet}
         <span role="cell" class="quiet">{user.roles.join(', ') || '–'}</span>
         {#each shown as namespace (namespace)}
           {const { whole, hasPartial } = $derived(namespaceRights(rolesOf(user), namespace))}

@@ -47,6 +47,12 @@ impl TlsClient {
         Ok(Self(TlsConnector::from(Arc::new(config))))
     }
 
+    /// The configuration, for a library that performs the handshake itself.
+    #[must_use]
+    pub fn config(&self) -> Arc<ClientConfig> {
+        Arc::clone(self.0.config())
+    }
+
     /// Performs the handshake. The certificate of the server must be valid for `host`, a name or an IP address.
     ///
     /// # Errors

@@ -2,6 +2,7 @@
 //! `backup restore` work on local files instead.
 
 mod agreement;
+mod api_token;
 mod backup;
 mod cache;
 mod cache_moves;
@@ -19,6 +20,7 @@ mod config_retention;
 mod config_rollback;
 mod config_rollout;
 mod data_directory;
+mod device_login;
 mod drain;
 mod events;
 mod explain;
@@ -98,6 +100,9 @@ pub enum Command {
     /// Show and change users and their passwords
     #[command(subcommand)]
     User(user::Verb),
+    /// Create, show and revoke API tokens for automation
+    #[command(subcommand)]
+    Token(api_token::Verb),
     /// Show roles, and give them to users
     #[command(subcommand)]
     Role(role::Verb),
@@ -163,6 +168,7 @@ pub(crate) async fn run(
         // This command needs no server and no login.
         Command::User(user::Verb::Reset(args)) => user_reset::run(&args).await,
         Command::User(verb) => user::run(&Client::new(global)?, format, verb).await,
+        Command::Token(verb) => api_token::run(&Client::new(global)?, format, verb).await,
         Command::Role(verb) => role::run(&Client::new(global)?, format, verb).await,
         Command::Permission(verb) => permission::run(&Client::new(global)?, format, verb).await,
         // This command works on a stopped node.

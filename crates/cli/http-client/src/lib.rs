@@ -1,4 +1,4 @@
-//! The HTTP/1 client of the command line: `cli` uses it for Trine, and `migrate` for Nacos.
+//! An HTTP/1 client: `cli` uses it for Trine, `migrate` for Nacos, and `server` for OIDC providers.
 //!
 //! Timeouts and retries are left to the caller, which knows whether a request may be repeated.
 #![forbid(unsafe_code)]

@@ -14,6 +14,9 @@ pub struct Me {
     pub user: Option<Arc<str>>,
     /// Whether the server requires a login.
     pub login_required: bool,
+    /// Whether the server offers single sign-on with OIDC.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub sso: bool,
     /// Whether the client may manage users, roles and permissions.
     pub admin: bool,
     /// Access to the cluster and its nodes.
@@ -64,6 +67,9 @@ pub struct User {
     /// Fingerprint of the password's hash. Equal fingerprints on two servers mean that both store the same hash.
     #[serde(default)]
     pub password_fingerprint: Arc<str>,
+    /// Identity provider that manages the user: `ldap` or `oidc`. Absent for a local user.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub provider: Option<Arc<str>>,
 }
 
 /// Role with its users and permissions.

@@ -5,6 +5,7 @@ mod access;
 mod accounts;
 mod agreement;
 mod anonymous_clients;
+mod api_tokens;
 mod cache;
 mod cache_backup;
 mod cache_layout;
@@ -27,6 +28,7 @@ mod journal;
 mod load;
 mod locks;
 mod members;
+mod oidc;
 mod perspectives;
 mod providers;
 mod rebalance;
@@ -47,6 +49,7 @@ pub use accounts::{
 pub use agreement::Period;
 pub use agreement::{Agreement, NodeAgreement, PairAgreement, Span};
 pub use anonymous_clients::{AnonymousClient, AnonymousClients};
+pub use api_tokens::{ApiToken, ApiTokenOptions, NewApiToken};
 pub use cache::{
     CacheElement, CacheKey, CacheKeys, CacheSlots, CacheStatus, CacheValue, HotKey, HotKeys,
     SlotKeys, SlotRange,
@@ -84,6 +87,7 @@ pub use journal::{Event, EventId, Explanation, History, NodeState};
 pub use load::Load;
 pub use locks::{Acquisition, Grant, Lock, Renewal};
 pub use members::{Cluster, JoinToken, JoinTokenOptions, Leadership, Member, NewJoinToken};
+pub use oidc::{DeviceLogin, DevicePoll, DeviceResult, OidcCode, OidcLogin};
 pub use perspectives::{Perspective, Perspectives};
 pub use providers::{ProvidedInstance, ProvidedInstances, Provider};
 pub use rebalance::{NodeClients, PlannedMove, Rebalance, RebalanceResult};

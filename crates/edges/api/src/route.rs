@@ -11,13 +11,14 @@ pub(crate) use find::find;
 
 use crate::op::{self, node::health::Health};
 use api_types::{
-    Acquisition, Agreement, AnonymousClients, BeatResult, CacheBatch, CacheBatchResult,
-    CacheExport, CacheKey, CacheKeys, CacheOwners, CachePlan, CacheShards, CacheSlots, CacheStatus,
-    CacheSwitches, CacheValue, Cluster, Config, ConfigHistory, ConfigListeners, ConfigPlan,
-    ConfigRetention, ConfigSummary, Credentials, Drain, DrainEvent, Explanation, Grant, GrayUpdate,
-    GrayVersion, History, HotKeys, ImportResult, Instance, InstanceUpdate, JoinTokenOptions,
-    Leadership, List, ListenerCounts, Load, Lock, Me, Namespace, NamespaceConsistency,
-    NamespaceUpdate, NewJoinToken, OkToStop, PasswordChange, PastChange, Perspectives,
+    Acquisition, Agreement, AnonymousClients, ApiToken, ApiTokenOptions, BeatResult, CacheBatch,
+    CacheBatchResult, CacheExport, CacheKey, CacheKeys, CacheOwners, CachePlan, CacheShards,
+    CacheSlots, CacheStatus, CacheSwitches, CacheValue, Cluster, Config, ConfigHistory,
+    ConfigListeners, ConfigPlan, ConfigRetention, ConfigSummary, Credentials, DeviceLogin,
+    DevicePoll, DeviceResult, Drain, DrainEvent, Explanation, Grant, GrayUpdate, GrayVersion,
+    History, HotKeys, ImportResult, Instance, InstanceUpdate, JoinTokenOptions, Leadership, List,
+    ListenerCounts, Load, Lock, Me, Namespace, NamespaceConsistency, NamespaceUpdate, NewApiToken,
+    NewJoinToken, OidcCode, OidcLogin, OkToStop, PasswordChange, PastChange, Perspectives,
     PlannedChange, ProvidedInstances, PurgeResult, Rebalance, RebalanceResult, Redundancy,
     Registration, RegistrationResult, Reload, Renewal, Repair, RetentionUpdate, Role, Rollout,
     RolloutStart, Service, ServiceList, ServiceUpdate, ShardChange, ShardFailover, ShardLosses,
@@ -40,6 +41,24 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Log in")
         .body::<Credentials>(r#"{"username": "nacos", "password": "secret"}"#)
         .returns::<Token>(),
+    route(Method::POST, "/v1/login/oidc", op::accounts::oidc_login::begin_code)
+        .token(TokenRule::Ignored)
+        .summary("Begin single sign-on in a browser")
+        .returns::<OidcLogin>(),
+    route(Method::POST, "/v1/login/oidc/code", op::accounts::oidc_login::redeem_code)
+        .token(TokenRule::Ignored)
+        .summary("Finish single sign-on in a browser")
+        .body::<OidcCode>(r#"{"secret": "kq3V", "state": "Zt8w", "code": "b1Xe"}"#)
+        .returns::<Token>(),
+    route(Method::POST, "/v1/login/oidc/device", op::accounts::oidc_login::begin_device)
+        .token(TokenRule::Ignored)
+        .summary("Begin single sign-on with the device flow")
+        .returns::<DeviceLogin>(),
+    route(Method::POST, "/v1/login/oidc/device/token", op::accounts::oidc_login::poll_device)
+        .token(TokenRule::Ignored)
+        .summary("Poll for the result of the device flow")
+        .body::<DevicePoll>(r#"{"device_code": "Gm4R"}"#)
+        .returns::<DeviceResult>(),
     route(Method::GET, "/v1/me", op::accounts::me::parse)
         .token(TokenRule::Optional)
         .summary("Show the user, and what the client may do")
@@ -57,6 +76,16 @@ pub(crate) static ROUTES: &[Route] = &[
         .returns::<WriteResult>(),
     route(Method::DELETE, "/v1/users/{}", op::accounts::user_put::parse_delete)
         .summary("Delete a user")
+        .returns::<WriteResult>(),
+    route(Method::GET, "/v1/tokens", op::accounts::api_tokens::list)
+        .summary("List the API tokens")
+        .returns::<List<ApiToken>>(),
+    route(Method::POST, "/v1/tokens", op::accounts::api_tokens::create)
+        .summary("Create an API token")
+        .body::<ApiTokenOptions>(r#"{"name": "deploy", "role": "developer", "ttl_s": 86400}"#)
+        .returns::<NewApiToken>(),
+    route(Method::DELETE, "/v1/tokens/{}", op::accounts::api_tokens::revoke)
+        .summary("Revoke an API token")
         .returns::<WriteResult>(),
     route(Method::GET, "/v1/anonymous-clients", op::accounts::anonymous_clients::parse)
         .summary("List the clients that a required login would refuse")

@@ -3,6 +3,7 @@
 mod explanation;
 mod fake;
 mod fake_cache;
+mod fake_provider;
 mod fake_shards;
 mod limits;
 mod permissions;

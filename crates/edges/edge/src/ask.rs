@@ -45,6 +45,7 @@ pub mod cache;
 pub mod cluster;
 pub mod config;
 pub mod host;
+pub mod identity;
 pub mod lock;
 pub mod naming;
 mod node;

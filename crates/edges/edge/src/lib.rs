@@ -39,6 +39,7 @@ mod disagreement;
 mod form;
 mod freshness;
 mod health;
+mod identity;
 mod json;
 pub mod limits;
 mod load;
@@ -78,6 +79,9 @@ pub use freshness::{
     add_log_index,
 };
 pub use health::{Health, HealthCheck, HealthState};
+pub use identity::{
+    CodeLogin, DeviceLogin, DeviceState, IdentityError, IdentityReply, IdentityRequest,
+};
 pub use json::{JsonExcess, check_json};
 pub use load::{Load, LoadMinute};
 pub use names::{NameRule, is_invisible, shorten_error};

@@ -13,6 +13,7 @@
 //! the views only while they run. Before the first step, [`Requirement::admit`] decides whether and when it may run.
 
 mod admission;
+mod external_login;
 mod password_check;
 
 pub use admission::{Admission, BelowFloor, Caller, NotAdmitted, Requirement, Right, Source};
@@ -32,6 +33,9 @@ pub trait Edge: Sized + 'static {
     type Response;
     /// The end of an operation that has failed.
     type Error;
+
+    /// The time of a context.
+    fn now(cx: &Self::Context<'_>) -> base::Now;
 
     /// The views of a context.
     fn views<'a>(cx: &Self::Context<'a>) -> &'a dyn Views;

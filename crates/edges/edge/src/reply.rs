@@ -2,7 +2,7 @@
 
 use crate::{
     AnonymousClient, Backup, BackupRefusal, CacheReply, ConnectedClient, ContentDiff, Disagreement,
-    LoadMinute, NodeResponse, Status, limits,
+    IdentityError, IdentityReply, LoadMinute, NodeResponse, Status, limits,
 };
 use archive::{Archive, ArchiveError};
 use base::{Freshness, Limit, NodeId};
@@ -115,6 +115,8 @@ pub enum HostReply {
     Moved(usize),
     /// Reply to `Cache`: one reply from each store that received the request, in order. Empty if no store received it.
     Cache(Vec<CacheReply>),
+    /// Reply to `Identity`.
+    Identity(Result<IdentityReply, IdentityError>),
 }
 
 impl From<HostReply> for Reply {

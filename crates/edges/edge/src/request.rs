@@ -1,6 +1,8 @@
 //! Requests of sessions.
 
-use crate::{Backup, CacheRequest, ContentPair, MoveClients, NodeRead, Password, QuotaOwner};
+use crate::{
+    Backup, CacheRequest, ContentPair, IdentityRequest, MoveClients, NodeRead, Password, QuotaOwner,
+};
 use base::{ConnectionId, Demand, HybridTime, NodeId};
 use bytes::Bytes;
 use std::{collections::BTreeSet, sync::Arc};
@@ -164,6 +166,8 @@ pub enum HostRequest {
     Move(MoveClients),
     /// Request to the cache of this node.
     Cache(CacheRequest),
+    /// Request to an identity provider.
+    Identity(IdentityRequest),
 }
 
 impl From<HostRequest> for Request {

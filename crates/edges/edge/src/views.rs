@@ -139,6 +139,10 @@ pub trait Views {
     fn password_digest(&self, user: &str, password: &str) -> PasswordDigest;
     /// Whether the password of this digest was verified before.
     fn is_verified(&self, password: &PasswordDigest) -> bool;
+    /// Whether this node is configured to use the identity provider.
+    fn has_provider(&self, _provider: access::Provider) -> bool {
+        false
+    }
 
     /// The members of the cluster; `None` while the node starts.
     fn cluster(&self) -> Option<Arc<membership::View>>;

@@ -143,6 +143,7 @@ impl View {
             permissions: BTreeMap::new(),
             namespaces: BTreeMap::new(),
             config_consistency: BTreeMap::new(),
+            origins: BTreeMap::new(),
         }
     }
 }

@@ -130,8 +130,9 @@ impl View {
             && self.roles.get(user).is_some_and(|roles| roles.contains(ADMINISTRATOR_ROLE))
     }
 
+    /// The local administrators. Only they can log in while the identity providers are down.
     pub fn administrators(&self) -> impl Iterator<Item = &Arc<str>> {
-        self.users.keys().filter(|user| self.is_administrator(user))
+        self.users.keys().filter(|user| self.is_administrator(user) && self.is_local(user))
     }
 
     #[must_use]

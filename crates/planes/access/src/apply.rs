@@ -2,7 +2,8 @@
 
 use crate::{
     ADMINISTRATOR, ADMINISTRATOR_ROLE, Access, Applied, Change, Command, ConfigConsistency,
-    Namespace, Outcome, Output, Permission, User, View, cache_user, edit::Edit,
+    Namespace, Outcome, Output, Permission, User, View, api_token, cache_user, edit::Edit,
+    external_user, origin,
 };
 use base::{LogIndex, Revision};
 use std::{collections::BTreeSet, sync::Arc};
@@ -23,10 +24,11 @@ impl Access {
     #[must_use]
     pub fn copied_bytes(&self) -> u64 {
         const ITEM_BYTES: usize = 128;
-        let View { users, roles, permissions, namespaces, .. } = &*self.view;
+        let View { users, roles, permissions, namespaces, origins, .. } = &*self.view;
         let grants: usize = roles.values().map(BTreeSet::len).sum();
         let permissions: usize = permissions.values().map(BTreeSet::len).sum();
-        (ITEM_BYTES * (users.len() + grants + permissions + namespaces.len())) as u64
+        (ITEM_BYTES * (users.len() + grants + permissions + namespaces.len() + origins.len()))
+            as u64
     }
 
     /// Applies a committed command. Carry out the outputs of `poll` before reporting the outcome: they publish the new view,
@@ -61,6 +63,7 @@ fn unchanged(outcome: Outcome) -> Applied {
 fn decide(view: &View, revision: Revision, change: &Change) -> Decision {
     let user = |hash: &Arc<str>| User { password_hash: Arc::clone(hash), tokens_since: revision };
     match change {
+        _ if origin::forbids(view, change) => Err(Outcome::NotLocal),
         Change::Initialize { token_key, password_hash } => {
             let mut edits = match password_hash {
                 Some(hash) if view.administrators().next().is_none() => {
@@ -87,6 +90,11 @@ fn decide(view: &View, revision: Revision, change: &Change) -> Decision {
             change_password(view, name, user(password_hash), *keeps_tokens, *authorized_at)
         }
         Change::RemoveUser { name } => remove_user(view, name),
+        Change::SyncExternalUser(external) => external_user::sync(view, revision, external),
+        Change::CreateApiToken { name, role, token } => {
+            api_token::create(view, revision, name, role, token)
+        }
+        Change::RevokeApiToken { name } => remove_user(view, &api_token::user_of(name)),
         Change::Grant { user, role } => grant(view, user, role),
         Change::Revoke { user: Some(user), role } => revoke(view, user, role),
         Change::Revoke { user: None, role } => revoke_from_all(view, role),
@@ -158,16 +166,17 @@ fn change_password(
     set_password(view, name, user)
 }
 
-fn remove_user(view: &View, name: &Arc<str>) -> Decision {
+pub(crate) fn remove_user(view: &View, name: &Arc<str>) -> Decision {
     if !view.users.contains_key(name) {
         return Ok(Vec::new());
     }
-    if view.is_administrator(name) && view.administrators().count() == 1 {
+    if view.administrators().eq([name]) {
         return Err(Outcome::LastAdministrator);
     }
     let roles = view.roles.get(name).into_iter().flatten();
     let revoke = |role: &Arc<str>| Edit::Revoke { user: Arc::clone(name), role: Arc::clone(role) };
-    Ok(roles.map(revoke).chain([Edit::DropUser(Arc::clone(name))]).collect())
+    let origin = view.origins.contains_key(name).then(|| Edit::SetOrigin(Arc::clone(name), None));
+    Ok(roles.map(revoke).chain(origin).chain([Edit::DropUser(Arc::clone(name))]).collect())
 }
 
 fn grant(view: &View, user: &Arc<str>, role: &Arc<str>) -> Decision {

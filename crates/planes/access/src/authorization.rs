@@ -59,6 +59,9 @@ impl Change {
             | Self::CreateUser { .. }
             | Self::RemoveUser { .. }
             | Self::ReplaceCacheUser { .. }
+            | Self::SyncExternalUser(_)
+            | Self::CreateApiToken { .. }
+            | Self::RevokeApiToken { .. }
             | Self::Grant { .. }
             | Self::Revoke { .. }
             | Self::Permit { .. }

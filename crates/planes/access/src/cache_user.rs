@@ -83,12 +83,12 @@ impl View {
         Ok(self.users.get(name).map(user))
     }
 
-    /// The hash that a login is checked against. `None` if the user does not exist, or `ACL SETUSER` has disabled it.
+    /// The hash that a login is checked against. `None` if there is no such local user, or `ACL SETUSER` has disabled it.
     #[must_use]
     pub fn login_hash(&self, name: &str) -> Option<&str> {
         let is_disabled = self.roles.contains_key(name)
             && self.cache_user(name).is_ok_and(|user| user.is_some_and(|it| is_off(&it.rules)));
-        self.password_hash(name).filter(|_| !is_disabled)
+        self.password_hash(name).filter(|_| !is_disabled && self.is_local(name))
     }
 
     /// Names of the users who have the given role.

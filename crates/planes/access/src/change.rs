@@ -1,6 +1,6 @@
 //! Describes a `Change`: `Debug` output that hides secrets, and the affected user, role or namespace for the journal.
 
-use crate::{Change, PasswordDigest, User};
+use crate::{Change, ExternalUser, PasswordDigest, User};
 use std::fmt;
 
 struct Hidden;
@@ -41,43 +41,38 @@ impl fmt::Debug for Change {
             Self::CreateUser { name, password_hash: _ } => credential(f, "CreateUser", name),
             Self::SetPassword { name, password_hash: _ } => credential(f, "SetPassword", name),
             Self::RemoveUser { name } => f.debug_struct("RemoveUser").field("name", name).finish(),
+            Self::SyncExternalUser(user) => f.debug_tuple("SyncExternalUser").field(user).finish(),
+            Self::CreateApiToken { name, role, token } => {
+                fields(f, "CreateApiToken", &[("name", name), ("role", role), ("token", token)])
+            }
+            Self::RevokeApiToken { name } => fields(f, "RevokeApiToken", &[("name", name)]),
             Self::Grant { user, role } => {
                 f.debug_struct("Grant").field("user", user).field("role", role).finish()
             }
             Self::Revoke { user, role } => {
                 f.debug_struct("Revoke").field("user", user).field("role", role).finish()
             }
-            Self::Permit { role, permission } => f
-                .debug_struct("Permit")
-                .field("role", role)
-                .field("permission", permission)
-                .finish(),
-            Self::Forbid { role, permission } => f
-                .debug_struct("Forbid")
-                .field("role", role)
-                .field("permission", permission)
-                .finish(),
-            Self::CreateNamespace { id, namespace } => f
-                .debug_struct("CreateNamespace")
-                .field("id", id)
-                .field("namespace", namespace)
-                .finish(),
-            Self::UpdateNamespace { id, namespace } => f
-                .debug_struct("UpdateNamespace")
-                .field("id", id)
-                .field("namespace", namespace)
-                .finish(),
+            Self::Permit { role, permission } => {
+                fields(f, "Permit", &[("role", role), ("permission", permission)])
+            }
+            Self::Forbid { role, permission } => {
+                fields(f, "Forbid", &[("role", role), ("permission", permission)])
+            }
+            Self::CreateNamespace { id, namespace } => {
+                fields(f, "CreateNamespace", &[("id", id), ("namespace", namespace)])
+            }
+            Self::UpdateNamespace { id, namespace } => {
+                fields(f, "UpdateNamespace", &[("id", id), ("namespace", namespace)])
+            }
             Self::PatchNamespace { id, name, description } => f
                 .debug_struct("PatchNamespace")
                 .field("id", id)
                 .field("name", name)
                 .field("description", description)
                 .finish(),
-            Self::SetConfigConsistency { id, consistency } => f
-                .debug_struct("SetConfigConsistency")
-                .field("id", id)
-                .field("consistency", consistency)
-                .finish(),
+            Self::SetConfigConsistency { id, consistency } => {
+                fields(f, "SetConfigConsistency", &[("id", id), ("consistency", consistency)])
+            }
             Self::RemoveNamespace { id } => {
                 f.debug_struct("RemoveNamespace").field("id", id).finish()
             }
@@ -98,6 +93,14 @@ impl fmt::Debug for Change {
     }
 }
 
+fn fields(f: &mut fmt::Formatter<'_>, what: &str, all: &[(&str, &dyn fmt::Debug)]) -> fmt::Result {
+    let mut output = f.debug_struct(what);
+    for (name, value) in all {
+        output.field(name, value);
+    }
+    output.finish()
+}
+
 fn credential(f: &mut fmt::Formatter<'_>, what: &str, name: &str) -> fmt::Result {
     f.debug_struct(what).field("name", &name).field("password_hash", &Hidden).finish()
 }
@@ -111,6 +114,9 @@ impl Change {
             | Self::SetPassword { name, .. }
             | Self::ChangePassword { name, .. }
             | Self::RemoveUser { name }
+            | Self::SyncExternalUser(ExternalUser { name, .. })
+            | Self::CreateApiToken { name, .. }
+            | Self::RevokeApiToken { name }
             | Self::ReplaceCacheUser { name, .. }
             | Self::Grant { user: name, .. }
             | Self::Revoke { user: Some(name), .. } => name,

@@ -1,7 +1,7 @@
 //! Validation of changes, independent of the state.
 
 use crate::{
-    Change, Namespace, PUBLIC_NAMESPACE, Permission,
+    Change, Namespace, PUBLIC_NAMESPACE, Permission, api_token,
     cache_user::{self, RULES_PREFIX},
     means_public,
 };
@@ -38,6 +38,9 @@ pub fn change(change: &Change) -> Result<(), String> {
             bcrypt_hash(password_hash)
         }
         Change::RemoveUser { name } => user(name),
+        Change::SyncExternalUser(external) => external.check(),
+        Change::CreateApiToken { name, role: of, .. } => api_token::check_name(name).and(role(of)),
+        Change::RevokeApiToken { name } => api_token::check_name(name),
         Change::Grant { user: name, role: given } => {
             user(name)?;
             role(given)
@@ -48,13 +51,7 @@ pub fn change(change: &Change) -> Result<(), String> {
         }
         Change::Permit { role: of, permission: right } => {
             role(of)?;
-            if right.resource.starts_with(RULES_PREFIX) {
-                return Err(format!(
-                    "resource {}: only the cache can validate ACL rules, so set them with `ACL SETUSER`",
-                    shown(&right.resource)
-                ));
-            }
-            permission(right)
+            granted_permission(right)
         }
         // Any stored permission can be removed, even if it would not be accepted today.
         Change::Forbid { role: of, permission: _ } => role(of),
@@ -93,7 +90,7 @@ fn is_dots(name: &str) -> bool {
     [".", ".."].contains(&name)
 }
 
-fn user(name: &str) -> Result<(), String> {
+pub(crate) fn user(name: &str) -> Result<(), String> {
     let allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._@-".contains(&byte);
     let is_valid = !name.is_empty() && name.len() <= NAME_CHARS_MAX && name.bytes().all(allowed);
     if !is_valid || is_dots(name) {
@@ -105,7 +102,7 @@ fn user(name: &str) -> Result<(), String> {
     Ok(())
 }
 
-fn role(name: &str) -> Result<(), String> {
+pub(crate) fn role(name: &str) -> Result<(), String> {
     let strange = |c: char| c.is_control() || c.is_whitespace();
     let is_valid = !name.is_empty() && name.chars().count() <= NAME_CHARS_MAX;
     if !is_valid || name.contains(strange) || is_dots(name) {
@@ -115,6 +112,16 @@ fn role(name: &str) -> Result<(), String> {
         ));
     }
     Ok(())
+}
+
+fn granted_permission(right: &Permission) -> Result<(), String> {
+    if right.resource.starts_with(RULES_PREFIX) {
+        return Err(format!(
+            "resource {}: only the cache can validate ACL rules, so set them with `ACL SETUSER`",
+            shown(&right.resource)
+        ));
+    }
+    permission(right)
 }
 
 fn permission(permission: &Permission) -> Result<(), String> {

@@ -1,7 +1,7 @@
 //! Elementary changes of the tables. Committed commands and restored rows are both applied as edits, so both lead to
 //! the same state.
 
-use crate::{ConfigConsistency, Namespace, Permission, Secret, User, View};
+use crate::{ConfigConsistency, Namespace, Origin, Permission, Secret, User, View};
 use base::{Revision, Row, push_part};
 use serde::{Serialize, de::DeserializeOwned};
 use std::{collections::BTreeSet, sync::Arc};
@@ -12,6 +12,7 @@ const ROLES: u8 = 2;
 const PERMISSIONS: u8 = 3;
 const NAMESPACES: u8 = 4;
 const CONFIG_CONSISTENCY: u8 = 5;
+const ORIGINS: u8 = 6;
 
 /// Format version, the first byte of every value.
 const VERSION: u8 = 1;
@@ -31,6 +32,7 @@ pub(crate) enum Edit {
     PutNamespace(Arc<str>, Namespace),
     DropNamespace(Arc<str>),
     SetConfigConsistency(Arc<str>, Option<ConfigConsistency>),
+    SetOrigin(Arc<str>, Option<Origin>),
 }
 
 impl Edit {
@@ -73,6 +75,12 @@ impl Edit {
             Self::SetConfigConsistency(id, None) => {
                 view.config_consistency.remove(&id);
             }
+            Self::SetOrigin(user, Some(origin)) => {
+                view.origins.insert(user, origin);
+            }
+            Self::SetOrigin(user, None) => {
+                view.origins.remove(&user);
+            }
         }
     }
 
@@ -101,6 +109,8 @@ impl Edit {
                 put(CONFIG_CONSISTENCY, &[id], &(id, consistency))
             }
             Self::SetConfigConsistency(id, None) => delete(CONFIG_CONSISTENCY, &[id]),
+            Self::SetOrigin(user, Some(origin)) => put(ORIGINS, &[user], &(user, origin)),
+            Self::SetOrigin(user, None) => delete(ORIGINS, &[user]),
         }
     }
 }
@@ -118,6 +128,7 @@ pub(crate) fn read(row: &Row) -> Result<Edit, String> {
         CONFIG_CONSISTENCY => {
             decoded(value).map(|(id, level)| Edit::SetConfigConsistency(id, Some(level)))
         }
+        ORIGINS => decoded(value).map(|(user, origin)| Edit::SetOrigin(user, Some(origin))),
         table => Err(format!("there is no table {table}, because a newer build wrote the data")),
     });
     let place = || format!("access table {}, row {}", row.table, row.key.escape_ascii());

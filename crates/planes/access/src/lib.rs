@@ -38,6 +38,7 @@
 //! | 3 | role, pattern, action | (role, `Permission`) |
 //! | 4 | namespace id | (id, `Namespace`) |
 //! | 5 | namespace id | (id, `ConfigConsistency`) |
+//! | 6 | user | (user, `Origin`) |
 //!
 //! # Invariants
 //!
@@ -45,7 +46,8 @@
 //!   outcome change no table.
 //! * Only existing users have roles: `roles.keys() ⊆ users.keys()`. No set in `roles` or `permissions` is empty.
 //! * Only `public` and existing namespaces have a `config_consistency`.
-//! * Once there is an administrator, there is always one.
+//! * Once there is a local administrator, there is always one.
+//! * Only existing users have an `Origin`, and they have no password.
 //! * The token key never changes after it was set.
 //! * `Debug` output contains no password hashes and no keys.
 //!
@@ -62,13 +64,14 @@
 //!
 //! # Left out
 //!
-//! Rotation of the token key, LDAP and OIDC.
+//! Rotation of the token key.
 #![forbid(unsafe_code)]
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]
 
 mod access;
 mod allow;
+mod api_token;
 mod apply;
 mod authorization;
 mod cache_user;
@@ -77,9 +80,11 @@ mod check;
 mod config_consistency;
 mod denial;
 mod edit;
+mod external_user;
 mod failures;
 pub mod limits;
 mod model;
+mod origin;
 mod password;
 mod pattern;
 mod request;
@@ -90,17 +95,20 @@ mod token;
 
 pub use access::{Access, Settings};
 pub use allow::{CachePermissions, Denied};
+pub use api_token::ApiToken;
 pub use apply::{NAMESPACES_MAX, PERMISSIONS_MAX, ROLES_MAX, USERS_MAX};
 pub use authorization::Authorization;
 pub use cache_user::{CacheUser, NO_PASSWORD};
 pub use check::{TOKEN_KEY_BYTES, bcrypt_hash as check_bcrypt_hash, change as check_change};
 pub use config_consistency::ConfigConsistency;
 pub use denial::{Denial, DeniedRequest};
+pub use external_user::{ExternalUser, GroupRole, Provider};
 pub use failures::{DELAY_MAX, FAILURES_MAX, SOURCES_MAX, WINDOW};
 pub use model::{
     ADMINISTRATOR, ADMINISTRATOR_ROLE, Action, Namespace, PUBLIC_NAMESPACE, Permission, Principal,
     Resource, Secret, User, View, means_public,
 };
+pub use origin::Origin;
 pub use password::{
     PASSWORD_BYTES_MAX, PASSWORD_CHARS_MIN, check_new_password, password_fingerprint,
 };

@@ -1,6 +1,6 @@
 //! Data types of the access plane.
 
-use crate::ConfigConsistency;
+use crate::{ConfigConsistency, Origin};
 use base::Revision;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -157,4 +157,6 @@ pub struct View {
     pub namespaces: BTreeMap<Arc<str>, Namespace>,
     /// Floors for the config reads of SDKs, by namespace id.
     pub config_consistency: BTreeMap<Arc<str>, ConfigConsistency>,
+    /// The users who are not local.
+    pub origins: BTreeMap<Arc<str>, Origin>,
 }

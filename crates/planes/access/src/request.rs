@@ -1,6 +1,8 @@
 //! Requests, replicated commands and replies of the access plane.
 
-use crate::{CacheUser, ConfigConsistency, Namespace, Permission, Secret, limits};
+use crate::{
+    ApiToken, CacheUser, ConfigConsistency, ExternalUser, Namespace, Permission, Secret, limits,
+};
 use serde::{Deserialize, Serialize};
 use std::{sync::Arc, time::Duration};
 
@@ -123,6 +125,17 @@ pub enum Change {
         id: Arc<str>,
         consistency: Option<ConfigConsistency>,
     },
+    /// Create, update or remove a user whom an identity provider has just authenticated.
+    SyncExternalUser(ExternalUser),
+    CreateApiToken {
+        /// 1 to 48 characters of `[0-9A-Za-z_-]`.
+        name: Arc<str>,
+        role: Arc<str>,
+        token: ApiToken,
+    },
+    RevokeApiToken {
+        name: Arc<str>,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -144,6 +157,8 @@ pub enum Outcome {
     Unknown(&'static str),
     /// Nothing changed, because there must always be an administrator.
     LastAdministrator,
+    /// Nothing changed, because an identity provider manages the user's password and roles.
+    NotLocal,
     /// Nothing changed, because another change of the user came first.
     Conflict,
     /// Nothing changed, because there are already as many items of this kind as allowed.
@@ -183,6 +198,7 @@ impl Reply {
                 | Outcome::Exists(_)
                 | Outcome::Unknown(_)
                 | Outcome::LastAdministrator
+                | Outcome::NotLocal
                 | Outcome::Conflict,
             )
             | Self::Proceed

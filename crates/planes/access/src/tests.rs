@@ -3,6 +3,7 @@
 mod check;
 mod formats;
 mod laws;
+mod origins;
 mod roles;
 mod scripts;
 mod token;

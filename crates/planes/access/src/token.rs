@@ -1,6 +1,6 @@
 //! Access tokens: JWTs signed with HMAC-SHA256. No other variant of JWT is accepted.
 
-use crate::{Authorization, Denial, Principal, View};
+use crate::{Authorization, Denial, Principal, View, api_token};
 use base::{Duration, Revision};
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use hmac::{Hmac, KeyInit, Mac};
@@ -49,6 +49,10 @@ pub enum TokenError {
     /// There is no token key yet, because the cluster is not initialized.
     #[error("tokens cannot be checked before the cluster has started")]
     NoKey,
+    #[error("API token is unknown or revoked: create a new one")]
+    ApiTokenUnknown,
+    #[error("API token expired: create a new one")]
+    ApiTokenExpired,
 }
 
 #[derive(Deserialize)]
@@ -73,7 +77,11 @@ impl TokenError {
     /// Category of this error in the metrics.
     #[must_use]
     pub fn denial(&self) -> Denial {
-        if *self == Self::Expired { Denial::TokenExpired } else { Denial::TokenInvalid }
+        if matches!(self, Self::Expired | Self::ApiTokenExpired) {
+            Denial::TokenExpired
+        } else {
+            Denial::TokenInvalid
+        }
     }
 }
 
@@ -93,6 +101,9 @@ impl View {
     pub fn verify_token(&self, token: &str, now_unix_ms: u64) -> Result<Authorization, TokenError> {
         if token.len() > TOKEN_BYTES_MAX {
             return Err(TokenError::Malformed);
+        }
+        if token.starts_with(api_token::PREFIX) {
+            return self.verify_api_token(token, now_unix_ms);
         }
         let (signed, signature) = token.rsplit_once('.').ok_or(TokenError::Malformed)?;
         let (header, claims) = signed.split_once('.').ok_or(TokenError::Malformed)?;
@@ -129,6 +140,7 @@ impl View {
             std::str::from_utf8(bytes.get(start..end)?).ok()
         });
         token.is_some_and(|token| self.authenticate(token, now_unix_ms).is_ok())
+            || self.finds_api_token(bytes, now_unix_ms)
     }
 
     /// Issues a token for an authenticated user. `None` if there is no token key yet. `ttl` is limited to `TOKEN_TTL`,

@@ -61,6 +61,7 @@ mod denials;
 mod disk;
 mod disk_queue;
 mod drive;
+mod identity;
 mod interceptor;
 mod lanes;
 pub mod limits;
@@ -91,6 +92,7 @@ pub use disk::{
     SnapshotJob, Survivor, TableWorker, restore_backup, verify_backup,
 };
 pub use drive::panic_text;
+pub use identity::{IdentityCall, IdentityRequests};
 pub use interceptor::Interceptor;
 pub use lanes::{LANE_LEN_MAX, PEERS_BYTES_MAX, PEERS_LEN_MAX};
 pub use limits::{JOURNAL_BYTES_MAX, LOG_BYTES_MAX, Limits, RENDERED_BYTES_MAX};
@@ -167,6 +169,8 @@ pub struct Host {
     anonymous_clients: Mutex<anonymous_clients::AnonymousClients>,
     /// Requests of clients to reload the settings.
     pub reloads: ReloadRequests,
+    /// Requests of clients to identity providers.
+    pub identity_requests: IdentityRequests,
     /// Requests of clients to the cache.
     pub cache_requests: CacheRequests,
     stores: stores::StoreInboxes,

@@ -20,6 +20,8 @@ pub const PUSH_BYTES_ALL: Limit = Limit::new("push_bytes_all");
 pub const LANE: Limit = Limit::new("lane");
 /// Jobs of one client address that wait for a worker thread, such as password checks.
 pub const PASSWORD_CHECKS: Limit = Limit::new("password_checks");
+/// Logins that wait for one identity provider, in total or from one client address.
+pub const PROVIDER_CALLS: Limit = Limit::new("provider_calls");
 /// Datagrams waiting to be sent.
 pub const DATAGRAMS: Limit = Limit::new("datagrams");
 /// Backups that a node writes at once.

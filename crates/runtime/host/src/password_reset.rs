@@ -63,6 +63,8 @@ impl Host {
         let (name, password_hash) = (Arc::clone(user), Arc::clone(password_hash));
         let change = match access.password_hash(user) {
             None => Change::CreateUser { name, password_hash },
+            // An external user cannot have a password, so a local one replaces it.
+            Some(_) if !access.is_local(user) => Change::RemoveUser { name },
             Some(current) if *current != *password_hash => {
                 Change::SetPassword { name, password_hash }
             }

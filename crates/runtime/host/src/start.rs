@@ -185,6 +185,7 @@ impl Host {
             denials: Mutex::default(),
             anonymous_clients: Mutex::default(),
             reloads: crate::ReloadRequests::default(),
+            identity_requests: crate::IdentityRequests::default(),
             cache_requests: crate::CacheRequests::default(),
             stores: StoreInboxes::new(settings.cluster.shards.as_ref()),
             backups: Arc::default(),

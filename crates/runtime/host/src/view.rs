@@ -45,6 +45,8 @@ pub(crate) struct ViewStore {
     rendered: RenderedBytes,
     output: OutputBudget,
     pub(crate) credentials: Credentials,
+    /// The configured identity providers.
+    pub(crate) providers: std::sync::OnceLock<Vec<access::Provider>>,
     server: ServerFacts,
 }
 
@@ -129,6 +131,7 @@ impl ViewStore {
             rendered: RenderedBytes::new(limits.rendered_bytes_max),
             output: OutputBudget::new(limits.streams.all_bytes_max),
             credentials,
+            providers: std::sync::OnceLock::new(),
             server,
         }
     }
@@ -504,6 +507,10 @@ impl Views for ViewStore {
     fn password_digest(&self, user: &str, password: &str) -> PasswordDigest {
         let access = self.access();
         self.credentials.digest(access.login_hash(user), user, password)
+    }
+
+    fn has_provider(&self, provider: access::Provider) -> bool {
+        self.providers.get().is_some_and(|all| all.contains(&provider))
     }
 
     fn is_verified(&self, password: &PasswordDigest) -> bool {

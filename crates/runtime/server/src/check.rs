@@ -3,6 +3,7 @@
 use crate::{
     CacheCluster, Settings, StartError, TlsError,
     bind::{advertised_host, api_host, store_ip},
+    identity::Providers,
     nacos_console::NacosConsole,
     peer::Tls,
     tls::{Identity, acceptor::ClientTls},
@@ -29,6 +30,7 @@ pub async fn check(settings: &Settings) -> Result<Vec<String>, StartError> {
     if let Some(directory) = &settings.nacos_console {
         NacosConsole::load(directory)?;
     }
+    Providers::load(&settings.identity)?;
     let mut warnings = uncovered_addresses(settings).await?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     for expired in certificates.iter().filter(|files| files.certificate_end() <= now) {

@@ -25,6 +25,7 @@ mod clock;
 mod disk_capacity;
 mod health_checks;
 mod http;
+mod identity;
 mod lab;
 pub mod limits;
 mod load_report;
@@ -68,6 +69,7 @@ pub use settings::{
     bus::BusSettings,
     cache::{CacheCluster, CacheMemory, CachePersist, CacheSettings},
     cluster::{Advertise, ClusterSettings},
+    identity::IdentitySettings,
     limit_table::LimitFlags,
     limits::Limits,
     shards::{CacheAcks, CacheBalance, ShardSettings},

@@ -11,6 +11,7 @@ use crate::{
     clock::Clock,
     disk_capacity, health_checks,
     http::{connection::SharedState, listener::HttpListener, origins::OriginPolicy},
+    identity::Providers,
     load_report, log, machine_load,
     metrics::{self, MetricsAccess, requests::RequestCounters},
     nacos_console::{NacosConsole, NacosConsoleError},
@@ -66,6 +67,9 @@ pub enum StartError {
     /// TLS for clients could not be configured.
     #[error("cannot configure TLS for clients: {0}")]
     ClientTls(TlsError),
+    /// TLS for an identity provider could not be configured.
+    #[error("cannot configure TLS for LDAP or OIDC: {0}")]
+    ProviderTls(TlsError),
     /// The files of the console of Nacos cannot be served.
     #[error("cannot serve the directory of --nacos-console: {0}")]
     NacosConsole(#[from] NacosConsoleError),
@@ -147,6 +151,7 @@ impl BoundServer {
         let (tls, client_tls) = (self.tls()?, self.client_tls()?);
         let listen_addresses = self.listen_addresses();
         let nacos_console = self.nacos_console()?;
+        let providers = Providers::load(&self.settings.identity)?;
         let Self { settings, dialer, api, grpc, metrics, console, dns, peer, cache, .. } = self;
         metrics::record_start();
         let (clock, mut rng) = (Clock::start(), Rng::from_seed(random_seed()?));
@@ -184,7 +189,7 @@ impl BoundServer {
         };
         let span = server.span.clone();
         data.inspect(|data| span.in_scope(|| log::log_permissions(data, mode_before)));
-        server.spawn_tasks(self.udp, data, &phase);
+        server.spawn_tasks(self.udp, providers, data, &phase);
         let follow = follow_certificates(certificates.clone(), phase.clone());
         server.tasks.push(spawn(follow.instrument(span.clone())));
         let peer_log = Arc::new(PeerLog::default());
@@ -209,8 +214,7 @@ impl BoundServer {
         let (rng, source) = (server.rng.fork(), self.source);
         let reloader =
             Reloader { host, clock, rng, source, settings, shared, store_settings, certificates };
-        let reloader = reloader.run(server.hangup.clone(), phase).instrument(span);
-        server.tasks.push(spawn(reloader));
+        server.tasks.push(spawn(reloader.run(server.hangup.clone(), phase).instrument(span)));
         Ok(server)
     }
 }
@@ -294,6 +298,7 @@ impl RunningServer {
     fn spawn_tasks(
         &mut self,
         udp: Option<Udp>,
+        providers: Providers,
         data: Option<&Path>,
         phase: &watch::Receiver<Phase>,
     ) {
@@ -307,6 +312,8 @@ impl RunningServer {
         });
         let notices = log::run_notices(host(), phase.clone()).instrument(self.span.clone());
         let denials = log::run_denials(host(), phase.clone()).instrument(self.span.clone());
+        self.host.enable_providers(providers.configured());
+        let logins = Arc::new(providers).run(host(), self.clock, phase.clone());
         let udp = udp.map(|udp| spawn(udp.run(host(), self.clock, phase.clone())));
         let tasks = [
             spawn(run_timer(host(), self.clock, phase.clone())),
@@ -320,6 +327,7 @@ impl RunningServer {
             )),
             spawn(notices),
             spawn(denials),
+            spawn(logins.instrument(self.span.clone())),
         ];
         self.tasks.extend(tasks.into_iter().chain(udp).chain(resets).chain(capacity));
     }

@@ -8,6 +8,7 @@ pub(crate) mod cache;
 pub(crate) mod cluster;
 mod dns;
 mod file;
+pub(crate) mod identity;
 pub(crate) mod limit_table;
 pub(crate) mod limits;
 pub(crate) mod live;
@@ -18,7 +19,7 @@ pub(crate) mod stores;
 mod table;
 
 use self::cache::{CacheMemory, CacheSettings};
-use crate::{ClusterSettings, Limits, Origin, Plaintext, Proxies, TlsSettings};
+use crate::{ClusterSettings, IdentitySettings, Limits, Origin, Plaintext, Proxies, TlsSettings};
 use edge::Login;
 use serde::Deserialize;
 use std::{
@@ -147,6 +148,8 @@ pub struct Settings {
     pub tls_plaintext: Plaintext,
     /// Whether clients need a login.
     pub auth: Auth,
+    /// LDAP and OIDC.
+    pub identity: IdentitySettings,
     /// Origins of web pages that can use this server, in addition to its own.
     pub allowed_origins: Vec<Origin>,
     /// Directory with the files of an official console of Nacos.
@@ -241,6 +244,7 @@ impl Settings {
             tls,
             tls_plaintext,
             auth: flags.auth(),
+            identity: IdentitySettings::resolve(&flags)?,
             allowed_origins: parse_all("allowed-origins", flags.allowed_origins.iter().flatten())?,
             nacos_console: flags.nacos_console.clone(),
             admin_password: (flags.admin_password_file.as_deref())
@@ -296,6 +300,7 @@ impl Settings {
             tls: None,
             tls_plaintext: Plaintext::Allow,
             auth: Auth::On,
+            identity: IdentitySettings::default(),
             allowed_origins: Vec::new(),
             nacos_console: None,
             admin_password: Some(admin_password.to_owned()),

@@ -96,11 +96,18 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/trine }
             - { name: settings, mountPath: /etc/trine, readOnly: true }
+            {{- if .Values.identitySecretName }}
+            - { name: identity, mountPath: /etc/trine-identity, readOnly: true }
+            {{- end }}
             {{- include "trine.mounts" . | nindent 12 }}
       volumes:
         - name: settings
           configMap: { name: {{ include "trine.name" . }}-nodes }
         {{- include "trine.volumes" . | nindent 8 }}
+        {{- with .Values.identitySecretName }}
+        - name: identity
+          secret: { secretName: {{ quote . }}, defaultMode: 0440 }
+        {{- end }}
         {{- with .Values.tls.secretName }}
         - name: tls
           secret:

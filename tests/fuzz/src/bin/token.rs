@@ -54,6 +54,7 @@ fn view() -> View {
     let user = User::new("".into());
     View {
         config_consistency: Default::default(),
+        origins: Default::default(),
         revision: Revision(1),
         token_key: Some(Secret::new(KEY.to_vec())),
         users: [("a".into(), user)].into(),

@@ -108,6 +108,7 @@ impl UserChange {
             Outcome::Conflict => {
                 return Err("other clients keep changing the user: try again".into());
             }
+            Outcome::NotLocal => return Err("an identity provider manages this user".into()),
             Outcome::Full { what, limit } => {
                 return Err(format!("there are {limit} {what} already: remove unused ones"));
             }

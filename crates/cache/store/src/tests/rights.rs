@@ -31,6 +31,7 @@ impl TestStore {
             permissions: BTreeMap::new(),
             namespaces: BTreeMap::new(),
             config_consistency: BTreeMap::new(),
+            origins: BTreeMap::new(),
         };
         let permission = |it: &&str| Permission { resource: (*it).into(), action: "rw".into() };
         for (name, resources) in [("ann", resources), ("bob", &["cache/*"])] {

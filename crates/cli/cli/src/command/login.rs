@@ -1,6 +1,6 @@
 //! `trine login`, `trine logout`.
 
-use super::password;
+use super::{device_login, password};
 use crate::{
     client::{self, Call, Client},
     options::GlobalOptions,
@@ -19,6 +19,9 @@ pub(crate) struct LoginArgs {
     /// File with the password; default: prompt, or standard input
     #[arg(long, value_name = "FILE")]
     password_file: Option<PathBuf>,
+    /// Log in with single sign-on, in a browser on any device
+    #[arg(long, conflicts_with_all = ["user", "password_file"])]
+    sso: bool,
     /// Use this login for another node of the same cluster, too; the default scheme is that of --server; can be repeated
     #[arg(long, value_name = "URL")]
     also: Vec<String>,
@@ -28,11 +31,15 @@ pub(crate) async fn login(global: &GlobalOptions, args: LoginArgs) -> Result<(),
     let client = Client::anonymous(global)?;
     let also = args.also.iter().map(|address| client.further_server(address));
     let also = also.collect::<Result<Vec<_>, _>>()?;
-    let prompt = format!("password of {} at {}", args.user, client.servers()[0]);
-    let password = password::read(args.password_file.as_deref(), &prompt)?;
-    let credentials = Credentials { username: args.user.into(), password };
-    let call = Call::new(Method::POST, &["v1", "login"]).json(&credentials).anonymous();
-    let token: Token = client.call(call).await?;
+    let token: Token = if args.sso {
+        device_login::run(&client).await?
+    } else {
+        let prompt = format!("password of {} at {}", args.user, client.servers()[0]);
+        let password = password::read(args.password_file.as_deref(), &prompt)?;
+        let credentials = Credentials { username: args.user.into(), password };
+        let call = Call::new(Method::POST, &["v1", "login"]).json(&credentials).anonymous();
+        client.call(call).await?
+    };
     if global.output == Format::Json {
         output::json(&token);
     }

@@ -2,8 +2,10 @@
 
 pub(crate) mod account_change;
 pub(crate) mod anonymous_clients;
+pub(crate) mod api_tokens;
 pub(crate) mod login;
 pub(crate) mod me;
+pub(crate) mod oidc_login;
 pub(crate) mod password_put;
 pub(crate) mod role_change;
 pub(crate) mod role_list;

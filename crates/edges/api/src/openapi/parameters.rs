@@ -36,6 +36,7 @@ const PATH: &[PathParameter] = &[
     path("shards", "shard", "Number of the shard", "0"),
     path("slots", "slot", "Number of the hash slot, from 0 to 16383", "12182"),
     path("stores", "store", "Number of the store on this node, or its name", "1"),
+    path("tokens", "name", "Name of the API token", "deploy"),
     path("users", "user", "Name of the user", "orders"),
 ];
 

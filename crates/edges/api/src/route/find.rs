@@ -106,7 +106,21 @@ mod tests {
     fn only_listed_routes_need_no_token() {
         let open = ROUTES.iter().filter(|route| route.token != TokenRule::Required);
         let open: Vec<_> = open.map(|route| route.path).collect();
-        assert_eq!(open, ["/livez", "/readyz", "/v1/login", "/v1/me", "/v1", "/v1/openapi.json"]);
+        assert_eq!(
+            open,
+            [
+                "/livez",
+                "/readyz",
+                "/v1/login",
+                "/v1/login/oidc",
+                "/v1/login/oidc/code",
+                "/v1/login/oidc/device",
+                "/v1/login/oidc/device/token",
+                "/v1/me",
+                "/v1",
+                "/v1/openapi.json"
+            ]
+        );
         assert!(ROUTES.iter().all(|route| crate::serves(route.path)));
     }
 }

@@ -61,6 +61,7 @@ impl Fake {
             permissions: [("developer".into(), BTreeSet::from([permission]))].into(),
             namespaces: BTreeMap::new(),
             config_consistency: BTreeMap::new(),
+            origins: BTreeMap::new(),
         };
         Self {
             state: NodePhase::Ready,

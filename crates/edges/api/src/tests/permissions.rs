@@ -97,6 +97,7 @@ fn conversation() -> Conversation {
     views.cluster = Some(super::fake::three_nodes().into());
     views.shards = super::fake_shards::view(&["1/1,2/2"]).into();
     let access: &mut View = Arc::make_mut(&mut views.access);
+    super::fake_provider::add_user(access);
     for (user, action) in [("reader", "r"), ("writer", "rw")] {
         access.users.insert(user.into(), User::new("$2b$10$hash".into()));
         access.roles.insert(user.into(), BTreeSet::from([user.into()]));
@@ -136,6 +137,8 @@ fn respond(mut conversation: Conversation, mut input: Input) -> http::Response<B
         }
         let reply = match request {
             Request::Read { read, .. } => own_response(read),
+            Request::Host(HostRequest::NewId) => edge::HostReply::NewId("secret".into()).into(),
+            Request::Host(HostRequest::Identity(request)) => super::fake_provider::answer(&request),
             request => conversation.answer(success(&request)),
         };
         input = SessionEvent::Reply { id, reply }.into();

@@ -1,7 +1,7 @@
 //! Password check, shared by all client protocols.
 
-use super::{Edge, Next, Step, Then};
-use crate::{HostReply, HostRequest, Password, Reply, Request, Views, ask};
+use super::{Edge, Next, Step, Then, external_login::directory_name};
+use crate::{HostReply, HostRequest, IdentityError, Password, Reply, Request, Views, ask};
 use access::{LoginAttempt, PASSWORD_BYTES_MAX, PasswordDigest};
 use base::Duration;
 use std::sync::Arc;
@@ -122,10 +122,13 @@ pub enum PasswordRefusal {
     Wrong,
     /// The next attempt is allowed after this time.
     TooManyFailures(Duration),
+    /// The directory is unavailable, or its user may not log in.
+    External(IdentityError),
 }
 
 impl<E: Edge> Step<E> {
-    /// Runs a check from [`PasswordCheck::new`], and continues with its result.
+    /// Runs a check from [`PasswordCheck::new`], and continues with its result. Unlike the check itself, this
+    /// also accepts the users of an LDAP directory.
     ///
     /// # Errors
     /// If the node is unavailable, or the next step fails.
@@ -134,9 +137,12 @@ impl<E: Edge> Step<E> {
         check: Option<PasswordCheck>,
         then: impl Then<E, Result<VerifiedUser, PasswordRefusal>>,
     ) -> Next<E> {
-        match check {
-            Some(check) => Self::continue_check(cx, check, None, then),
-            None => then(cx, Err(PasswordRefusal::Wrong)),
+        let Some(check) = check else { return then(cx, Err(PasswordRefusal::Wrong)) };
+        match directory_name(E::views(cx), &check.attempt.user) {
+            Some(user) => {
+                Self::check_with_directory(cx, user, check.attempt.address, check.password, then)
+            }
+            None => Self::continue_check(cx, check, None, then),
         }
     }
 

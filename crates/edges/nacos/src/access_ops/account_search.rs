@@ -12,7 +12,7 @@ use std::{collections::BTreeSet, sync::Arc};
 pub(crate) fn users(form: &Form) -> Result<Operation, ApiError> {
     let filter = name_filter(form, "username")?;
     Ok(Operation::new(read_guard(), move |context| {
-        respond(matching(context.views.access().users.keys(), &filter))
+        respond(matching(context.views.access().user_names(), &filter))
     }))
 }
 

@@ -187,7 +187,7 @@ impl ListAccounts {
     }
 
     fn rows<'a>(&'a self, view: &'a access::View) -> Vec<Row<'a>> {
-        let users = view.users.keys().filter(|name| self.user.matches(name));
+        let users = view.user_names().filter(|name| self.user.matches(name));
         match self.table {
             Table::Users => users.map(|name| Row::User { username: name, password: "" }).collect(),
             Table::Roles => view

@@ -30,10 +30,10 @@ fn log_in(context: &mut Context<'_>, user: String, password: &str) -> Next {
     let check = PasswordCheck::new(context.views, context.address().into(), &user, password);
     Step::check_password(context, check, move |context, verified| {
         let error = match (verified, context.facts.login) {
-            (Ok(VerifiedUser { access, .. }), _) => {
-                match access.issue(&user, context.now.unix_ms, TOKEN_TTL) {
+            (Ok(VerifiedUser { name, access }), _) => {
+                match access.issue(&name, context.now.unix_ms, TOKEN_TTL) {
                     Some(token) => {
-                        return token_response(&user, &token, access.is_administrator(&user));
+                        return token_response(&name, &token, access.is_administrator(&name));
                     }
                     None => ApiError::starting(),
                 }

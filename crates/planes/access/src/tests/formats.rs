@@ -20,5 +20,6 @@ fn rows_keep_their_encoding() {
     edits.extend(
         samples().into_iter().map(|(id, level)| Edit::SetConfigConsistency(id, Some(level))),
     );
+    edits.extend(samples().into_iter().map(|(user, origin)| Edit::SetOrigin(user, Some(origin))));
     format.check(env!("CARGO_MANIFEST_DIR"), &edits);
 }

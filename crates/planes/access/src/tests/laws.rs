@@ -179,6 +179,7 @@ impl Model {
                     self.replace_cache_user(name, after);
                 }
             }
+            other => unreachable!("{other:?} is not generated"),
         }
         Ok(())
     }

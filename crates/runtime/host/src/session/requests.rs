@@ -11,7 +11,10 @@ use crate::{
 };
 use access::Authorization;
 use base::{Limit, RequestId};
-use edge::{HostReply, HostRequest, Password, Reply, Request, SessionEvent, Unavailable};
+use edge::{
+    HostReply, HostRequest, IdentityError, IdentityRequest, Password, Reply, Request, SessionEvent,
+    Unavailable, Views,
+};
 use node::Input;
 use std::sync::Arc;
 
@@ -51,6 +54,7 @@ impl Host {
                 return slot.post(SessionEvent::Reply { id, reply: reply.into() });
             }
             HostRequest::Reload => return self.request_reload(slot, id),
+            HostRequest::Identity(request) => return self.request_identity(slot, id, request),
             HostRequest::Cache(request) => return self.request_cache(slot, id, request),
             HostRequest::AnonymousClients => {
                 let reply = HostReply::AnonymousClients(lock(&self.anonymous_clients).list());
@@ -74,6 +78,15 @@ impl Host {
         let source = slot.connection().facts.source();
         if self.push_work(Some(source), Work { owner, task }).is_err() {
             self.overloaded(slot, id, limits::PASSWORD_CHECKS);
+        }
+    }
+
+    fn request_identity(&self, slot: &dyn AnySlot, id: RequestId, request: IdentityRequest) {
+        if !self.views.has_provider(request.provider()) {
+            let error = IdentityError::Invalid("this node is not configured for single sign-on");
+            slot.post(SessionEvent::Reply { id, reply: HostReply::Identity(Err(error)).into() });
+        } else if self.identity_requests.push(slot, id, request).is_err() {
+            self.overloaded(slot, id, limits::PROVIDER_CALLS);
         }
     }
 

@@ -29,7 +29,10 @@ impl Plane for Access {
             | C::UpdateNamespace { .. }
             | C::RemoveNamespace { .. } => 1,
             C::ReplaceCacheUser { .. } | C::ChangePassword { .. } | C::PatchNamespace { .. } => 2,
-            C::SetConfigConsistency { .. } => 3,
+            C::SetConfigConsistency { .. }
+            | C::SyncExternalUser(_)
+            | C::CreateApiToken { .. }
+            | C::RevokeApiToken { .. } => 3,
         }
     }
 

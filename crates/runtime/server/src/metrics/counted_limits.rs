@@ -28,6 +28,7 @@ pub(crate) const COUNTED_LIMITS: &[Limit] = &[
     edge::limits::LOG_ENTRY,
     naming::limits::QUERIES,
     host::limits::PASSWORD_CHECKS,
+    host::limits::PROVIDER_CALLS,
     access::limits::LOGIN_FAILURES,
     host::limits::DATAGRAMS,
     nacos::limits::UDP_SUBSCRIBERS,

@@ -54,6 +54,7 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "listen.redis, or another setting of [cache]" cache: Restart;
     "tls.cert, tls.key, tls.client_ca" tls: Restart;
     "dns" dns: Restart;
+    "ldap, oidc" identity: Restart;
     "name" cluster.name: Restart;
     "advertise" cluster.advertise: Restart;
     "join" cluster.join: Restart;
@@ -112,9 +113,12 @@ pub(crate) fn needs_reconnect(reloaded: &Reloaded) -> bool {
 mod tests {
     use super::*;
     use crate::{
-        Auth, CacheCluster, Flags, Limits, LogFormat, LogLevel, PeerCertificates, Plaintext,
-        TlsSettings,
-        settings::cluster::{Advertise, placeholder_secret},
+        Auth, CacheCluster, Flags, IdentitySettings, Limits, LogFormat, LogLevel, PeerCertificates,
+        Plaintext, TlsSettings,
+        settings::{
+            cluster::{Advertise, placeholder_secret},
+            identity::tests::ldap_flags,
+        },
     };
     use std::{fmt::Write, fs, path::Path, time::Duration};
 
@@ -126,6 +130,7 @@ mod tests {
         other.listen.api = None;
         other.nacos_console = Some(file());
         other.dns.ttl_s += 1;
+        other.identity = IdentitySettings::resolve(&ldap_flags()).expect("valid");
         other.cache.cluster = CacheCluster::Single;
         other.cache_memory.bytes_max += 1;
         other.cache_scripts.are_enabled = false;

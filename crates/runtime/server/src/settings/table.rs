@@ -188,6 +188,44 @@ settings! {
     /// Require at least this many characters in new passwords
     min_password_length: usize = 8, flag "N";
 
+    /// Check the passwords of non-local users with this directory; ldap:// uses StartTLS
+    ldap_url: String, flag "URL";
+    /// Trust this authority for the directory instead of the system's, in PEM
+    ldap_ca: PathBuf, flag "FILE";
+    /// Search the directory with this account instead of anonymously
+    ldap_bind_dn: String, flag "DN";
+    /// Read the password of --ldap-bind-dn from this file
+    ldap_bind_password_file: PathBuf, flag "FILE";
+    /// Search for users and groups below this entry
+    ldap_base_dn: String, flag "DN";
+    /// Find a user with this filter
+    ldap_user_filter: String = "(uid={user})", flag "FILTER";
+    /// Find a user's groups with this filter
+    ldap_group_filter: String = "(member={dn})", flag "FILTER";
+    /// Give a role to the members of the group with this DN; can be repeated
+    #[arg(value_delimiter = ';')]
+    ldap_roles: Vec<String>, flag "ROLE=GROUP";
+
+    /// Offer single sign-on with the OIDC provider that has this issuer
+    oidc_issuer: String, flag "URL";
+    /// Trust this authority for the provider instead of the system's, in PEM
+    oidc_ca: PathBuf, flag "FILE";
+    /// Use this client ID at the provider
+    oidc_client_id: String, flag "ID";
+    /// Read the client secret from this file; omit it for a public client
+    oidc_client_secret_file: PathBuf, flag "FILE";
+    /// Let the provider send browsers back to the console at this address
+    oidc_redirect_url: String, flag "URL";
+    /// Request these scopes, separated by spaces
+    oidc_scopes: String = "openid profile", flag "SCOPES";
+    /// Read the user name from this claim
+    oidc_name_claim: String = "preferred_username", flag "CLAIM";
+    /// Read the user's groups from this claim
+    oidc_groups_claim: String = "groups", flag "CLAIM";
+    /// Give a role to the members of a group; can be repeated
+    #[arg(value_delimiter = ';')]
+    oidc_roles: Vec<String>, flag "ROLE=GROUP";
+
     /// After a stop signal, fail /readyz but keep serving for this time; the stop timeout begins afterwards
     shutdown_delay: String = "0s", flag "TIME";
     // Container platforms kill a process after 30 s.

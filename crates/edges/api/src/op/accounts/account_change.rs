@@ -76,6 +76,13 @@ pub(crate) fn respond(outcome: &Outcome) -> Next {
                 "make another user an administrator first: `trine role grant ROLE_ADMIN USER`",
             ));
         }
+        Outcome::NotLocal => {
+            return Err(Problem::conflict(
+                "nothing was changed",
+                "an identity provider manages this user's password and roles",
+                "change the password or the groups at the provider",
+            ));
+        }
         Outcome::Full { what, limit } => {
             return Err(Problem::limit(
                 "nothing was changed",

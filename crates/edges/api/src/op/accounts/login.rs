@@ -7,7 +7,7 @@ use crate::{
 use access::{Denial, TOKEN_TTL};
 use api_types::{Credentials, Token, rfc3339};
 use base::Duration;
-use edge::{PasswordCheck, PasswordRefusal, Right, Then, VerifiedUser};
+use edge::{IdentityError, PasswordCheck, PasswordRefusal, Right, Then, VerifiedUser};
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -15,7 +15,7 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         request.secret_json("{\"username\": …, \"password\": …}")?;
     Ok(Plan::new(Right::Everyone, move |cx| {
         check(cx, user, &password, wrong_password, |cx, VerifiedUser { name, access }| {
-            token(cx, &access, name)
+            json(&new_token(cx, &access, name)?)
         })
     }))
 }
@@ -33,6 +33,7 @@ pub(crate) fn check(
         Ok(verified) => then(cx, verified),
         Err(PasswordRefusal::Wrong) => Err(wrong().denied(Denial::WrongPassword, user)),
         Err(PasswordRefusal::TooManyFailures(wait)) => Err(too_many_failures(&user, wait)),
+        Err(PasswordRefusal::External(error)) => Err(external_problem(error, &user)),
     })
 }
 
@@ -46,6 +47,17 @@ fn wrong_password() -> Problem {
     )
 }
 
+/// Problem of a login through an identity provider. `user` is empty if it is not known.
+pub(crate) fn external_problem(error: IdentityError, user: &str) -> Problem {
+    let why = error.to_string();
+    if error == IdentityError::Unavailable {
+        let next = "try again, or log in as a local user; the server's log has the cause";
+        return Problem::new(503, "provider-unavailable", "not logged in", why, next);
+    }
+    let next = "log in again, or ask an administrator";
+    Problem::new(403, "login-refused", "not logged in", why, next).denied(error.denial(), user)
+}
+
 /// Problem if a password was not checked, because too many others were wrong.
 fn too_many_failures(user: &Arc<str>, retry_after: Duration) -> Problem {
     Problem::limit(
@@ -57,7 +69,11 @@ fn too_many_failures(user: &Arc<str>, retry_after: Duration) -> Problem {
 }
 
 /// `access` is the view from before the check of the password, as `View::issue` requires.
-fn token(cx: &Context<'_>, access: &access::View, username: Arc<str>) -> Next {
+pub(crate) fn new_token(
+    cx: &Context<'_>,
+    access: &access::View,
+    username: Arc<str>,
+) -> Result<Token, Problem> {
     let issued = access.issue(&username, cx.now.unix_ms, TOKEN_TTL);
     let token = issued.ok_or_else(|| {
         Problem::new(
@@ -69,5 +85,5 @@ fn token(cx: &Context<'_>, access: &access::View, username: Arc<str>) -> Next {
         )
     })?;
     let expires_at = rfc3339(cx.now.after(TOKEN_TTL).unix_ms);
-    json(&Token { token, username, expires_at })
+    Ok(Token { token, username, expires_at })
 }

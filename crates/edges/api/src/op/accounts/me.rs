@@ -29,6 +29,7 @@ fn me(cx: &Context<'_>) -> Next {
     json(&Me {
         user: (!user.is_empty()).then(|| user.into()),
         login_required: cx.facts.login != Login::Open,
+        sso: cx.views.has_provider(access::Provider::Oidc),
         admin: level(Resource::Accounts) == AccessLevel::Write,
         server: level(Resource::Server),
         locks: level(Resource::Lock("*".into())),

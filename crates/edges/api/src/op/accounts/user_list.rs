@@ -11,9 +11,10 @@ use edge::Right;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     parse_list(request, |access, contains, (offset, limit)| {
-        let names = || access.users.keys().filter(|name| name.contains(contains));
+        let names = || access.user_names().filter(|name| name.contains(contains));
         let user = |name: &std::sync::Arc<str>| User {
             name: name.clone(),
+            provider: access.provider_of(name).map(|provider| provider.label().into()),
             roles: access.roles.get(name).into_iter().flatten().cloned().collect(),
             password_fingerprint: access::password_fingerprint(
                 access.password_hash(name).unwrap_or_default(),

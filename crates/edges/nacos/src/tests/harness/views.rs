@@ -35,6 +35,7 @@ impl TestViews {
                 permissions: BTreeMap::new(),
                 namespaces: BTreeMap::new(),
                 config_consistency: BTreeMap::new(),
+                origins: BTreeMap::new(),
             },
             switches: ::naming::Switches::default(),
             cluster: None,

@@ -177,8 +177,7 @@ pub(super) const NAMES: &[Name] = &[
     Name {
         names: &["NACOS_AUTH_SYSTEM_TYPE", "nacos.core.auth.system.type", "nacos.plugin.auth.type"],
         apply: Some(|_, value| {
-            let problem =
-                "Trine has users of its own only: remove the setting, and create the users";
+            let problem = "remove the setting, and use Trine's own: --ldap-url or --oidc-issuer";
             if value == "nacos" { Ok(()) } else { Err(problem.to_owned()) }
         }),
         effect: "Everything but `nacos` is refused",

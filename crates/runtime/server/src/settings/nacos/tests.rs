@@ -55,7 +55,7 @@ fn dangerous_settings_of_nacos_are_refused() {
     for (name, value, expected) in [
         ("NACOS_AUTH_ADMIN_ENABLE", "false", "always need a login"),
         ("NACOS_AUTH_USER_AGENT_AUTH_WHITE_ENABLE", "true", "calls itself Nacos-Server"),
-        ("NACOS_AUTH_SYSTEM_TYPE", "ldap", "users of its own"),
+        ("NACOS_AUTH_SYSTEM_TYPE", "ldap", "--ldap-url"),
         ("NACOS_AUTH_TOKEN", "SecretKey012345678901234567890123456789", "this key is public"),
         ("NACOS_AUTH_TOKEN", "short", "32"),
         ("NACOS_APPLICATION_PORT", "80", "not a port over 1000"),

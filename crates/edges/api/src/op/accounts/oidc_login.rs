@@ -1,0 +1,73 @@
+//! POST /v1/login/oidc, /v1/login/oidc/code: the authorization code flow of OIDC, for the console.
+//! POST /v1/login/oidc/device, /v1/login/oidc/device/token: the device flow, for `trine login --sso`.
+
+use super::login::{external_problem, new_token};
+use crate::{
+    operation::{Context, HttpRequest, Next, Plan, Step, json},
+    problem::Problem,
+};
+use access::ExternalUser;
+use api_types::{DeviceLogin, DevicePoll, DeviceResult, OidcCode, OidcLogin, Token};
+use edge::{DeviceState, IdentityError, Password, Right, VerifiedUser, ask::identity};
+use std::sync::Arc;
+
+pub(crate) fn begin_code(_request: &mut HttpRequest) -> Result<Plan, Problem> {
+    Ok(Plan::new(Right::Everyone, |_| {
+        Step::ask(identity::BeginCode {}, |_, login| {
+            let login = login.map_err(problem)?;
+            json(&OidcLogin { url: login.url, secret: login.secret.0 })
+        })
+    }))
+}
+
+pub(crate) fn redeem_code(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    let OidcCode { secret, state, code } =
+        request.secret_json("{\"secret\": …, \"state\": …, \"code\": …}")?;
+    let redeem = identity::RedeemCode { secret: Password(secret), state, code: Password(code) };
+    Ok(Plan::new(Right::Everyone, |_| {
+        Step::ask(redeem, |cx, user| log_in(cx, user.map_err(problem)?, |token| json(&token)))
+    }))
+}
+
+pub(crate) fn begin_device(_request: &mut HttpRequest) -> Result<Plan, Problem> {
+    Ok(Plan::new(Right::Everyone, |_| {
+        Step::ask(identity::BeginDevice {}, |_, login| {
+            let login = login.map_err(problem)?;
+            json(&DeviceLogin {
+                url: login.url,
+                user_code: login.user_code,
+                device_code: login.device_code.0,
+                interval_s: login.interval_s,
+                expires_in_s: login.expires_in_s,
+            })
+        })
+    }))
+}
+
+pub(crate) fn poll_device(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    let DevicePoll { device_code } = request.secret_json("{\"device_code\": …}")?;
+    let poll = identity::PollDevice { device_code: Password(device_code) };
+    Ok(Plan::new(Right::Everyone, |_| {
+        Step::ask(poll, |cx, state| match state.map_err(problem)? {
+            DeviceState::Pending => json(&DeviceResult { login: None, slow_down: false }),
+            DeviceState::SlowDown => json(&DeviceResult { login: None, slow_down: true }),
+            DeviceState::Approved(user) => log_in(cx, user, |token| {
+                json(&DeviceResult { login: Some(token), slow_down: false })
+            }),
+        })
+    }))
+}
+
+fn log_in(cx: &mut Context<'_>, user: ExternalUser, respond: fn(Token) -> Next) -> Next {
+    let claimed = Arc::clone(&user.name);
+    Step::admit_external(cx, user, move |cx, admitted| {
+        let VerifiedUser { name, access } =
+            admitted.map_err(|error| external_problem(error, &claimed))?;
+        respond(new_token(cx, &access, name)?)
+    })
+}
+
+/// Problem of a login whose user is not known yet.
+fn problem(error: IdentityError) -> Problem {
+    external_problem(error, "")
+}

@@ -1,0 +1,138 @@
+//! Calls to identity providers: an LDAP directory and an OIDC provider.
+//!
+//! Providers are contacted only during a login. So a node starts without them, and existing sessions do not need them.
+
+mod https;
+mod id_token;
+mod ldap;
+mod oidc;
+mod ring_verifier;
+
+use crate::{
+    StartError, clock::Clock, phase::Phase, settings::identity::IdentitySettings, spawn::spawn_in,
+    waker,
+};
+use access::Provider;
+use edge::{IdentityError, IdentityReply, IdentityRequest};
+use host::Host;
+use ldap::Directory;
+use oidc::OidcClient;
+use std::{
+    collections::BTreeMap,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::{sync::watch, task::JoinSet};
+
+/// Time for all network calls of one request. It is shorter than the timeouts of the CLI and the console.
+const TIMEOUT: Duration = Duration::from_secs(5);
+/// Minimum time between two warnings, because anonymous clients can cause them.
+const WARNING_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Reason why a request has failed.
+#[derive(Debug, PartialEq, Eq)]
+enum Failure {
+    /// The client is told this.
+    Login(IdentityError),
+    /// The provider is unreachable or misconfigured. Only the log gets this text.
+    Provider(String),
+}
+
+impl Failure {
+    fn invalid(why: &'static str) -> Self {
+        Self::Login(IdentityError::Invalid(why))
+    }
+}
+
+/// The configured providers.
+pub(crate) struct Providers {
+    ldap: Option<Directory>,
+    oidc: Option<OidcClient>,
+}
+
+impl Providers {
+    /// Reads the trusted certificates.
+    pub(crate) fn load(settings: &IdentitySettings) -> Result<Self, StartError> {
+        let ldap = settings.ldap.clone().map(Directory::new).transpose();
+        let oidc = settings.oidc.clone().map(OidcClient::new).transpose();
+        Ok(Self {
+            ldap: ldap.map_err(StartError::ProviderTls)?,
+            oidc: oidc.map_err(StartError::ProviderTls)?,
+        })
+    }
+
+    pub(crate) fn configured(&self) -> Vec<Provider> {
+        let ldap = self.ldap.as_ref().map(|_| Provider::Ldap);
+        ldap.into_iter().chain(self.oidc.as_ref().map(|_| Provider::Oidc)).collect()
+    }
+
+    /// Answers the requests of the host, each in a task of its own. The host limits their number.
+    pub(crate) async fn run(
+        self: Arc<Self>,
+        host: Arc<Host>,
+        clock: Clock,
+        mut phase: watch::Receiver<Phase>,
+    ) {
+        let (requested, waker) = waker::notify_one();
+        host.identity_requests.signal.listen(waker);
+        let mut tasks = JoinSet::new();
+        let mut calls = BTreeMap::new();
+        let mut warned_at: Option<Instant> = None;
+        loop {
+            for (call, request) in host.identity_requests.take() {
+                let provider = request.provider().label();
+                let task = spawn_in(&mut tasks, Arc::clone(&self).answer_in_time(request));
+                calls.insert(task.id(), (call, provider));
+            }
+            let ended = tokio::select! {
+                biased;
+                () = Phase::Stopped.reached(&mut phase) => return,
+                Some(ended) = tasks.join_next_with_id() => ended,
+                () = requested.notified() => continue,
+            };
+            // The LDAP library panics on a malformed entry. The client must get an answer nevertheless.
+            let (task, answer) = ended
+                .unwrap_or_else(|error| (error.id(), Err(Failure::Provider(error.to_string()))));
+            let (call, provider) = calls.remove(&task).expect("each task has a call");
+            let answer = answer.map_err(|failure| match failure {
+                Failure::Login(error) => error,
+                Failure::Provider(error) => {
+                    if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
+                        warned_at = Some(Instant::now());
+                        tracing::warn!(provider, error, "identity provider unavailable");
+                    }
+                    IdentityError::Unavailable
+                }
+            });
+            host.identity_answered(clock.now(), call, answer);
+        }
+    }
+
+    async fn answer_in_time(
+        self: Arc<Self>,
+        request: IdentityRequest,
+    ) -> Result<IdentityReply, Failure> {
+        let answer = tokio::time::timeout(TIMEOUT, Box::pin(self.answer(request))).await;
+        answer.map_err(|_| Failure::Provider(format!("no answer within {TIMEOUT:?}")))?
+    }
+
+    async fn answer(&self, request: IdentityRequest) -> Result<IdentityReply, Failure> {
+        let ldap = || self.ldap.as_ref().expect("the host asks only configured providers");
+        let oidc = || self.oidc.as_ref().expect("the host asks only configured providers");
+        match request {
+            IdentityRequest::Bind { user, password } => {
+                ldap().authenticate(user, &password.0).await.map(IdentityReply::User)
+            }
+            IdentityRequest::BeginCode => oidc().begin_code().await.map(IdentityReply::CodeLogin),
+            IdentityRequest::RedeemCode { secret, state, code } => {
+                oidc().redeem_code(&secret.0, &state, &code.0).await.map(IdentityReply::User)
+            }
+            IdentityRequest::BeginDevice => {
+                oidc().begin_device().await.map(IdentityReply::DeviceLogin)
+            }
+            IdentityRequest::PollDevice { device_code } => {
+                oidc().poll_device(&device_code.0).await.map(IdentityReply::DeviceState)
+            }
+        }
+    }
+}

@@ -1,0 +1,235 @@
+//! An OIDC client: the authorization code flow with PKCE (RFC 7636), and the device flow (RFC 8628).
+//!
+//! The node stores nothing about a login in progress, so a load balancer may send each step to another node. The browser tab
+//! keeps a random secret instead. `state`, `nonce` and the PKCE verifier are hashes of it. An attacker who reads the redirects
+//! cannot compute the secret, and one who sends a victim to the console with a foreign code cannot match the victim's.
+//!
+//! Metadata and keys are fetched for each login, so the provider can rotate its keys at any time.
+
+use super::{
+    Failure, https,
+    id_token::{self, Claims, Expected, KeySet},
+};
+use crate::{server::random_seed, settings::identity::OidcSettings};
+use access::{ExternalUser, GroupRole, Provider};
+use base64::{
+    Engine,
+    engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD},
+};
+use edge::{CodeLogin, DeviceLogin, DeviceState, Password};
+use serde::{Deserialize, de::DeserializeOwned};
+use sha2::{Digest, Sha256};
+use tls::{TlsClient, TlsError};
+use url::form_urlencoded;
+
+const DEVICE_GRANT: &str = "urn:ietf:params:oauth:grant-type:device_code";
+/// Seconds between polls if the provider names no interval (RFC 8628, section 3.2).
+const POLL_INTERVAL_S: u32 = 5;
+
+pub(super) struct OidcClient {
+    settings: OidcSettings,
+    tls: TlsClient,
+}
+
+/// The provider's discovery document.
+#[derive(Deserialize)]
+struct Metadata {
+    issuer: String,
+    authorization_endpoint: String,
+    token_endpoint: String,
+    jwks_uri: String,
+    userinfo_endpoint: Option<String>,
+    device_authorization_endpoint: Option<String>,
+}
+
+#[derive(Deserialize)]
+struct Tokens {
+    id_token: String,
+    access_token: String,
+}
+
+#[derive(Deserialize)]
+struct DeviceAuthorization {
+    device_code: String,
+    user_code: String,
+    verification_uri: String,
+    verification_uri_complete: Option<String>,
+    expires_in: u32,
+    interval: Option<u32>,
+}
+
+/// Error response of OAuth (RFC 6749, section 5.2).
+#[derive(Deserialize)]
+struct OauthError {
+    error: String,
+}
+
+impl From<OauthError> for Failure {
+    fn from(response: OauthError) -> Self {
+        match response.error.as_str() {
+            "access_denied" => Self::invalid("the login was denied at the provider"),
+            "invalid_grant" | "expired_token" => {
+                Self::invalid("the provider has rejected the code as wrong, used or expired")
+            }
+            other => Self::Provider(format!("it answers {other:?}: check the client's settings")),
+        }
+    }
+}
+
+impl OidcClient {
+    pub(super) fn new(settings: OidcSettings) -> Result<Self, TlsError> {
+        let tls = TlsClient::new(settings.authority.as_deref(), None)?;
+        Ok(Self { settings, tls })
+    }
+
+    pub(super) async fn begin_code(&self) -> Result<CodeLogin, Failure> {
+        let metadata = self.discover().await?;
+        let seed = random_seed().map_err(|error| Failure::Provider(error.to_string()))?;
+        let secret = URL_SAFE_NO_PAD.encode(seed);
+        let mut url = https::parse_url(&metadata.authorization_endpoint)?;
+        url.query_pairs_mut()
+            .append_pair("response_type", "code")
+            .append_pair("client_id", &self.settings.client_id)
+            .append_pair("redirect_uri", &self.settings.redirect_url)
+            .append_pair("scope", &self.settings.scopes)
+            .append_pair("state", &derive("state", &secret))
+            .append_pair("nonce", &derive("nonce", &secret))
+            .append_pair("code_challenge", &sha256(&derive("verifier", &secret)))
+            .append_pair("code_challenge_method", "S256");
+        Ok(CodeLogin { url: url.into(), secret: Password(secret) })
+    }
+
+    pub(super) async fn redeem_code(
+        &self,
+        secret: &str,
+        state: &str,
+        code: &str,
+    ) -> Result<ExternalUser, Failure> {
+        if state != derive("state", secret) {
+            return Err(Failure::invalid("the state belongs to another login"));
+        }
+        let metadata = self.discover().await?;
+        let verifier = derive("verifier", secret);
+        let form = self.form(&[
+            ("grant_type", "authorization_code"),
+            ("code", code),
+            ("redirect_uri", self.settings.redirect_url.as_str()),
+            ("code_verifier", verifier.as_str()),
+        ]);
+        let tokens: Tokens = self.post(&metadata.token_endpoint, form).await??;
+        self.user(&metadata, &tokens, Some(&derive("nonce", secret))).await
+    }
+
+    pub(super) async fn begin_device(&self) -> Result<DeviceLogin, Failure> {
+        let Some(endpoint) = self.discover().await?.device_authorization_endpoint else {
+            return Err(Failure::invalid("the provider does not offer the device flow"));
+        };
+        let form = self.form(&[("scope", self.settings.scopes.as_str())]);
+        let device: DeviceAuthorization = self.post(&endpoint, form).await??;
+        let page = device.verification_uri_complete.unwrap_or(device.verification_uri);
+        Ok(DeviceLogin {
+            url: https::parse_url(&page)?.into(),
+            user_code: device.user_code,
+            device_code: Password(device.device_code),
+            interval_s: device.interval.unwrap_or(POLL_INTERVAL_S),
+            expires_in_s: device.expires_in,
+        })
+    }
+
+    pub(super) async fn poll_device(&self, device_code: &str) -> Result<DeviceState, Failure> {
+        let metadata = self.discover().await?;
+        let form = self.form(&[("grant_type", DEVICE_GRANT), ("device_code", device_code)]);
+        match self.post::<Tokens>(&metadata.token_endpoint, form).await? {
+            Ok(tokens) => self.user(&metadata, &tokens, None).await.map(DeviceState::Approved),
+            Err(response) if response.error == "authorization_pending" => Ok(DeviceState::Pending),
+            Err(response) if response.error == "slow_down" => Ok(DeviceState::SlowDown),
+            Err(response) => Err(response.into()),
+        }
+    }
+
+    async fn discover(&self) -> Result<Metadata, Failure> {
+        let issuer = &self.settings.issuer;
+        let url = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
+        let metadata: Metadata = self.get(&url, None).await?;
+        if metadata.issuer != *issuer {
+            let named = metadata.issuer;
+            return Err(Failure::Provider(format!("its issuer is {named:?}, not {issuer:?}")));
+        }
+        Ok(metadata)
+    }
+
+    /// Verifies the ID token, and returns its user.
+    async fn user(
+        &self,
+        metadata: &Metadata,
+        tokens: &Tokens,
+        nonce: Option<&str>,
+    ) -> Result<ExternalUser, Failure> {
+        let OidcSettings { issuer, client_id, name_claim, groups_claim, roles, .. } =
+            &self.settings;
+        let keys: KeySet = self.get(&metadata.jwks_uri, None).await?;
+        let expected = Expected { issuer, client_id, nonce };
+        let mut claims =
+            id_token::verify(&tokens.id_token, &keys, &expected).map_err(Failure::invalid)?;
+        // Many providers keep their ID tokens small, and name the rest only on request.
+        if !(claims.has(name_claim) && claims.has(groups_claim))
+            && let Some(endpoint) = &metadata.userinfo_endpoint
+        {
+            let bearer = format!("Bearer {}", tokens.access_token);
+            let user_info: Claims = self.get(endpoint, Some(bearer)).await?;
+            claims.add(user_info).map_err(Failure::invalid)?;
+        }
+        Ok(ExternalUser {
+            name: claims.user_name(name_claim).map_err(Failure::invalid)?,
+            provider: Provider::Oidc,
+            // A subject is unique only within its issuer.
+            subject: format!("{issuer} {}", claims.sub).into(),
+            roles: GroupRole::roles(roles, Provider::Oidc, &claims.groups(groups_claim)),
+        })
+    }
+
+    async fn get<T: DeserializeOwned>(
+        &self,
+        url: &str,
+        authorization: Option<String>,
+    ) -> Result<T, Failure> {
+        https::send(&self.tls, url, authorization, None).await?.json()
+    }
+
+    async fn post<T: DeserializeOwned>(
+        &self,
+        url: &str,
+        form: String,
+    ) -> Result<Result<T, OauthError>, Failure> {
+        let response = https::send(&self.tls, url, self.client_credentials(), Some(form)).await?;
+        if response.status.is_client_error()
+            && let Ok(error) = serde_json::from_slice(&response.body)
+        {
+            return Ok(Err(error));
+        }
+        response.json().map(Ok)
+    }
+
+    fn form(&self, pairs: &[(&str, &str)]) -> String {
+        let mut form = form_urlencoded::Serializer::new(String::new());
+        form.append_pair("client_id", &self.settings.client_id).extend_pairs(pairs).finish()
+    }
+
+    /// The header that authenticates a confidential client (RFC 6749, section 2.3.1).
+    fn client_credentials(&self) -> Option<String> {
+        let encode =
+            |text: &str| form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>();
+        let secret = self.settings.client_secret.as_ref()?;
+        let pair = format!("{}:{}", encode(&self.settings.client_id), encode(&secret.0));
+        Some(format!("Basic {}", STANDARD.encode(pair)))
+    }
+}
+
+/// One of the independent values that follow from the secret of a login.
+fn derive(purpose: &str, secret: &str) -> String {
+    sha256(&format!("{purpose} {secret}"))
+}
+
+fn sha256(text: &str) -> String {
+    URL_SAFE_NO_PAD.encode(Sha256::digest(text.as_bytes()))
+}

@@ -1,0 +1,128 @@
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
+import { consoleLogin, launch, newPage } from './browser.js'
+import { ADMIN_PASSWORD, createCertificates, folder, HOST, run, start, stopAll, Trine, waitFor, write } from './support.js'
+
+const LDAP = `ldap://${HOST}:21389`
+const LDAPS = `ldaps://${HOST}:21636`
+const PASSWORD = 'directory password'
+const DEVELOPERS = ['ann', 'bob', 'cleo', 'dan', 'eve', 'fay', 'gus', 'nacos']
+
+// With `bind_anon_dn`, a bind with an empty password succeeds, as in Active Directory.
+const CONFIG = `
+include /etc/ldap/schema/core.schema
+include /etc/ldap/schema/cosine.schema
+modulepath /usr/lib/ldap
+moduleload back_mdb
+allow bind_anon_dn
+TLSCertificateFile ${folder}/server.crt
+TLSCertificateKeyFile ${folder}/server.key
+database mdb
+directory ${folder}
+dbnosync
+suffix o=test
+rootdn cn=root,o=test
+rootpw secret
+access to * by anonymous auth
+`
+
+const person = (name) => `dn: uid=${name},o=test\nobjectClass: account\nobjectClass: simpleSecurityObject\nuid: ${name}\nuserPassword: ${PASSWORD}\n`
+const group = (name, members) => `dn: cn=${name},o=test\nobjectClass: groupOfNames\ncn: ${name}\n${members.map((it) => `member: uid=${it},o=test\n`).join('')}`
+const modify = (...records) => run('ldapmodify', ['-a', '-x', '-H', LDAP, '-D', 'cn=root,o=test', '-w', 'secret'], records.join('\n'))
+const settings = (url, trust = 'ca = "ca.crt"') => `
+[ldap]
+url = "${url}"
+${trust}
+bind_dn = "cn=root,o=test"
+bind_password_file = "${write('ldap.password', 'secret')}"
+base_dn = "o=test"
+roles = ["dev=cn=developers,o=test", "ROLE_ADMIN=cn=admins,o=test"]
+`
+
+let slapd, trine
+
+before(async () => {
+  createCertificates()
+  slapd = start('slapd', ['-d', 'none', '-f', write('slapd.conf', CONFIG), '-h', `${LDAP} ${LDAPS}`])
+  await waitFor(slapd, () => modify('dn: o=test\nobjectClass: organization\no: test\n'))
+  modify(...[...DEVELOPERS, 'boss', 'visitor'].map(person), group('developers', DEVELOPERS), group('admins', ['boss']), group('guests', ['visitor']))
+  trine = await Trine.start(21848, settings(LDAPS))
+})
+after(stopAll)
+
+test('groups decide the permissions', async () => {
+  assert.deepEqual(await trine.rights((await trine.logIn('ann', PASSWORD)).token), [200, 403])
+  assert.deepEqual(await trine.rights((await trine.logIn('boss', PASSWORD)).token), [200, 200])
+  assert.match((await trine.logIn('visitor', PASSWORD)).why, /groups is mapped/)
+})
+
+test('the console logs in', async (t) => {
+  const browser = await launch()
+  t.after(() => browser.close())
+  const page = await newPage(browser)
+  await page.goto(trine.url)
+  await page.fill('[name=user]', 'bob')
+  await page.fill('[name=password]', PASSWORD)
+  await page.keyboard.press('Enter')
+  assert.equal((await consoleLogin(page)).user, 'bob')
+})
+
+test('the CLI logs in', async () => {
+  await trine.cli('login', 'cleo', '--password-file', write('cleo.password', PASSWORD))
+  assert.match(await trine.cli('whoami'), /cleo/)
+})
+
+test('Nacos clients log in, or send the password with each request', async () => {
+  const credentials = new URLSearchParams({ username: 'Dan', password: PASSWORD })
+  assert.equal((await trine.send('GET', `/nacos/v1/ns/instance/list?serviceName=a&${credentials}`)).status, 200)
+  const login = await fetch(`${trine.url}/nacos/v1/auth/login`, { method: 'POST', body: credentials })
+  assert.deepEqual(await trine.rights((await login.json()).accessToken), [200, 403])
+})
+
+test('an empty password is rejected, although the directory accepts it', async () => {
+  run('ldapwhoami', ['-x', '-H', LDAP, '-D', 'uid=ann,o=test', '-w', ''])
+  for (const password of ['', '\0']) assert.equal((await trine.logIn('ann', password)).status, 401)
+})
+
+test('filter injection is rejected', async () => {
+  for (const name of ['*', 'bos*', 'boss)(uid=*', '\\62oss', 'boss\0', ' boss']) assert.equal((await trine.logIn(name, PASSWORD)).status, 401, name)
+})
+
+test('the name of a local user is rejected', async () => {
+  assert.equal((await trine.logIn('nacos', PASSWORD)).status, 401)
+  assert.match((await trine.logIn('NACOS', PASSWORD)).why, /already has this name/)
+})
+
+test('wrong passwords are limited across spellings of a name', async () => {
+  for (const name of ['eve', 'Eve', 'eVe', 'evE', 'EVE']) assert.equal((await trine.logIn(name, `wrong ${name}`)).status, 401)
+  assert.match((await trine.logIn('EVe', PASSWORD)).why, /too many failed logins/)
+})
+
+test('a removed user cannot keep access', async () => {
+  const { token } = await trine.logIn('fay', PASSWORD)
+  assert.equal((await trine.send('PUT', '/v1/me/password', token, { old_password: PASSWORD, new_password: 'my own password' })).status, 409)
+  modify('dn: uid=fay,o=test\nchangetype: delete\n')
+  await trine.send('DELETE', '/v1/users/fay', trine.admin)
+  assert.deepEqual(await trine.rights(token), [401, 401])
+  assert.equal((await trine.logIn('fay', PASSWORD)).status, 401)
+})
+
+test('StartTLS works, and both kinds of TLS verify the certificate', async () => {
+  for (const [port, text, status] of [[21849, settings(LDAP), 200], [21850, settings(LDAP, ''), 503], [21851, settings(LDAPS, ''), 503]]) {
+    const other = await Trine.start(port, text)
+    assert.equal((await other.logIn('ann', PASSWORD)).status, status, text)
+  }
+})
+
+test('local users and sessions work while the directory is slow or down', async () => {
+  const { token } = await trine.logIn('ann', PASSWORD)
+  for (const signal of ['SIGSTOP', 'SIGKILL']) {
+    slapd.kill(signal)
+    const waiting = Array.from({ length: 80 }, () => trine.logIn('gus', PASSWORD))
+    // A new user's password has not been verified before, so its login needs a worker thread.
+    await trine.send('PUT', `/v1/users/${signal}`, trine.admin, { password: ADMIN_PASSWORD })
+    assert.equal((await trine.logIn(signal, ADMIN_PASSWORD)).status, 200)
+    assert.deepEqual(await trine.rights(token), [200, 403])
+    for (const { status } of await Promise.all(waiting)) assert.equal(status, 503)
+  }
+})

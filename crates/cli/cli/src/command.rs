@@ -47,6 +47,7 @@ mod role;
 mod scale_in;
 mod service;
 mod status;
+mod token_key;
 mod user;
 mod user_reset;
 pub(crate) mod watch;

@@ -42,7 +42,9 @@ mod subscribers;
 mod verify;
 mod warnings;
 
-pub use access::{Credentials, Namespace, NamespaceConsistency, NamespaceUpdate, Token};
+pub use access::{
+    Credentials, Namespace, NamespaceConsistency, NamespaceUpdate, Token, TokenKeyRotation,
+};
 pub use accounts::{
     AccessLevel, Me, NamespaceAccess, PasswordChange, Permission, Role, User, UserUpdate,
 };

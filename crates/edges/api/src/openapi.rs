@@ -173,6 +173,7 @@ fn permission(right: &Right, token: TokenRule) -> String {
         Some(Resource::Namespaces) => "namespaces",
         Some(Resource::Password(_) | Resource::Accounts) => "users and roles",
         Some(Resource::Server) => "the server",
+        Some(Resource::Backup) => "backups",
         None if matches!(right, Right::Cache(_)) => "cache",
         None => "nothing",
     };

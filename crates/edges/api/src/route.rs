@@ -22,8 +22,8 @@ use api_types::{
     PlannedChange, ProvidedInstances, PurgeResult, Rebalance, RebalanceResult, Redundancy,
     Registration, RegistrationResult, Reload, Renewal, Repair, RetentionUpdate, Role, Rollout,
     RolloutStart, Service, ServiceList, ServiceUpdate, ShardChange, ShardFailover, ShardLosses,
-    ShardPromotion, SlotMoveStart, Status, SubscriberCounts, Subscribers, Token, TopicEvent, User,
-    UserUpdate, Verification, Warnings, WriteResult,
+    ShardPromotion, SlotMoveStart, Status, SubscriberCounts, Subscribers, Token, TokenKeyRotation,
+    TopicEvent, User, UserUpdate, Verification, Warnings, WriteResult,
 };
 use description::{probe, route};
 use http::Method;
@@ -128,6 +128,13 @@ pub(crate) static ROUTES: &[Route] = &[
         .side_effect()
         .summary("Save the replicated state of the cluster, except join tokens")
         .sends_file(),
+    route(Method::POST, "/v1/backup/record", op::cluster::backup::parse_record)
+        .summary("Record that a backup has been stored, for the alert on its age")
+        .returns::<WriteResult>(),
+    route(Method::POST, "/v1/cluster/token-key", op::cluster::token_key::parse)
+        .summary("Replace the key that signs login tokens")
+        .body::<TokenKeyRotation>(r#"{"grace_ms": 18000000}"#)
+        .returns::<WriteResult>(),
     route(Method::GET, "/v1/events", op::events::parse)
         .summary("Follow the cluster, services, configs and the journal on one stream")
         .query("topics=status")

@@ -103,6 +103,8 @@ pub enum HostReply {
     BackupPart(Option<Bytes>),
     /// Reply to `NewId`: a random UUID.
     NewId(Arc<str>),
+    /// Reply to `NewTokenKey`.
+    NewTokenKey(access::Secret),
     /// Reply to `Clients` and `FindClients`.
     Clients(Vec<ConnectedClient>),
     /// Reply to `Load`: the load of each minute of the last day in which the node was running, oldest first.

@@ -149,6 +149,8 @@ pub enum HostRequest {
     ReadBackup(Backup),
     /// A random UUID: sessions have no randomness of their own.
     NewId,
+    /// A random key for signing login tokens.
+    NewTokenKey,
     /// Clients that are connected to this node by a stream.
     Clients {
         /// Largest number of clients.

@@ -4,10 +4,11 @@
 //! takes each step at the first moment that the manual allows. Meanwhile, clients write configs and cache keys, take locks
 //! and keep instances registered.
 //!
-//! `procedures.rs` has the steps of the manual, `trouble.rs` the gray failures between them, and `ledger.rs` the checks.
+//! `procedures.rs` and `rotations.rs` have the steps of the manual, `trouble.rs` the gray failures between them, and `ledger.rs` the checks.
 
 mod ledger;
 mod procedures;
+mod rotations;
 mod trouble;
 
 pub use procedures::{Disk, Gate};

@@ -138,6 +138,8 @@ impl View {
         Self {
             revision: Revision(0),
             token_key: None,
+            retired_keys: crate::RetiredKeys::default(),
+            last_backup_ms: None,
             users: BTreeMap::new(),
             roles: BTreeMap::new(),
             permissions: BTreeMap::new(),

@@ -23,6 +23,8 @@ enum Scope<'a> {
     Services(&'a str),
     /// `NAMESPACE:GROUP:config/NAME`
     Configs(&'a str),
+    /// `backup`
+    Backup,
     /// Any other pattern of Nacos, such as `public:*:*` or `grpc/lock`.
     Nacos(&'a str),
 }
@@ -38,6 +40,7 @@ impl<'a> Scope<'a> {
             Some(("lock", pattern)) => Self::Locks(pattern),
             Some((head, _)) if head.ends_with(":naming") => Self::Services(whole),
             Some((head, _)) if head.ends_with(":config") => Self::Configs(whole),
+            None if whole == "backup" => Self::Backup,
             Some(_) | None => Self::Nacos(whole),
         }
     }
@@ -105,6 +108,7 @@ impl View {
                 Resource::Namespaces | Resource::Server => action == Action::Read,
                 Resource::Password(of) => of == user,
                 Resource::Accounts => false,
+                Resource::Backup => self.scopes(user, action).any(|scope| scope == Scope::Backup),
             };
         if allowed { Ok(()) } else { Err(Denied::NotPermitted) }
     }
@@ -118,7 +122,11 @@ impl View {
             match Scope::of(right) {
                 Scope::CacheKeys(pattern) => found.patterns.push((pattern, reads, writes)),
                 Scope::CacheRules(rules) => found.rules.push(rules),
-                Scope::Locks(_) | Scope::Services(_) | Scope::Configs(_) | Scope::Nacos(_) => {}
+                Scope::Locks(_)
+                | Scope::Services(_)
+                | Scope::Configs(_)
+                | Scope::Backup
+                | Scope::Nacos(_) => {}
             }
         }
         found
@@ -154,9 +162,11 @@ impl View {
 fn allows_guest(resource: &Resource) -> Result<(), Denied> {
     match resource {
         Resource::Service { .. } | Resource::Config { .. } | Resource::Lock(_) => Ok(()),
-        Resource::Namespaces | Resource::Password(_) | Resource::Accounts | Resource::Server => {
-            Err(Denied::NotLoggedIn)
-        }
+        Resource::Namespaces
+        | Resource::Password(_)
+        | Resource::Accounts
+        | Resource::Server
+        | Resource::Backup => Err(Denied::NotLoggedIn),
     }
 }
 

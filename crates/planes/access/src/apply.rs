@@ -3,7 +3,7 @@
 use crate::{
     ADMINISTRATOR, ADMINISTRATOR_ROLE, Access, Applied, Change, Command, ConfigConsistency,
     Namespace, Outcome, Output, Permission, User, View, api_token, cache_user, edit::Edit,
-    external_user, origin,
+    external_user, origin, token_key,
 };
 use base::{LogIndex, Revision};
 use std::{collections::BTreeSet, sync::Arc};
@@ -34,7 +34,7 @@ impl Access {
     /// Applies a committed command. Carry out the outputs of `poll` before reporting the outcome: they publish the new view,
     /// which the client needs to read its own write.
     pub fn apply(&mut self, index: LogIndex, command: &Command) -> Applied {
-        let mut edits = match decide(&self.view, index.into(), &command.change) {
+        let mut edits = match decide(&self.view, index.into(), command) {
             Ok(edits) if edits.is_empty() => return unchanged(Outcome::Unchanged),
             Ok(edits) => edits,
             Err(outcome) => return unchanged(outcome),
@@ -60,10 +60,10 @@ fn unchanged(outcome: Outcome) -> Applied {
     Applied { outcome, rows: Vec::new() }
 }
 
-fn decide(view: &View, revision: Revision, change: &Change) -> Decision {
+fn decide(view: &View, revision: Revision, command: &Command) -> Decision {
     let user = |hash: &Arc<str>| User { password_hash: Arc::clone(hash), tokens_since: revision };
-    match change {
-        _ if origin::forbids(view, change) => Err(Outcome::NotLocal),
+    match &command.change {
+change if origin::forbids(view, change) => Err(Outcome::NotLocal),
         Change::Initialize { token_key, password_hash } => {
             let mut edits = match password_hash {
                 Some(hash) if view.administrators().next().is_none() => {
@@ -89,6 +89,10 @@ fn decide(view: &View, revision: Revision, change: &Change) -> Decision {
         Change::ChangePassword { name, password_hash, keeps_tokens, authorized_at } => {
             change_password(view, name, user(password_hash), *keeps_tokens, *authorized_at)
         }
+        Change::RotateTokenKey { key, grace_ms } => {
+            token_key::rotate(view, revision, key, command.at_ms, *grace_ms)
+        }
+        Change::RecordBackup => Ok(vec![Edit::SetLastBackup(command.at_ms)]),
         Change::RemoveUser { name } => remove_user(view, name),
         Change::SyncExternalUser(external) => external_user::sync(view, revision, external),
         Change::CreateApiToken { name, role, token } => {

@@ -39,6 +39,10 @@ impl View {
         if authorization.checked_at == self.revision {
             return true;
         }
+        // A forged token can claim any `logged_in_at`, so this compares the revision that the node has set.
+        if self.retired_keys.were_revoked_after(authorization.checked_at) {
+            return false;
+        }
         let user = self.users.get(&authorization.user);
         let principal = authorization.principal();
         user.is_some_and(|user| user.tokens_since <= authorization.logged_in_at)
@@ -54,7 +58,9 @@ impl Change {
             Self::SetPassword { name, .. } | Self::ChangePassword { name, .. } => {
                 Resource::Password(Arc::clone(name))
             }
+            Self::RecordBackup => Resource::Backup,
             Self::Initialize { .. }
+            | Self::RotateTokenKey { .. }
             | Self::CreateAdministrator { .. }
             | Self::CreateUser { .. }
             | Self::RemoveUser { .. }

@@ -38,6 +38,10 @@ impl fmt::Debug for Change {
             Self::CreateAdministrator { password_hash: _ } => {
                 f.debug_struct("CreateAdministrator").field("password_hash", &Hidden).finish()
             }
+            Self::RotateTokenKey { key, grace_ms } => {
+                f.debug_tuple("RotateTokenKey").field(key).field(grace_ms).finish()
+            }
+            Self::RecordBackup => f.write_str("RecordBackup"),
             Self::CreateUser { name, password_hash: _ } => credential(f, "CreateUser", name),
             Self::SetPassword { name, password_hash: _ } => credential(f, "SetPassword", name),
             Self::RemoveUser { name } => f.debug_struct("RemoveUser").field("name", name).finish(),
@@ -105,11 +109,14 @@ fn credential(f: &mut fmt::Formatter<'_>, what: &str, name: &str) -> fmt::Result
     f.debug_struct(what).field("name", &name).field("password_hash", &Hidden).finish()
 }
 
+
 impl Change {
     /// Subject for the journal: the affected user, role or namespace.
     pub(crate) fn subject(&self) -> &str {
         match self {
             Self::Initialize { .. } | Self::CreateAdministrator { .. } => crate::ADMINISTRATOR,
+            Self::RotateTokenKey { .. } => "token key",
+            Self::RecordBackup => "last backup",
             Self::CreateUser { name, .. }
             | Self::SetPassword { name, .. }
             | Self::ChangePassword { name, .. }

@@ -4,6 +4,7 @@ use crate::{
     Change, Namespace, PUBLIC_NAMESPACE, Permission, api_token,
     cache_user::{self, RULES_PREFIX},
     means_public,
+    token_key::{check_key, check_rotation},
 };
 
 /// Length of the token key in bytes: the output size of HMAC-SHA256.
@@ -22,14 +23,11 @@ const PATTERN_CHARS_MAX: usize = 1024;
 pub fn change(change: &Change) -> Result<(), String> {
     match change {
         Change::Initialize { token_key, password_hash } => {
-            let bytes = token_key.expose().len();
-            if bytes != TOKEN_KEY_BYTES {
-                return Err(format!(
-                    "token key: {bytes} bytes, {TOKEN_KEY_BYTES} random ones are needed"
-                ));
-            }
+            check_key(token_key)?;
             password_hash.as_deref().map_or(Ok(()), bcrypt_hash)
         }
+        Change::RotateTokenKey { key, grace_ms } => check_rotation(key, *grace_ms),
+        Change::RecordBackup => Ok(()),
         Change::CreateAdministrator { password_hash } => bcrypt_hash(password_hash),
         Change::CreateUser { name, password_hash }
         | Change::SetPassword { name, password_hash }

@@ -1,7 +1,9 @@
 //! Elementary changes of the tables. Committed commands and restored rows are both applied as edits, so both lead to
 //! the same state.
 
-use crate::{ConfigConsistency, Namespace, Origin, Permission, Secret, User, View};
+use crate::{
+    ConfigConsistency, Namespace, Origin, Permission, RetiredKeys, Secret, TokenKeyRow, User, View,
+};
 use base::{Revision, Row, push_part};
 use serde::{Serialize, de::DeserializeOwned};
 use std::{collections::BTreeSet, sync::Arc};
@@ -19,10 +21,16 @@ const VERSION: u8 = 1;
 /// Format version of a user with `tokens_since`.
 const USER_VERSION: u8 = 2;
 
+const TOKEN_KEY: &str = "token_key";
+const RETIRED_KEYS: &str = "retired_keys";
+const LAST_BACKUP: &str = "last_backup";
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Edit {
     SetRevision(Revision),
     SetTokenKey(Secret),
+    SetRetiredKeys(RetiredKeys),
+    SetLastBackup(u64),
     PutUser(Arc<str>, User),
     DropUser(Arc<str>),
     Grant { user: Arc<str>, role: Arc<str> },
@@ -40,6 +48,8 @@ impl Edit {
         match self {
             Self::SetRevision(revision) => view.revision = revision,
             Self::SetTokenKey(key) => view.token_key = Some(key),
+            Self::SetRetiredKeys(keys) => view.retired_keys = keys,
+            Self::SetLastBackup(at_ms) => view.last_backup_ms = Some(at_ms),
             Self::PutUser(name, user) => {
                 view.users.insert(name, user);
             }
@@ -87,7 +97,9 @@ impl Edit {
     pub fn row(&self) -> Row {
         match self {
             Self::SetRevision(revision) => put(META, &["revision"], &revision),
-            Self::SetTokenKey(secret) => put(META, &["token_key"], &secret),
+            Self::SetTokenKey(secret) => put(META, &[TOKEN_KEY], &secret),
+            Self::SetRetiredKeys(keys) => put(META, &[RETIRED_KEYS], keys),
+            Self::SetLastBackup(at_ms) => put(META, &[LAST_BACKUP], at_ms),
             Self::PutUser(name, User { password_hash, tokens_since: Revision(0) }) => {
                 put(USERS, &[name], &(name, password_hash))
             }
@@ -115,11 +127,25 @@ impl Edit {
     }
 }
 
+impl TokenKeyRow {
+    /// Identifies a row by its table and key. `None` if it contains no token key.
+    #[must_use]
+    pub fn of(table: u8, row_key: &[u8]) -> Option<Self> {
+        match table {
+            META if row_key == key(&[TOKEN_KEY]) => Some(Self::Current),
+            META if row_key == key(&[RETIRED_KEYS]) => Some(Self::Retired),
+            _ => None,
+        }
+    }
+}
+
 /// Decodes a row into the edit that created it.
 pub(crate) fn read(row: &Row) -> Result<Edit, String> {
     let value = row.value.as_deref().ok_or("a deleted row in a snapshot".to_string());
     let edit = value.and_then(|value| match row.table {
         META if row.key == key(&["revision"]) => decoded(value).map(Edit::SetRevision),
+        META if row.key == key(&[RETIRED_KEYS]) => decoded(value).map(Edit::SetRetiredKeys),
+        META if row.key == key(&[LAST_BACKUP]) => decoded(value).map(Edit::SetLastBackup),
         META => decoded(value).map(Edit::SetTokenKey),
         USERS => decoded_user(value).map(|(name, user)| Edit::PutUser(name, user)),
         ROLES => decoded(value).map(|(user, role)| Edit::Grant { user, role }),

@@ -32,7 +32,7 @@
 //!
 //! | table | key | value (version byte, postcard) |
 //! |---|---|---|
-//! | 0 | `revision`, `token_key` | the number, the key |
+//! | 0 | `revision`, `token_key`, `retired_keys`, `last_backup` | the number, the key, `RetiredKeys`, the time |
 //! | 1 | user | (user, `User`) |
 //! | 2 | user, role | (user, role) |
 //! | 3 | role, pattern, action | (role, `Permission`) |
@@ -48,7 +48,7 @@
 //! * Only `public` and existing namespaces have a `config_consistency`.
 //! * Once there is a local administrator, there is always one.
 //! * Only existing users have an `Origin`, and they have no password.
-//! * The token key never changes after it was set.
+//! * Once there is a token key, only `RotateTokenKey` changes it.
 //! * `Debug` output contains no password hashes and no keys.
 //!
 //! # Decisions
@@ -61,10 +61,6 @@
 //! * A token names the revision at which it was issued, and a user the revision at which its tokens last ended. A new
 //!   password, `off` and the removal of the user end them. Revisions need no clock, and a node that is behind accepts
 //!   the newer token.
-//!
-//! # Left out
-//!
-//! Rotation of the token key.
 #![forbid(unsafe_code)]
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]
@@ -92,6 +88,7 @@ mod surface;
 #[cfg(test)]
 mod tests;
 mod token;
+mod token_key;
 
 pub use access::{Access, Settings};
 pub use allow::{CachePermissions, Denied};
@@ -116,3 +113,4 @@ pub use pattern::matches as matches_pattern;
 pub use request::{Change, Command, LoginAttempt, Outcome, PasswordDigest, Reply, Request};
 pub use surface::{Applied, Input, Output};
 pub use token::{TOKEN_BYTES_MAX, TOKEN_CLOCK_SKEW_MAX, TOKEN_TTL, TokenError};
+pub use token_key::{RETIRED_KEYS_MAX, RetiredKeys, TokenKeyRow};

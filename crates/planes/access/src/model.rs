@@ -1,6 +1,6 @@
 //! Data types of the access plane.
 
-use crate::{ConfigConsistency, Origin};
+use crate::{ConfigConsistency, Origin, RetiredKeys};
 use base::Revision;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -106,6 +106,9 @@ pub enum Resource {
     /// The server and its cluster. Every user may read state, metrics and journal. Only administrators may change the
     /// cluster.
     Server,
+    /// Backups. Reading downloads all data of the cluster, and writing records that a backup was stored. Only the
+    /// permission `backup` covers it; no pattern does.
+    Backup,
 }
 
 /// A stored user. `Debug` does not print the hash.
@@ -137,7 +140,7 @@ pub struct Namespace {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Permission {
     /// `<namespace>:<group>:<config|naming|*>/<name>`, in which `*` matches any text, e.g. `public:*:*`. For locks
-    /// `lock/<key>` or `grpc/lock`. For the cache `cache/<key>` or `cache-acl/<rules>`.
+    /// `lock/<key>` or `grpc/lock`. For the cache `cache/<key>` or `cache-acl/<rules>`. For backups `backup`.
     pub resource: Arc<str>,
     /// `r`, `w` or `rw`.
     pub action: Arc<str>,
@@ -150,6 +153,9 @@ pub struct View {
     pub revision: Revision,
     /// Key that signs tokens. `None` until `Change::Initialize` is applied.
     pub token_key: Option<Secret>,
+    pub retired_keys: RetiredKeys,
+    /// Time of the last `Change::RecordBackup`, in Unix milliseconds.
+    pub last_backup_ms: Option<u64>,
     pub users: BTreeMap<Arc<str>, User>,
     pub roles: BTreeMap<Arc<str>, BTreeSet<Arc<str>>>,
     pub permissions: BTreeMap<Arc<str>, BTreeSet<Permission>>,

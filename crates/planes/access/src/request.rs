@@ -136,6 +136,15 @@ pub enum Change {
     RevokeApiToken {
         name: Arc<str>,
     },
+    /// Replace the key that signs login tokens.
+    RotateTokenKey {
+        /// 32 random bytes.
+        key: Secret,
+        /// Time for which earlier keys stay valid. 0 revokes them.
+        grace_ms: u64,
+    },
+    /// Record that a backup has been stored, so that every node can report its age.
+    RecordBackup,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,5 +1,6 @@
 //! Scripts, tables of cases and property tests.
 
+mod backup;
 mod check;
 mod formats;
 mod laws;
@@ -7,6 +8,7 @@ mod origins;
 mod roles;
 mod scripts;
 mod token;
+mod token_key;
 
 use crate::{
     Access, Applied, Change, Command, Input, Namespace, Output, Permission, Request, Secret, View,

@@ -1,6 +1,6 @@
 //! Access tokens: JWTs signed with HMAC-SHA256. No other variant of JWT is accepted.
 
-use crate::{Authorization, Denial, Principal, View, api_token};
+use crate::{Authorization, Denial, Principal, Secret, View, api_token};
 use base::{Duration, Revision};
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use hmac::{Hmac, KeyInit, Mac};
@@ -110,10 +110,7 @@ impl View {
         // If the token has more than three parts, `claims` contains a dot. That is not valid base64url, so decoding fails.
         let [header, claims, signature] = [decoded(header)?, decoded(claims)?, decoded(signature)?];
         check_header(&header)?;
-        self.mac(signed)
-            .ok_or(TokenError::NoKey)?
-            .verify_slice(&signature)
-            .map_err(|_| TokenError::Signature)?;
+        self.check_signature(signed, &signature, now_unix_ms)?;
         let Claims { sub, exp, iat: _, rev } =
             serde_json::from_slice(&claims).map_err(|_| TokenError::Claims)?;
         let now = now_unix_ms / 1000;
@@ -156,18 +153,30 @@ impl View {
                 .expect("a text and numbers are JSON");
         let mut token =
             format!("{}.{}", URL_SAFE_NO_PAD.encode(HEADER), URL_SAFE_NO_PAD.encode(claims));
-        let signature = self.mac(&token)?.finalize().into_bytes();
+        let signature = mac(self.token_key.as_ref()?, &token).finalize().into_bytes();
         token.push('.');
         URL_SAFE_NO_PAD.encode_string(signature, &mut token);
         Some(token)
     }
 
-    fn mac(&self, signed: &str) -> Option<Hmac<Sha256>> {
-        let key = self.token_key.as_ref()?.expose();
-        let mut mac = Hmac::new_from_slice(key).expect("HMAC takes keys of any length");
-        mac.update(signed.as_bytes());
-        Some(mac)
+    fn check_signature(
+        &self,
+        signed: &str,
+        signature: &[u8],
+        now_unix_ms: u64,
+    ) -> Result<(), TokenError> {
+        let current = self.token_key.as_ref().ok_or(TokenError::NoKey)?;
+        let mut keys = std::iter::once(current).chain(self.retired_keys.valid_at(now_unix_ms));
+        let is_valid = keys.any(|key| mac(key, signed).verify_slice(signature).is_ok());
+        if is_valid { Ok(()) } else { Err(TokenError::Signature) }
     }
+}
+
+fn mac(key: &Secret, signed: &str) -> Hmac<Sha256> {
+    let mut mac =
+        Hmac::<Sha256>::new_from_slice(key.expose()).expect("HMAC takes keys of any length");
+    mac.update(signed.as_bytes());
+    mac
 }
 
 fn decoded(part: &str) -> Result<Vec<u8>, TokenError> {

@@ -28,6 +28,23 @@ impl Secret {
         ))
     }
 
+    /// Parses the content of a secret file.
+    ///
+    /// # Errors
+    /// As [`Self::new`].
+    pub fn from_file_content(bytes: &[u8]) -> Result<Self, String> {
+        // Editors and `echo` append a newline, which must not make the secret differ between nodes.
+        let line = bytes.strip_suffix(b"\n").unwrap_or(bytes);
+        Self::new(line.strip_suffix(b"\r").unwrap_or(line))
+    }
+
+    /// Stands in for the cluster secret if nodes authenticate by certificates. The value is public, so it proves and
+    /// protects nothing.
+    #[must_use]
+    pub fn placeholder() -> Self {
+        Self(b"certificates of both sides, checked by TLS".as_slice().into())
+    }
+
     #[must_use]
     pub fn random(rng: &mut Rng) -> Self {
         let mut bytes = [0; SECRET_BYTES_MIN];

@@ -4,7 +4,7 @@
 //! thread reads the next part of the backup whenever the client has accepted the previous part. So a backup needs memory
 //! for only a few parts, and delays no write to the Raft log.
 
-use crate::{Host, QueuedJob, limits, mutex::lock, session::Ready};
+use crate::{Host, QueuedJob, limits, mutex::lock, session::Ready, token_keys::Sealer};
 use base::{ConnectionId, HybridTime, Now, RequestId};
 use bytes::Bytes;
 use edge::{Backup, BackupParts, BackupRefusal, HostReply, SessionEvent};
@@ -21,6 +21,7 @@ pub struct BackupJob {
     to: ConnectionId,
     id: RequestId,
     header: BackupHeader,
+    sealer: Sealer,
     /// Clone of `Host::backups`. While it exists, this job counts as a running backup.
     running: Arc<()>,
 }
@@ -48,9 +49,10 @@ impl BackupParts for RunningBackup {
 
 impl BackupJob {
     pub(crate) fn open(self, rows: Result<SnapshotReader, Error>) -> OpenedBackup {
-        let Self { to, id, header, running } = self;
+        let Self { to, id, header, sealer, running } = self;
         let backup = rows.map(|rows| {
             let rows = rows.with_tables(node::is_backed_up);
+            let rows = rows.map_values(move |table, key, value| sealer.seal(table, key, value));
             let writer = Mutex::new(BackupWriter::new(header, rows));
             Backup(Arc::new(RunningBackup { writer, _running: running }))
         });
@@ -84,7 +86,9 @@ impl Host {
             index: 0, // The disk sets it.
             program: self.settings.version.to_owned(),
         };
-        self.push_disk_job(QueuedJob::Backup(BackupJob { to, id, header, running }));
+        let secret = self.views.cluster().and_then(|view| view.secret.clone());
+        let sealer = Sealer::new(secret, &mut lock(&self.salts));
+        self.push_disk_job(QueuedJob::Backup(BackupJob { to, id, header, sealer, running }));
     }
 
     /// Passes an opened backup to the session that requested it.

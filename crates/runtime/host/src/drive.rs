@@ -465,8 +465,8 @@ impl Host {
     /// Creates the secrets for the first start of a cluster: the key that signs login tokens, and the password of the first
     /// administrator. The password is generated unless it is configured.
     fn make_secrets(&self, rng: &mut Rng) {
-        let (mut token_key, mut salt) = (vec![0; 32], [0; 16]);
-        rng.fill(&mut token_key);
+        let token_key = crate::token_keys::random(rng);
+        let mut salt = [0; 16];
         rng.fill(&mut salt);
         let password = self.settings.admin_password.clone().unwrap_or_else(|| {
             let generated = crate::start::password(rng);
@@ -474,7 +474,6 @@ impl Host {
             *lock(&self.generated_password) = Some(password);
             generated
         });
-        let token_key = access::Secret::new(token_key);
         let cost = self.settings.bcrypt_cost;
         let task = Task::Secrets { token_key, password, cost, salt };
         self.push_node_work(task);

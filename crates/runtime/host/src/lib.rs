@@ -77,6 +77,7 @@ mod session;
 mod signal;
 mod start;
 mod stores;
+mod token_keys;
 mod view;
 mod work;
 
@@ -160,7 +161,7 @@ pub struct Host {
     disk_jobs: Mutex<disk_queue::DiskQueues>,
     checks: Mutex<Vec<Check>>,
     work: Mutex<work::WorkQueue>,
-    /// Random source for the salts of new passwords. It has its own lock, so that sessions need not wait for the node.
+    /// Random source for salts, ids and keys. It has its own lock, so that sessions need not wait for the node.
     salts: Mutex<Rng>,
     halted: Mutex<Option<Halt>>,
     /// Notices for operators that have not been fetched yet.

@@ -27,6 +27,8 @@ pub struct Gauges {
     pub counts: naming::Counts,
     /// Number of configs in all namespaces.
     pub configs: usize,
+    /// Time of the last recorded backup, in Unix milliseconds.
+    pub last_backup_ms: Option<u64>,
     pub connections_open: usize,
     /// Number of connections since the start.
     pub connections_opened: u64,
@@ -140,6 +142,7 @@ impl Host {
             proposals_pending: status.proposals_pending,
             counts: status.counts,
             configs: self.views.configs_len(),
+            last_backup_ms: self.views.access().last_backup_ms,
             connections_open: self.connections_open(),
             connections_opened: self.connections_opened.load(std::sync::atomic::Ordering::Relaxed),
             sessions_broken: self.sessions_broken.load(std::sync::atomic::Ordering::Relaxed),

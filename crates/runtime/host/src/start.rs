@@ -57,6 +57,8 @@ pub struct ClusterSettings {
     pub expect: Option<u32>,
     /// Cluster secret; `None` to use the one on disk.
     pub secret: Option<Secret>,
+    /// Secret that will replace the cluster secret. Until then, both are valid. It is never stored or sent.
+    pub next_secret: Option<Secret>,
     /// Join token with which this node authenticates until it has received the cluster secret.
     pub token: Option<JoinToken>,
     /// Whether this node may run the Redis-compatible cache. It does so only if no other node already runs the cache.
@@ -82,6 +84,7 @@ impl ClusterSettings {
             seeds: Vec::new(),
             expect: None,
             secret: None,
+            next_secret: None,
             token: None,
             cache: false,
             stores: false,

@@ -17,6 +17,13 @@ pub fn is_backed_up(table: u8) -> bool {
         && (plane, table) != (lock::Lock::NUMBER, lock::WAITERS_TABLE)
 }
 
+/// Identifies the rows that a backup must not contain in plain text.
+#[must_use]
+pub fn token_key_row(table: u8, key: &[u8]) -> Option<access::TokenKeyRow> {
+    let (plane, table) = table_of(table);
+    if plane == access::Access::NUMBER { access::TokenKeyRow::of(table, key) } else { None }
+}
+
 /// Numbers of the items in a backup.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct BackupCounts {

@@ -96,7 +96,7 @@ mod rollouts;
 mod start;
 mod surface;
 
-pub use backup::{BackupCheck, BackupCounts, is_backed_up};
+pub use backup::{BackupCheck, BackupCounts, is_backed_up, token_key_row};
 pub use computation::Computed;
 pub use consensus;
 pub use disk_job::DiskJob;

@@ -254,6 +254,7 @@ impl BoundServer {
             seeds: settings.join.clone(),
             expect: settings.expect,
             secret: settings.secret.clone(),
+            next_secret: settings.next_secret.clone(),
             token: settings.token.clone(),
             cache: self.settings.cache.cluster == CacheCluster::Single
                 && !self.cache.is_empty()

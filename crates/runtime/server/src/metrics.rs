@@ -91,6 +91,7 @@ fn page(gauges: &Gauges, connection: &HttpConnection) -> String {
     write_requests(&mut page, &connection.shared.request_counters);
     write_connections(&mut page, gauges, host);
     write_tls(&mut page, &connection.shared);
+    write_backups(&mut page, gauges);
     write_registry(&mut page, gauges);
     write_pushes(&mut page, gauges, host);
     write_config(&mut page, gauges);
@@ -187,6 +188,14 @@ fn write_tls(page: &mut Page, shared: &SharedState) {
         let labels = [("used_by", certificate.used_by())];
         ends.add(&labels, certificate.certificate_end().as_secs());
     }
+}
+
+fn write_backups(page: &mut Page, gauges: &Gauges) {
+    page.gauge(
+        "trine_backup_last_success_timestamp_seconds",
+        "Unix time of the cluster's last recorded backup, or 0",
+    )
+    .set(gauges.last_backup_ms.unwrap_or(0) / 1000);
 }
 
 fn write_registry(page: &mut Page, gauges: &Gauges) {

@@ -31,6 +31,9 @@
 //! configured, TLS verifies them, and the proofs are exchanged nevertheless. They use the cluster
 //! secret, or a public placeholder if no secret is configured.
 //!
+//! During a rotation, a node has two cluster secrets. As an acceptor, it answers with the one that the dialer has proved.
+//! As a dialer, it connects again with the next secret if the current one is refused.
+//!
 //! A replica of the cache reaches its primary through the same handshake, up to the proofs (`stores.rs`).
 //!
 //! # Not included
@@ -47,7 +50,7 @@ mod socket;
 pub(crate) mod stores;
 mod tls;
 
-use crate::{Limits, clock::Clock, limits, settings::cluster::placeholder_secret};
+use crate::{Limits, clock::Clock, limits};
 use hello::NONCE_BYTES;
 use host::{Host, KeyName};
 use introduction::Refusal;
@@ -97,10 +100,20 @@ impl PeerContext {
 
     /// The key with this name, if this node knows it.
     pub(crate) fn key(&self, name: KeyName) -> Option<Secret> {
-        let key = self.host.peer_key(self.clock.now(), name)?;
+        self.host.peer_key(self.clock.now(), name).filter(|key| self.is_usable(key))
+    }
+
+    /// All valid keys with this name: see [`Host::peer_keys`].
+    fn keys(&self, name: KeyName) -> Vec<Secret> {
+        let mut keys = self.host.peer_keys(self.clock.now(), name);
+        keys.retain(|key| self.is_usable(key));
+        keys
+    }
+
+    fn is_usable(&self, key: &Secret) -> bool {
         // Nodes that have certificates but no secret use a placeholder secret. It is public, so it
         // is only valid if TLS verifies certificates.
-        (self.tls.is_certified() || key != placeholder_secret()).then_some(key)
+        self.tls.is_certified() || *key != Secret::placeholder()
     }
 
     /// Counts the error in the metrics if a limit or a timeout has ended the connection.

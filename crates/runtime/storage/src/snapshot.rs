@@ -15,6 +15,9 @@ pub const PIECE_BYTES_MAX: usize = 64 << 20;
 const NUMBER_BYTES: usize = 8;
 const HEAD_BYTES: usize = 4 + NUMBER_BYTES + 1;
 
+/// Maps the table, key and stored value of a row to its value in the snapshot.
+type MapValue = Box<dyn Fn(u8, &[u8], Vec<u8>) -> Vec<u8> + Send + Sync>;
+
 /// Reads a snapshot piece by piece. It keeps a view of the tables open, so drop it when the
 /// transfer ends.
 pub struct SnapshotReader {
@@ -22,6 +25,7 @@ pub struct SnapshotReader {
     applied: u64,
     /// Whether a table belongs to the snapshot.
     includes: fn(u8) -> bool,
+    map_value: MapValue,
     after: Option<Vec<u8>>,
     next: u64,
     done: bool,
@@ -29,13 +33,23 @@ pub struct SnapshotReader {
 
 impl SnapshotReader {
     pub(crate) fn new(view: View, applied: u64) -> Self {
-        Self { view, applied, includes: |_| true, after: None, next: 0, done: false }
+        let map_value: MapValue = Box::new(|_, _, value| value);
+        Self { view, applied, includes: |_| true, map_value, after: None, next: 0, done: false }
     }
 
     /// Limits the snapshot to the tables for which `includes` returns `true`.
     #[must_use]
     pub fn with_tables(self, includes: fn(u8) -> bool) -> Self {
         Self { includes, ..self }
+    }
+
+    /// Replaces each value by the result of `map`, which receives the table, key and value of the row.
+    #[must_use]
+    pub fn map_values(
+        self,
+        map: impl Fn(u8, &[u8], Vec<u8>) -> Vec<u8> + Send + Sync + 'static,
+    ) -> Self {
+        Self { map_value: Box::new(map), ..self }
     }
 
     /// Applied log index of the snapshot.
@@ -70,7 +84,7 @@ impl SnapshotReader {
                 continue;
             }
             put_bytes(&mut piece, &key);
-            put_bytes(&mut piece, &value);
+            put_bytes(&mut piece, &(self.map_value)(key[0], &key[1..], value));
             after = Some(key);
         }
         if after.is_some() {

@@ -57,6 +57,8 @@ fn view() -> View {
         origins: Default::default(),
         revision: Revision(1),
         token_key: Some(Secret::new(KEY.to_vec())),
+        retired_keys: Default::default(),
+        last_backup_ms: None,
         users: [("a".into(), user)].into(),
         roles: [].into(),
         permissions: [].into(),

@@ -26,6 +26,8 @@ impl TestStore {
         let mut view = View {
             revision: Revision(0),
             token_key: None,
+            retired_keys: access::RetiredKeys::default(),
+            last_backup_ms: None,
             users: BTreeMap::new(),
             roles: BTreeMap::new(),
             permissions: BTreeMap::new(),

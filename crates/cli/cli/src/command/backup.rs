@@ -1,8 +1,9 @@
-//! `trine backup create|verify|restore|restore-keys`.
+//! `trine backup create|record|verify|restore|restore-keys`.
 
 mod create;
 mod keys;
 mod owners;
+mod retention;
 mod rewrite;
 mod target;
 
@@ -14,6 +15,7 @@ use crate::{
     problem::{Exit, Failure},
     progress::Bar,
 };
+use api_types::WriteResult;
 use base::{Engine, Now, Rng};
 use clap::{
     Subcommand,
@@ -22,11 +24,14 @@ use clap::{
 use create::Backup;
 use files::NewFile;
 use host::{BackupSummary, RestoreError};
+use http::Method;
+use membership::Secret;
 use serde::Serialize;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs::File,
     io::{self, Read},
+    num::NonZeroUsize,
     path::{Path, PathBuf},
     time::{SystemTime, UNIX_EPOCH},
 };
@@ -39,6 +44,8 @@ const OMITTED: [&str; 2] = ["keys of the cache", "ephemeral instances"];
 pub(crate) enum Verb {
     /// Save the state of the cluster and the keys of the cache in a file
     Create(CreateArgs),
+    /// Tell the cluster that a backup has been stored, which resets the alert on its age
+    Record,
     /// Check a backup completely, and show what it contains
     Verify {
         /// Backup to check; `-` for standard input
@@ -56,6 +63,9 @@ pub(crate) struct CreateArgs {
     /// File to write; an existing file is replaced only once the backup is complete; `-` for
     /// standard output
     file: PathBuf,
+    /// Treat FILE as a directory: add a backup named after the time, keep the newest N, and record the success
+    #[arg(long, value_name = "N")]
+    keep: Option<NonZeroUsize>,
     /// Leave out the keys of the cache
     #[arg(long)]
     no_keys: bool,
@@ -71,6 +81,9 @@ pub(crate) struct RestoreArgs {
     /// New data directory; it must be empty or missing
     #[arg(long, env = "TRINE_DATA", default_value = "trine-data", value_name = "DIR")]
     data: PathBuf,
+    /// File with the cluster secret at the time of the backup; without it, all clients must log in again
+    #[arg(long, value_name = "FILE")]
+    cluster_secret_file: Option<PathBuf>,
     /// Consensus engine of the new cluster; it may differ from that of the old one
     #[arg(long, env = "TRINE_CONSENSUS", default_value_t, value_name = "ENGINE")]
     #[arg(value_parser = PossibleValuesParser::new(Engine::ALL.map(Engine::name)).try_map(|name| name.parse::<Engine>()))]
@@ -119,12 +132,19 @@ struct Restored {
     node: String,
     index: u64,
     consensus: Engine,
+    /// Whether login tokens of the old cluster remain valid.
+    keeps_logins: bool,
 }
 
 pub(crate) async fn run(global: &GlobalOptions, verb: Verb) -> Result<(), Failure> {
     let format = global.output;
     match verb {
         Verb::Create(args) => create(&Client::new(global)?, format, &args).await,
+        Verb::Record => {
+            let written = record(&Client::new(global)?).await?;
+            super::service::print_write_result(format, &written, "recorded", "nothing to change");
+            Ok(())
+        }
         Verb::Verify { file } => {
             let summary = host::verify_backup(open(&file, "checking")?)
                 .map_err(|why| failure("the backup cannot be restored", &file, &why))?;
@@ -138,7 +158,36 @@ pub(crate) async fn run(global: &GlobalOptions, verb: Verb) -> Result<(), Failur
 }
 
 async fn create(client: &Client, format: Format, args: &CreateArgs) -> Result<(), Failure> {
-    let file = &args.file;
+    let Some(keep) = args.keep else { return save(client, format, args, &args.file).await };
+    let directory = &args.file;
+    if is_standard_stream(directory) || !directory.is_dir() {
+        let why = format!("--keep needs a directory, and {} is not one", directory.display());
+        return Err(Failure::usage("no backup was written", why, "name an existing directory"));
+    }
+    let name = retention::file_name(now().unix_ms);
+    save(client, format, args, &directory.join(&name)).await?;
+    retention::prune(directory, &name, keep).map_err(|error| {
+        let what = "the backup was written, but older ones were not deleted";
+        let next = "check the permissions of the directory";
+        Failure::new(Exit::Failed, "write", what, error.to_string(), next)
+            .at(directory.display().to_string())
+    })?;
+    record(client)
+        .await
+        .map_err(|failure| failure.with_detail("the backup was written, but not recorded"))?;
+    Ok(())
+}
+
+async fn record(client: &Client) -> Result<WriteResult, Failure> {
+    client.call(Call::new(Method::POST, &["v1", "backup", "record"])).await
+}
+
+async fn save(
+    client: &Client,
+    format: Format,
+    args: &CreateArgs,
+    file: &Path,
+) -> Result<(), Failure> {
     let call = Call::get(&["v1", "backup"]).with("consistency", args.consistency.level());
     let caches = if args.no_keys { BTreeSet::new() } else { caches(client).await? };
     let write_error = |error: io::Error| write_error(file, &error);
@@ -181,15 +230,18 @@ async fn caches(client: &Client) -> Result<BTreeSet<String>, Failure> {
 }
 
 fn restore(format: Format, args: &RestoreArgs) -> Result<(), Failure> {
-    let RestoreArgs { file, data, consensus } = args;
+    let RestoreArgs { file, data, cluster_secret_file, consensus } = args;
+    let secret = cluster_secret_file.as_deref().map(read_secret).transpose()?;
+    let source = open(file, "restoring")?;
     let place = Location::Directory(data.clone());
     let mut rng = Rng::from_seed(random()?);
     let (summary, node) =
-        host::restore_backup(open(file, "restoring")?, place, *consensus, now(), &mut rng)
-            .map_err(|why| {
+        host::restore_backup(source, secret.as_ref(), place, *consensus, now(), &mut rng).map_err(
+            |why| {
                 let place = if matches!(why, RestoreError::Disk(_)) { data } else { file };
                 failure("the backup was not restored", place, &why)
-            })?;
+            },
+        )?;
     let start = start_advice(data);
     let restored = Restored {
         data: data.display().to_string(),
@@ -197,6 +249,7 @@ fn restore(format: Format, args: &RestoreArgs) -> Result<(), Failure> {
         node: node.node.to_string(),
         index: node.index.0,
         consensus: *consensus,
+        keeps_logins: node.keeps_logins,
     };
     let report = Report { restored: Some(restored), ..Report::new(file, &summary) };
     output::write(format, &report, || report.rows());
@@ -204,12 +257,27 @@ fn restore(format: Format, args: &RestoreArgs) -> Result<(), Failure> {
         "done: {} is the only member of the new cluster {}, with the consensus engine {consensus}. Next: {start}. Then add other nodes with empty data directories, by a join token or with the settings of a cluster",
         node.node, node.cluster
     ));
+    if !node.keeps_logins {
+        let why = match secret {
+            Some(_) => "the backup comes from a node without a cluster secret",
+            None => "--cluster-secret-file was not given",
+        };
+        output::message(&format!("note: all clients must log in again, because {why}"));
+    }
     if summary.keys.is_some() {
         output::message(
             "note: when the cache runs, restore its keys with `trine backup restore-keys FILE`",
         );
     }
     Ok(())
+}
+
+fn read_secret(path: &Path) -> Result<Secret, Failure> {
+    let bytes = files::read(path).map_err(|error| error.to_string());
+    bytes.and_then(|bytes| Secret::from_file_content(&bytes)).map_err(|why| {
+        let why = format!("{}: {why}", path.display());
+        Failure::usage("the cluster secret cannot be read", why, "name another file")
+    })
 }
 
 impl Report {
@@ -338,6 +406,10 @@ fn failure(what: &str, place: &Path, why: &RestoreError) -> Failure {
             "disk",
             "check the disk, and whether you may write there, then run it again",
         ),
+        RestoreError::WrongSecret => {
+            let next = "use the secret from the time of the backup, or omit it to end all logins";
+            return Failure::usage(what, why.to_string(), next);
+        }
         RestoreError::Read(_) => (Exit::Failed, "disk", "check the disk, then run it again"),
         RestoreError::Backup(storage::BackupError::Version { .. }) => (
             Exit::Failed,

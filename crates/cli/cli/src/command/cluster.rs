@@ -3,7 +3,7 @@
 
 use super::{
     agreement, cache_moves, cache_shards, load, ok_to_stop, perspectives, recover, scale_in,
-    service,
+    service, token_key,
 };
 use crate::{
     client::{Call, Client},
@@ -86,6 +86,8 @@ pub(crate) enum Verb {
         #[arg(long)]
         dry_run: bool,
     },
+    /// Replace the key that signs login tokens
+    RotateTokenKey(token_key::Args),
     /// Transfer the leadership to another voter
     TransferLeader {
         /// Name or id of the node, as shown by `trine cluster members`
@@ -155,6 +157,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             output::write(format, &result, || client_rows(&result));
             return print_rebalance_result(&result, dry_run);
         }
+        Verb::RotateTokenKey(args) => return token_key::run(client, format, &args).await,
         Verb::ScaleIn(args) => return scale_in::run(client, &args).await,
         Verb::Recover(args) => return recover::run(format, &args),
         Verb::TransferLeader { node } => {

@@ -13,6 +13,7 @@ mod netns;
 mod nodes;
 mod recover;
 mod registry;
+mod rotation;
 mod shards;
 mod status;
 mod timeline;

@@ -8,6 +8,7 @@ mod cluster;
 mod command_line;
 mod harness;
 mod init;
+mod keys;
 mod kill;
 mod lab;
 mod lifecycle;

@@ -10,5 +10,6 @@ pub(crate) mod member_list;
 pub(crate) mod ok_to_stop;
 pub(crate) mod perspectives;
 pub(crate) mod rebalance;
+pub(crate) mod token_key;
 pub(crate) mod verify;
 pub(crate) mod warning_list;

@@ -52,6 +52,8 @@ impl Fake {
         let access = View {
             revision: Revision(1),
             token_key: Some(Secret::new(vec![7; 32])),
+            retired_keys: access::RetiredKeys::default(),
+            last_backup_ms: None,
             users: [ADMINISTRATOR, "dev", "guest"].map(|name| (name.into(), user())).into(),
             roles: [
                 (ADMINISTRATOR.into(), roles(ADMINISTRATOR_ROLE)),

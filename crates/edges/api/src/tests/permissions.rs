@@ -61,6 +61,7 @@ fn success(request: &Request) -> &'static str {
         Request::Host(HostRequest::Hash(_) | HostRequest::Rehash { .. }) => "hashed",
         Request::Host(HostRequest::FindClients(_)) => "clients",
         Request::Host(HostRequest::Load) => "load",
+        Request::Host(HostRequest::NewTokenKey) => "new key",
         Request::Host(HostRequest::AnonymousClients) => "anonymous",
         Request::Host(HostRequest::Reload) => "reloaded",
         Request::Host(HostRequest::Cache(request)) => match request {

@@ -214,6 +214,7 @@ impl Conversation {
             "too many backups" => begun(Err(edge::BackupRefusal::TooMany(2))),
             "part" => edge::Reply::Host(edge::HostReply::BackupPart(Some("rows".into()))),
             "last part" => edge::Reply::Host(edge::HostReply::BackupPart(None)),
+            "new key" => edge::HostReply::NewTokenKey(access::Secret::new(vec![8; 32])).into(),
             "overloaded" => edge::Reply::Unavailable(Unavailable::Overloaded),
             "packed" => edge::Reply::Host(edge::HostReply::Packed("a zip archive".into())),
             "archive" => {

@@ -21,6 +21,7 @@ requests! {
         { Reply::Compared(diffs) => diffs }
     ReadBackup { backup: Backup } [Request::ReadBackup(backup)] -> Option<Bytes> { Reply::BackupPart(part) => part }
     NewId {} -> Arc<str> { Reply::NewId(id) => id }
+    NewTokenKey {} -> access::Secret { Reply::NewTokenKey(key) => key }
     Clients { limit: usize } -> Vec<ConnectedClient> { Reply::Clients(clients) => clients }
     FindClients { ids: BTreeSet<ConnectionId> } [Request::FindClients(ids)] -> Vec<ConnectedClient>
         { Reply::Clients(clients) => clients }

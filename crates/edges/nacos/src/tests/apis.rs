@@ -77,7 +77,7 @@ fn permitted_users(guard: &Guard) -> String {
         Some(Resource::Lock(_)) => format!("{action} lock"),
         Some(Resource::Namespaces | Resource::Server) if action == "read" => "any user".into(),
         Some(Resource::Password(_)) => "oneself".into(),
-        Some(Resource::Namespaces | Resource::Server | Resource::Accounts) => {
+        Some(Resource::Namespaces | Resource::Server | Resource::Accounts | Resource::Backup) => {
             "administrator".into()
         }
     }

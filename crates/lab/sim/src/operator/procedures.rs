@@ -148,8 +148,16 @@ impl Operator {
         let world = &mut self.world;
         let place = Location::Simulated(world.machines[first].disk.clone());
         let now = world.machines[first].now(world.now);
-        host::restore_backup(&backup[..], place, world.settings.engine, now, &mut world.rng)
-            .map_err(|error| error.to_string())?;
+        let secret = world.machines[first].cluster_settings().secret.clone();
+        host::restore_backup(
+            &backup[..],
+            secret.as_ref(),
+            place,
+            world.settings.engine,
+            now,
+            &mut world.rng,
+        )
+        .map_err(|error| error.to_string())?;
         self.await_ready(first)?;
         for &machine in members.iter().skip(1) {
             self.start(machine, Disk::Empty);

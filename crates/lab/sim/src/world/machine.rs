@@ -130,6 +130,11 @@ impl Machine {
         self.settings.cluster.name = Some(name.into());
     }
 
+    /// Changes take effect at the next start.
+    pub(crate) fn cluster_settings(&mut self) -> &mut host::ClusterSettings {
+        &mut self.settings.cluster
+    }
+
     /// Gives the node stores in the mode `auto`. Takes effect at the next start.
     pub(crate) fn set_stores(&mut self, stores: shards::NodeStores) {
         self.settings.cluster.shards = Some(stores);

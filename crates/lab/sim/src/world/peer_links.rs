@@ -55,7 +55,7 @@ struct LaneState {
 
 pub(crate) enum PeerLinkEvent {
     /// At the receiver: a node has connected and proven its key.
-    Connect { link: u64, key: host::KeyName, secret: Option<Secret>, introduction: Introduction },
+    Connect { link: u64, key: host::KeyName, secrets: Vec<Secret>, introduction: Introduction },
     /// At the dialer: the receiver has accepted and introduced itself.
     Accepted { link: u64, introduction: Introduction, secret: Option<Secret> },
     /// At the dialer: the receiver refuses the link.
@@ -176,10 +176,10 @@ impl World {
             lanes,
         };
         self.peer_links.insert(id, peer);
-        let secret = host.peer_key(now, key);
+        let secrets = host.peer_keys(now, key);
         let (here, there) = (Endpoint::Machine(machine), Endpoint::Machine(to));
         let took = (0..HANDSHAKE_MESSAGES).map(|_| self.latency(here, there)).sum();
-        let connect = PeerLinkEvent::Connect { link: id, key, secret, introduction };
+        let connect = PeerLinkEvent::Connect { link: id, key, secrets, introduction };
         if self.network.finds_peer_port(self.now, to, ip) {
             self.send_peer(self.now.after(took), to, connect);
         }
@@ -230,8 +230,8 @@ impl World {
 
     pub(crate) fn handle_peer_event(&mut self, machine: usize, event: PeerLinkEvent) {
         match event {
-            PeerLinkEvent::Connect { link, key, secret, introduction } => {
-                self.accept_link(machine, link, key, secret, &introduction);
+            PeerLinkEvent::Connect { link, key, secrets, introduction } => {
+                self.accept_link(machine, link, key, &secrets, &introduction);
             }
             PeerLinkEvent::Accepted { link, introduction, secret } => {
                 self.link_accepted(link, introduction, secret)
@@ -323,7 +323,7 @@ impl World {
         machine: usize,
         link: u64,
         key: host::KeyName,
-        secret: Option<Secret>,
+        secrets: &[Secret],
         introduction: &Introduction,
     ) {
         if !self.peer_links.contains_key(&link) {
@@ -337,7 +337,7 @@ impl World {
             return self.report_closed(link, "no route to host");
         };
         let now = self.machines[machine].now(self.now);
-        if secret.is_none() || host.peer_key(now, key) != secret {
+        if !host.peer_keys(now, key).iter().any(|known| secrets.contains(known)) {
             return self.report_closed(link, "wrong key");
         }
         let Some(me) = host.introduction() else {

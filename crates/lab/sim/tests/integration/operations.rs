@@ -179,7 +179,44 @@ fn tokens_increase_after_recovery_of_an_outdated_node() -> ProcedureResult {
 fn restore_keeps_configs_and_increases_tokens() -> ProcedureResult {
     let layout = CacheLayout { clients: 0, ..layout(Acks::Primary) };
     let mut operator = Operator::install(8, layout, 3)?;
+    let token = operator.log_in()?;
     operator.back_up_and_restore(seconds(5))?;
+    assert_eq!(operator.nodes_accepting(&token), 3);
+    operator.audit()
+}
+
+#[test]
+fn secret_rotation_loses_nothing() -> ProcedureResult {
+    let mut operator = Operator::install(11, large_cache(Acks::Primary), 3)?;
+    operator.rotate_cluster_secret(Gate::Ready)?;
+    operator.audit()
+}
+
+#[test]
+#[ignore = "full run"]
+fn secret_rotation_without_first_round_stalls() -> ProcedureResult {
+    let mut operator = Operator::install(11, large_cache(Acks::Primary), 3)?;
+    let secret = membership::Secret::new(&[8; 32])?;
+    let finding = operator.switch_cluster_secret(&secret, Gate::Ready).unwrap_err();
+    assert!(finding.contains("still waiting until n1 is ready"), "{finding}");
+    Ok(())
+}
+
+#[test]
+fn token_key_rotation_reaches_every_node() -> ProcedureResult {
+    let mut operator = Operator::install(12, large_cache(Acks::Primary), 3)?;
+    let first = operator.log_in()?;
+    operator.rotate_token_key(seconds(5))?;
+    assert_eq!(operator.nodes_accepting(&first), 3);
+    let second = operator.log_in()?;
+    operator.pause(seconds(6))?;
+    assert_eq!(operator.nodes_accepting(&first), 0);
+
+    operator.rotate_token_key(seconds(3600))?;
+    operator.restart_all(Disk::Kept, Gate::Ready)?;
+    assert_eq!(operator.nodes_accepting(&second), 3);
+    operator.rotate_token_key(seconds(0))?;
+    assert_eq!(operator.nodes_accepting(&second), 0);
     operator.audit()
 }
 

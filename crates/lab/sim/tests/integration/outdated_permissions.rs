@@ -63,6 +63,7 @@ fn with_login() -> WorldSettings {
 fn former_administrator_changes_nothing() {
     for revocation in [
         "DELETE /v1/users/eve",
+        r#"POST /v1/cluster/token-key {"grace_ms": 0}"#,
         "DELETE /v1/roles/ROLE_ADMIN/users/eve",
         "PUT /nacos/v1/auth/users?username=eve&newPassword=another-long-password",
     ] {
@@ -72,6 +73,7 @@ fn former_administrator_changes_nothing() {
         let members: Value = serde_json::from_str(&members).expect("JSON");
         slow_down_disk(&mut world, eve.machine, 600);
         admin.succeed(&mut world, revocation);
+        let admin = User::log_in(&mut world, admin.machine, "nacos", "simulated");
         for (write, read) in [
             ("POST /nacos/v1/auth/users?username=evil&password=a-long-password", "GET /v1/users"),
             ("PUT /v1/roles/evil/users/nacos", "GET /v1/roles"),

@@ -13,6 +13,8 @@ fn rows_keep_their_encoding() {
     };
     let mut edits: Vec<Edit> = samples().into_iter().map(Edit::SetRevision).collect();
     edits.extend(samples().into_iter().map(Edit::SetTokenKey));
+    edits.extend(samples().into_iter().map(Edit::SetRetiredKeys));
+    edits.extend(samples().into_iter().map(Edit::SetLastBackup));
     edits.extend(samples().into_iter().map(|(name, user)| Edit::PutUser(name, user)));
     edits.extend(samples().into_iter().map(|(user, role)| Edit::Grant { user, role }));
     edits.extend(samples().into_iter().map(|(role, permission)| Edit::Permit(role, permission)));

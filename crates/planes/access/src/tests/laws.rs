@@ -169,6 +169,7 @@ impl Model {
                 stored.description = description.unwrap_or_else(|| stored.description.clone());
             }
             Change::SetConfigConsistency { id, consistency } => self.set_floor(id, consistency)?,
+            Change::RotateTokenKey { .. } | Change::RecordBackup => unreachable!("not generated"),
             Change::RemoveNamespace { id } => {
                 self.namespaces.retain(|(other, _)| *other != id);
                 self.floors.remove(&id);

@@ -5,16 +5,19 @@
 //! * Log indexes continue above those of the old cluster. So fencing tokens and revisions are never repeated. A client that
 //!   asks for data at least as new as the log index of its last response is still served.
 //! * The hybrid clock continues above that of the old cluster. So subscribers accept the new service lists.
-//! * The key that signs login tokens stays the same, so existing tokens remain valid.
+//! * Given the old cluster secret, the key that signs login tokens stays the same, so existing tokens remain valid.
 //!
 //! The node has a new id and a new cluster, and no cluster secret. So nodes of the old cluster cannot connect.
 //!
 //! A backup contains no log, so the new cluster can have any consensus engine.
 
 use super::{CLOCK_VALUE, new_log::index_after};
-use crate::start::{clock_ceiling, random_node};
+use crate::{
+    start::{clock_ceiling, random_node},
+    token_keys::Unsealer,
+};
 use base::{Engine, HybridTime, LogIndex, NodeId, Now, Rng, Row};
-use membership::{ClusterId, Identity};
+use membership::{ClusterId, Identity, Secret};
 use node::{BackupCheck, BackupCounts, consensus};
 use std::io::{self, Read};
 use storage::{BackupDecoder, BackupError, BackupHeader, BackupPart, Location, NewDisk, SavedKeys};
@@ -39,6 +42,8 @@ pub struct RestoredNode {
     pub cluster: ClusterId,
     /// Last log index of the restored state.
     pub index: LogIndex,
+    /// Whether login tokens of the old cluster remain valid.
+    pub keeps_logins: bool,
 }
 
 /// Reason why a backup was not restored, or is invalid.
@@ -51,27 +56,33 @@ pub enum RestoreError {
     /// The file is undamaged, but this version cannot restore its state.
     #[error("the state in the backup cannot be used: {0}")]
     State(String),
+    #[error("the backup was made with another cluster secret")]
+    WrongSecret,
     #[error(transparent)]
     Disk(#[from] storage::Error),
 }
 
-/// Checks a backup completely.
+/// Checks a backup completely. Its encrypted token keys are covered only by the checksums.
 ///
 /// # Errors
 /// If it is damaged, or this version cannot restore it.
 pub fn verify_backup(source: impl Read) -> Result<BackupSummary, RestoreError> {
     let mut backup = BackupReader::new(source);
     let header = backup.header()?;
-    backup.check(header, |_| Ok(()))
+    // Nothing is stored, so the new key need not be random.
+    let mut unsealer = Unsealer::new(None, &mut Rng::from_seed([0; 32]));
+    backup.check(header, &mut unsealer, |_| Ok(()))
 }
 
 /// Creates the files of a node from a backup. If the restore is interrupted, a node refuses to start with the incomplete
-/// files, and the next restore replaces them.
+/// files, and the next restore replaces them. Without `secret`, the cluster secret at the time of the backup, the new
+/// cluster gets a new token key.
 ///
 /// # Errors
-/// As [`verify_backup`], and if the location contains other files or cannot be written.
+/// As [`verify_backup`], and if the secret is wrong, or the location contains other files or cannot be written.
 pub fn restore_backup(
     source: impl Read,
+    secret: Option<&Secret>,
     place: Location,
     engine: Engine,
     now: Now,
@@ -80,10 +91,12 @@ pub fn restore_backup(
     let mut backup = BackupReader::new(source);
     let header = backup.header()?;
     let mut disk = NewDisk::create(place)?;
-    let summary = backup.check(header, |rows| disk.put(rows))?;
+    let mut unsealer = Unsealer::new(secret, rng);
+    let summary = backup.check(header, &mut unsealer, |rows| disk.put(rows))?;
     let cluster = ClusterId::random(rng);
     let index = index_after(LogIndex(summary.header.index), now);
-    let restored = RestoredNode { node: random_node(rng), cluster, index };
+    let keeps_logins = !unsealer.has_replaced;
+    let restored = RestoredNode { node: random_node(rng), cluster, index, keeps_logins };
     let identity = Identity { engine, ..Identity::fresh(restored.node) }.alone_in(cluster).encode();
     let clock = clock_after(&summary.header, now).0.to_be_bytes();
     let write = consensus::start_after(engine, index, restored.node);
@@ -147,11 +160,13 @@ impl<R: Read> BackupReader<R> {
     fn check(
         mut self,
         header: BackupHeader,
+        unsealer: &mut Unsealer<'_>,
         mut put: impl FnMut(&[Row]) -> Result<(), storage::Error>,
     ) -> Result<BackupSummary, RestoreError> {
         let mut check = BackupCheck::default();
         while let Some(part) = self.next_part()? {
-            let BackupPart::Rows(rows) = part else { continue };
+            let BackupPart::Rows(mut rows) = part else { continue };
+            rows.iter_mut().try_for_each(|row| unsealer.unseal(row))?;
             put(&rows)?;
             check.restore(rows).map_err(RestoreError::State)?;
         }

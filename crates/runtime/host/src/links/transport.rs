@@ -65,6 +65,15 @@ impl Host {
         }
     }
 
+    /// Returns [`Self::peer_key`], followed by the next cluster secret during a rotation. Two nodes can link if they have
+    /// one of these keys in common.
+    #[must_use]
+    pub fn peer_keys(&self, now: Now, name: KeyName) -> Vec<Secret> {
+        let Some(current) = self.peer_key(now, name) else { return Vec::new() };
+        let next = self.settings.cluster.next_secret.clone().filter(|_| name == KeyName::Cluster);
+        std::iter::once(current).chain(next).collect()
+    }
+
     /// Reports that both lanes of a dialed link are connected and that both ends have authenticated. If this node
     /// authenticated with a join token, `welcome` is the cluster secret that the peer has sent. The link is then closed and
     /// dialed again with that secret.

@@ -7,6 +7,7 @@ use super::{
 use crate::{
     Host, Work, limits,
     mutex::lock,
+    token_keys,
     work::{Candidate, Task, WorkOwner},
 };
 use access::Authorization;
@@ -47,6 +48,10 @@ impl Host {
             HostRequest::Rehash { password, current } => self.hash_task(password, Some(current)),
             HostRequest::NewId => {
                 let reply = HostReply::NewId(uuid(&mut lock(&self.salts)).into());
+                return slot.post(SessionEvent::Reply { id, reply: reply.into() });
+            }
+            HostRequest::NewTokenKey => {
+                let reply = HostReply::NewTokenKey(token_keys::random(&mut lock(&self.salts)));
                 return slot.post(SessionEvent::Reply { id, reply: reply.into() });
             }
             HostRequest::Load => {

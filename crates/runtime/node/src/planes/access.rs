@@ -32,7 +32,7 @@ impl Plane for Access {
             C::SetConfigConsistency { .. }
             | C::SyncExternalUser(_)
             | C::CreateApiToken { .. }
-            | C::RevokeApiToken { .. } => 3,
+            | C::RevokeApiToken { .. } | C::RotateTokenKey { .. } | C::RecordBackup => 3,
         }
     }
 

@@ -212,11 +212,30 @@ async fn connect(
 /// Connects, and exchanges the proofs of a key. `step` shows the progress, for a caller that gives up.
 pub(super) async fn authenticate(
     peers: &PeerContext,
-    (address, ip): (&Address, Option<IpAddr>),
+    target: (&Address, Option<IpAddr>),
     key_name: KeyName,
     purpose: Purpose,
     step: &mut Step,
 ) -> Result<Stream, PeerError> {
+    let mut error = PeerError::UnknownKey;
+    for key in peers.keys(key_name) {
+        match authenticate_with(peers, target, key_name, &key, purpose, step).await {
+            Err(PeerError::KeyRefused) => error = PeerError::KeyRefused,
+            result => return result,
+        }
+    }
+    Err(error)
+}
+
+async fn authenticate_with(
+    peers: &PeerContext,
+    (address, ip): (&Address, Option<IpAddr>),
+    key_name: KeyName,
+    key: &Secret,
+    purpose: Purpose,
+    step: &mut Step,
+) -> Result<Stream, PeerError> {
+    *step = Step::Connect;
     let addresses = resolve(address, ip).await?.into_iter();
     let socket =
         socket::connect(&*peers.dialer, addresses).await.map_err(PeerError::at(Step::Connect))?;
@@ -225,7 +244,6 @@ pub(super) async fn authenticate(
     let host = host_of(address);
     let (mut stream, binding) = peers.tls.connect(socket, host).await?;
     *step = Step::Proof;
-    let key = peers.key(key_name).ok_or(PeerError::UnknownKey)?;
     let nonce = peers.nonce()?;
     proof::dial(&mut stream, binding, purpose, key_name, key.expose(), nonce).await?;
     Ok(stream)

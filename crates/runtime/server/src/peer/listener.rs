@@ -237,8 +237,8 @@ async fn authenticate(
         let (mut stream, binding) = peers.tls.accept(socket).await?;
         step = Step::Proof;
         let nonce = peers.nonce()?;
-        let find_key = |name| peers.key(name).map(|key| key.expose().to_vec());
-        let (purpose, key) = proof::accept(&mut stream, binding, find_key, nonce).await?;
+        let find_keys = |name| peers.keys(name).into_iter().map(|key| key.expose().to_vec());
+        let (purpose, key) = proof::accept(&mut stream, binding, find_keys, nonce).await?;
         let lane = match purpose {
             Purpose::Urgent => Lane::Urgent,
             Purpose::Bulk => Lane::Bulk,

@@ -57,10 +57,13 @@ pub(super) async fn dial<S: AsyncRead + AsyncWrite + Unpin>(
 
 /// Verifies the dialer's proof, then sends this node's proof. Returns the purpose of the connection
 /// and the name of the key.
-pub(super) async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
+pub(super) async fn accept<
+    S: AsyncRead + AsyncWrite + Unpin,
+    Keys: IntoIterator<Item = Vec<u8>>,
+>(
     stream: &mut S,
     binding: Binding,
-    find_key: impl FnOnce(KeyName) -> Option<Vec<u8>>,
+    find_keys: impl FnOnce(KeyName) -> Keys,
     nonce: [u8; NONCE_BYTES],
 ) -> Result<(Purpose, KeyName), PeerError> {
     let dialer = receive(stream, Step::Hello).await?;
@@ -72,13 +75,17 @@ pub(super) async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
     let acceptor = hello.encode();
     send(stream, &acceptor, Step::Hello).await?;
     let proof: [u8; PROOF_BYTES] = receive(stream, Step::Proof).await?;
-    let key = find_key(key_name).ok_or(match key_name {
-        KeyName::Cluster => PeerError::NoSecret,
-        KeyName::Token(_) => PeerError::UnknownKey,
-    })?;
+    let keys: Vec<Vec<u8>> = find_keys(key_name).into_iter().collect();
+    if keys.is_empty() {
+        return Err(match key_name {
+            KeyName::Cluster => PeerError::NoSecret,
+            KeyName::Token(_) => PeerError::UnknownKey,
+        });
+    }
     let transcript = Transcript { dialer, acceptor };
-    transcript.verify(&key, binding, Role::Dialer, &proof)?;
-    let proof = transcript.proof(&key, binding, Role::Acceptor).finalize().into_bytes();
+    let key = keys.iter().find(|key| transcript.verify(key, binding, Role::Dialer, &proof).is_ok());
+    let key = key.ok_or(PeerError::InvalidProof)?;
+    let proof = transcript.proof(key, binding, Role::Acceptor).finalize().into_bytes();
     send(stream, &proof, Step::Proof).await?;
     Ok((purpose, key_name))
 }

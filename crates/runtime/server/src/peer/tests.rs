@@ -78,6 +78,21 @@ async fn nodes_with_same_secret_authenticate() {
 }
 
 #[tokio::test]
+async fn acceptor_with_two_secrets_accepts_only_these() {
+    const NEXT: &[u8] = b"the next secret of this cluster";
+    for (secret, is_valid) in [(SECRET, true), (NEXT, true), (b"a third one".as_slice(), false)] {
+        let ((mut near, near_binding), (mut far, far_binding)) = channel().await;
+        let accepting = async move {
+            let both = |_| [SECRET.to_vec(), NEXT.to_vec()];
+            proof::accept(&mut far, far_binding, both, [2; NONCE_BYTES]).await
+        };
+        let (dialed, accepted) =
+            soon(async { join!(dial(&mut near, near_binding, secret), accepting) }).await;
+        assert_eq!((dialed.is_ok(), accepted.is_ok()), (is_valid, is_valid));
+    }
+}
+
+#[tokio::test]
 async fn dialer_with_wrong_secret_gets_no_proof() {
     let ((mut near, near_binding), (far, far_binding)) = channel().await;
     let (dialed, accepted) = soon(async {

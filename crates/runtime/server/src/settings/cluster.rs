@@ -27,6 +27,8 @@ pub struct ClusterSettings {
     pub engine: Option<Engine>,
     /// Shared secret with which the nodes of the cluster authenticate each other.
     pub secret: Option<Secret>,
+    /// Secret that will replace `secret`. Until then, both are valid.
+    pub next_secret: Option<Secret>,
     /// Join token for an existing cluster.
     pub token: Option<JoinToken>,
     /// Certificates for mutual TLS.
@@ -57,10 +59,13 @@ impl ClusterSettings {
 pub(crate) fn resolve(flags: &Flags, restarted: bool) -> Result<ClusterSettings, SettingsError> {
     let certificates = certificates(flags)?;
     let secret = match (&flags.cluster_secret_file, &flags.cluster_secret) {
-        (Some(path), _) => Some(read_secret(path)?),
+        (Some(path), _) => Some(read_secret("cluster-secret-file", path)?),
         (None, Some(secret)) => Some(secret.clone()),
-        (None, None) => certificates.as_ref().map(|_| placeholder_secret()),
+        (None, None) => certificates.as_ref().map(|_| Secret::placeholder()),
     };
+    let next_secret = flags.next_cluster_secret_file.as_deref();
+    let next_secret =
+        next_secret.map(|path| read_secret("next-cluster-secret-file", path)).transpose()?;
     let token_setting = if flags.token.is_some() { "token" } else { "token-file" };
     let token = match (&flags.token, &flags.token_file) {
         (Some(token), _) => Some(token.parse::<JoinToken>()),
@@ -78,6 +83,7 @@ pub(crate) fn resolve(flags: &Flags, restarted: bool) -> Result<ClusterSettings,
         join_epoch: flags.join_epoch,
         engine: flags.consensus,
         secret,
+        next_secret,
         token: token.transpose().map_err(|problem| invalid(token_setting, problem))?,
         certificates,
     };
@@ -113,6 +119,10 @@ fn check(
         let problem = "other nodes cannot authenticate this one: add --cluster-secret-file, or --token-file with a \
                        token of `trine cluster join-token`";
         return Err(invalid("join", problem.to_owned()));
+    }
+    if settings.next_secret.is_some() && !has_key && !restarted {
+        let problem = "there is no secret to replace: use --cluster-secret-file";
+        return Err(invalid("next-cluster-secret-file", problem.to_owned()));
     }
     if settings.token.is_some() && settings.join.is_empty() {
         let problem = "a join token needs the address of a running node: add --join";
@@ -157,12 +167,6 @@ fn check(
     Ok(())
 }
 
-/// Stands in for the cluster secret if nodes authenticate by certificates. The value is public, so the module `peer` accepts it
-/// only after TLS has verified the certificates of both sides.
-pub(crate) fn placeholder_secret() -> Secret {
-    Secret::new(b"certificates of both sides, checked by TLS").expect("long enough")
-}
-
 fn certificates(flags: &Flags) -> Result<Option<PeerCertificates>, SettingsError> {
     match (&flags.peer_tls_cert, &flags.peer_tls_key, &flags.peer_tls_ca) {
         (None, None, None) => Ok(None),
@@ -178,9 +182,8 @@ fn certificates(flags: &Flags) -> Result<Option<PeerCertificates>, SettingsError
     }
 }
 
-fn read_secret(path: &Path) -> Result<Secret, SettingsError> {
-    let failed =
-        |problem: String| invalid("cluster-secret-file", format!("{}: {problem}", path.display()));
+fn read_secret(setting: &'static str, path: &Path) -> Result<Secret, SettingsError> {
+    let failed = |problem: String| invalid(setting, format!("{}: {problem}", path.display()));
     let bytes = files::read(path).map_err(|error| failed(error.to_string()))?;
     let size = bytes.len();
     if size > SECRET_FILE_BYTES_MAX {
@@ -188,10 +191,7 @@ fn read_secret(path: &Path) -> Result<Secret, SettingsError> {
             "the file has {size} bytes, a secret has at most {SECRET_FILE_BYTES_MAX}: is it the right file?"
         )));
     }
-    // Editors and `echo` append a newline, which must not make the secret differ between nodes.
-    let trimmed = bytes.strip_suffix(b"\n").unwrap_or(&bytes);
-    let trimmed = trimmed.strip_suffix(b"\r").unwrap_or(trimmed);
-    Secret::new(trimmed).map_err(failed)
+    Secret::from_file_content(&bytes).map_err(failed)
 }
 
 fn join(text: &str) -> Result<Address, SettingsError> {
@@ -294,6 +294,7 @@ mod tests {
 
     #[test]
     fn secret_file_is_read_without_newline() {
+        let read_secret = |path: &Path| read_secret("cluster-secret-file", path);
         let bare = read_secret(secret_file(SECRET).path()).expect("valid");
         for end in ["\n", "\r\n"] {
             let file = secret_file(&format!("{SECRET}{end}"));
@@ -315,6 +316,10 @@ mod tests {
         let token = "trine-0000000000000abc-".to_owned() + &"07".repeat(32);
         for (input, expected) in [
             (Flags { name: Some("a/b".into()), ..input(&[], None) }, "--name: `a/b`: a name"),
+            (
+                Flags { next_cluster_secret_file: Some(file.path().into()), ..input(&[], None) },
+                "no secret to replace",
+            ),
             (input(&["a"], None), "--join: other nodes cannot authenticate"),
             (Flags { expect: Some(3), ..input(&[], secret) }, "--expect: the nodes cannot find"),
             (Flags { expect: Some(2), ..input(&five, secret) }, "2 of 5 addresses"),

@@ -63,6 +63,7 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "consensus" cluster.engine: Restart;
     "token, token_file" cluster.token: FirstStart;
     "cluster_secret_file" cluster.secret: Restart;
+    "next_cluster_secret_file" cluster.next_secret: Restart;
     "peer_tls_cert, peer_tls_key, peer_tls_ca" cluster.certificates: Restart;
     "admin_password_file" admin_password: FirstStart;
     "limits, min_password_length" limits: Restart;
@@ -116,7 +117,7 @@ mod tests {
         Auth, CacheCluster, Flags, IdentitySettings, Limits, LogFormat, LogLevel, PeerCertificates,
         Plaintext, TlsSettings,
         settings::{
-            cluster::{Advertise, placeholder_secret},
+            cluster::Advertise,
             identity::tests::ldap_flags,
         },
     };
@@ -139,7 +140,8 @@ mod tests {
         other.cluster.expect = Some(3);
         other.cluster.join_epoch = Some(2);
         other.cluster.engine = Some(base::Engine::Zab);
-        other.cluster.secret = Some(placeholder_secret());
+        other.cluster.secret = Some(membership::Secret::placeholder());
+        other.cluster.next_secret = Some(membership::Secret::placeholder());
         let token = "trine-0000000000000abc-".to_owned() + &"07".repeat(32);
         other.cluster.token = Some(token.parse().expect("a token"));
         other.cluster.certificates =

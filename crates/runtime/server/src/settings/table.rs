@@ -152,6 +152,8 @@ settings! {
     election_timeout: String = "1s", flag "TIME";
     /// Read the shared cluster secret from this file; it must have at least 32 bytes
     cluster_secret_file: PathBuf, flag "FILE";
+    /// Also accept the cluster secret in this file, during a rotation
+    next_cluster_secret_file: PathBuf, flag "FILE";
     /// Authenticate to other nodes with this certificate, in PEM
     peer_tls_cert: PathBuf, flag "FILE";
     /// Read the private key of the certificate from this file, in PEM

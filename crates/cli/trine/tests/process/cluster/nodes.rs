@@ -118,8 +118,13 @@ impl Cluster {
 
     /// Restarts a node without any cluster settings but its engine.
     pub fn start_bare(&mut self, k: usize) {
+        self.start_with(k, "");
+    }
+
+    /// Restarts a node with only these cluster settings.
+    pub fn start_with(&mut self, k: usize, cluster_flags: &str) {
         let data = self.nodes[k].data.clone();
-        self.spawn(k, &data, "");
+        self.spawn(k, &data, cluster_flags);
     }
 
     fn spawn(&mut self, k: usize, data: &Path, cluster_flags: &str) {

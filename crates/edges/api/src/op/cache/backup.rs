@@ -81,7 +81,7 @@ pub(crate) fn export(request: &mut HttpRequest) -> Result<Plan, Problem> {
     };
     let name = request.segment(0).to_owned();
     let request = ExportRequest { id, part, slots: (first, last) };
-    Ok(Plan::new(Right::To(Action::Write, Resource::Server), move |cx| {
+    Ok(Plan::new(Right::To(Action::Read, Resource::Backup), move |cx| {
         let store = number(cx, &name).ok_or_else(|| unknown(cx, NOT_SAVED, &name))?;
         Step::ask(ask::cache::Export { store, request }, move |cx, replies| {
             let ExportPart { slots, keys, commands, is_last } =

@@ -1,12 +1,14 @@
 //! GET /v1/backup: sends the replicated state as a file for `trine backup restore`.
+//! POST /v1/backup/record: records that a backup has been stored.
 
 use crate::{
+    op::accounts::account_change,
     operation::{HttpRequest, Next, Plan, Step, stream},
     problem::Problem,
     stream::Watch,
     task::{Await, RunningTask, Task},
 };
-use access::{Action, Resource};
+use access::{Action, Change, Resource};
 use base::{Consistency, Demand, Duration, Now};
 use bytes::BytesMut;
 use edge::{
@@ -22,9 +24,14 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     // An old backup is worse than none, so here the default is a floor, too.
     let consistency = request.params.take_as("consistency", Demand::FORMS)?;
     let consistency = consistency.unwrap_or(Demand::AtLeast(Consistency::Linearizable));
-    // A backup contains the password hashes and the signing key of the login tokens. So it is for administrators only.
-    let right = Right::To(Action::Write, Resource::Server);
+    let right = Right::To(Action::Read, Resource::Backup);
     Ok(Plan::new(right, |_| begin()).with_consistency(consistency))
+}
+
+/// A download alone is not recorded, because only the client knows whether the file has reached its storage.
+pub(crate) fn parse_record(_: &mut HttpRequest) -> Result<Plan, Problem> {
+    let right = Right::To(Action::Write, Resource::Backup);
+    Ok(Plan::new(right, |_| account_change::apply(Change::RecordBackup)))
 }
 
 fn begin() -> Next {

@@ -30,6 +30,8 @@ impl TestViews {
             access: View {
                 revision: base::Revision(0),
                 token_key: Some(access::Secret::new(vec![7; 32])),
+                retired_keys: access::RetiredKeys::default(),
+                last_backup_ms: None,
                 users: BTreeMap::new(),
                 roles: BTreeMap::new(),
                 permissions: BTreeMap::new(),

@@ -14,6 +14,7 @@ const FATES: [Survivors; 4] =
 fn restore(disk: &SimDisk) -> Result<(BackupSummary, RestoredNode), RestoreError> {
     restore_backup(
         BACKUP,
+        None,
         Location::Simulated(disk.clone()),
         Engine::Raft,
         NOW,
@@ -72,8 +73,8 @@ fn damaged_backup_leaves_no_usable_disk() {
     let disk = SimDisk::new(Rng::from_seed([1; 32]));
     let place = || Location::Simulated(disk.clone());
     let rng = &mut Rng::from_seed([2; 32]);
-    let refused =
-        restore_backup(&damaged[..], place(), Engine::Raft, NOW, rng).expect_err("it is damaged");
+    let refused = restore_backup(&damaged[..], None, place(), Engine::Raft, NOW, rng)
+        .expect_err("it is damaged");
     assert!(refused.to_string().contains("it is damaged at byte"), "{refused}");
     assert!(matches!(DiskWorkers::open(place()), Err(storage::Error::Unfinished)));
     restore(&disk).expect("the incomplete files are replaced");

@@ -1,0 +1,35 @@
+//! `trine cluster rotate-token-key`.
+
+use super::service;
+use crate::{
+    client::{Call, Client},
+    options,
+    output::Format,
+    problem::Failure,
+};
+use api_types::{TokenKeyRotation, WriteResult};
+use http::Method;
+use std::time::Duration;
+
+/// Treatment of the existing login tokens.
+#[derive(clap::Args, Debug)]
+pub(crate) struct Args {
+    /// Keep existing logins valid for this time, at most 5h
+    #[arg(long, default_value = "5h", value_parser = options::duration, value_name = "DURATION")]
+    grace: Duration,
+    /// End all logins immediately, including your own. Some SDKs need a restart to log in again
+    #[arg(long, conflicts_with = "grace")]
+    now: bool,
+}
+
+pub(crate) async fn run(client: &Client, format: Format, args: &Args) -> Result<(), Failure> {
+    let (grace_ms, done) = if args.now {
+        (0, "rotated: all logins have ended. Next: `trine login`")
+    } else {
+        (args.grace.as_millis() as u64, "rotated: the old key is valid until the grace period ends")
+    };
+    let call = Call::new(Method::POST, &["v1", "cluster", "token-key"]);
+    let written: WriteResult = client.call(call.json(&TokenKeyRotation { grace_ms })).await?;
+    service::print_write_result(format, &written, done, "nothing to change");
+    Ok(())
+}

@@ -1,0 +1,82 @@
+//! The token key in rotations and restores, and scheduled backups.
+
+use crate::harness::{Home, Server};
+use std::fs;
+
+fn start(home: &Home, flags: &str) -> Server {
+    Server::start(home, &format!("server --listen-api 127.0.0.1:0 --listen-grpc= {flags}"))
+}
+
+/// Logs in, and writes the token to the file `token`.
+fn save_token(server: &Server, user: &str, password: &str) {
+    let form = format!("username={user}&password={password}");
+    let answer = server.request("POST", &format!("/nacos/v1/auth/login?{form}"), "");
+    let login: serde_json::Value = serde_json::from_str(&answer.body).expect("JSON");
+    server.home.write("token", login["accessToken"].as_str().expect("a token"));
+}
+
+fn accepts_token(server: &Server) -> bool {
+    let (code, _, errors) = server.run_with("user list --token-file token", "");
+    assert!(code == 0 || errors.contains("wrong signature"), "{errors}");
+    code == 0
+}
+
+#[test]
+fn only_an_immediate_rotation_ends_logins() {
+    let server = Server::logged_in();
+    save_token(&server, "nacos", server.password());
+    server.run("cluster rotate-token-key");
+    assert!(accepts_token(&server));
+    server.run("cluster rotate-token-key --now");
+    assert!(!accepts_token(&server));
+    save_token(&server, "nacos", server.password());
+    assert!(accepts_token(&server));
+}
+
+#[test]
+fn restore_keeps_logins_only_with_the_secret() {
+    let home = Home::new();
+    home.write("secret", "a secret of this test, long enough\n");
+    home.write("wrong", "another secret, which is long enough");
+    let old = start(&home, "--data old --cluster-secret-file secret");
+    let password = old.password().to_owned();
+    save_token(&old, "nacos", &password);
+    // The token then depends on a retired key.
+    old.run("cluster rotate-token-key --token-file token");
+    old.run("backup create backup --token-file token");
+    let errors = old.fails(2, "backup restore backup --data kept --cluster-secret-file wrong");
+    assert!(errors.contains("another cluster secret"), "{errors}");
+    for (data, flag, keeps) in [("kept", "--cluster-secret-file secret", true), ("new", "", false)]
+    {
+        let report = old.json(&format!("backup restore backup --data {data} {flag}"));
+        assert_eq!(report["restored"]["keeps_logins"], keeps);
+        let restored = start(&home, &format!("--data {data}"));
+        assert_eq!(accepts_token(&restored), keeps);
+        save_token(&restored, "nacos", &password);
+        assert!(accepts_token(&restored));
+    }
+}
+
+#[test]
+fn backup_user_creates_prunes_and_records_backups() {
+    const METRIC: &str = "trine_backup_last_success_timestamp_seconds";
+    let server = start(&Home::new(), "--memory --listen-redis 127.0.0.1:0");
+    server.log_in();
+    server.home.write("password", "a-long-password");
+    server.run("user put nightly --password-file password");
+    server.run("role grant backup nightly");
+    save_token(&server, "nightly", "a-long-password");
+    let directory = server.home.path("backups");
+    fs::create_dir(&directory).expect("a directory");
+    let create = "backup create backups --keep 2 --token-file token";
+    assert!(server.fails(4, create).contains("no permission"));
+    assert_eq!(server.metric(METRIC), [0.0]);
+
+    server.run("permission grant backup backup rw");
+    for _ in 0..3 {
+        server.run(create);
+    }
+    assert_eq!(fs::read_dir(&directory).expect("a directory").count(), 2);
+    assert!(server.metric(METRIC)[0] > 0.0);
+    server.fails(4, "cluster rotate-token-key --token-file token");
+}

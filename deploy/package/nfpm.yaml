@@ -14,6 +14,8 @@ description: |
 contents:
   - { src: '${TREE}/trine', expand: true, dst: /usr/bin/trine }
   - { src: '${TREE}/trine.service', expand: true, dst: /usr/lib/systemd/system/trine.service }
+  - { src: '${TREE}/trine-backup.service', expand: true, dst: /usr/lib/systemd/system/trine-backup.service }
+  - { src: '${TREE}/trine-backup.timer', expand: true, dst: /usr/lib/systemd/system/trine-backup.timer }
   - { dst: /etc/trine, type: dir }
   - { src: '${TREE}/trine.toml', expand: true, dst: /etc/trine/trine.toml, type: config|noreplace }
   - { src: '${TREE}/man/man1', expand: true, dst: /usr/share/man/man1, type: tree }

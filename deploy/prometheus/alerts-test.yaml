@@ -243,3 +243,16 @@ tests:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineCacheDataLoss"}', value: 1 }]
+
+  - name: the last backup, which one node has missed, grows old
+    interval: 5m
+    input_series:
+      - { series: 'trine_backup_last_success_timestamp_seconds{job="trine", instance="n1"}', values: "7200x360" }
+      - { series: 'trine_backup_last_success_timestamp_seconds{job="trine", instance="n2"}', values: "0x360" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 28h
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 30h
+        exp_samples: [{ labels: '{alertname="TrineBackupOverdue"}', value: 1 }]

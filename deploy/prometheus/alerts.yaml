@@ -163,6 +163,18 @@ groups:
           command: journalctl -u trine --grep 'TLS certificate'
           runbook: docs/operate/runbooks/certificate-expiring.md
 
+      # Also fires if no backup has ever been recorded.
+      - alert: TrineBackupOverdue
+        expr: time() - max by (job) (trine_backup_last_success_timestamp_seconds{job="trine"}) > 26 * 3600
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: No backup has been recorded for more than a day
+          description: If the cluster is lost, so are all changes since the last backup.
+          command: journalctl -u trine-backup
+          runbook: docs/operate/runbooks/backup-overdue.md
+
       - alert: TrineCacheRestarted
         expr: increase(trine_cache_restarts_total{job="trine"}[10m]) > 0
         labels:

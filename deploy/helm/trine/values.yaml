@@ -61,6 +61,19 @@ storage:
   # By default, the default class of the cluster.
   className: ""
 
+# Scheduled backups: see docs/operate/backup.md.
+backup:
+  enabled: false
+  # The alert TrineBackupOverdue expects at least one backup a day.
+  schedule: "0 2 * * *"
+  # Number of backups to keep. The volume needs room for one more.
+  keep: 14
+  timeoutSeconds: 7200
+  # Existing Secret whose key `token` is an API token with the permission `backup`. By default `trine-backup` for the release `trine`.
+  secretName: ""
+  # Existing PersistentVolumeClaim, with the same default. It is not part of the release, so it survives `helm uninstall`.
+  claimName: ""
+
 resources:
   requests: { cpu: 100m, memory: 128Mi }
   limits: { memory: 1Gi }

@@ -10,6 +10,8 @@ const FILES: &[&str] = &[
     "deploy/Dockerfile",
     "deploy/compose.yaml",
     "deploy/trine.service",
+    "deploy/trine-backup.service",
+    "deploy/trine-backup.timer",
     "deploy/trine.toml",
 ];
 

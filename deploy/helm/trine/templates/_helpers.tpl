@@ -28,7 +28,7 @@ securityContext:
   capabilities: { drop: [ALL] }
 {{- end }}
 
-{{/* Settings that the pods of the nodes share with the pod of the scale-in hook. */}}
+{{/* Settings that the pods of the nodes share with those of the jobs. */}}
 {{- define "trine.pod" -}}
 automountServiceAccountToken: false
 # Kubernetes would add variables such as TRINE_PORT, which look like settings.
@@ -74,4 +74,16 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{- range $index := until (int .Values.replicas) -}}
 {{ if $index }},{{ end }}{{ include "trine.name" $ }}-{{ $index }}.{{ include "trine.domain" $ }}
 {{- end }}
+{{- end }}
+
+{{/* Environment of a job that runs client commands. */}}
+{{- define "trine.clientEnv" -}}
+env:
+  - { name: XDG_CONFIG_HOME, value: /run/login }
+  {{- if .Values.tls.secretName }}
+  - { name: TRINE_SERVER, value: "https://{{ include "trine.hosts" . | replace "," ",https://" }}" }
+  - { name: TRINE_CA_FILE, value: /run/secrets/tls/ca.crt }
+  {{- else }}
+  - { name: TRINE_SERVER, value: {{ include "trine.hosts" . | quote }} }
+  {{- end }}
 {{- end }}

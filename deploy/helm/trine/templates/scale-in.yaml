@@ -2,14 +2,7 @@
 {{- $installed := (lookup "v1" "ConfigMap" .Release.Namespace (print $name "-nodes")).data | default dict }}
 {{- define "trine.client" -}}
 {{ include "trine.container" . }}
-env:
-  - { name: XDG_CONFIG_HOME, value: /run/login }
-  {{- if .Values.tls.secretName }}
-  - { name: TRINE_SERVER, value: "https://{{ include "trine.hosts" . | replace "," ",https://" }}" }
-  - { name: TRINE_CA_FILE, value: /run/secrets/tls/ca.crt }
-  {{- else }}
-  - { name: TRINE_SERVER, value: {{ include "trine.hosts" . | quote }} }
-  {{- end }}
+{{ include "trine.clientEnv" . }}
 resources: {{- toYaml .Values.resources | nindent 2 }}
 volumeMounts: {{- include "trine.mounts" . | nindent 2 }}
 {{- end }}

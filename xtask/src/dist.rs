@@ -89,9 +89,7 @@ impl Release {
         let time = format!("--date=@{}", self.epoch);
         let mut touch = Command::new("find");
         run_command(touch.arg(self.tree()).args(["-exec", "touch", &time, "{}", "+"]))?;
-        let mut tar = Command::new("tar");
-        tar.args(["--sort=name", "--owner=0", "--group=0", "--numeric-owner", "-czf"]);
-        run_command(tar.arg(self.file("tar.gz")).arg(&self.name).current_dir(&self.dist))
+        pack(&self.dist, &self.name, &self.file("tar.gz"))
     }
 
     fn write_checksums(&self) -> Result<(), String> {
@@ -105,4 +103,11 @@ impl Release {
         print!("{}:\n{sums}", self.dist.display());
         Ok(())
     }
+}
+
+/// Writes a folder of `parent` to a compressed archive.
+fn pack(parent: &Path, folder: &str, archive: &Path) -> Result<(), String> {
+    let mut tar = Command::new("tar");
+    tar.args(["--sort=name", "--owner=0", "--group=0", "--numeric-owner", "-czf"]);
+    run_command(tar.arg(archive).arg(folder).current_dir(parent))
 }

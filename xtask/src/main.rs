@@ -21,7 +21,7 @@ fn main() -> ExitCode {
         ["mutate", ref names @ ..] => exit_code("mutate", mutate::run(root(), names)),
         _ => {
             eprintln!(
-                "usage: cargo xtask tidy\n       cargo xtask codegen [rust] [manual] [web]\n       cargo xtask dist [--arch ARCH] [all | sbom deb rpm image]\n       cargo xtask mutate [NAME…]"
+                "usage: cargo xtask tidy\n       cargo xtask codegen [rust] [manual] [web]\n       cargo xtask dist [--arch ARCH] [all | sbom deb rpm image chart]\n       cargo xtask mutate [NAME…]"
             );
             ExitCode::from(2)
         }

@@ -1,6 +1,6 @@
-//! Builds the optional formats of a release: SBOM, packages and container image.
+//! Builds the optional formats of a release: SBOM, packages, container image and chart.
 
-use super::{Release, run_command};
+use super::{Release, pack, run_command};
 use std::{fs, process::Command};
 
 /// Optional format of a release. Each one needs an external tool.
@@ -14,11 +14,18 @@ pub(super) enum Format {
     Rpm,
     /// Container image for `docker load` and `podman load`.
     Image,
+    /// Package of the Helm chart. It is the same for all architectures.
+    Chart,
 }
 
 impl Format {
-    const ALL: [(&str, Self); 4] =
-        [("sbom", Self::Sbom), ("deb", Self::Deb), ("rpm", Self::Rpm), ("image", Self::Image)];
+    const ALL: [(&str, Self); 5] = [
+        ("sbom", Self::Sbom),
+        ("deb", Self::Deb),
+        ("rpm", Self::Rpm),
+        ("image", Self::Image),
+        ("chart", Self::Chart),
+    ];
 
     /// Parses names of formats; `all` stands for all of them.
     pub(super) fn parse_all(names: &[&str]) -> Result<Vec<Self>, String> {
@@ -29,7 +36,9 @@ impl Format {
         let parse = |name| {
             let known = find(name).map(|(_, format)| *format);
             known.ok_or_else(|| {
-                format!("unknown format `{name}`: choose all, or some of sbom, deb, rpm, image")
+                format!(
+                    "unknown format `{name}`: choose all, or some of sbom, deb, rpm, image, chart"
+                )
             })
         };
         names.iter().map(parse).collect()
@@ -41,6 +50,7 @@ impl Format {
             Self::Deb => package(release, "deb"),
             Self::Rpm => package(release, "rpm"),
             Self::Image => image(release),
+            Self::Chart => chart(release),
         };
         built.map_err(|problem| format!("{problem}\n  {self:?} needs {}", self.tool()))
     }
@@ -50,6 +60,7 @@ impl Format {
             Self::Sbom => "`cargo install --locked cargo-cyclonedx`",
             Self::Deb | Self::Rpm => "`go install github.com/goreleaser/nfpm/v2/cmd/nfpm@latest`",
             Self::Image => "buildah, for example from Debian",
+            Self::Chart => "GNU tar",
         }
     }
 }
@@ -110,13 +121,28 @@ fn image(release: &Release) -> Result<(), String> {
     fs::remove_dir_all(&storage).map_err(|error| format!("{}: {error}", storage.display()))
 }
 
+/// A chart package is an archive of the chart's folder. Unlike `helm package`, `tar` makes it reproducible.
+fn chart(release: &Release) -> Result<(), String> {
+    let package = release.dist.join(format!("trine-{}.tgz", env!("CARGO_PKG_VERSION")));
+    pack(&release.tree().join("deploy/helm"), "trine", &package)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
+    fn chart_has_the_version_of_the_program() {
+        let chart = include_str!("../../../deploy/helm/trine/Chart.yaml");
+        for key in ["version", "appVersion"] {
+            let expected = format!("{key}: {}", env!("CARGO_PKG_VERSION"));
+            assert!(chart.lines().any(|line| line == expected), "Chart.yaml needs `{expected}`");
+        }
+    }
+
+    #[test]
     fn unknown_format_is_refused() {
-        assert_eq!(Format::parse_all(&["all"]).map(|formats| formats.len()), Ok(4));
+        assert_eq!(Format::parse_all(&["all"]).map(|formats| formats.len()), Ok(5));
         assert_eq!(Format::parse_all(&["rpm", "deb"]), Ok(vec![Format::Rpm, Format::Deb]));
         assert_eq!(Format::parse_all(&[]), Ok(vec![]));
         let error = Format::parse_all(&["deb", "exe"]).expect_err("unknown");

@@ -61,9 +61,10 @@ fn unchanged(outcome: Outcome) -> Applied {
 }
 
 fn decide(view: &View, revision: Revision, command: &Command) -> Decision {
+    let Command { change, at_ms } = command;
     let user = |hash: &Arc<str>| User { password_hash: Arc::clone(hash), tokens_since: revision };
-    match &command.change {
-change if origin::forbids(view, change) => Err(Outcome::NotLocal),
+    match change {
+_ if origin::forbids(view, change) => Err(Outcome::NotLocal),
         Change::Initialize { token_key, password_hash } => {
             let mut edits = match password_hash {
                 Some(hash) if view.administrators().next().is_none() => {
@@ -90,9 +91,9 @@ change if origin::forbids(view, change) => Err(Outcome::NotLocal),
             change_password(view, name, user(password_hash), *keeps_tokens, *authorized_at)
         }
         Change::RotateTokenKey { key, grace_ms } => {
-            token_key::rotate(view, revision, key, command.at_ms, *grace_ms)
+            token_key::rotate(view, revision, key, *at_ms, *grace_ms)
         }
-        Change::RecordBackup => Ok(vec![Edit::SetLastBackup(command.at_ms)]),
+        Change::RecordBackup => Ok(vec![Edit::SetLastBackup(*at_ms)]),
         Change::RemoveUser { name } => remove_user(view, name),
         Change::SyncExternalUser(external) => external_user::sync(view, revision, external),
         Change::CreateApiToken { name, role, token } => {

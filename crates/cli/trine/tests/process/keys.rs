@@ -1,10 +1,13 @@
 //! The token key in rotations and restores, and scheduled backups.
 
-use crate::harness::{Home, Server};
+use crate::harness::{Home, Server, wait_until};
 use std::fs;
 
 fn start(home: &Home, flags: &str) -> Server {
-    Server::start(home, &format!("server --listen-api 127.0.0.1:0 --listen-grpc= {flags}"))
+    let server =
+        Server::start(home, &format!("server --listen-api 127.0.0.1:0 --listen-grpc= {flags}"));
+    wait_until("the node is ready", || server.request("GET", "/readyz", "").status == 200);
+    server
 }
 
 /// Logs in, and writes the token to the file `token`.

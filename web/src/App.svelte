@@ -38,6 +38,7 @@
     explain: () => import('./pages/Explain.svelte'),
     cluster: () => import('./pages/Cluster.svelte'),
     access: () => import('./pages/Access.svelte'),
+    audit: () => import('./pages/Audit.svelte'),
     past_service: () => import('./pages/PastService.svelte'),
   }
 

@@ -71,6 +71,7 @@ export function places(name: string): Place[] {
     [to('cache')],
     [to('cache'), name],
     [to('cache', '&pattern=absent')],
+    [to('audit')],
     [to('access')],
     [to('access'), name],
     [to('access'), name, 'Give a role'],

@@ -72,7 +72,13 @@ impl LoneNode {
 
     /// Sends a request and returns the replies.
     pub fn ask(&mut self, request: Request) -> Vec<Reply> {
-        self.step(Input::Request { from: ASKER, id: RequestId(1), request, authorization: None })
+        self.step(Input::Request {
+            from: ASKER,
+            id: RequestId(1),
+            request,
+            authorization: None,
+            audit: None,
+        })
     }
 
     fn step(&mut self, input: Input) -> Vec<Reply> {
@@ -104,6 +110,7 @@ impl LoneNode {
                     | Output::QueryClients { .. }
                     | Output::Read { .. }
                     | Output::Notice(_)
+                    | Output::Audited(_)
                     | Output::Order(..)
                     | Output::Published { .. }
                     | Output::NeedSecrets => {}

@@ -24,4 +24,4 @@ const LAB: PageLink = { page: 'lab', text: 'nav.lab', icon: 'lab' }
 export const navigation = () => (hasLab.current ? [...PAGES, LAB] : PAGES)
 
 /** Page of the navigation that contains a detail page. */
-export const parentPage = (page: string) => ({ service: 'services', config: 'configs' })[page] ?? page
+export const parentPage = (page: string) => ({ service: 'services', config: 'configs', audit: 'access' })[page] ?? page

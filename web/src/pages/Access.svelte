@@ -4,14 +4,17 @@
   import OwnLogin from '../components/OwnLogin.svelte'
   import Page from '../components/Page.svelte'
   import UserList from '../components/UserList.svelte'
+  import { t as auditText } from '../lib/audit_text'
   import { curl, showCommand } from '../lib/command.svelte'
   import { rights } from '../lib/me.svelte'
+  import { link } from '../lib/router.svelte'
   import { t } from '../lib/text'
 
   showCommand(() => ({ cli: 'trine ns list', curl: curl('v1/namespaces') }))
 </script>
 
 <Page title={t('nav.access')}>
+  {#if rights.isAdmin}<div class="tools"><a class="button" href={link('audit')}>{auditText('audit.title')}</a></div>{/if}
   <OwnLogin />
   {#if rights.isAdmin}<AnonymousClients /><UserList />{/if}
   <NamespaceList />

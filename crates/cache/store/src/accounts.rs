@@ -23,6 +23,9 @@ pub(crate) const STORE_ITSELF: ClientId = ClientId(0);
 /// Error for a command that needs the users before the node has loaded them.
 pub(crate) const STARTING: &str = "LOADING the node is starting: try again in a moment";
 
+/// Beginning of the reason in `AccountReply::Failed` if a password was not tried.
+const TOO_MANY_FAILURES: &str = "too many failed logins";
+
 /// Request of a store to its node. The client waits for the [`AccountReply`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AccountRequest {

@@ -12,6 +12,7 @@
 #![forbid(unsafe_code)]
 
 mod accounts;
+mod auditing;
 mod cluster;
 mod commands;
 mod config_file;
@@ -44,6 +45,7 @@ pub use accounts::{
     AccountInput, AccountOperation, AccountOutput, AccountReply, AccountRequest, AccountSession,
     DEFAULT_USER,
 };
+pub use auditing::Audited;
 pub use cluster::{
     BusHost, BusInput, BusNotice, BusOutput, BusRefusal, ClusterBus, ClusterView, LinkTraffic,
     Membership, Order, PreferredEndpoint, SEARCH_INTERVAL,

@@ -256,6 +256,10 @@ impl Session {
         if let Err(error) = self.dispatch(args, at, state, output) {
             if let Ok(command) = commands::resolve(args) {
                 state.timing.count_rejection(command);
+                // Replicas and health checks send `PING` before their login.
+                if self.user.is_none() && !command.has(Flag::NoAuth) && command.name != "ping" {
+                    state.audit_denial(self, access::Denial::NoCredential, command.name);
+                }
             }
             Reply::new(output, self.protocol()).error(&error);
         }
@@ -462,12 +466,18 @@ impl Session {
                 return Err("ERR This instance has cluster support disabled".into());
             }
             commands::check_size(command, args)?;
+            let start = output.len();
             // Most of these commands have effects, so their room is that of a write.
             let budget = state.output_budget.clone();
             let reply =
                 Reply::new(output, self.protocol()).within(Some(ReplyRoom::new(&budget, true)));
             let mut context = Context { session: self, state, args, reply };
-            return handler(&mut context).and(context.reply.finish());
+            let result = handler(&mut context).and(context.reply.finish());
+            if crate::auditing::is_audited(command) {
+                let is_ok = result.is_ok() && output.get(start) != Some(&b'-');
+                state.audit_command(self, command, args, is_ok);
+            }
+            return result;
         }
         if state.keyspace.run(command, args, at, &self.caller, output) {
             self.waits = Some(Waits::Key);

@@ -3,6 +3,7 @@
 
 mod agreement;
 mod api_token;
+mod audit;
 mod backup;
 mod cache;
 mod cache_moves;
@@ -125,6 +126,8 @@ pub enum Command {
     Explain(explain::Target),
     /// Print events of a node as they happen: instances, configs, locks, connections
     Events(follow::Args),
+    /// Search the audit log: who logged in, was denied, or changed something
+    Audit(audit::Args),
     /// Print the OpenAPI document of the HTTP API
     Openapi,
     /// Print a completion script for a shell
@@ -179,6 +182,7 @@ pub(crate) async fn run(
         Command::Reload => reload::run(&client_of_one_node(global)?, format).await,
         Command::Backup(verb) => backup::run(global, verb).await,
         Command::Events(args) => follow::run(&Client::new(global)?, format, &args).await,
+        Command::Audit(args) => audit::run(&Client::new(global)?, format, args).await,
         Command::Explain(target) => explain::run(&Client::new(global)?, format, target).await,
     };
     result.map(|()| Exit::Done.into())

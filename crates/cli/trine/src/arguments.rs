@@ -192,6 +192,7 @@ mod tests {
             "explain instance web 10.0.0.1:8080",
             "explain config app",
             "explain lock job",
+            "audit --actor ann --action config. --result denied --before 7",
             "events --since 2026-11-21T03:44:55Z",
             "migrate nacos://nacos@10.0.0.1:8848 --yes --overwrite --source-password-file /p",
             "migrate nacos://10.0.0.1 --follow",

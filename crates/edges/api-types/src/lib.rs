@@ -6,6 +6,7 @@ mod accounts;
 mod agreement;
 mod anonymous_clients;
 mod api_tokens;
+mod audit;
 mod cache;
 mod cache_backup;
 mod cache_layout;
@@ -52,6 +53,7 @@ pub use agreement::Period;
 pub use agreement::{Agreement, NodeAgreement, PairAgreement, Span};
 pub use anonymous_clients::{AnonymousClient, AnonymousClients};
 pub use api_tokens::{ApiToken, ApiTokenOptions, NewApiToken};
+pub use audit::{AuditRecord, AuditRecords};
 pub use cache::{
     CacheElement, CacheKey, CacheKeys, CacheSlots, CacheStatus, CacheValue, HotKey, HotKeys,
     SlotKeys, SlotRange,

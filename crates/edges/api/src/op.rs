@@ -1,6 +1,7 @@
 //! Operations of the API, one per file.
 
 pub(crate) mod accounts;
+pub(crate) mod audit_log;
 pub(crate) mod cache;
 pub(crate) mod cluster;
 pub(crate) mod configs;

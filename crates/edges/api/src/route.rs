@@ -90,6 +90,9 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::GET, "/v1/anonymous-clients", op::accounts::anonymous_clients::parse)
         .summary("List the clients that a required login would refuse")
         .returns::<AnonymousClients>(),
+    route(Method::GET, "/v1/audit", op::audit_log::parse)
+        .summary("Search the audit log")
+        .returns::<api_types::AuditRecords>(),
     route(Method::GET, "/v1/roles", op::accounts::role_list::parse)
         .summary("List the roles with their users and permissions")
         .returns::<List<Role>>(),

@@ -25,6 +25,7 @@ use edge::{
 use http::{HeaderMap, Request, Response, header};
 use naming::ServiceKey;
 use std::{
+    cell::Cell,
     collections::{BTreeMap, VecDeque},
     sync::Arc,
 };
@@ -59,7 +60,9 @@ pub struct Session {
     /// then fit into a message between nodes (`NODE_RESPONSE_BYTES_MAX`).
     answered_read: Option<String>,
     /// Denied requests, until the host reads them.
-    denied: Vec<DeniedRequest>,
+    denied: Vec<(DeniedRequest, String)>,
+    /// Successful logins, until the host reads them.
+    logins: Vec<audit::Event>,
 }
 
 /// Reason why the session waits for a reply of the node.
@@ -129,6 +132,7 @@ impl Session {
             rejected: None,
             answered_read: None,
             denied: Vec::new(),
+            logins: Vec::new(),
         }
     }
 }
@@ -166,9 +170,15 @@ impl Session {
         self.rejected.take()
     }
 
-    /// Returns the requests denied since the last call of this method. Call it after each step.
-    pub fn denied(&mut self) -> impl Iterator<Item = DeniedRequest> + '_ {
+    /// Returns the requests denied since the last call of this method, each with the right that it needed.
+    /// Call it after each step.
+    pub fn denied(&mut self) -> impl Iterator<Item = (DeniedRequest, String)> + '_ {
         self.denied.drain(..)
+    }
+
+    /// Returns the successful logins since the last call of this method. Call it after each step.
+    pub fn logins(&mut self) -> impl Iterator<Item = audit::Event> + '_ {
+        self.logins.drain(..)
     }
 
     fn event(&mut self, now: Now, views: &dyn Views, event: SessionEvent) {
@@ -201,7 +211,7 @@ impl Session {
         match self.begin(now, views, received, &location) {
             Ok((call, start)) => self.admit(views, call, start, None),
             Err(problem) => {
-                self.note_denial(&problem, &location, &address);
+                self.note_denial(&problem, &location, &address, &Right::Everyone);
                 if self.pending.len() >= CALLS_MAX {
                     self.rejected = Some(edge::limits::CALLS);
                 }
@@ -349,7 +359,13 @@ impl Session {
         step: impl FnOnce(&mut Context<'_>) -> Next,
     ) {
         let (now, Call { address, principal, .. }) = (self.now, &*call);
-        match step(&mut Context { now, facts: &self.facts, address, views, principal }) {
+        let logged_in = &Cell::new(None);
+        let next =
+            step(&mut Context { now, facts: &self.facts, address, views, principal, logged_in });
+        if let Some(user) = logged_in.take() {
+            self.logins.push(audit::Event::login(&user, address, path_of(&call.location)));
+        }
+        match next {
             Ok(Step::Ask(request, operation)) => {
                 if let edge::Request::Naming(naming::Request::Subscribe { service, .. }) = &request
                 {
@@ -381,9 +397,19 @@ impl Session {
             PendingReply::Task(call) => self.streams[call].authorization.clone(),
             PendingReply::Freshness(..) | PendingReply::Ignored => None,
         };
+        let audit = match &pending {
+            PendingReply::Operation(call, _) => {
+                request.audit_event(call.principal.name(), &call.address, &call.requirement.right)
+            }
+            PendingReply::Task(call) => {
+                let stream = &self.streams[call];
+                request.audit_event(stream.principal.name(), &stream.address, &stream.right)
+            }
+            PendingReply::Freshness(..) | PendingReply::Ignored => None,
+        };
         self.last_id = self.last_id.next();
         self.pending.insert(self.last_id, pending);
-        self.outputs.push_back(Output::Request { id: self.last_id, request, authorization });
+        self.outputs.push_back(Output::Request { id: self.last_id, request, authorization, audit });
     }
 
     fn respond_counted(&mut self, views: &dyn Views, call: Call, response: Option<HttpResponse>) {
@@ -412,14 +438,14 @@ impl Session {
         if let Some(service) = call.subscribed.take() {
             self.unsubscribe(service);
         }
-        self.note_denial(&problem, &call.location, &call.address);
+        self.note_denial(&problem, &call.location, &call.address, &call.requirement.right);
         self.respond(views, &call, problem.response(&call.location));
     }
 
-    fn note_denial(&mut self, problem: &Problem, location: &str, address: &str) {
+    fn note_denial(&mut self, problem: &Problem, location: &str, address: &str, right: &Right) {
         let Some((why, user)) = &problem.denial else { return };
-        let path = location.split(' ').nth(1).unwrap_or_default();
-        self.denied.push(DeniedRequest::new(*why, user, address, path));
+        let request = DeniedRequest::new(*why, user, address, path_of(location));
+        self.denied.push((request, right.describe()));
     }
 
     fn refuse(&mut self, views: &dyn Views, call: CallId, location: &str, problem: Problem) {
@@ -473,6 +499,11 @@ impl Session {
         edge::add_freshness(head.headers_mut().expect("the head is valid"), &freshness);
         head
     }
+}
+
+/// The path in [`Call::location`].
+fn path_of(location: &str) -> &str {
+    location.split(' ').nth(1).unwrap_or_default()
 }
 
 /// Counts a response against the output budget. `None` if the call is a read, and its response does not fit.

@@ -56,6 +56,9 @@ pub(crate) struct Stream {
     pub(crate) token: Option<Arc<str>>,
     /// Accompanies the requests of a task.
     pub(crate) authorization: Option<access::Authorization>,
+    /// The client and its IP address, for the audit log.
+    pub(crate) principal: access::Principal,
+    pub(crate) address: Arc<str>,
     pub(crate) right: Right,
     pub(crate) location: String,
     pub(crate) sending: bool,

@@ -85,6 +85,8 @@ pub enum Output {
         request: Request,
         /// Set if the node must check the permissions of a user again before it writes.
         authorization: Option<access::Authorization>,
+        /// Result of `edge::Request::audit_event`.
+        audit: Option<Box<audit::Event>>,
     },
     /// Start or stop sending `SessionEvent::AccessChanged`. After a start, the host sends one at once, because the
     /// tables may have changed since the session last read them.

@@ -28,6 +28,7 @@
 
 mod anonymous_client;
 pub mod ask;
+mod audited;
 mod backup;
 mod cache;
 mod cache_rights;

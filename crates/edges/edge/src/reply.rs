@@ -24,6 +24,8 @@ pub enum Reply {
     Lock(lock::Reply),
     /// Reply about the shards of the cache.
     Shards(shards::Reply),
+    /// Records of the audit log.
+    Audit(audit::Reply),
     /// Current freshness of the views. It can be lower than requested.
     Fresh(Freshness),
     /// Reply to `Explain`.
@@ -203,6 +205,7 @@ impl Reply {
             | Self::Moved { .. }
             | Self::Cluster(_)
             | Self::Shards(_)
+            | Self::Audit(_)
             | Self::Status(_)
             | Self::Host(_) => None,
         }

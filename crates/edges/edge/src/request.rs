@@ -22,6 +22,8 @@ pub enum Request {
     Lock(lock::Request),
     /// Request about the shards of the cache.
     Shards(shards::Request),
+    /// Searches the audit log.
+    Audit(audit::Request),
     /// Replies once the views are as fresh as demanded, or as fresh as they can be in time.
     Fresh(Demand),
     /// The newest events about a subject in the journals of all nodes.
@@ -104,7 +106,7 @@ impl Request {
                 RequestKind::Plane
             }
             Self::Cluster(_) | Self::Shards(_) => RequestKind::Membership,
-            Self::Fresh(_) | Self::Backup => RequestKind::Read,
+            Self::Audit(_) | Self::Fresh(_) | Self::Backup => RequestKind::Read,
             Self::Explain { .. }
             | Self::Journal { .. }
             | Self::Read { .. }

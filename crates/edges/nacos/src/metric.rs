@@ -31,9 +31,15 @@ pub enum Metric {
     Rejected(Limit),
     Denied {
         request: DeniedRequest,
+        /// The right that the request needed, in words.
+        needed: String,
         /// Instances that the request would have registered. For a batch, only the first few are listed.
         instances: Vec<DeniedInstance>,
     },
+    /// A client has sent the right password.
+    LoggedIn(audit::Event),
+    /// A login has failed under `Login::Warn`, so its client has received a placeholder token.
+    LoginFailed(DeniedRequest),
     /// A request was accepted under `Login::Warn`, but would be refused under `Login::Required`.
     Admitted(AdmittedRequest),
     /// A client confirmed a message on its stream.

@@ -439,6 +439,7 @@ impl Session {
         let (facts, client) = (&self.facts, &mut self.client);
         let next = step(&mut Context { views, now, facts, transport, call: state, client });
         self.metrics.extend(call.state.admitted.take().map(Metric::Admitted));
+        self.metrics.extend(call.take_login(&self.facts));
         if let Some(subscription) = self.client.udp.take() {
             self.outputs.push_back(Output::SubscribeUdp(subscription));
         }
@@ -485,6 +486,7 @@ impl Session {
                 self.send(state.id, response);
                 self.metrics.extend(fault.denial.map(|why| Metric::Denied {
                     request: state.denied_request(&self.facts, transport, why),
+                    needed: state.guard.right().describe(),
                     instances: state.registered_instances(),
                 }));
             }
@@ -538,7 +540,12 @@ impl Session {
         self.last_request = self.last_request.next();
         self.pending_requests.insert(self.last_request, call.map(|call| call.id));
         let authorization = call.and_then(|call| call.authorization.clone());
-        self.outputs.push_back(Output::Request { id: self.last_request, request, authorization });
+        let audit = call.and_then(|call| {
+            let address = call.client_ip(&self.facts);
+            request.audit_event(call.principal.name(), address, call.guard.right())
+        });
+        let id = self.last_request;
+        self.outputs.push_back(Output::Request { id, request, authorization, audit });
     }
 
     fn reply(&mut self, now: Now, views: &impl Views, id: RequestId, reply: edge::Reply) {

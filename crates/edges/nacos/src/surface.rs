@@ -80,6 +80,8 @@ pub enum Output {
         request: Request,
         /// Set if the node must check the permissions of a user again before it writes.
         authorization: Option<access::Authorization>,
+        /// Result of `edge::Request::audit_event`.
+        audit: Option<Box<audit::Event>>,
     },
     /// The client completed its setup on the stream, and can now register instances and subscribe. Its instances and
     /// subscriptions end with the connection.

@@ -3,7 +3,7 @@
 
 use crate::{Host, mutex::lock};
 use access::{Denial, DeniedRequest};
-use base::ConnectionId;
+use base::{ConnectionId, Now};
 use edge::Views;
 use nacos::DeniedInstance;
 use node::Input;
@@ -63,8 +63,9 @@ impl Host {
         std::mem::take(&mut *lock(&self.denials))
     }
 
-    /// Counts a denied request.
-    pub fn deny(&self, request: DeniedRequest) {
+    /// Counts and records a denied request. `needed` describes the right that it needed, and may be empty.
+    pub fn deny(&self, now: Now, request: DeniedRequest, needed: &str) {
+        self.audit_denial(now, &request, needed);
         self.counters.deny(request.why);
         let user_exists = self.views.access().users.contains_key(&request.user);
         lock(&self.denials).add(request, user_exists);

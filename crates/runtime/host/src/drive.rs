@@ -82,8 +82,12 @@ impl Host {
         let moves = timers.moves.is_some_and(|at| at <= now.instant);
         let shedding = timers.shedding.take_if(|at| *at <= now.instant).is_some();
         let slow_clients = timers.slow_clients.take_if(|at| *at <= now.instant).is_some();
+        let audit = timers.audit.take_if(|at| *at <= now.instant).is_some();
         let ready = std::mem::take(&mut timers.ready);
         drop(timers);
+        if audit {
+            self.submit_repeats(now);
+        }
         if shedding {
             self.shed_clients(now);
         }
@@ -326,6 +330,7 @@ impl Host {
             Output::Notify { to, notification } => self.notify(to, notification, ready),
             Output::Disk(job) => self.start_disk_job(now, job, ready),
             Output::Notice(what) => self.notice(what),
+            Output::Audited(record) => self.queue_audit_line(record),
             Output::Check(check) => self.queue_check(check),
             Output::Order(store, order) => self.stores.put_order(store, order),
             Output::Published { except, publications } => {

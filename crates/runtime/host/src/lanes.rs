@@ -71,13 +71,13 @@ impl Lanes {
     /// Appends an input to its lane.
     ///
     /// # Errors
-    /// If the input is a client request and its lane is full, or too many published messages wait, the input is returned.
+    /// If the input is a client request or an audit record and its lane is full, or too many published messages wait, the input is returned.
     /// Other inputs are always accepted, because their number is already limited by the number of connections and pending jobs.
     pub(crate) fn push(&mut self, input: Input) -> Result<(), Box<Input>> {
         let lane = lane(&input);
         let queue = &mut self.queues[lane as usize];
         let published_bytes = self.published_bytes + published_bytes(&input);
-        if queue.len() >= self.len_max && matches!(input, Input::Request { .. })
+        if queue.len() >= self.len_max && matches!(input, Input::Request { .. } | Input::Audit(_))
             || published_bytes > PUBLISHED_BYTES_MAX
         {
             return Err(Box::new(input));
@@ -178,6 +178,7 @@ fn lane(input: &Input) -> Lane {
         | Input::Moving(_)
         | Input::Closed { .. }
         | Input::Published(..)
+        | Input::Audit(_)
         | Input::HandOverPrimaries(_)
         | Input::Leave => Lane::Write,
         Input::ClientsReply { .. } | Input::RegistrationDenied { .. } => Lane::Inspect,
@@ -206,6 +207,7 @@ mod tests {
             id: RequestId(1),
             request: Request::Status,
             authorization: None,
+            audit: None,
         };
         let mut lanes = Lanes::new(LANE_LEN_MAX);
         for _ in 0..LANE_LEN_MAX {

@@ -53,6 +53,7 @@
 #![allow(missing_docs)]
 
 mod anonymous_clients;
+mod auditing;
 mod backup;
 mod cache;
 mod checks;
@@ -81,6 +82,7 @@ mod token_keys;
 mod view;
 mod work;
 
+pub use auditing::AuditLines;
 pub use backup::{BACKUPS_MAX, BackupJob, OpenedBackup};
 pub use cache::{CacheCall, CacheRequests};
 pub use counters::{
@@ -167,6 +169,7 @@ pub struct Host {
     /// Notices for operators that have not been fetched yet.
     notices: Mutex<VecDeque<Notice>>,
     denials: Mutex<Denials>,
+    auditing: auditing::Auditing,
     anonymous_clients: Mutex<anonymous_clients::AnonymousClients>,
     /// Requests of clients to reload the settings.
     pub reloads: ReloadRequests,
@@ -243,6 +246,8 @@ struct Timers {
     shedding: Option<Instant>,
     /// Next search for clients that read too slowly.
     slow_clients: Option<Instant>,
+    /// Time at which repeated logins and denials are recorded.
+    audit: Option<Instant>,
     /// Sessions that have received outputs in `Host::wake_node`, and wait for `Host::wake_sessions`.
     ready: session::Ready,
     /// Whether `Host::wake_sessions` was requested and has not ended. Meanwhile its timers are no deadlines.
@@ -259,7 +264,7 @@ impl Timers {
 
     fn first_of_sessions(&self) -> Option<Instant> {
         let session = self.sessions.first().map(|(at, _)| *at);
-        [session, self.udp, self.moves, self.shedding, self.slow_clients]
+        [session, self.udp, self.moves, self.shedding, self.slow_clients, self.audit]
             .into_iter()
             .flatten()
             .min()

@@ -7,7 +7,7 @@
 use crate::{BCRYPT_COST, Host, hash_password, mutex::lock};
 use access::{ADMINISTRATOR_ROLE, Change};
 use base::{Now, RequestId};
-use edge::{Request, Views};
+use edge::{Request, Right, Views};
 use node::{Input, NO_CLIENT};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -74,8 +74,10 @@ impl Host {
             Some(_) => return true,
         };
         let request = Request::Access(access::Request::Change(change));
-        let input =
-            Input::Request { from: NO_CLIENT, id: RequestId(0), request, authorization: None };
+        let audit = request.audit_event("(data directory)", "", &Right::Everyone);
+        // The node's own proposals have the id 0, and must not take this event.
+        let id = RequestId(1);
+        let input = Input::Request { from: NO_CLIENT, id, request, authorization: None, audit };
         // If the lane is full, the request is dropped, and the next call tries again.
         if lock(&self.lanes).push(input).is_ok() {
             self.run(now, &[]);

@@ -7,6 +7,7 @@
 //!
 //! A new edge needs an implementation of [`slot::HostedSession`], and a field in [`slot::Sessions`].
 
+mod audited_requests;
 mod clients;
 mod connection;
 mod console_edge;

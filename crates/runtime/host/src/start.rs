@@ -186,6 +186,7 @@ impl Host {
             halted: Mutex::default(),
             notices: Mutex::new(warning.into_iter().collect()),
             denials: Mutex::default(),
+            auditing: Default::default(),
             anonymous_clients: Mutex::default(),
             reloads: crate::ReloadRequests::default(),
             identity_requests: crate::IdentityRequests::default(),

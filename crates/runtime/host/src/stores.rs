@@ -75,7 +75,13 @@ impl Host {
             ToNode::Publish(publications) => Input::Published(store, publications),
             ToNode::Request(request) => {
                 let request = edge::Request::Shards(request);
-                Input::Request { from: NO_CLIENT, id: RequestId(0), request, authorization: None }
+                Input::Request {
+                    from: NO_CLIENT,
+                    id: RequestId(0),
+                    request,
+                    authorization: None,
+                    audit: None,
+                }
             }
         };
         if lock(&self.lanes).push(input).is_err() {

@@ -63,7 +63,7 @@ impl Node {
 
     /// Whether a committed entry takes effect. This depends only on the replicated state.
     pub(crate) fn is_authorized(&self, entry: &Entry) -> bool {
-        let Some(user) = &entry.authorization else { return true };
+        let Some(user) = &entry.requester.authorization else { return true };
         self.planes.access.view().still_allows(user, || written_by(&entry.command))
     }
 }
@@ -81,7 +81,7 @@ fn written_by(command: &Command) -> Vec<Resource> {
         Command::Access(command) => vec![command.change.resource()],
         Command::Naming(command) => vec![written_service(command)],
         Command::Lock(command) => vec![written_lock(command)],
-        Command::Cluster(_) | Command::Shards(_) => vec![Resource::Server],
+        Command::Cluster(_) | Command::Shards(_) | Command::Audit(_) => vec![Resource::Server],
     }
 }
 

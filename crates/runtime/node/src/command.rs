@@ -1,6 +1,6 @@
 //! Content of a Raft log entry: a command for one replicated plane, and its origin.
 
-use crate::planes::Command;
+use crate::{auditing::AuditedRequest, planes::Command};
 use access::Authorization;
 use base::{HybridTime, NodeId, ProposalId};
 use config::{Command::Rollout, RolloutCommand::Continue};
@@ -27,9 +27,24 @@ pub(crate) struct Origin {
 pub(crate) struct Entry {
     pub(crate) origin: Origin,
     pub(crate) command: Command,
-    /// The user who has requested the command. It is encoded after the other fields, and only if it is set.
+    /// It is encoded after the other fields, and only if it is not empty.
     #[serde(skip)]
+    pub(crate) requester: Requester,
+}
+
+/// Who has requested a command.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Requester {
+    /// The user whose permissions each node checks again.
     pub(crate) authorization: Option<Authorization>,
+    /// Becomes a record of the audit log when the entry is applied.
+    pub(crate) audit: Option<AuditedRequest>,
+}
+
+impl Requester {
+    fn non_empty(&self) -> Option<&Self> {
+        (self.authorization.is_some() || self.audit.is_some()).then_some(self)
+    }
 }
 
 impl Entry {
@@ -37,8 +52,8 @@ impl Entry {
         // The log keeps this buffer, so it must have no spare room.
         let mut bytes = Vec::with_capacity(self.size());
         bytes.push(version(self.command.protocol()));
-        let encoded = match &self.authorization {
-            Some(authorization) => postcard::to_extend(&(self, authorization), bytes),
+        let encoded = match self.requester.non_empty() {
+            Some(requester) => postcard::to_extend(&(self, requester), bytes),
             None => postcard::to_extend(self, bytes),
         };
         encoded.expect("a command is plain data")
@@ -58,8 +73,8 @@ impl Entry {
     /// Size of the encoding. Finding it reads no contents.
     fn size(&self) -> usize {
         let counter = postcard::ser_flavors::Size::default();
-        let size = match &self.authorization {
-            Some(authorization) => postcard::serialize_with_flavor(&(self, authorization), counter),
+        let size = match self.requester.non_empty() {
+            Some(requester) => postcard::serialize_with_flavor(&(self, requester), counter),
             None => postcard::serialize_with_flavor(self, counter),
         };
         1 + size.expect("a command is plain data")
@@ -84,7 +99,7 @@ impl Entry {
     fn decode_fields(bytes: &[u8]) -> postcard::Result<Self> {
         let (mut entry, rest): (Self, _) = postcard::take_from_bytes(bytes)?;
         if !rest.is_empty() {
-            entry.authorization = Some(postcard::from_bytes(rest)?);
+            entry.requester = postcard::from_bytes(rest)?;
         }
         Ok(entry)
     }

@@ -69,6 +69,7 @@
 #![allow(missing_docs)]
 
 mod agreement;
+mod auditing;
 mod authorization;
 mod backlog;
 mod backup;
@@ -122,7 +123,7 @@ use proposals::Proposals;
 use reads::Reads;
 use requests::Waiter;
 use std::{
-    collections::{BTreeSet, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     sync::Arc,
 };
 
@@ -181,6 +182,8 @@ pub struct Node {
     proposals: Proposals,
     reads: Reads,
     authorizations: authorization::Authorizations,
+    /// Audited requests that are neither proposed nor answered yet. Their planes limit their number.
+    audited: BTreeMap<Waiter, auditing::AuditedRequest>,
     /// Set while the tables are read again after a snapshot.
     reloading: Option<commit::Reload>,
     backlog: backlog::Backlog,
@@ -233,10 +236,10 @@ impl Node {
             Input::RegistrationDenied { client, service, address, why } => {
                 self.registration_denied(client, &service, address, why);
             }
-            Input::Request { from, id, request, authorization } => match authorization {
-                Some(user) => self.user_request(Waiter { to: from, id }, request, user),
-                None => self.request(from, id, request),
-            },
+            Input::Request { from, id, request, authorization, audit } => {
+                self.receive_request(Waiter { to: from, id }, request, authorization, audit);
+            }
+            Input::Audit(record) => self.planes.audit.step(self.now, audit::Input::Submit(record)),
             Input::Restore(piece) => self.restore(*piece),
             Input::WarmStart(pieces) => self.warm_start(pieces),
             Input::Restored => self.restored(),
@@ -474,6 +477,7 @@ impl Node {
     }
 
     fn reply(&mut self, to: ConnectionId, id: RequestId, reply: Reply) {
+        self.audit_reply(Waiter { to, id }, &reply);
         if to != NO_CLIENT {
             if let Reply::Unavailable(why) = reply {
                 let maybe_written = why == Unavailable::OutcomeUnknown;

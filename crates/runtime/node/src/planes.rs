@@ -4,6 +4,7 @@
 //! is in `planes/<name>.rs`.
 
 mod access;
+mod audit;
 mod config;
 mod list;
 mod lock;
@@ -133,7 +134,7 @@ impl Node {
     /// [whole](Self::is_whole), the published views must equal them. This is for checkers: its time grows with the data.
     #[must_use]
     pub fn views_from_scratch(&self) -> Vec<ViewUpdate> {
-        let Planes { config, access, naming, membership, lock, shards } = &self.planes;
+        let Planes { config, access, naming, membership, lock, shards, audit: _ } = &self.planes;
         let mut views = vec![
             ViewUpdate::Access(access.view().clone()),
             ViewUpdate::Cluster(membership.view_from_scratch().into()),
@@ -196,10 +197,15 @@ impl Node {
     pub(crate) fn apply_entry(&mut self, index: LogIndex, entry: Entry) -> Option<Reply> {
         let rows = self.planes.membership.use_protocol(entry.command.protocol());
         self.add_rows::<::membership::Cluster>(rows);
-        if !self.is_authorized(&entry) {
-            return Some(Reply::Unavailable(Unavailable::Revoked));
+        let reply = if self.is_authorized(&entry) {
+            entry.command.apply(self, index)
+        } else {
+            Some(Reply::Unavailable(Unavailable::Revoked))
+        };
+        if let Some(request) = entry.requester.audit {
+            self.audit_entry(entry.origin, request, reply.as_ref());
         }
-        entry.command.apply(self, index)
+        reply
     }
 
     fn apply_to<P: Plane>(&mut self, index: LogIndex, command: P::Command) -> Option<Reply> {
@@ -209,7 +215,7 @@ impl Node {
     }
 
     /// Adds changed rows of a plane to those that the next flush writes.
-    fn add_rows<P: Plane>(&mut self, rows: Vec<impl Into<Deferred<Row>>>) {
+    pub(crate) fn add_rows<P: Plane>(&mut self, rows: Vec<impl Into<Deferred<Row>>>) {
         let on_disk = |row: Row| Row { table: P::table_on_disk(row.table), ..row };
         self.rows.extend(rows.into_iter().map(|row| row.into().map(on_disk)));
     }

@@ -47,12 +47,11 @@ pub use message::{ProposalMessage, ProposalRefusal};
 pub use pending::PROPOSALS_MAX;
 
 use crate::{
-    command::{Entry, Origin},
+    command::{Entry, Origin, Requester},
     large_entries::{LargeEntries, LargeEntry},
     planes::Command,
     requests::Waiter,
 };
-use access::Authorization;
 use base::{HybridTime, Instant, NodeId, ProposalId, Term};
 use consensus::Data;
 use edge::{Reply, Unavailable};
@@ -62,7 +61,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 pub(crate) enum Input {
     /// A client of this node writes.
-    Write(Waiter, Command, Option<Authorization>),
+    Write(Waiter, Command, Requester),
     /// Result of `Output::Encode`.
     Encoded(Box<(Attempt, LargeEntry)>),
 
@@ -171,9 +170,9 @@ impl Proposals {
 
     pub(crate) fn step(&mut self, now: Instant, input: Input) {
         match input {
-            Input::Write(waiter, command, authorization) => {
+            Input::Write(waiter, command, requester) => {
                 let attempt = Attempt { id: self.next_id(), waiter, began: now, refused_in: None };
-                self.attempt(now, attempt, command, authorization);
+                self.attempt(now, attempt, command, requester);
             }
             Input::Encoded(encoded) => {
                 let (attempt, entry) = *encoded;
@@ -248,15 +247,9 @@ impl Proposals {
 /// The origin.
 impl Proposals {
     /// Encodes the command under the new id of the attempt (invariant 4).
-    fn attempt(
-        &mut self,
-        now: Instant,
-        attempt: Attempt,
-        command: Command,
-        authorization: Option<Authorization>,
-    ) {
+    fn attempt(&mut self, now: Instant, attempt: Attempt, command: Command, requester: Requester) {
         let origin = Origin { node: self.me, generation: self.generation, proposal: attempt.id };
-        let entry = Entry { origin, command, authorization };
+        let entry = Entry { origin, command, requester };
         if entry.is_large() {
             self.outputs.push_back(Output::Encode(Box::new(LargeWrite { attempt, entry })));
         } else {
@@ -346,11 +339,11 @@ impl Proposals {
         let (ProposalRefusal::NotLeader | ProposalRefusal::Late, Some(entry)) = (why, entry) else {
             return self.refuse(waiter, why.into());
         };
-        let Entry { command, authorization, .. } =
+        let Entry { command, requester, .. } =
             self.large.decode(&entry).expect("this node encoded it");
         let refused_in = (why == ProposalRefusal::NotLeader).then_some(term);
         let attempt = Attempt { id: self.next_id(), waiter, began, refused_in };
-        self.attempt(now, attempt, command, authorization);
+        self.attempt(now, attempt, command, requester);
     }
 
     fn give_up(&mut self, id: ProposalId) {

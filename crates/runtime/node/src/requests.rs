@@ -4,6 +4,7 @@ use crate::{
     DiskJob, Node, Phase, ViewUpdate,
     agreement::Member,
     backlog::EXPENSIVE_BYTES_MIN,
+    command::Requester,
     planes::Command,
     proposals, reads,
     surface::{Output, ReadStatus},
@@ -21,6 +22,22 @@ pub(crate) struct Waiter {
 }
 
 impl Node {
+    pub(crate) fn receive_request(
+        &mut self,
+        waiter: Waiter,
+        request: Request,
+        authorization: Option<access::Authorization>,
+        audit: Option<Box<audit::Event>>,
+    ) {
+        if let Some(event) = audit {
+            self.audit_request(waiter, event);
+        }
+        match authorization {
+            Some(user) => self.user_request(waiter, request, user),
+            None => self.request(waiter.to, waiter.id, request),
+        }
+    }
+
     pub(crate) fn request(&mut self, from: ConnectionId, id: RequestId, request: Request) {
         self.cause = Cause::Connection(from);
         if !self.serves && needs_ready(&request) {
@@ -46,6 +63,7 @@ impl Node {
             Request::Shards(request) => {
                 self.step_shards(shards::Input::Request { from, id, request })
             }
+            Request::Audit(request) => self.search_audit(Waiter { to: from, id }, request),
             Request::Fresh(demand) => {
                 self.step_reads(reads::Input::Read(Waiter { to: from, id }, demand))
             }
@@ -95,7 +113,8 @@ impl Node {
         }
         let waiter = Waiter { to, id };
         let authorization = self.authorizations.take(waiter);
-        self.step_proposals(proposals::Input::Write(waiter, command, authorization));
+        let requester = Requester { authorization, audit: self.take_audited(waiter, &command) };
+        self.step_proposals(proposals::Input::Write(waiter, command, requester));
     }
 
     /// A full disk has released its reserve, which is left to the commands that free space.

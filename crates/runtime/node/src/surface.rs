@@ -61,7 +61,11 @@ pub enum Input {
         request: Request,
         /// Set if the node must check the permissions of a user again before it writes.
         authorization: Option<access::Authorization>,
+        /// Result of `edge::Request::audit_event`.
+        audit: Option<Box<audit::Event>>,
     },
+    /// A record for the audit log, about something that the node does not see, such as a login.
+    Audit(Arc<audit::Record>),
     /// Rows of the state tables, at start or after `DiskJob::Restore`.
     Restore(Box<RestoredPiece>),
     /// The warm-start snapshot: its pieces, oldest first.
@@ -267,6 +271,8 @@ pub enum Output {
     Check(naming::Check),
     /// Write an event to the log that operators read.
     Notice(Notice),
+    /// Write a line about this audit record to the log that operators read.
+    Audited(Arc<audit::Record>),
     /// First start of a cluster: create a token key and the first administrator's password hash. `Input::Secrets`
     /// follows.
     NeedSecrets,

@@ -126,7 +126,8 @@ fn authorize(node: &SharedState, client: IpAddr, head: &request::Parts) -> Resul
     };
     let Err((denial, user)) = checked else { return Ok(()) };
     let client = client.to_canonical().to_string();
-    node.host.deny(DeniedRequest::new(denial, &user, &client, head.uri.path()));
+    let denied = DeniedRequest::new(denial, &user, &client, head.uri.path());
+    node.host.deny(node.clock.now(), denied, "");
     let next = "log in as an administrator with `trine login`";
     Err(if denial == Denial::NoRight {
         let why = format!("{user} is no administrator");

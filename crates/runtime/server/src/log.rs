@@ -6,7 +6,7 @@ use crate::{phase::Phase, waker};
 use access::Denial;
 use base::NodeId;
 use edge::{Health, HealthState};
-use host::{Denials, Host, MemberNotice, Notice, Signal};
+use host::{AuditLines, Denials, Host, MemberNotice, Notice, Signal};
 use membership::Names;
 use shards::Cause;
 use std::{
@@ -25,6 +25,8 @@ const WARNINGS_PER_INTERVAL: usize = 1;
 /// line.
 const DENIALS_INTERVAL: Duration = Duration::from_secs(10);
 const DENIALS_PER_INTERVAL: usize = 20;
+/// Audit records are logged in batches, so that a write does not wake a task of its own.
+const AUDIT_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Returns the mode of a directory if it gives any access to its group or to other users.
 pub(crate) fn accessible_to_others(directory: &Path) -> Option<u32> {
@@ -86,6 +88,12 @@ pub(crate) async fn follow_name(
 pub(crate) async fn run_denials(host: Arc<Host>, phase: watch::Receiver<Phase>) {
     let write = || log_denials(host.take_denials());
     run(&host.denial_signal, DENIALS_INTERVAL, phase, write).await;
+}
+
+/// Logs audit records until the node has stopped.
+pub(crate) async fn run_audit(host: Arc<Host>, phase: watch::Receiver<Phase>) {
+    let write = || log_audit(&host.take_audit_lines());
+    run(host.audit_signal(), AUDIT_INTERVAL, phase, write).await;
 }
 
 /// Calls `write` immediately after the first signal, then at most once per interval.
@@ -247,6 +255,25 @@ fn log_member(member: NodeId, member_name: Option<&str>, change: MemberNotice) {
         MemberNotice::Replaced(successor) => {
             tracing::warn!(%member, member_name, %successor, "member removed for good: replaced by a new node at its address");
         }
+    }
+}
+
+fn log_audit(lines: &AuditLines) {
+    for record in &lines.records {
+        let audit::Event { category: _, actor, address, action, resource, detail } = &record.event;
+        tracing::info!(
+            actor = &**actor,
+            address = &**address,
+            action = &**action,
+            resource = &**resource,
+            detail = &**detail,
+            result = record.outcome.name(),
+            count = record.count,
+            "audit"
+        );
+    }
+    if lines.dropped > 0 {
+        tracing::warn!(count = lines.dropped, "further audit lines suppressed");
     }
 }
 

@@ -328,6 +328,7 @@ impl RunningServer {
             spawn(notices),
             spawn(denials),
             spawn(logins.instrument(self.span.clone())),
+            spawn(log::run_audit(host(), phase.clone()).instrument(self.span.clone())),
         ];
         self.tasks.extend(tasks.into_iter().chain(udp).chain(resets).chain(capacity));
     }

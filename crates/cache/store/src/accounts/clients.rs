@@ -1,6 +1,6 @@
 //! Applies account replies and user updates from the node to the connections of a store.
 
-use super::{AccountReply, STARTING, STORE_ITSELF};
+use super::{AccountReply, STARTING, STORE_ITSELF, TOO_MANY_FAILURES};
 use crate::{
     Store,
     session::{Session, Waits},
@@ -96,6 +96,7 @@ impl Session {
                     return self.fail(&FEWER_RIGHTS, output);
                 }
                 self.caller.rights = rights;
+                state.audit_login(self, &user);
                 self.user = Some(user);
                 if let Some(Waits::Hello(greeting)) = waits {
                     greeting.accept(self, state, &mut reply);
@@ -113,6 +114,9 @@ impl Session {
             (AccountReply::Changed { .. }, _) => reply.ok(),
             (AccountReply::Starting, _) => reply.error(&STARTING),
             (AccountReply::Failed(reason), Some(Waits::Auth | Waits::Hello(_))) => {
+                if reason.starts_with(TOO_MANY_FAILURES) {
+                    state.audit_denial(self, access::Denial::TooManyFailures, self.last_command);
+                }
                 reply.error(&format_args!("ERR the password cannot be checked: {reason}"));
             }
             (AccountReply::Failed(reason), _) => reply.error(&format_args!("ERR {reason}")),

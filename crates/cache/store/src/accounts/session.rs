@@ -1,7 +1,7 @@
 //! The session on the node that serves a store's requests about users.
 
 use super::{
-    AccountOperation, AccountReply, AccountRequest,
+    AccountOperation, AccountReply, AccountRequest, TOO_MANY_FAILURES,
     user_change::{Step, UserChange, UserUpdate},
 };
 use base::{Instant, Now, RequestId};
@@ -37,6 +37,8 @@ pub enum AccountOutput {
         request: Box<Request>,
         /// See [`AccountRequest::authorization`].
         authorization: Option<access::Authorization>,
+        /// Result of `edge::Request::audit_event`.
+        audit: Option<Box<audit::Event>>,
     },
     /// The waiting client, and the reply to its request.
     Reply(ClientId, AccountReply),
@@ -53,6 +55,8 @@ pub struct AccountSession {
     password_chars_min: usize,
     running: Option<(ClientId, Operation)>,
     authorization: Option<access::Authorization>,
+    /// IP address of the client.
+    address: String,
     last_request: u64,
     outputs: VecDeque<AccountOutput>,
 }
@@ -71,6 +75,7 @@ impl AccountSession {
             password_chars_min,
             running: None,
             authorization: None,
+            address: String::new(),
             last_request: 0,
             outputs: VecDeque::new(),
         }
@@ -107,7 +112,10 @@ impl AccountSession {
             Step::Send(request) => {
                 self.last_request += 1;
                 let authorization = self.authorization.clone();
-                AccountOutput::Request { id: RequestId(self.last_request), request, authorization }
+                let actor = authorization.as_ref().map_or("", |it| &*it.user);
+                let audit = request.audit_event(actor, &self.address, &edge::Right::Everyone);
+                let id = RequestId(self.last_request);
+                AccountOutput::Request { id, request, authorization, audit }
             }
             Step::Finish(reply) => AccountOutput::Reply(client, reply),
         });
@@ -122,7 +130,7 @@ fn login_step(views: &impl Views, step: PasswordStep) -> Step {
         }
         PasswordStep::Wrong => AccountReply::Wrong,
         PasswordStep::TooManyFailures { retry_after } => AccountReply::Failed(format!(
-            "too many failed logins, try again in {} s",
+            "{TOO_MANY_FAILURES}, try again in {} s",
             retry_after.as_secs() + 1
         )),
         PasswordStep::Failed(edge::Reply::Unavailable(Unavailable::Starting)) => {
@@ -140,6 +148,7 @@ impl edge::Session for AccountSession {
         match input {
             AccountInput::Request(request) => {
                 let client = request.client;
+                self.address = crate::auditing::ip_of(&request.address);
                 self.authorization.clone_from(&request.authorization);
                 match self.begin(views, request) {
                     Ok((operation, step)) => {

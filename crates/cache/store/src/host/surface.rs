@@ -172,6 +172,8 @@ pub enum Output<'a> {
     ToPrimary(Vec<u8>),
     /// Ask the node to check a password or to change a user.
     Account(AccountRequest),
+    /// Pass this to the audit log of the node.
+    Audit(crate::Audited),
     /// Pass this to the plane `shards` of the node, in order.
     Node(ToNode),
     /// Answers [`Input::Request`].

@@ -240,3 +240,47 @@ fn acl_command_names_its_user_and_the_checked_revision() {
         assert_eq!((&*authorization.user, authorization.checked_at), ("bob", Revision(7)));
     }
 }
+
+#[test]
+fn logins_and_denials_are_audited_without_keys() {
+    let mut store = TestStore::new();
+    let ann = store.log_in("ann");
+    for command in ["SET a1 value", "GET secret-key", "CONFIG SET masterauth secret"] {
+        store.ask(ann, command);
+    }
+    let stranger = store.clients.connect("127.0.0.1:50001", "127.0.0.1:7010");
+    store.ask(stranger, "GET secret-key");
+    let denied = |why, user, request| {
+        crate::Audited::Denied(access::DeniedRequest::new(why, user, "127.0.0.1", request))
+    };
+    let login = audit::Event::login("ann", "127.0.0.1", "redis HELLO");
+    let expected = [
+        crate::Audited::Done(login, audit::Outcome::Ok),
+        denied(access::Denial::NoRight, "ann", "redis GET"),
+        denied(access::Denial::NoRight, "ann", "redis CONFIG SET"),
+        denied(access::Denial::NoCredential, "", "redis GET"),
+    ];
+    assert_eq!(store.clients.state.audited, expected);
+}
+
+#[test]
+fn administrative_commands_are_audited_without_values() {
+    let mut store = Store::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
+    store.begin_turn(Now::START);
+    let client = store.connect("127.0.0.1:50000", "127.0.0.1:7010");
+    let commands = "CONFIG GET port\r\nCONFIG SET masterauth secret\r\nCONFIG SET secret x\r\n\
+                    MULTI\r\nREPLICAOF NO ONE\r\nEXEC\r\n";
+    store.receive(client, commands.as_bytes());
+    let lines = store.state.audited.iter().map(|audited| {
+        let crate::Audited::Done(event, outcome) = audited else { panic!("{audited:?}") };
+        format!("{} {} {}", event.action, outcome.name(), event.detail)
+    });
+    assert_eq!(
+        lines.collect::<Vec<_>>(),
+        ["redis.config.set ok masterauth", "redis.config.set failed ", "redis.replicaof ok NO ONE"]
+    );
+    for name in ["cluster|setslot", "cluster|failover", "cluster|migrateslots", "psync"] {
+        let command = keyspace::command::find(name.as_bytes()).expect("a command");
+        assert!(crate::auditing::is_audited(command), "{name}");
+    }
+}

@@ -4,6 +4,7 @@
 #![allow(missing_docs, clippy::disallowed_methods)] // real processes need real time
 
 mod allocator;
+mod audit_log;
 mod cluster;
 mod command_line;
 mod harness;

@@ -67,6 +67,8 @@ const QUERY: &[QueryParameter] = &[
         "Whether to go on although keys or acknowledged writes of the cache can be lost",
     ),
     text("action", "`r` to read, `w` to write, or `rw`"),
+    text("actor", "Only records of this user"),
+    text("address", "Only records of clients with this IP address"),
     text(
         "after",
         "Position in the journal after which the events begin: the id of an event, or a time in UTC. The default is now",
@@ -75,7 +77,7 @@ const QUERY: &[QueryParameter] = &[
     text("after_namespace", "Namespace of the service after which the page begins"),
     text("after_service", "Name of the service after which the page begins"),
     text("app", "Application that owns the config. Unchanged if absent"),
-    number("before", "Only changes before this revision"),
+    number("before", "Only entries before this revision or id"),
     text(
         "at",
         "Time in UTC by RFC 3339: end of the period, or moment whose state is returned. The default is now",
@@ -98,6 +100,7 @@ const QUERY: &[QueryParameter] = &[
         "encrypted_data_key",
         "Key of an encrypted content; empty for plain text. Required if the content replaces an encrypted one",
     ),
+    text("event", "Only records whose action begins with this text, such as `config.` or `login`"),
     number("epoch", "Acknowledge the losses up to this epoch, from an earlier response"),
     flag(
         "force",
@@ -117,6 +120,10 @@ const QUERY: &[QueryParameter] = &[
     text("pattern", "Only keys that match this pattern, as in `SCAN` of Redis"),
     flag("progress", "Whether to ask the stores for the lag of replicas and the progress of moves"),
     text("policy", "What to do if a config exists: `abort` (default), `skip` or `overwrite`"),
+    text(
+        "result",
+        "Only records with this result: `ok`, `unchanged`, `begun`, `failed`, `denied` or `unknown`",
+    ),
     text("resource", "Pattern `NAMESPACE:GROUP:TYPE/NAME`, in which `*` matches any text"),
     text(
         "services",
@@ -124,7 +131,7 @@ const QUERY: &[QueryParameter] = &[
     ),
     text(
         "since",
-        "Start of the period, as time in UTC by RFC 3339. The default is an hour before its end",
+        "Start of the period, as time in UTC by RFC 3339. The default is an hour before its end, and for the audit log its beginning",
     ),
     text(
         "sort",
@@ -151,6 +158,7 @@ const QUERY: &[QueryParameter] = &[
     ),
     number("token", "Fencing token of the grant"),
     text("type", "Content type: `yaml`, `json`, … Unchanged if absent"),
+    text("until", "End of the period, as time in UTC by RFC 3339. The default is now"),
     flag("verbose", "Whether to return all checks"),
     flag(
         "watch",

@@ -42,6 +42,8 @@ impl Session {
             watch,
             token: call.token,
             authorization: call.authorization,
+            principal: call.principal,
+            address: call.address,
             right: call.requirement.right,
             location: call.location,
             sending: false,

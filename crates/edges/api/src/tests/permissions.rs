@@ -52,6 +52,7 @@ fn success(request: &Request) -> &'static str {
         Request::Fresh(_) => "fresh",
         Request::Explain { .. } => "events",
         Request::Journal { .. } => "recorded",
+        Request::Audit(_) => "no records",
         Request::Agreement => "differed",
         Request::CountClients { .. } => "spread",
         Request::Rebalance { .. } => "shifted",

@@ -262,6 +262,7 @@ impl Conversation {
             "attempt-recorded" => edge::Reply::Access(access::Reply::Recorded),
             "changed" => edge::Reply::Access(access::Reply::Outcome(access::Outcome::Changed)),
             "response n2" => responses(&[(2, "{}")], &[]),
+            "no records" => edge::Reply::Audit(audit::Reply::default()),
             "no response" => responses(&[], &[2]),
             "subscribers" => {
                 let (one, two) = (fake::subscribers(1, 5, None), fake::subscribers(2, 4, None));

@@ -31,6 +31,7 @@ requests! {
         { Reply::Journal { events, has_gap } => (events, has_gap) }
     Read { by: QuotaOwner, from: Option<NodeId>, read: NodeRead } -> Gathered<Vec<(NodeId, NodeResponse)>>
         { Reply::Responses { responses, silent } => Gathered { found: responses, silent } }
+    Audit { search: audit::Request } [Request::Audit(search)] -> audit::Reply { Reply::Audit(found) => found }
     Agreement {} -> BTreeMap<NodeId, Vec<Disagreement>> { Reply::Agreement(peers) => peers }
     CountClients { by: QuotaOwner } -> Gathered<Vec<ClientCount>>
         { Reply::ClientCounts { counts, silent } => Gathered { found: counts, silent } }

@@ -29,6 +29,11 @@ pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
 fn log_in(context: &mut Context<'_>, user: String, password: &str) -> Next {
     let check = PasswordCheck::new(context.views, context.address().into(), &user, password);
     Step::check_password(context, check, move |context, verified| {
+        context.call.login = match (&verified, context.facts.login) {
+            (Ok(verified), _) => Some(Ok(verified.name.clone())),
+            (Err(refusal), Login::Warn) => password_error(*refusal).denial.map(Err),
+            (Err(_), Login::Open | Login::Required) => None,
+        };
         let error = match (verified, context.facts.login) {
             (Ok(VerifiedUser { name, access }), _) => {
                 match access.issue(&name, context.now.unix_ms, TOKEN_TTL) {

@@ -38,6 +38,7 @@ fn authenticate(context: &mut Context<'_>, start: Start) -> Next {
         Credential::Password { user, password } => {
             let check = PasswordCheck::new(context.views, context.address().into(), user, password);
             return Step::check_password(context, check, |context, user| {
+                context.call.login = user.as_ref().ok().map(|user| Ok(Arc::clone(&user.name)));
                 let principal =
                     user.map(|user| log_in(context, user.access.authorization(user.name)));
                 continue_as(context, principal.map_err(password_error), start)

@@ -1,7 +1,7 @@
 //! One request from its arrival to its response.
 
 use crate::{
-    AdmittedRequest, DeniedInstance, NacosFacts,
+    AdmittedRequest, DeniedInstance, Metric, NacosFacts,
     config_ops::long_poll::LongPoll,
     operation::{Attempt, Guard, Nacos, Operation, Start},
     session::credential::Credential,
@@ -53,6 +53,8 @@ pub(crate) struct CallState {
     /// Set if the call would have been denied, but the login mode `Login::Warn` let it pass. The
     /// session reports the value as `Metric::Admitted`.
     pub(super) admitted: Option<AdmittedRequest>,
+    /// Result of a password check, unless it fails the call. The session reports it for the audit log.
+    pub(crate) login: Option<Result<Arc<str>, Denial>>,
     /// For a read, the freshness of the views that it used. The response reports this freshness in its headers.
     pub(super) freshness: Option<Freshness>,
     /// The long poll that a config change ends. It is set before the config plane has replied to the listen request,
@@ -103,11 +105,24 @@ impl Call {
             tag,
             agent: Arc::default(),
             admitted: None,
+            login: None,
             freshness: None,
             poll: None,
             release: None,
         };
         (Box::new(Self { transport, state, suspended: None, due: None }), start)
+    }
+
+    /// Takes [`CallState::login`].
+    pub(super) fn take_login(&mut self, facts: &NacosFacts) -> Option<Metric> {
+        let Self { transport, state, .. } = self;
+        Some(match state.login.take()? {
+            Ok(user) => {
+                let way = transport.request_name();
+                Metric::LoggedIn(audit::Event::login(&user, state.client_ip(facts), &way))
+            }
+            Err(why) => Metric::LoginFailed(state.denied_request(facts, transport, why)),
+        })
     }
 
     /// Adds the JSON envelope of v2 and v3 to a response, if the route has one. If the response is for another node and

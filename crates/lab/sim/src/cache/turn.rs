@@ -169,6 +169,7 @@ impl World {
                 let remote = request.address.parse().expect("an address");
                 self.ask_node(store, remote, Arrival::CacheAccount(request));
             }
+            Output::Audit(audited) => self.audit_store(store, audited),
             Output::Node(_) if !is_announced => {}
             Output::Node(mail) => {
                 self.process(store).to_node.push_back(mail);
@@ -194,6 +195,12 @@ impl World {
             Output::Answer(..) | Output::Migrate(_) => unreachable!("nobody has asked for it"),
         }
         Some(())
+    }
+
+    fn audit_store(&self, store: usize, audited: store::Audited) {
+        let machine = &self.machines[self.cache.stores[store].machine];
+        let host = machine.host().expect("a store runs beside its node");
+        host.audit_store(machine.now(self.now), audited);
     }
 
     pub(super) fn take_notice(&mut self, store: usize, notice: &Notice) {

@@ -1,5 +1,6 @@
 //! Integration tests of `sim`. A filter selects a module: `cargo test -p sim bad_disk_in_cluster::`.
 
+mod audit_log;
 mod auto;
 mod bad_disk_in_cluster;
 mod bad_disks;

@@ -7,17 +7,17 @@ use serde_json::Value;
 use sim::{Fault, HttpReply, World, WorldSettings};
 use store::{AccountOperation, AccountReply, AccountRequest};
 
-const PASSWORD: &str = "a-long-password";
+pub(crate) const PASSWORD: &str = "a-long-password";
 const PERMISSION: &str = "/nacos/v1/auth/permissions?role=team&action=rw&resource";
 
 /// A user who is logged in at one machine.
-struct User {
-    machine: usize,
+pub(crate) struct User {
+    pub(crate) machine: usize,
     token: String,
 }
 
 impl User {
-    fn log_in(world: &mut World, machine: usize, name: &str, password: &str) -> Self {
+    pub(crate) fn log_in(world: &mut World, machine: usize, name: &str, password: &str) -> Self {
         let path = format!("/nacos/v1/auth/login?username={name}&password={password}");
         let reply = world.request(machine, Method::POST, &path, secs(6)).expect("a reply");
         let body: Value = serde_json::from_str(&reply.text).expect("JSON");
@@ -25,7 +25,7 @@ impl User {
     }
 
     /// Sends a request such as `GET /v1/status`, with an optional body after the path. A lagging node may close the connection instead of replying.
-    fn send(&self, world: &mut World, request: &str) -> Option<HttpReply> {
+    pub(crate) fn send(&self, world: &mut World, request: &str) -> Option<HttpReply> {
         let (method, path) = request.split_once(' ').expect("a method and a path");
         let (path, body) = path.split_once(' ').unwrap_or((path, ""));
         let request = http::Request::builder().method(method).uri(path);
@@ -33,7 +33,7 @@ impl User {
         world.send_request(self.machine, request, body.to_owned().into(), secs(6))
     }
 
-    fn succeed(&self, world: &mut World, request: &str) -> String {
+    pub(crate) fn succeed(&self, world: &mut World, request: &str) -> String {
         let reply = self.send(world, request).expect("a reply");
         assert_eq!(reply.status, StatusCode::OK, "{request}: {}", reply.text);
         reply.text
@@ -41,7 +41,7 @@ impl User {
 }
 
 /// Returns the administrator at the leader, and the user `eve` with this role at a follower.
-fn users(world: &mut World, role: &str) -> (User, User) {
+pub(crate) fn users(world: &mut World, role: &str) -> (User, User) {
     let [leader, follower, _] = leader_first(world);
     let admin = User::log_in(world, leader, "nacos", "simulated");
     admin.succeed(world, &format!("POST /nacos/v1/auth/users?username=eve&password={PASSWORD}"));
@@ -50,12 +50,12 @@ fn users(world: &mut World, role: &str) -> (User, User) {
     (admin, User::log_in(world, follower, "eve", PASSWORD))
 }
 
-fn slow_down_disk(world: &mut World, machine: usize, seconds: u64) {
+pub(crate) fn slow_down_disk(world: &mut World, machine: usize, seconds: u64) {
     world.run(secs(1));
     world.plan_on(machine, world.now(), Fault::SlowDisk(Some(secs(seconds))));
 }
 
-fn with_login() -> WorldSettings {
+pub(crate) fn with_login() -> WorldSettings {
     WorldSettings { login: true, ..WorldSettings::default() }
 }
 
@@ -139,7 +139,7 @@ fn former_administrator_changes_no_lock() {
 }
 
 /// Sends a message to the node of a machine as its store does, and returns the first answer.
-fn ask_as_store(world: &mut World, machine: usize, arrival: Arrival) -> StoreMail {
+pub(crate) fn ask_as_store(world: &mut World, machine: usize, arrival: Arrival) -> StoreMail {
     let host = world.host(machine).expect("it runs").clone();
     let address = ([127, 0, 0, 1], 6379).into();
     let connection = host.open_for_store(world.clocks(machine), address, address);

@@ -33,7 +33,8 @@ impl HostedSession for Session {
         if let Some(limit) = state.session.rejected() {
             host.counters.reject(limit);
         }
-        state.session.denied().for_each(|request| host.deny(request));
+        state.session.denied().for_each(|(request, needed)| host.deny(now, request, &needed));
+        state.session.logins().for_each(|event| host.audit(now, event, audit::Outcome::Ok));
         while let Some(output) = state.session.poll() {
             match output {
                 Output::Http { call, response } => host.send_http(slot, call, response),
@@ -46,8 +47,8 @@ impl HostedSession for Session {
                     host.push_chunk(now, slot, StreamId::Events(call), Chunk::Bytes(chunk));
                 }
                 Output::StreamEnd(call) => host.end_stream(now, slot, StreamId::Events(call)),
-                Output::Request { id, request, authorization } => {
-                    host.request(slot, id, request, authorization)
+                Output::Request { id, request, authorization, audit } => {
+                    host.request(slot, id, request, authorization, audit)
                 }
                 Output::Open => host.announce(slot, state),
                 Output::Acknowledged { service, version } => {

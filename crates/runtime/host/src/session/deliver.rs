@@ -197,6 +197,7 @@ impl Host {
             let connection = slot.id();
             lock(&self.slots).remove(&connection);
             slot.end(self);
+            slot.audited().record_all(self, now);
             self.push_input(Input::Closed { connection, reason });
         }
         self.run(now, &[]);

@@ -45,11 +45,16 @@ impl HostedSession for Session {
         for metric in state.session.drain_metrics() {
             match metric {
                 Metric::Rejected(limit) => host.counters.reject(limit),
-                Metric::Denied { request, instances } => {
+                Metric::Denied { request, needed, instances } => {
                     host.deny_registrations(slot.id(), request.why, instances);
-                    host.deny(request);
+                    host.deny(now, request, &needed);
                 }
+                Metric::LoggedIn(event) => host.audit(now, event, audit::Outcome::Ok),
+                Metric::LoginFailed(request) => host.audit_denial(now, &request, ""),
                 Metric::Admitted(request) => {
+                    if request.denied.why == access::Denial::WrongPassword {
+                        host.audit_denial(now, &request.denied, "");
+                    }
                     host.counters.admitted.fetch_add(1, Ordering::Relaxed);
                     lock(&host.anonymous_clients).record(now, request);
                 }
@@ -70,8 +75,8 @@ impl HostedSession for Session {
                     let payload = payload.map_body(|body| slot.connection().hold(body));
                     host.push_chunk(now, slot, StreamId::Grpc, Chunk::Payload(payload));
                 }
-                Output::Request { id, request, authorization } => {
-                    host.request(slot, id, request, authorization)
+                Output::Request { id, request, authorization, audit } => {
+                    host.request(slot, id, request, authorization, audit)
                 }
                 Output::Opened { agent } => {
                     let is_slow = nacos::is_slow_to_register_again(&agent);

@@ -28,10 +28,15 @@ impl Host {
         id: RequestId,
         request: Request,
         authorization: Option<Authorization>,
+        mut audit: Option<Box<audit::Event>>,
     ) {
+        let is_answered_by_host = matches!(request, Request::Host(_) | Request::Backup);
+        if let Some(event) = audit.take_if(|_| is_answered_by_host) {
+            slot.audited().begin(id, *event);
+        }
         match request {
             Request::Host(request) => self.request_host(slot, id, request),
-            request => self.request_node(slot, id, request, authorization),
+            request => self.request_node(slot, id, request, authorization, audit),
         }
     }
 
@@ -109,11 +114,12 @@ impl Host {
         id: RequestId,
         request: Request,
         authorization: Option<Authorization>,
+        audit: Option<Box<audit::Event>>,
     ) {
         if let Request::Access(access::Request::Attempted { attempt, right: true }) = &request {
             self.views.credentials.remember(attempt.password);
         }
-        let input = Input::Request { from: slot.id(), id, request, authorization };
+        let input = Input::Request { from: slot.id(), id, request, authorization, audit };
         if lock(&self.lanes).push(input).is_err() {
             self.overloaded(slot, id, limits::LANE);
         }

@@ -25,8 +25,8 @@ impl HostedSession for AccountSession {
     fn carry_out(host: &Host, _: Now, slot: &Slot<Self>, state: &mut SessionState<Self>) {
         while let Some(output) = state.session.poll() {
             match output {
-                AccountOutput::Request { id, request, authorization } => {
-                    host.request(slot, id, *request, authorization)
+                AccountOutput::Request { id, request, authorization, audit } => {
+                    host.request(slot, id, *request, authorization, audit)
                 }
                 AccountOutput::Reply(client, reply) => {
                     slot.connection().send(Sending::Store(StoreMail::Account(client, reply)));

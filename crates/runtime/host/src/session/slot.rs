@@ -1,6 +1,9 @@
 //! Slots. A slot holds one session together with its queued inputs; it is unrelated to the hash slots of Redis.
 
-use super::connection::{Connection, take};
+use super::{
+    audited_requests::AuditedRequests,
+    connection::{Connection, take},
+};
 use crate::{Host, mutex::lock};
 use base::{ConnectionId, Instant, Now};
 use edge::{Session, SessionEvent};
@@ -51,6 +54,7 @@ pub(crate) struct Slot<S: HostedSession> {
     connection: Arc<Connection>,
     inbox: Mutex<VecDeque<S::Input>>,
     state: Mutex<SessionState<S>>,
+    audited: AuditedRequests,
 }
 
 pub(crate) struct SessionState<S: HostedSession> {
@@ -68,6 +72,7 @@ pub(crate) trait AnySlot: Send + Sync {
     /// Id by which the node knows this session.
     fn id(&self) -> ConnectionId;
     fn connection(&self) -> &Connection;
+    fn audited(&self) -> &AuditedRequests;
     /// Queues an event for the session.
     fn post(&self, event: SessionEvent);
     /// Queues `SessionEvent::Wake`. Called after the session's deadline has passed and has been removed from the host's
@@ -91,7 +96,13 @@ impl<S: HostedSession> Slot<S> {
             closed: false,
             metrics: S::Metrics::default(),
         };
-        Self { id, connection, inbox: Mutex::default(), state: Mutex::new(state) }
+        Self {
+            id,
+            connection,
+            inbox: Mutex::default(),
+            state: Mutex::new(state),
+            audited: AuditedRequests::default(),
+        }
     }
 
     /// Queues an input.
@@ -122,7 +133,14 @@ impl<S: HostedSession> AnySlot for Slot<S> {
         &self.connection
     }
 
+    fn audited(&self) -> &AuditedRequests {
+        &self.audited
+    }
+
     fn post(&self, event: SessionEvent) {
+        if let SessionEvent::Reply { id, reply } = &event {
+            self.audited.answer(*id, reply);
+        }
         self.receive(event.into());
     }
 
@@ -160,6 +178,7 @@ impl<S: HostedSession> AnySlot for Slot<S> {
             S::update_metrics(host, &mut state);
         }
         drop(state);
+        self.audited.record_answered(host, now);
         host.watch_output(now);
         self.connection.signal.raise();
     }

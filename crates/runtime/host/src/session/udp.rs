@@ -123,7 +123,13 @@ impl Host {
             UdpOutput::Open(connection) => self.push_input(Input::Opened(connection)),
             UdpOutput::Ask { connection, id, request } => {
                 let request = Request::Naming(request);
-                let input = Input::Request { from: connection, id, request, authorization: None };
+                let input = Input::Request {
+                    from: connection,
+                    id,
+                    request,
+                    authorization: None,
+                    audit: None,
+                };
                 if lock(&self.lanes).push(input).is_err() {
                     self.counters.reject(limits::LANE);
                     let answer = Reply::Unavailable(Unavailable::Overloaded);

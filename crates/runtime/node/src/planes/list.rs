@@ -135,4 +135,5 @@ planes! {
     4: membership::Cluster, Arc<membership::View>;
     5: lock::Lock, lock::ViewUpdate;
     6: shards::Shards, Arc<shards::View>;
+    7: audit::Audit, std::convert::Infallible;
 }

@@ -72,7 +72,7 @@ struct Seen {
 impl Seen {
     fn update(&mut self, update: ViewUpdate) {
         match update {
-            ViewUpdate::Shards(_) | ViewUpdate::Health(_) => {}
+            ViewUpdate::Shards(_) | ViewUpdate::Audit(_) | ViewUpdate::Health(_) => {}
             ViewUpdate::Config(config::ViewUpdate::Entry(entry)) => {
                 let before =
                     self.configs.insert(entry.key.data_id.to_string(), entry.content.to_string());
@@ -294,6 +294,7 @@ impl Cluster {
                 let applied = disk.log.applied;
                 self.step(id, Input::Checkpointed(applied));
             }
+            Output::Audited(_) => {}
             Output::Order(..) | Output::Published { .. } => {
                 unreachable!("the nodes have no stores")
             }
@@ -423,7 +424,13 @@ impl Cluster {
         let from = ConnectionId { node: id, boot: HybridTime(1), counter: 1 };
         self.step(
             id,
-            Input::Request { from, id: RequestId(self.last_request), request, authorization: None },
+            Input::Request {
+                from,
+                id: RequestId(self.last_request),
+                request,
+                authorization: None,
+                audit: None,
+            },
         );
     }
 }

@@ -11,7 +11,7 @@ fn log_entries_keep_their_encoding() {
     let format: Format<Entry> =
         Format { name: "log-entries", version_at: 0, encode: Entry::encode, decode: Entry::decode };
     let mut entries: Vec<Entry> = samples();
-    entries.push(Entry { authorization: samples().pop(), ..entries[0].clone() });
+    entries.push(Entry { requester: samples().remove(0), ..entries[0].clone() });
     format.check(DIRECTORY, &entries);
 }
 

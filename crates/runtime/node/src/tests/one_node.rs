@@ -75,7 +75,7 @@ impl OneNode {
         let id = RequestId(self.last_request);
         self.node.step(
             self.now,
-            Input::Request { from: connection(1), id, request, authorization: None },
+            Input::Request { from: connection(1), id, request, authorization: None, audit: None },
         );
     }
 
@@ -148,7 +148,7 @@ impl OneNode {
                 }
                 Output::Disk(DiskJob::Load { read, .. }) => Some(format!("load {}", read.key)),
                 Output::Notice(Notice::Warning(why)) => Some(format!("notice: {why}")),
-                Output::Notice(_) | Output::ReportHealth(_) => None,
+                Output::Notice(_) | Output::Audited(_) | Output::ReportHealth(_) => None,
                 Output::Order(..) | Output::Published { .. } => unreachable!("it has no stores"),
                 Output::Disk(DiskJob::WarmStart(piece)) => {
                     if piece.begins {

@@ -51,12 +51,16 @@ impl StoreState {
     #[inline]
     pub fn observe_denial(&mut self, session: &Session, origin: Origin, reply: &[u8]) {
         if let Some((reason, object)) = CommandError::denied_object(reply) {
+            let command =
+                if reason == "command" { shown(object) } else { session.last_command.to_owned() };
+            self.audit_denial(session, access::Denial::NoRight, &command);
             let user = session.user.as_deref().unwrap_or_default().to_owned();
             self.record_denial(session, Denial { reason, origin, object: shown(object), user });
         }
     }
 
     pub fn record_failed_login(&mut self, session: &Session) {
+        self.audit_denial(session, access::Denial::WrongPassword, session.last_command);
         let object = session.last_command.to_uppercase();
         let user = session.login_name.to_string();
         self.record_denial(

@@ -74,6 +74,7 @@ pub(crate) fn new_token(
     access: &access::View,
     username: Arc<str>,
 ) -> Result<Token, Problem> {
+    cx.logged_in.set(Some(Arc::clone(&username)));
     let issued = access.issue(&username, cx.now.unix_ms, TOKEN_TTL);
     let token = issued.ok_or_else(|| {
         Problem::new(

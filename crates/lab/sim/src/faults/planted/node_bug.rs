@@ -105,7 +105,7 @@ impl NodeBug {
                 let messages = self.peer_messages(message).into_iter();
                 messages.map(|message| Input::Peer { from, message }).collect()
             }
-            (_, Input::Request { from, id, request, authorization: None }) => {
+            (_, Input::Request { from, id, request, authorization: None, audit: _ }) => {
                 self.requests(from, id, request)
             }
             (_, input) => vec![input],
@@ -177,7 +177,7 @@ impl NodeBug {
             ) => *token = self.tokens.get(&token.0).copied().unwrap_or(*token),
             _ => {}
         }
-        let input = Input::Request { from, id, request, authorization: None };
+        let input = Input::Request { from, id, request, authorization: None, audit: None };
         [Some(input), repeated].into_iter().flatten().collect()
     }
 
@@ -200,6 +200,7 @@ impl NodeBug {
                     id: RequestId(0),
                     request,
                     authorization: None,
+                    audit: None,
                 })
             }
             _ => None,

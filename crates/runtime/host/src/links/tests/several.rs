@@ -128,7 +128,13 @@ fn fourth_node_joins_with_a_token() {
     let from = base::ConnectionId { node, boot, counter: 7 };
     let make = membership::Request::MakeToken { ttl: Duration::from_secs(3600), reusable: false };
     let (id, request) = (base::RequestId(1), edge::Request::Cluster(make));
-    net.host(0).push_input(node::Input::Request { from, id, request, authorization: None });
+    net.host(0).push_input(node::Input::Request {
+        from,
+        id,
+        request,
+        authorization: None,
+        audit: None,
+    });
     let mut token = None;
     net.run_until("the token is made", |net| {
         let view = net.host(0).views.cluster().expect("it runs");
@@ -162,7 +168,13 @@ fn removed_node_halts() {
     let from = base::ConnectionId { node, boot, counter: 7 };
     let remove = membership::Request::Remove { node: net.host(removed).id(), forced: false };
     let (id, request) = (base::RequestId(1), edge::Request::Cluster(remove));
-    net.host(leader).push_input(node::Input::Request { from, id, request, authorization: None });
+    net.host(leader).push_input(node::Input::Request {
+        from,
+        id,
+        request,
+        authorization: None,
+        audit: None,
+    });
     net.run_until("it stops", |net| net.host(removed).halted().is_some());
     let halt = net.host(removed).halted().expect("just seen");
     assert!(halt.reason.contains("was removed from the cluster for good"), "{halt:?}");

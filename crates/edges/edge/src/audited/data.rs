@@ -1,0 +1,134 @@
+//! Audit events for configs and the registry.
+
+use audit::{Category, Event, list};
+use config::{ConfigKey, RolloutRequest};
+use naming::{Edit, FieldEdit, InstanceAddress, ServiceKey};
+use std::fmt::Display;
+
+pub(super) fn of_configs(request: &config::Request) -> Option<Event> {
+    use config::Request as R;
+    let event = |action, key: &ConfigKey| Event::new(Category::Config, action, key);
+    Some(match request {
+        R::Publish { key, .. } | R::PublishWithMessage { key, .. } => event("config.publish", key),
+        R::Remove { key, .. } => event("config.remove", key),
+        R::PublishMany { changes, .. } => {
+            of_many(changes.iter().map(|change| (&change.key, change.to.is_none())))
+        }
+        R::PatchMany { patches, .. } => {
+            of_many(patches.iter().map(|patch| (&patch.key, patch.to.is_none())))
+        }
+        R::Describe { key, .. } => event("config.describe", key),
+        R::PublishGray { key, .. } => event("config.gray.publish", key),
+        R::PatchGray { patch, .. } => event("config.gray.publish", &patch.key).with(&patch.name),
+        R::RemoveGray { key, name, .. } => event("config.gray.remove", key).with(name),
+        R::PromoteGray { key, name, .. } => event("config.gray.promote", key).with(name),
+        R::Rollout(RolloutRequest::Start { key, .. }) => event("config.rollout.start", key),
+        R::Rollout(RolloutRequest::Stop { key, .. }) => event("config.rollout.stop", key),
+        R::RecordPast { versions } => {
+            let keys = list(versions.iter().map(|version| &version.key));
+            Event::new(Category::Config, "config.history.import", keys)
+        }
+        // These two remove evidence, so ordinary writes of configs must not evict their records.
+        R::Purge { key } => Event::new(Category::Cluster, "config.history.purge", key),
+        R::SetRetention { .. } => Event::new(Category::Cluster, "config.history.limit", "cluster"),
+        R::Rollout(RolloutRequest::Read { .. })
+        | R::CheckMany { .. }
+        | R::Listen { .. }
+        | R::Received { .. }
+        | R::Unlisten { .. }
+        | R::History { .. }
+        | R::HistoryPage { .. }
+        | R::Watch { .. }
+        | R::Unwatch { .. }
+        | R::ListenersAt { .. }
+        | R::Listeners { .. } => return None,
+    })
+}
+
+/// An atomic change of several configs, each with whether it is removed.
+fn of_many<'a>(changes: impl Iterator<Item = (&'a ConfigKey, bool)> + Clone) -> Event {
+    if changes.clone().all(|(_, is_removed)| is_removed) {
+        return Event::new(Category::Config, "config.remove", list(changes.map(|(key, _)| key)));
+    }
+    let names = changes
+        .map(|(key, is_removed)| format!("{key}{}", if is_removed { " (removed)" } else { "" }));
+    Event::new(Category::Config, "config.publish", list(names))
+}
+
+pub(super) fn of_registry(request: &naming::Request) -> Option<Event> {
+    use naming::Request as R;
+    let event = |action, service: &ServiceKey| Event::new(Category::Registry, action, service);
+    let name = |address: &InstanceAddress| format!("{}:{}", address.ip, address.port);
+    Some(match request {
+        R::CreateService { service, .. } => event("service.create", service),
+        R::UpdateService { service, .. } | R::PatchService { service, .. } => {
+            event("service.update", service)
+        }
+        R::UpdateCluster { service, cluster_name, .. } => {
+            event("service.update_cluster", service).with(cluster_name)
+        }
+        R::RemoveService { service } => event("service.remove", service),
+        R::EditInstances { service, addresses, edit } => event("instance.override", service)
+            .with(format_args!("{} {}", list(addresses.iter().map(name)), edited_fields(edit))),
+        R::SetHealth { service, address, healthy } => event("instance.override", service)
+            .with(format_args!("{} healthy={healthy}", name(address))),
+        R::Switch(switch) => Event::new(Category::Cluster, "registry.switch", "cluster")
+            .with(format_args!("{switch:?}")),
+        R::Register { .. }
+        | R::RegisterBatch { .. }
+        | R::RegisterPersistent { .. }
+        | R::Deregister { .. }
+        | R::DeregisterPersistent { .. }
+        | R::Beat { .. }
+        | R::Subscribe { .. }
+        | R::Unsubscribe { .. }
+        | R::Clusters { .. }
+        | R::Clients { .. }
+        | R::PublishedBy { .. }
+        | R::SubscribedBy { .. }
+        | R::PublishersOf { .. }
+        | R::SubscribingClients { .. }
+        | R::ResponsibleFor { .. }
+        | R::CountSubscribers { .. }
+        | R::Providers { .. }
+        | R::Watch { .. }
+        | R::Unwatch { .. }
+        | R::Digests { .. }
+        | R::Digest { .. }
+        | R::Verify { .. }
+        | R::Repair { .. }
+        | R::Count
+        | R::Subscribers { .. } => return None,
+    })
+}
+
+/// Metadata can contain credentials, so only its change is mentioned.
+fn edited_fields(edit: &Edit) -> String {
+    let (enabled, weight, has_metadata) = match edit {
+        Edit::Replace { enabled, weight, .. } => {
+            (Some(enabled.to_string()), Some(weight.to_string()), true)
+        }
+        Edit::Patch { enabled, weight, metadata } => {
+            (enabled.map(|it| it.to_string()), weight.map(|it| it.to_string()), metadata.is_some())
+        }
+        Edit::Fields { enabled, weight, metadata } => {
+            (new_value(enabled), new_value(weight), metadata.is_some())
+        }
+        Edit::AddMetadata(_) | Edit::RemoveMetadata(_) => (None, None, true),
+        Edit::DisableUntilEnabled => (Some("false".to_owned()), None, false),
+    };
+    let fields = [
+        enabled.map(|enabled| format!("enabled={enabled}")),
+        weight.map(|weight| format!("weight={weight}")),
+        has_metadata.then(|| "metadata".to_owned()),
+    ];
+    list(fields.into_iter().flatten())
+}
+
+fn new_value(edit: &FieldEdit<impl Display>) -> Option<String> {
+    match edit {
+        FieldEdit::Keep => None,
+        FieldEdit::Clear => Some("cleared".to_owned()),
+        FieldEdit::Set(value) => Some(value.to_string()),
+    }
+}

@@ -1,0 +1,67 @@
+//! Limits the rate of the records that clients can cause without changing anything: logins and denials.
+
+use crate::{Category, Event, Record};
+use base::{Duration, Instant};
+use std::collections::BTreeMap;
+
+const PERIOD: Duration = Duration::from_secs(60);
+/// Number of different events of one actor and category in a period. Further ones lose address, resource and detail.
+const LOGINS_PER_ACTOR_MAX: usize = 1_024;
+const DENIALS_PER_ACTOR_MAX: usize = 32;
+/// The same limit for all actors together.
+const EVENTS_MAX: usize = 4_096;
+
+/// Lets the first of equal events pass at once, and counts the others until the end of a period.
+///
+/// The memory is bounded if actors are existing users, because beyond the limits each adds only one event per action.
+#[derive(Debug, Default)]
+pub struct Repeats {
+    /// Events of this period, each with its latest repetition, which has the count.
+    seen: BTreeMap<Event, Option<Record>>,
+    by_actor: BTreeMap<(Category, Box<str>), usize>,
+    by_category: BTreeMap<Category, usize>,
+    end: Option<Instant>,
+}
+
+impl Repeats {
+    /// Returns the record if it must be written now.
+    pub fn admit(&mut self, now: Instant, mut record: Record) -> Option<Record> {
+        self.end.get_or_insert(now.after(PERIOD));
+        if !self.seen.contains_key(&record.event) && !self.reserve(&record.event) {
+            let Event { category, actor, action, .. } = &record.event;
+            record.event = Event::new(*category, action, "*").by(actor, "*");
+        }
+        let Some(repeated) = self.seen.get_mut(&record.event) else {
+            self.seen.insert(record.event.clone(), None);
+            return Some(record);
+        };
+        record.count += repeated.as_ref().map_or(0, |earlier| earlier.count);
+        *repeated = Some(record);
+        None
+    }
+
+    /// Time at which [`Self::end_period`] is due.
+    #[must_use]
+    pub fn deadline(&self) -> Option<Instant> {
+        self.end
+    }
+
+    /// Returns one record for the repetitions of each event.
+    pub fn end_period(&mut self) -> Vec<Record> {
+        std::mem::take(self).seen.into_values().flatten().collect()
+    }
+
+    /// Counts a new event. Returns `false` if it exceeds a limit.
+    fn reserve(&mut self, event: &Event) -> bool {
+        let is_login = event.category == Category::Login;
+        let limit = if is_login { LOGINS_PER_ACTOR_MAX } else { DENIALS_PER_ACTOR_MAX };
+        let of_actor = self.by_actor.entry((event.category, event.actor.clone())).or_default();
+        let of_all = self.by_category.entry(event.category).or_default();
+        let has_room = *of_actor < limit && *of_all < EVENTS_MAX;
+        if has_room {
+            *of_actor += 1;
+            *of_all += 1;
+        }
+        has_room
+    }
+}

@@ -1,0 +1,114 @@
+//! Audit records of events that the node does not see, and the queue of all records for the server log.
+
+use crate::{Host, Signal, limits, mutex::lock};
+use access::{Denial, DeniedRequest};
+use audit::{Category, Event, Outcome, Record, Repeats};
+use base::Now;
+use edge::Views;
+use node::Input;
+use std::sync::{Arc, Mutex};
+use store::Audited;
+
+/// Maximum size of the records that wait for the server log. Further ones are only counted.
+const LINES_BYTES_MAX: usize = 4 << 20;
+/// Replaces a name that belongs to no user, because it may be a password that was typed into the wrong field.
+const UNKNOWN_USER: &str = "(unknown)";
+
+#[derive(Default)]
+pub(crate) struct Auditing {
+    repeats: Mutex<Repeats>,
+    lines: Mutex<AuditLines>,
+    signal: Signal,
+}
+
+/// Audit records for the server log.
+#[derive(Debug, Default)]
+pub struct AuditLines {
+    /// Oldest first.
+    pub records: Vec<Arc<Record>>,
+    /// Number of records that did not fit.
+    pub dropped: u64,
+    bytes: usize,
+}
+
+impl Host {
+    /// Raised when `take_audit_lines` has records.
+    #[must_use]
+    pub fn audit_signal(&self) -> &Signal {
+        &self.auditing.signal
+    }
+
+    /// Takes this node's audit records since the last call.
+    #[must_use]
+    pub fn take_audit_lines(&self) -> AuditLines {
+        std::mem::take(&mut *lock(&self.auditing.lines))
+    }
+
+    /// Records an event of a store. It never steps the node, so the store's thread may call it.
+    pub fn audit_store(&self, now: Now, audited: Audited) {
+        match audited {
+            Audited::Done(event, outcome) => self.audit(now, event, outcome),
+            Audited::Denied(request) => self.audit_denial(now, &request, ""),
+        }
+    }
+
+    pub(crate) fn audit_denial(&self, now: Now, denied: &DeniedRequest, needed: &str) {
+        let DeniedRequest { why, user, address, request } = denied;
+        let is_known = user.is_empty() || self.views.access().users.contains_key(user);
+        let actor = if is_known { &**user } else { UNKNOWN_USER };
+        let is_login = matches!(why, Denial::WrongPassword | Denial::TooManyFailures);
+        let action = if is_login { "login" } else { "request" };
+        let event = Event::new(Category::Denial, action, request).by(actor, address);
+        let event = match needed {
+            "" => event.with(why.label()),
+            // Anybody can choose this name, so it must not take the room of many records.
+            needed => event.with(format_args!("{}: {needed:.256}", why.label())),
+        };
+        self.audit(now, event, Outcome::Denied);
+    }
+
+    /// Repeated logins and denials are only counted, so that a flood of them causes few writes.
+    pub(crate) fn audit(&self, now: Now, event: Event, outcome: Outcome) {
+        let record = Record { at_ms: now.unix_ms, node: self.id, event, outcome, count: 1 };
+        if !matches!(record.event.category, Category::Login | Category::Denial) {
+            return self.submit_record(now, record);
+        }
+        let mut repeats = lock(&self.auditing.repeats);
+        if let Some(record) = repeats.admit(now.instant, record) {
+            self.set_deadline(|timers| &mut timers.audit, repeats.deadline());
+            drop(repeats);
+            self.submit_record(now, record);
+        }
+    }
+
+    pub(crate) fn submit_repeats(&self, now: Now) {
+        let records = lock(&self.auditing.repeats).end_period();
+        for record in records {
+            self.submit_record(now, record);
+        }
+    }
+
+    fn submit_record(&self, now: Now, record: Record) {
+        let record = Arc::new(record);
+        self.queue_audit_line(Arc::clone(&record));
+        if lock(&self.lanes).push(Input::Audit(record)).is_err() {
+            self.counters.reject(limits::LANE);
+        }
+        // Not every caller steps the node afterwards.
+        self.set_deadline(|timers| &mut timers.node, Some(now.instant));
+    }
+
+    pub(crate) fn queue_audit_line(&self, record: Arc<Record>) {
+        let mut lines = lock(&self.auditing.lines);
+        if lines.bytes >= LINES_BYTES_MAX {
+            lines.dropped += 1;
+            return;
+        }
+        lines.bytes += record.bytes();
+        lines.records.push(record);
+        if lines.records.len() == 1 {
+            drop(lines);
+            self.auditing.signal.raise();
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! Joins audited requests with their results.
+//!
+//! A request ends in a proposal or in a reply, and its event leaves `Node::audited` with whichever comes first. A proposal
+//! takes the event into its log entry, so a change is never committed without its record.
+
+use crate::{Node, Output, command::Origin, planes::Command, requests::Waiter};
+use audit::{Audit, Category, Event, Outcome, Record};
+use base::NodeId;
+use edge::{Reply, Unavailable};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+
+/// A request whose result is not known yet.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct AuditedRequest {
+    /// Time of its arrival, in Unix milliseconds.
+    at_ms: u64,
+    event: Box<Event>,
+}
+
+impl AuditedRequest {
+    fn into_record(self, node: NodeId, outcome: Outcome) -> Arc<Record> {
+        Arc::new(Record { at_ms: self.at_ms, node, event: *self.event, outcome, count: 1 })
+    }
+}
+
+impl Node {
+    pub(crate) fn audit_request(&mut self, waiter: Waiter, event: Box<Event>) {
+        self.audited.insert(waiter, AuditedRequest { at_ms: self.now.unix_ms, event });
+    }
+
+    /// Takes the event for the log entry of a command.
+    pub(crate) fn take_audited(
+        &mut self,
+        waiter: Waiter,
+        command: &Command,
+    ) -> Option<AuditedRequest> {
+        let at_ms = self.now.unix_ms;
+        let automatic = || Some(AuditedRequest { at_ms, event: Box::new(of_members(command)?) });
+        self.audited.remove(&waiter).or_else(automatic)
+    }
+
+    /// Records a request that has ended without a log entry of its own.
+    pub(crate) fn audit_reply(&mut self, waiter: Waiter, reply: &Reply) {
+        let Some(request) = self.audited.remove(&waiter) else { return };
+        let record = request.into_record(self.id, reply.audit_outcome());
+        self.outputs.push_back(Output::Audited(Arc::clone(&record)));
+        self.planes.audit.step(self.now, audit::Input::Submit(record));
+    }
+
+    /// Records a committed entry. Only its origin writes the log line, and not again when it replays the log.
+    pub(crate) fn audit_entry(
+        &mut self,
+        origin: Origin,
+        request: AuditedRequest,
+        reply: Option<&Reply>,
+    ) {
+        let outcome = reply.map_or(Outcome::Begun, Reply::audit_outcome);
+        let record = request.into_record(origin.node, outcome);
+        if self.proposals.is_own(origin) {
+            self.outputs.push_back(Output::Audited(Arc::clone(&record)));
+        }
+        let rows = self.planes.audit.append(record);
+        self.add_rows::<Audit>(rows);
+    }
+
+    pub(crate) fn search_audit(&mut self, Waiter { to, id }: Waiter, request: audit::Request) {
+        // While a snapshot is being read, records would be missing.
+        if !self.is_whole() {
+            return self.reply(to, id, Reply::Unavailable(Unavailable::Starting));
+        }
+        self.planes.audit.step(self.now, audit::Input::Request { from: to, id, request });
+    }
+}
+
+/// The event of a change of the members that no client has requested.
+fn of_members(command: &Command) -> Option<Event> {
+    use membership::Command::{Introduce, Remove, UseToken};
+    let event = |action, node: &NodeId| Event::new(Category::Cluster, action, node);
+    match command {
+        Command::Cluster(Introduce { node, name, address }) => {
+            Some(event("member.announce", node).with(format_args!("{name} at {address}")))
+        }
+        Command::Cluster(UseToken { id, node }) => Some(event("join_token.use", node).with(id)),
+        Command::Cluster(Remove(node)) => Some(event("member.remove", node).with("replaced")),
+        _ => None,
+    }
+}

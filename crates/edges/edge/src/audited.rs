@@ -119,7 +119,9 @@ fn of_host(request: &HostRequest, right: &Right) -> Option<Event> {
         | R::Inspect(_)
         | R::Compare(_)
         | R::ReadBackup(_)
-        | R::NewId | R::NewTokenKey | R::Identity(_)
+        | R::NewId
+        | R::NewTokenKey
+        | R::Identity(_)
         | R::Clients { .. }
         | R::FindClients(_)
         | R::Load

@@ -64,7 +64,7 @@ fn decide(view: &View, revision: Revision, command: &Command) -> Decision {
     let Command { change, at_ms } = command;
     let user = |hash: &Arc<str>| User { password_hash: Arc::clone(hash), tokens_since: revision };
     match change {
-_ if origin::forbids(view, change) => Err(Outcome::NotLocal),
+        _ if origin::forbids(view, change) => Err(Outcome::NotLocal),
         Change::Initialize { token_key, password_hash } => {
             let mut edits = match password_hash {
                 Some(hash) if view.administrators().next().is_none() => {

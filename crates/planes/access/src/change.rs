@@ -109,7 +109,6 @@ fn credential(f: &mut fmt::Formatter<'_>, what: &str, name: &str) -> fmt::Result
     f.debug_struct(what).field("name", &name).field("password_hash", &Hidden).finish()
 }
 
-
 impl Change {
     /// Subject for the journal: the affected user, role or namespace.
     pub(crate) fn subject(&self) -> &str {

@@ -33,11 +33,14 @@ fn of_change(change: &Change, actor: &str) -> Event {
             event("user.set_acl", name).with(format_args!("{note}{}", after.rules))
         }
         // Any user of the provider causes this one, so it must not evict the changes of administrators.
-C::SyncExternalUser(user) => Event::new(Category::Login, "user.sync", &user.name).with(audit::list(user.roles.iter())),
-C::CreateApiToken { name, role, .. } => event("token.create", name).with(role),
-C::RevokeApiToken { name } => event("token.revoke", name),
-C::RotateTokenKey { grace_ms, .. } => event("token_key.rotate", "cluster").with(format_args!("grace={}s", grace_ms / 1000)),
-C::RecordBackup => Event::new(Category::Backup, "backup.complete", "cluster"),
+        C::SyncExternalUser(user) => Event::new(Category::Login, "user.sync", &user.name)
+            .with(audit::list(user.roles.iter())),
+        C::CreateApiToken { name, role, .. } => event("token.create", name).with(role),
+        C::RevokeApiToken { name } => event("token.revoke", name),
+        C::RotateTokenKey { grace_ms, .. } => {
+            event("token_key.rotate", "cluster").with(format_args!("grace={}s", grace_ms / 1000))
+        }
+        C::RecordBackup => Event::new(Category::Backup, "backup.complete", "cluster"),
         C::Grant { user, role } => event("role.grant", role).with(user),
         C::Revoke { user: Some(user), role } => event("role.revoke", role).with(user),
         C::Revoke { user: None, role } => event("role.remove", role),

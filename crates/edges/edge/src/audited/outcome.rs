@@ -52,9 +52,12 @@ fn of_access(outcome: &access::Outcome) -> Outcome {
     match outcome {
         O::Changed => Outcome::Ok,
         O::Unchanged => Outcome::Unchanged,
-        O::Exists(_) | O::Unknown(_) | O::LastAdministrator | O::NotLocal | O::Conflict | O::Full { .. } => {
-            Outcome::Failed
-        }
+        O::Exists(_)
+        | O::Unknown(_)
+        | O::LastAdministrator
+        | O::NotLocal
+        | O::Conflict
+        | O::Full { .. } => Outcome::Failed,
     }
 }
 

@@ -32,7 +32,9 @@ impl Plane for Access {
             C::SetConfigConsistency { .. }
             | C::SyncExternalUser(_)
             | C::CreateApiToken { .. }
-            | C::RevokeApiToken { .. } | C::RotateTokenKey { .. } | C::RecordBackup => 3,
+            | C::RevokeApiToken { .. }
+            | C::RotateTokenKey { .. }
+            | C::RecordBackup => 3,
         }
     }
 

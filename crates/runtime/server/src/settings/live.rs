@@ -116,10 +116,7 @@ mod tests {
     use crate::{
         Auth, CacheCluster, Flags, IdentitySettings, Limits, LogFormat, LogLevel, PeerCertificates,
         Plaintext, TlsSettings,
-        settings::{
-            cluster::Advertise,
-            identity::tests::ldap_flags,
-        },
+        settings::{cluster::Advertise, identity::tests::ldap_flags},
     };
     use std::{fmt::Write, fs, path::Path, time::Duration};
 

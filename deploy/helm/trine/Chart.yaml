@@ -2,6 +2,6 @@ apiVersion: v2
 name: trine
 description: Service registry and config center for Nacos applications
 type: application
-version: 0.1.0
-appVersion: 0.1.0
+version: 0.1.0-rc.1
+appVersion: 0.1.0-rc.1
 kubeVersion: ">=1.25.0-0"

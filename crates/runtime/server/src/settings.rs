@@ -149,7 +149,7 @@ pub struct Settings {
     /// Whether clients need a login.
     pub auth: Auth,
     /// LDAP and OIDC.
-    pub identity: IdentitySettings,
+    pub identity: Box<IdentitySettings>,
     /// Origins of web pages that can use this server, in addition to its own.
     pub allowed_origins: Vec<Origin>,
     /// Directory with the files of an official console of Nacos.
@@ -244,7 +244,7 @@ impl Settings {
             tls,
             tls_plaintext,
             auth: flags.auth(),
-            identity: IdentitySettings::resolve(&flags)?,
+            identity: Box::new(IdentitySettings::resolve(&flags)?),
             allowed_origins: parse_all("allowed-origins", flags.allowed_origins.iter().flatten())?,
             nacos_console: flags.nacos_console.clone(),
             admin_password: (flags.admin_password_file.as_deref())
@@ -300,7 +300,7 @@ impl Settings {
             tls: None,
             tls_plaintext: Plaintext::Allow,
             auth: Auth::On,
-            identity: IdentitySettings::default(),
+            identity: Box::default(),
             allowed_origins: Vec::new(),
             nacos_console: None,
             admin_password: Some(admin_password.to_owned()),

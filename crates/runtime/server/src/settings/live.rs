@@ -128,7 +128,7 @@ mod tests {
         other.listen.api = None;
         other.nacos_console = Some(file());
         other.dns.ttl_s += 1;
-        other.identity = IdentitySettings::resolve(&ldap_flags()).expect("valid");
+        *other.identity = IdentitySettings::resolve(&ldap_flags()).expect("valid");
         other.cache.cluster = CacheCluster::Single;
         other.cache_memory.bytes_max += 1;
         other.cache_scripts.are_enabled = false;

@@ -9,9 +9,11 @@ use super::{
     status::{status, wait_leader},
 };
 use crate::harness::{PATIENCE, PROGRAM, http::exchange};
+use base::Row;
 use std::{
     fs,
     net::SocketAddr,
+    ops::Range,
     path::PathBuf,
     sync::{
         Arc,
@@ -20,10 +22,13 @@ use std::{
     thread::JoinHandle,
     time::{Duration, Instant},
 };
+use storage::{BackupDecoder, BackupPart};
 
 /// Maximum time without an acknowledged write.
 const GAP_MAX: Duration = Duration::from_secs(3);
 const LEASE: Duration = Duration::from_secs(10);
+/// The state tables of the audit log, which is plane 7.
+const AUDIT_TABLES: Range<u8> = 7 * 16..8 * 16;
 
 /// Every acknowledged write remains, every node that is ready lists all instances, and the lock keeps its holder, while
 /// nodes of both builds lead and follow.
@@ -86,7 +91,7 @@ fn transfer_leadership(nodes: &[SocketAddr], to: usize) {
 /// differently.
 fn wait_for_equal_states(cluster: &Cluster) {
     let began = Instant::now();
-    let states = || -> Vec<Vec<u8>> {
+    let states = || -> Vec<Vec<Row>> {
         cluster.apis().into_iter().map(|node| state(cluster, node)).collect()
     };
     loop {
@@ -95,18 +100,29 @@ fn wait_for_equal_states(cluster: &Cluster) {
             return;
         }
         let sizes: Vec<usize> = states.iter().map(Vec::len).collect();
-        assert!(began.elapsed() < PATIENCE, "the states of the nodes differ; bytes: {sizes:?}");
+        assert!(began.elapsed() < PATIENCE, "the states of the nodes differ; rows: {sizes:?}");
     }
 }
 
-/// Rows of the state tables of a node, from a backup without its header.
-fn state(cluster: &Cluster, node: SocketAddr) -> Vec<u8> {
+/// Rows of the state tables of a node, from a backup.
+fn state(cluster: &Cluster, node: SocketAddr) -> Vec<Row> {
     let (code, _, errors) =
         cluster.home.run(&format!("backup create backup --server http://{node}"));
     assert_eq!(code, 0, "{errors}");
-    let mut bytes = fs::read(cluster.home.path("backup")).expect("it was created");
-    let header = u32::from_le_bytes(*bytes[12..].first_chunk().expect("a header"));
-    bytes.split_off(16 + header as usize)
+    let mut backup = BackupDecoder::default();
+    backup.push(&fs::read(cluster.home.path("backup")).expect("it was created"));
+    let mut rows = Vec::new();
+    while let Some(part) = backup.next_part().expect("it is undamaged") {
+        if let BackupPart::Rows(more) = part {
+            rows.extend(more);
+        }
+    }
+    // Each backup adds an audit record, and encrypts the token keys with a new salt.
+    rows.retain(|row| {
+        !AUDIT_TABLES.contains(&row.table) && node::token_key_row(row.table, &row.key).is_none()
+    });
+    assert!(!rows.is_empty(), "there is nothing to compare");
+    rows
 }
 
 /// A client that holds a lock, and renews it at all nodes in turn.

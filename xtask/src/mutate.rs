@@ -110,7 +110,15 @@ pub fn run(root: &Path, names: &[&str]) -> Result<(), String> {
     for mutation in &chosen {
         let Mutation { name, edits, test, finding } = mutation;
         let file = edits[0].file;
-        let failure = checkout.failure_with(mutation)?;
+        let failure = match checkout.failure_with(mutation) {
+            Ok(failure) => failure,
+            // One that no longer compiles must not hide the results of the others.
+            Err(error) => {
+                missed += 1;
+                println!("BROKEN {name} in {file}: {error}");
+                continue;
+            }
+        };
         let lines = || failure.iter().flat_map(|text| text.lines());
         match lines().find(|line| line.contains(finding)) {
             Some(line) => println!("found  {name} in {file}\n       {}: {line:.160}", test.name()),
@@ -172,7 +180,7 @@ impl Checkout {
         for (file, original) in originals.iter().rev() {
             self.write(file, original.as_bytes())?;
         }
-        failure.map_err(|error| format!("with {}: {error}", mutation.name))
+        failure
     }
 
     /// Runs a test. Returns its output if it fails.

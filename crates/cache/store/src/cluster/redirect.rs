@@ -138,16 +138,14 @@ impl Session {
         if let Some(first_view) = &self.first_write_view {
             return member.check_after_write(first_view, request, keyspace);
         }
+        let client = self.caller.client;
+        let now = keyspace.now().instant;
         let is_read = request.uses_keys && !request.access.writes;
         if member.is_standalone {
             let access = (request.uses_keys, request.access.writes);
-            member.check_standalone(self.caller.client, access, keyspace.now().instant)?;
+            member.check_standalone(client, access, now)?;
             if is_read {
-                member.admit_read(
-                    self.caller.client,
-                    self.reads_replica,
-                    keyspace.now().instant,
-                )?;
+                member.admit_read(client, self.reads_replica, now)?;
             }
             return Ok(None);
         }
@@ -160,14 +158,14 @@ impl Session {
         request.access.replica_suffices = self.reads_replica && is_current || request.has_channels;
         let slot = member.check_owner(&member.view.map, &mut request, keyspace)?;
         let is_mine = slot.is_some_and(|slot| member.view.map.is_mine(slot));
-        if is_mine && !member.may_read(keyspace.now().instant) {
+        if is_mine && !member.may_read(now) {
             return Err(Redirect::ClusterDown);
         }
         if is_read {
             if slot.is_none() && member.may_have_stale_slots() {
                 return Err(Redirect::Moving);
             }
-            member.admit_read(self.caller.client, self.reads_replica, keyspace.now().instant)?;
+            member.admit_read(client, self.reads_replica, now)?;
         }
         if request.access.writes && member.lacks_replica() {
             return Err(member.no_replica());
@@ -175,7 +173,7 @@ impl Session {
         // Every write needs the write lease, even `FLUSHALL` and a write to a slot that is being
         // imported. Only a store without slots needs no lease, because no failover can replace it.
         let needs_lease = request.access.writes && member.view.map.has_slots();
-        if needs_lease && !member.begin_write(self.caller.client, keyspace.now().instant) {
+        if needs_lease && !member.begin_write(client, now) {
             return Err(Redirect::ClusterDown);
         }
         Ok(slot)

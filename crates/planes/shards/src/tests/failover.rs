@@ -64,14 +64,21 @@ fn empty_primary_waits_for_its_silent_replica() {
     assert_eq!(world.primary(), (N2, Cause::Loss));
 }
 
-#[test]
-fn accepted_loss_survives_a_change_of_the_in_sync_list() {
+/// The primary is down, and its replica has missed writes. So the shard waits.
+fn cluster_with_outdated_replica() -> World {
     let mut world = World::with_one_shard(3, 2, Acks::Primary);
     world.crash(N2, 0);
     world.run(secs(6));
     world.crash(N1, 0);
     world.start(N2);
     world.run(secs(20));
+    assert_eq!((world.lease_holder(0), world.awaited_by(N2)), (None, vec![store_of(N1)]));
+    world
+}
+
+#[test]
+fn accepted_loss_survives_a_change_of_the_in_sync_list() {
+    let mut world = cluster_with_outdated_replica();
     world.request(N3, Request::AcceptLoss(0));
     let expected = world.shard(0).version;
     let change = ShardChange::SetInSync(BTreeSet::new());
@@ -84,13 +91,7 @@ fn accepted_loss_survives_a_change_of_the_in_sync_list() {
 
 #[test]
 fn outdated_replica_leads_only_after_accept_loss() {
-    let mut world = World::with_one_shard(3, 2, Acks::Primary);
-    world.crash(N2, 0);
-    world.run(secs(6));
-    world.crash(N1, 0);
-    world.start(N2);
-    world.run(secs(20));
-    assert_eq!((world.lease_holder(0), world.awaited_by(N2)), (None, vec![store_of(N1)]));
+    let mut world = cluster_with_outdated_replica();
     world.request(N3, Request::AcceptLoss(0));
     world.run(secs(2));
     assert_eq!(world.primary(), (N2, Cause::Loss));

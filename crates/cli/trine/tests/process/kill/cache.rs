@@ -101,11 +101,10 @@ fn cache_refuses_changes_until_disk_works_again() {
     std::fs::rename(&files, &hidden).expect("it exists");
     // The rewrite fails, because it must create a file in the missing directory.
     ask_until(&mut client, "bgrewriteaof", "+Background");
-    ask_until(
-        &mut client,
-        "set key refused",
-        "-MISCONF Errors writing to the AOF file: No such file",
-    );
+    // Polls without writing: a write in the turn that learns of the error is not acknowledged, so its connection closes.
+    ask_until(&mut client, "ping", "-MISCONF");
+    let reply = client.ask("set key refused").expect("it serves");
+    assert!(reply.starts_with("-MISCONF Errors writing to the AOF file: No such file"), "{reply}");
     assert!(server.fails(5, "cache restart 1").contains("its disk fails"));
     std::fs::rename(&hidden, &files).expect("it exists");
     ask_until(&mut client, "set key after", "+OK");

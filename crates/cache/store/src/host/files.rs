@@ -127,7 +127,10 @@ impl Files {
     /// Brings the log to `stage` without delay, and returns its end.
     pub fn flush(&self, stage: LogStage, outputs: &mut Outputs) -> u64 {
         let Self::Open(log) = self else { return 0 };
-        log.push(Job::Flush(stage), outputs);
+        // The worker would report changes as durable that it never got. The replacement ends with a sync anyway.
+        if !log.awaits_replacement {
+            log.push(Job::Flush(stage), outputs);
+        }
         log.end
     }
 
@@ -200,8 +203,8 @@ impl Files {
         let Self::Open(log) = self else { return Durability::default() };
         // After a disk error, writes are refused, so replies need not wait. The exception is a turn that has changed keys
         // before it learned of the error: these changes are lost with any policy.
-        // While a primary's files are set aside, `everysec` could lose far more than a second.
-        let waits_for_fsync = log.is_always || log.dropped_slots.is_some();
+        // Until a replacement is complete, a restart reads the old files, so `everysec` could lose far more than a second.
+        let waits_for_fsync = log.is_always || log.awaits_replacement || log.is_replacing;
         let must_be_durable =
             log.is_linearizable || if log.has_failed { log.has_changed } else { waits_for_fsync };
         let holds_replies = must_be_durable && log.confirms_changes && log.durable < log.end;
@@ -249,6 +252,8 @@ pub(super) struct Log {
     has_failed: bool,
     retry_at: Instant,
     wants_base: bool,
+    /// Whether the files must be replaced, but that has not begun. The worker gets no changes meanwhile.
+    awaits_replacement: bool,
     /// Whether a `Job::Replace` is in progress. No change becomes durable until it ends, so `UNSYNCED_MAX` does not apply.
     is_replacing: bool,
     /// The store's number of changes after the last turn, and whether that turn has increased it.
@@ -286,6 +291,7 @@ impl Log {
 
     fn append(&mut self, store: &Store, bytes: Vec<u8>, now: Instant, outputs: &mut Outputs) {
         self.is_linearizable = store.state.is_linearizable();
+        self.awaits_replacement = store.replaces_files();
         let changes = store.changes();
         let is_replica = store.replication().is_replica;
         // Added up until the turn is confirmed, because a stalled turn comes here again.
@@ -301,7 +307,7 @@ impl Log {
         }
         // A mark counts as one byte, so that the worker's progress covers it.
         self.end += bytes.len() as u64 + u64::from(has_moved);
-        if store.replaces_files() {
+        if self.awaits_replacement {
             // After a full sync, the files still hold the old keys. The new base will contain these changes.
             self.written = self.end;
             return;
@@ -331,7 +337,10 @@ impl Log {
         }
         if store.replaces_files() {
             self.retry_at = now.after(RETRY_INTERVAL);
+            // The replacement is a new base. If it waited for a requested one, neither would ever begin.
+            store.state.persistence.requests.retain(|request| *request != SaveRequest::Base);
             if !store.is_saving(SaveRequest::Base) && store.begin_replacement() {
+                self.awaits_replacement = false;
                 self.has_other_keys = true;
                 self.replace(store, outputs);
             }

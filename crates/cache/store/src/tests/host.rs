@@ -172,21 +172,42 @@ fn everysec_stalls_when_a_change_is_a_second_old() {
 /// The primary's keys arrive while an older base is being written. The files then still contain the old keys.
 #[test]
 fn changes_after_full_sync_wait_for_new_base() {
+    for persist in [Persist::Always, Persist::Everysec] {
+        let directory = directory();
+        let mut machine = Machine::on(&directory, persist);
+        let [user, operator, late] = [(); 3].map(|()| machine.connect());
+        machine.ask(user, "set old 1\r\nbgrewriteaof");
+        machine.run_disk();
+        machine.synchronise(operator);
+        assert_eq!(machine.ask(late, "replicaof no one\r\nset late 1"), "");
+        let steps = (1..10).find(|_| {
+            machine.run_disk();
+            machine.take(late) == "+OK +OK"
+        });
+        assert_eq!(steps, Some(3), "the old base ends, the new one begins, and ends");
+        let mut machine = Machine::on(&directory, Persist::Always);
+        let user = machine.connect();
+        assert_eq!(machine.ask(user, "exists new late\r\ndbsize"), ":2 :2");
+    }
+}
+
+#[test]
+fn requested_rewrite_does_not_block_replacement() {
     let directory = directory();
     let mut machine = Machine::on(&directory, Persist::Always);
-    let [user, operator, late] = [(); 3].map(|()| machine.connect());
-    machine.ask(user, "set old 1\r\nbgrewriteaof");
+    let [user, operator] = [(); 2].map(|()| machine.connect());
+    machine.ask(user, "bgrewriteaof");
     machine.run_disk();
     machine.synchronise(operator);
-    assert_eq!(machine.ask(late, "replicaof no one\r\nset late 1"), "");
-    let steps = (1..10).find(|_| {
-        machine.run_disk();
-        machine.take(late) == "+OK +OK"
-    });
-    assert_eq!(steps, Some(3), "the old base ends, the new one begins, and ends");
-    let mut machine = Machine::on(&directory, Persist::Always);
-    let user = machine.connect();
-    assert_eq!(machine.ask(user, "exists new late\r\ndbsize"), ":2 :2");
+    let worker = machine.worker.as_mut().expect("the keys are loaded");
+    worker.step(machine.now, mem::take(&mut machine.jobs));
+    let Some(DiskOutput::Report(report)) = worker.poll() else { panic!("the first rewrite ends") };
+    // The second request arrives in the turn in which the replacement can begin.
+    machine.host.step(machine.now, Input::Disk(report));
+    assert!(machine.ask(user, "bgrewriteaof").ends_with("rewriting started"));
+    machine.run_disk();
+    machine.run_disk();
+    assert!(!machine.host.probe().replaces_files);
 }
 
 #[test]

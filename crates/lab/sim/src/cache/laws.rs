@@ -150,7 +150,7 @@ impl Laws {
         let (stream, offset) = (probe.stream.to_owned(), probe.replication.offset);
         self.acknowledged
             .insert(write.number, Acknowledgement { write, length, store, time, stream, offset });
-        if !probe.replaces_files && !probe.replication.is_replica {
+        if !probe.replication.is_replica {
             self.promised.entry(store).or_default().push(write.number);
         }
         let previous =

@@ -44,7 +44,13 @@ pub trait Directory: Send + Sync {
     /// If it cannot be removed.
     fn remove(&self, path: &str) -> io::Result<()>;
 
-    /// Moves a directory atomically, and leaves an empty one in its place. Waits until this is durable.
+    /// Gives a file a second name, and creates the directories for it. A file system without hard links gets a copy.
+    ///
+    /// # Errors
+    /// If the name exists or cannot be created.
+    fn link(&self, from: &str, to: &str) -> io::Result<()>;
+
+    /// Renames a directory atomically. Waits until this and its entries are durable.
     ///
     /// # Errors
     /// If it cannot be moved.
@@ -148,13 +154,23 @@ impl Directory for RealDirectory {
         fs::remove_file(self.0.join(path))
     }
 
+    fn link(&self, from: &str, to: &str) -> io::Result<()> {
+        let to = self.0.join(to);
+        DirBuilder::new().recursive(true).mode(DIRECTORY_MODE).create(to.with_file_name(""))?;
+        // File systems report missing support with various errors. Any other cause makes the copy fail too.
+        if fs::hard_link(self.0.join(from), &to).is_ok() {
+            return Ok(());
+        }
+        let mut copy = self.options().write(true).create_new(true).open(to)?;
+        io::copy(&mut self.open(from)?.0, &mut copy)?;
+        copy.sync_all()
+    }
+
     fn move_directory(&self, from: &str, to: &str) -> io::Result<()> {
-        let mut builder = DirBuilder::new();
-        builder.recursive(true).mode(DIRECTORY_MODE);
-        builder.create(self.0.join(to).with_file_name(""))?;
-        self.rename(from, to)?;
-        builder.create(self.0.join(from))?;
-        sync_directory(&self.0)
+        sync_directory(&self.0.join(from))?;
+        // Its parent may be new too.
+        sync_directory(&self.0)?;
+        self.rename(from, to)
     }
 
     fn remove_directory(&self, path: &str) -> io::Result<()> {

@@ -85,6 +85,10 @@ impl Directory for Memory {
         Ok(())
     }
 
+    fn link(&self, _: &str, _: &str) -> io::Result<()> {
+        unreachable!("a recovery links no file")
+    }
+
     fn move_directory(&self, _: &str, _: &str) -> io::Result<()> {
         unreachable!("a recovery moves no directory")
     }

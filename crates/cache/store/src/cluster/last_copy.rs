@@ -1,8 +1,12 @@
-//! Decides whether the files of a store may be overwritten, or must move to `lost+found` first.
+//! Decides whether the files of a store may be overwritten, or must be kept in `lost+found` first.
 
 use aof::SetAside;
 use shards::{Loss, Map, Position};
 use slots::SlotSet;
+
+/// Maximum number of copies of a primary that drops slots. If it crashes before it has replaced its files, it sets them aside
+/// again in a new epoch, and its first copy must not stop the shard. Such copies share their files.
+const PRIMARY_COPIES_MAX: usize = 8;
 
 /// `None` if files at this position have nothing that the cache lacks, beyond the unreplicated tail of a failover.
 pub(crate) fn set_aside(map: &Map, files: Position) -> Option<SetAside> {
@@ -12,7 +16,7 @@ pub(crate) fn set_aside(map: &Map, files: Position) -> Option<SetAside> {
         // For example, all nodes have lost their logs and formed a new cluster.
         None => format!("{}of-{:016x}-", SetAside::PREFIX, files.lineage),
     };
-    Some(copy_named(&prefix, map, files))
+    Some(copy_named(&prefix, map, files, 1))
 }
 
 /// `None` if a primary may delete its keys in these slots of other shards.
@@ -24,12 +28,12 @@ pub(super) fn set_aside_slots(map: &Map, files: Position, slots: &SlotSet) -> Op
     for ended in map.moves.ended.iter().filter(|ended| ended.index > loss.epoch) {
         unexplained = &unexplained - &ended.moved.slot_set();
     }
-    (!unexplained.is_empty()).then(|| copy_named(&prefix_of(loss), map, files))
+    (!unexplained.is_empty()).then(|| copy_named(&prefix_of(loss), map, files, PRIMARY_COPIES_MAX))
 }
 
-fn copy_named(prefix: &str, map: &Map, files: Position) -> SetAside {
+fn copy_named(prefix: &str, map: &Map, files: Position, copies_max: usize) -> SetAside {
     let name = format!("{prefix}{}-{}", files.epoch.0, files.offset);
-    SetAside { name, protected: protected(map) }
+    SetAside { name, protected: protected(map), copies_max }
 }
 
 /// Beginnings of the names of the copies that must not be deleted yet.

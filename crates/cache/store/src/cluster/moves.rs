@@ -131,7 +131,8 @@ impl StoreState {
     /// Drops those of the slots that are foreign.
     fn drop_foreign(&mut self, slots: &SlotSet) {
         let dropped = &self.keyspace.foreign_slots() & slots;
-        let position = self.position();
+        let has_files = self.persistence.sync.is_some();
+        let position = self.position().filter(|_| has_files);
         let Some(member) = self.shard_mut().filter(|_| !dropped.is_empty()) else { return };
         let map = member.topology.view.map.clone();
         if let Some(aside) = position.and_then(|files| set_aside_slots(&map, files, &dropped)) {

@@ -108,7 +108,7 @@ pub(crate) struct ShardMember {
     pub(super) move_request: Option<MoveRequest>,
     pub(super) transfer: Option<Transfer>,
     pub(super) measured: Option<Measured>,
-    /// Where the files go when they are replaced next, because they have the last copy of dropped slots.
+    /// The request to keep the files, which have the last copy of dropped slots, until the worker has done so.
     pub aside: Option<aof::SetAside>,
 }
 

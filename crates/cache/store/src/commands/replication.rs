@@ -103,6 +103,10 @@ fn admit_store(context: &mut Context<'_, '_>, value: &str) -> Result<(), Command
     if !context.state.shard().is_some_and(|shard| shard.admits(name, LogIndex(epoch))) {
         return Err("ERR this store does not lead that shard".into());
     }
+    // The replica would drop the slots too. If it then took over, no store would keep their keys.
+    if context.state.shard().is_some_and(|shard| shard.aside.is_some()) {
+        return Err("ERR this store is setting its files aside".into());
+    }
     // An earlier connection of the replica may still look alive.
     let earlier = context.state.replication.replicas.iter();
     let earlier = earlier.filter(|(_, it)| it.store.is_some_and(|(other, _)| other == name));

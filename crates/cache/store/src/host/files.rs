@@ -236,8 +236,6 @@ pub(super) struct Log {
     stored: Option<Position>,
     /// Whether the store has replaced those keys in memory.
     has_other_keys: bool,
-    /// The request to keep the files for the keys of dropped slots, until they have been replaced.
-    dropped_slots: Option<Box<aof::SetAside>>,
     /// Time since which the worker has had changes to sync, and has not reported.
     waits_since: Option<Instant>,
     /// Position up to which the worker has taken the log.
@@ -266,7 +264,10 @@ pub(super) struct Log {
 
 impl Log {
     fn take_report(&mut self, store: &mut Store, report: DiskReport) {
-        let DiskReport { mut status, written, durable, wants_base } = report;
+        let DiskReport { mut status, written, durable, wants_base, last_copy } = report;
+        if let Some(member) = store.state.shard_mut() {
+            member.aside.take_if(|request| Some(request.name.as_str()) == last_copy.as_deref());
+        }
         self.written = self.written.max(written);
         self.durable = durable;
         self.has_failed = status.error.is_some();
@@ -283,7 +284,6 @@ impl Log {
     fn note_stored(&mut self, store: &Store) {
         if !self.has_failed && !self.is_replacing && !store.replaces_files() {
             self.has_other_keys = false;
-            self.dropped_slots = None;
             let position = self.mark.and_then(|mark| mark.0).or(self.stored);
             self.stored = position.filter(|_| !store.state.keyspace.is_empty());
         }
@@ -368,18 +368,16 @@ impl Log {
     fn replace(&mut self, store: &mut Store, outputs: &mut Outputs) {
         self.is_replacing = true;
         self.unsynced.clear();
-        if let Some(member) = store.state.shard_mut() {
-            self.dropped_slots = self.dropped_slots.take().or(member.aside.take().map(Box::new));
-        }
         // A retry after a disk error can write the same keys again. Then nothing is overwritten.
         let overwritten = self.stored.filter(|_| self.has_other_keys);
         let map = store.state.shard().map(|shard| &shard.topology.view.map);
         let aside = map.zip(overwritten).and_then(|(map, files)| last_copy::set_aside(map, files));
+        let mut dropped_slots = store.state.shard().and_then(|shard| shard.aside.clone());
         // The last attempt may have failed at the copy of a loss that is acknowledged by now.
-        if let Some((request, map)) = self.dropped_slots.as_mut().zip(map) {
+        if let Some((request, map)) = dropped_slots.as_mut().zip(map) {
             request.protected = last_copy::protected(map);
         }
-        let aside = self.dropped_slots.as_deref().cloned().or(aside);
+        let aside = dropped_slots.or(aside);
         self.push(Job::Replace(Box::new(store.snapshot(SaveRequest::Base)), aside), outputs);
     }
 

@@ -60,6 +60,8 @@ pub struct DiskReport {
     pub(super) durable: u64,
     /// Whether the log is so long that a new base should replace it.
     pub(super) wants_base: bool,
+    /// Name in the last [`SetAside`] that is done.
+    pub(super) last_copy: Option<Box<str>>,
 }
 
 /// Output of a [`DiskWorker`].
@@ -129,6 +131,7 @@ pub struct DiskWorker {
     next_base: Instant,
     /// Number of the latest attempt to write a base. Results of earlier attempts are ignored, because their log has failed.
     last_base: u64,
+    last_copy: Option<Box<str>>,
     outputs: VecDeque<DiskOutput>,
 }
 
@@ -145,6 +148,7 @@ impl DiskWorker {
             base_started: None,
             next_base: Instant::START,
             last_base: 0,
+            last_copy: None,
             outputs: VecDeque::new(),
         };
         match writer {
@@ -214,7 +218,8 @@ impl DiskWorker {
         let wants_base = self.writer.as_ref().is_some_and(LogWriter::needs_base)
             && self.base_started.is_none()
             && now >= self.next_base;
-        DiskReport { status, written: self.end, durable: self.durable, wants_base }
+        let last_copy = self.last_copy.clone();
+        DiskReport { status, written: self.end, durable: self.durable, wants_base, last_copy }
     }
 
     fn handle(&mut self, now: Now, job: Job, mark: Option<Mark>) -> Result<(), Error> {
@@ -243,8 +248,7 @@ impl DiskWorker {
                 let salt = self.setup.rng.next_u64() as u32;
                 self.base_started = Some(now.instant);
                 if let Some(aside) = aside {
-                    let path = aside.run(&self.setup.directory, salt)?;
-                    self.outputs.push_back(DiskOutput::Notice(Notice::SetAside(path)));
+                    self.set_aside(aside)?;
                 }
                 let (writer, file) =
                     LogWriter::replace(self.setup.directory.clone(), *snapshot, salt)?;
@@ -260,6 +264,18 @@ impl DiskWorker {
                 Save { .. } => {}
             },
         }
+        Ok(())
+    }
+
+    fn set_aside(&mut self, request: SetAside) -> Result<(), Error> {
+        // Not `Self::sync`, because this log ends before `self.end`.
+        if let Some(writer) = &mut self.writer {
+            writer.sync()?;
+        }
+        if let Some(path) = request.run(&*self.setup.directory)? {
+            self.outputs.push_back(DiskOutput::Notice(Notice::SetAside(path)));
+        }
+        self.last_copy = Some(request.name.into());
         Ok(())
     }
 

@@ -222,6 +222,18 @@ impl Directory for SimDirectory {
         Ok(())
     }
 
+    fn link(&self, from: &str, to: &str) -> io::Result<()> {
+        let mut state = self.lock();
+        let generation = state.generation;
+        state.change(generation)?;
+        if state.names.contains_key(to) {
+            return Err(ErrorKind::AlreadyExists.into());
+        }
+        let file = state.find(from)?;
+        state.link(to, Some(file));
+        Ok(())
+    }
+
     fn move_directory(&self, from: &str, to: &str) -> io::Result<()> {
         let names = self.names(from)?;
         let mut state = self.lock();

@@ -170,7 +170,7 @@ fn accept_loss(world: &mut World, primary: usize, replica: usize) {
     world.run(seconds(3));
     assert_eq!(cause(world), Cause::Loss);
     world.power_on(primary);
-    // The power fails between the move of the old files and the completion of the new ones.
+    // The power fails between the copy of the old files and the completion of the new ones.
     world.run_until(seconds(3), |world| {
         !world.store_directory(primary).names("lost+found").unwrap().is_empty()
     });

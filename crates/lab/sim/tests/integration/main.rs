@@ -12,6 +12,7 @@ mod cache_cluster;
 mod cache_disk;
 mod cache_large_move;
 mod cache_moves;
+mod cache_set_aside;
 mod cache_switch;
 mod cluster_seeds;
 mod common;

@@ -28,7 +28,7 @@ impl NoticeLog {
             Notice::DiskRecovered => tracing::info!("cache writes to disk again"),
             Notice::SetAside(path) => tracing::warn!(
                 path,
-                "cache files moved aside: they have keys that the cache has lost"
+                "cache files set aside: they have keys that the cache has lost"
             ),
             Notice::DumpFailed(error) => tracing::warn!(%error, "dump of the cache not written"),
             Notice::BaseFailed(error) => tracing::warn!(%error, "log of the cache not shortened"),

@@ -402,8 +402,12 @@ fn wrong_password_for_primaries_vetoes_a_release() {
 #[test]
 fn acknowledged_copy_makes_room_for_dropped_slots() {
     let directory = super::directory();
-    let earlier = directory.path().join("lost+found/keys-of-shard-0-before-2-1-0");
-    std::fs::create_dir_all(&earlier).expect("created");
+    let copy = |offset: u8| {
+        directory.path().join(format!("lost+found/keys-of-shard-0-before-2-1-{offset}"))
+    };
+    for offset in 0..8 {
+        std::fs::create_dir_all(copy(offset)).expect("created");
+    }
     let files = Arc::new(aof::RealDirectory::new(directory.path()).expect("a directory"));
     let cluster = Some((Membership::Shards(FIRST), Default::default()));
     let mut machine = Machine::new(Setup {
@@ -438,7 +442,11 @@ fn acknowledged_copy_makes_room_for_dropped_slots() {
                 machine.step(Input::Disk(report));
             }
         }
-        assert_eq!(earlier.exists(), !is_acknowledged);
+        assert_eq!(copy(0).exists(), !is_acknowledged);
+        let replica = machine.host.connect_store(machine.now, SECOND, "10.0.0.2:1");
+        machine.ask(replica, "replconf follow 2:1");
+        let is_admitted = !machine.host.store.state.replication.replicas.is_empty();
+        assert_eq!(is_admitted, is_acknowledged, "replicas wait for the new copy");
         machine.pass(6000);
     }
 }

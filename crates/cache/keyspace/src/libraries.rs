@@ -114,20 +114,16 @@ impl Keyspace {
         Ok(())
     }
 
-    /// Applies [`OFFER_LIBRARIES`]. Clients send their changes to the shards that have slots. So such a shard keeps its own
-    /// versions, and adds only what it lacks. A shard without slots may be out of date, and takes the offer as it is.
+    /// Applies [`OFFER_LIBRARIES`]. A shard without slots replaces its libraries. Any other shard ignores the offer: clients
+    /// send it their changes themselves, and may have reached it before the source.
     pub(crate) fn accept_libraries(&mut self, args: Arguments<'_>) -> Result<(), CommandError> {
-        let mut offered = Libraries::default();
-        for text in args.iter_from(1) {
-            offered.insert(Library::parse(text)?);
+        if self.keys.foreign != SlotSet::all() {
+            return Ok(());
         }
-        if self.keys.foreign == SlotSet::all() {
-            self.remove_libraries(|own| offered.by_name.get(own.name()) != Some(own));
-        }
-        for (name, library) in offered.by_name {
-            if !self.libraries.by_name.contains_key(&name) {
-                self.put_library(library);
-            }
+        let offered = args.iter_from(1).map(Library::parse).collect::<Result<Vec<_>, _>>()?;
+        self.remove_libraries(|_| true);
+        for library in offered {
+            self.put_library(library);
         }
         Ok(())
     }

@@ -20,8 +20,10 @@
 
 mod export;
 mod import;
+mod libraries;
 
 pub(crate) use export::CHECK;
+pub(super) use libraries::changes_libraries;
 
 use super::{last_copy::set_aside_slots, redirect::reads_keyspace};
 use crate::{session::Session, state::StoreState};
@@ -228,13 +230,16 @@ impl StoreState {
 impl Session {
     /// Whether a command must wait for the new owner of a slot. A write or script without keys may touch any slot.
     pub fn is_held_by_move(&self, args: Arguments<'_>, state: &StoreState) -> bool {
-        let pause = state.cluster.as_ref().and_then(|member| member.paused.as_ref());
+        let Some(member) = &state.cluster else { return false };
+        let pause = member.paused.as_ref();
         let Some(pause) = pause.filter(|pause| pause.holds_until.is_some()) else { return false };
         let is_held = |command: &Command, args: Arguments<'_>| match command.keys_in(args).first() {
             None if state.is_linearizable() && reads_keyspace(command) => true,
             Some((key, _)) => {
                 args.get(*key).is_some_and(|key| pause.slots.contains(slots::slot(key)))
             }
+            // It fails at once. After the pause it would succeed, although its sender cannot have reached the new shard.
+            None if changes_libraries(command) && member.has_copied_libraries() => false,
             None => command.is_write || command.runs_script(),
         };
         crate::commands::resolve(args).is_ok_and(|command| {

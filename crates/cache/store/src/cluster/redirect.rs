@@ -1,6 +1,6 @@
 //! Decides whether this store runs a command, or which store the client must use instead.
 
-use super::{ClusterView, Member, PreferredEndpoint};
+use super::{ClusterView, Member, PreferredEndpoint, moves::changes_libraries};
 use crate::{
     session::{Asking, Session},
     state::{NO_COMMIT, NO_REPLICAS, READ_ONLY, StoreState},
@@ -27,6 +27,10 @@ pub(crate) enum Redirect {
     TryAgain,
     /// The owner of the slot is about to change, and commands have waited long enough.
     Moving,
+    /// A change of the function libraries, which a new shard has just copied.
+    LibrariesCopied,
+    /// A change of the function libraries in a shard without slots.
+    LibrariesAwaited,
     NoReplica,
     /// The same in a linearizable cache, where reads need a replica too.
     NoCommit,
@@ -50,6 +54,12 @@ impl From<Redirect> for CommandError {
             Redirect::ClusterDown => "CLUSTERDOWN The cluster is down".into(),
             Redirect::TryAgain => "TRYAGAIN Multiple keys request during rehashing of slot".into(),
             Redirect::Moving => "TRYAGAIN Slot is moving to another shard".into(),
+            Redirect::LibrariesCopied => {
+                "TRYAGAIN A shard is being added: refresh the slot map, and repeat the command on every master".into()
+            }
+            Redirect::LibrariesAwaited => {
+                "TRYAGAIN This shard gets its libraries with its first slots: send the command to the masters that have slots".into()
+            }
             Redirect::NoReplica => NO_REPLICAS.into(),
             Redirect::NoCommit => NO_COMMIT.into(),
             Redirect::ReplicaRead => {
@@ -103,9 +113,7 @@ impl Session {
         args: Arguments<'_>,
         state: &mut StoreState,
     ) -> Result<Option<u16>, Redirect> {
-        if state.cluster.is_none() {
-            return Ok(None);
-        }
+        let Some(member) = &state.cluster else { return Ok(None) };
         let mut request = Request::default();
         if command.name == "exec" {
             self.queued().for_each(|(command, args)| request.add(command, args.borrow()));
@@ -113,6 +121,11 @@ impl Session {
             request.uses_keys |= self.watched_bytes > 0 && state.is_linearizable();
         } else {
             request.add(command, args);
+        }
+        let is_library_change = changes_libraries(command)
+            || command.name == "exec" && self.queued().any(|(it, _)| changes_libraries(it));
+        if is_library_change {
+            member.check_library_change()?;
         }
         self.check_request(request, state)
     }

@@ -184,7 +184,12 @@ impl StoreState {
             if &args[0] == b"SELECT" && self.is_sharded() {
                 let why = "the backup has keys outside of database 0, which only the mode single can take";
                 return Err(KeysRefusal::Failed(why.to_owned()));
-            } else if &args[0] == b"SELECT" || loads_library(args) {
+            } else if &args[0] == b"SELECT" {
+                continue;
+            } else if loads_library(args) {
+                if self.cluster.as_ref().is_some_and(|it| it.check_library_change().is_err()) {
+                    return Err(not_serving("its slots are moving, or it has none"));
+                }
                 continue;
             }
             let mut slots = keys_of(args).ok_or_else(invalid)?.map(slots::slot);

@@ -163,7 +163,7 @@ fn move_replaces_libraries_only_in_a_new_shard() {
     source.0.state.keyspace.libraries().write_offer(&mut offer);
     for (slots, expected) in [
         (SlotSet::default(), [":1", ":1", "-ERR Function not found"]),
-        (SlotSet::from_iter([7]), [":1", ":2", ":2"]),
+        (SlotSet::from_iter([7]), ["-ERR Function not found", ":2", ":2"]),
     ] {
         let mut target = TestStore::new();
         target.load(ADMIN, &library("both", "return 2"));
@@ -174,6 +174,29 @@ fn move_replaces_libraries_only_in_a_new_shard() {
             ["new", "both", "old"].map(|it| target.ask(ADMIN, &format!("fcall {it} 0"))),
             expected
         );
+    }
+}
+
+#[test]
+fn move_never_mixes_the_libraries_of_two_shards() {
+    let mut source = TestStore::new();
+    source.load(ADMIN, &library("f", ""));
+    let mut offer = Vec::new();
+    source.0.state.keyspace.libraries().write_offer(&mut offer);
+    for slots in [SlotSet::default(), SlotSet::from_iter([7])] {
+        // The function has moved to another library, but only on the target so far.
+        let mut target = TestStore::new();
+        target.load(ADMIN, &library("f", "").replace("name=f", "name=renamed"));
+        let expected = if slots.is_empty() { source.dump() } else { target.dump() };
+        target.0.state.keyspace.own_slots(&slots);
+        target.apply(&offer);
+        assert_eq!(target.dump(), expected);
+
+        let mut log = Vec::new();
+        target.0.state.keyspace.take_log(&mut log);
+        let mut replica = TestStore::new();
+        replica.apply(&log);
+        assert_eq!(replica.dump(), expected);
     }
 }
 

@@ -192,7 +192,7 @@ impl Store {
         let paused = (marker == END).then(|| transfer.slots.clone());
         let mut bytes = mem::take(state.keyspace.exported().expect("the export is still open"));
         if marker == END {
-            // The pause also holds changes of libraries, so these stay current until the target owns the slots.
+            // No library changes during the pause, so these stay current until the target owns the slots.
             state.keyspace.libraries().write_offer(&mut bytes);
         }
         bytes.extend_from_slice(marker.as_bytes());

@@ -20,14 +20,17 @@ pub(super) fn caches(owners: &CacheOwners) -> BTreeSet<String> {
     owners.owners.iter().map(|owner| owner.cache.clone()).collect()
 }
 
+pub(super) fn has_slot(owner: &CacheOwner, slot: u16) -> bool {
+    owner.slots.iter().any(|[first, last]| (*first..=*last).contains(&slot))
+}
+
 /// The owner of a slot, and the name of its store.
 pub(super) fn find<'a>(
     owners: &'a CacheOwners,
     cache: &str,
     slot: u16,
 ) -> Result<(&'a CacheOwner, &'a str), Failure> {
-    let has_slot = |[first, last]: &[u16; 2]| (*first..=*last).contains(&slot);
-    let owner = owners.owners.iter().find(|it| it.cache == cache && it.slots.iter().any(has_slot));
+    let owner = owners.owners.iter().find(|it| it.cache == cache && has_slot(it, slot));
     let found = owner.and_then(|owner| Some((owner, owner.store.as_deref()?)));
     found.ok_or_else(|| not_serving(format!("no store serves slot {slot} of the cache {cache}")))
 }

@@ -121,23 +121,40 @@ impl<'a> Target<'a> {
     pub(super) async fn add_library(&mut self, library: &Library) -> Result<(), Failure> {
         let mut commands = Vec::new();
         write_command(&mut commands, library.load_command().into_iter());
-        self.owners = owners::list(self.client).await?;
-        let shards = self.owners.owners.iter().filter(|owner| owner.cache == self.cache);
-        let ranges = shards.filter_map(|owner| owner.slots.first());
-        let changes = ranges.map(|[slot, _]| Change { slot: *slot, commands: commands.clone() });
-        self.waiting.extend(changes);
-        self.flush().await
+        let mut lacking: Vec<u16> = (0..keyspace::SLOTS as u16).collect();
+        while let Some(&slot) = lacking.first() {
+            self.waiting.push(Change { slot, commands: commands.clone() });
+            let store = self.flush_owner(slot).await?;
+            // The store may have just given slots to a new shard. Other nodes may not know that yet.
+            let (node, _) = &self.written[&store];
+            self.owners.owners = owners::list(node).await?.owners;
+            for owner in self.owners.owners.iter().filter(|it| it.store.as_ref() == Some(&store)) {
+                lacking.retain(|slot| !owners::has_slot(owner, *slot));
+            }
+        }
+        Ok(())
     }
 
-    /// Repeats only a batch that a store has refused as a whole. Any other failure leaves its outcome unknown.
     async fn flush(&mut self) -> Result<(), Failure> {
+        while let Some(slot) = self.waiting.first().map(|change| change.slot) {
+            self.flush_owner(slot).await?;
+        }
+        self.waiting_bytes = 0;
+        Ok(())
+    }
+
+    /// Gets the owner of a slot to run its waiting changes, and returns the name of its store.
+    ///
+    /// Repeats only a batch that a store has refused as a whole. Any other failure leaves its outcome unknown.
+    async fn flush_owner(&mut self, slot: u16) -> Result<String, Failure> {
         let mut retries = Retries::default();
-        while let Some(first) = self.waiting.first() {
-            match self.send_waiting(first.slot).await {
+        loop {
+            match self.send_waiting(slot).await {
                 Ok((store, client, history)) => {
                     let known =
                         self.written.entry(store.clone()).or_insert((client, history.clone()));
                     check_history(&store, &known.1, &history)?;
+                    return Ok(store);
                 }
                 Err(failure) if failure.code() == "not-serving" => {
                     retries.wait(failure).await?;
@@ -150,16 +167,12 @@ impl<'a> Target<'a> {
                 Err(failure) => return Err(failure),
             }
         }
-        self.waiting_bytes = 0;
-        Ok(())
     }
 
     /// Sends the waiting changes for the owner of a slot. Returns its store, the client for it, and its history.
     async fn send_waiting(&mut self, slot: u16) -> Result<(String, Client, String), Failure> {
         let (owner, store) = owners::find(&self.owners, self.cache, slot)?;
-        let is_own = |it: &Change| {
-            owner.slots.iter().any(|[first, last]| (*first..=*last).contains(&it.slot))
-        };
+        let is_own = |it: &Change| owners::has_slot(owner, it.slot);
         let own: Vec<&[u8]> =
             self.waiting.iter().filter(|it| is_own(it)).map(|it| &it.commands[..]).collect();
         let client = self.client_of(owner)?;

@@ -7,9 +7,9 @@ use crate::{
 };
 use aof::RealDirectory;
 use base::{Duration, Instant, LogIndex, NodeId, RequestId};
-use edge::{CacheReply, CacheRequest};
-use keyspace::{ClientId, EvictionPolicy};
-use shards::{Acks, Duty, Leading, Move, Position, Purpose, StoreName, View};
+use edge::{BatchPiece, CacheReply, CacheRequest, KeysRefusal};
+use keyspace::{ClientId, EvictionPolicy, Library, write_command};
+use shards::{Acks, Duty, Leading, Move, Position, Purpose, ShardId, StoreName, View};
 use std::sync::Arc;
 use tempfile::TempDir;
 
@@ -84,7 +84,10 @@ impl Pair {
 
     /// Moves the slot of `b` until the target has everything. The primary never learns how the move ends.
     fn export_slot(&mut self) {
-        let mut moving = linearizable(Mode::Auto);
+        self.export_slot_in(linearizable(Mode::Auto));
+    }
+
+    fn export_slot_in(&mut self, mut moving: View) {
         let map = Arc::make_mut(&mut moving.map);
         let shard = Arc::make_mut(map.shards.get_mut(&0).unwrap());
         shard.primary.as_mut().unwrap().run = self.primary.report.run;
@@ -277,6 +280,61 @@ fn script_on_another_slot_lists_no_paused_slot() {
     pair.commit();
     let reply = pair.primary.take(client);
     assert!(reply.starts_with("-ERR"), "{reply}");
+}
+
+fn without_slots(shard: ShardId) -> View {
+    let mut view = linearizable(Mode::Auto);
+    for (id, it) in &mut Arc::make_mut(&mut view.map).shards {
+        Arc::make_mut(it).slots = if *id == shard { Vec::new() } else { vec![(0, 16383)] };
+    }
+    view
+}
+
+/// Checks that neither a client nor the restore of a backup can change a library.
+#[track_caller]
+fn assert_rejects_libraries(pair: &mut Pair, error: &str) {
+    for change in ["load code", "delete name", "restore dump", "flush"] {
+        let reply = pair.primary.query(&format!("function {change}"));
+        assert!(reply.starts_with(error), "{change}: {reply}");
+    }
+    let library = Library::parse(b"#!lua name=l\n").unwrap();
+    let mut commands = Vec::new();
+    write_command(&mut commands, library.load_command().into_iter());
+    let piece = BatchPiece { id: 1, offset: 0, commands: commands.into(), is_last: true };
+    let reply = pair.ask_as_operator(CacheRequest::Import { store: 1, piece });
+    let refusal = KeysRefusal::NotServing("its slots are moving, or it has none".to_owned());
+    assert_eq!(reply, Some(CacheReply::Import(Err(refusal))));
+}
+
+#[test]
+fn library_change_that_a_new_shard_would_miss_fails() {
+    const ERROR: &str = "-TRYAGAIN A shard is being added";
+    let mut pair = Pair::new(Mode::Auto);
+    let client = pair.primary.begin("multi\r\nset f 1\r\nfunction flush");
+    pair.hold("set b 1");
+    pair.commit();
+    pair.export_slot_in(without_slots(1));
+    assert_rejects_libraries(&mut pair, ERROR);
+    assert!(pair.primary.ask(client, "exec").contains(ERROR));
+}
+
+#[test]
+fn library_change_that_a_move_would_overwrite_fails() {
+    let mut pair = Pair::new(Mode::Auto);
+    pair.primary.order(without_slots(0), Duty::Lead(durable_terms()));
+    assert_rejects_libraries(&mut pair, "-TRYAGAIN This shard gets its libraries");
+}
+
+#[test]
+fn library_change_waits_for_any_other_move() {
+    let mut pair = Pair::new(Mode::Auto);
+    pair.hold("set b 1");
+    pair.commit();
+    pair.export_slot();
+    let client = pair.hold("function flush");
+    pair.primary.order(linearizable(Mode::Auto), Duty::Lead(durable_terms()));
+    pair.commit();
+    assert_eq!(pair.primary.take(client), "+OK");
 }
 
 #[test]

@@ -313,12 +313,14 @@ impl StoreHost {
         }
         let resumable: Vec<ClientId> = self.resumable().collect();
         self.store.begin_turn(now);
-        resumable.into_iter().for_each(|client| self.store.resume(client));
+        for client in resumable {
+            self.replies.resume(&mut self.store, client);
+        }
     }
 
     /// Paused clients whose replies are all sent.
     fn resumable(&self) -> impl Iterator<Item = ClientId> {
-        self.store.paused().filter(|client| !self.replies.has_backlog(*client))
+        self.store.paused().filter(|client| self.replies.may_resume(*client))
     }
 
     /// Passes the changes of the turn to the disk and the replicas. Snapshots follow, so they match the end of the log.

@@ -179,6 +179,8 @@ pub(super) struct Replies {
     awaits_script: bool,
     /// Number of replies in both queues, by client.
     held: BTreeMap<ClientId, usize>,
+    /// For each paused client, how many of those were already held when its pause began.
+    held_before_pause: BTreeMap<ClientId, usize>,
     /// Clients whose sockets have not accepted all output.
     congested: BTreeSet<ClientId>,
     /// Clients that have closed their side.
@@ -193,6 +195,19 @@ impl Replies {
     /// Whether some output of earlier turns has not reached the client's socket.
     pub fn has_backlog(&self, client: ClientId) -> bool {
         self.congested.contains(&client) || self.held.contains_key(&client)
+    }
+
+    /// Whether a paused client has received its earlier replies. Later output does not count, because a subscriber may
+    /// always have a message that waits.
+    pub fn may_resume(&self, client: ClientId) -> bool {
+        let held = self.held_before_pause.get(&client).or_else(|| self.held.get(&client));
+        !self.congested.contains(&client) && held.is_none_or(|count| *count == 0)
+    }
+
+    /// Runs the waiting commands of a paused client.
+    pub fn resume(&mut self, store: &mut Store, client: ClientId) {
+        self.held_before_pause.remove(&client);
+        store.resume(client);
     }
 
     pub fn set_congested(&mut self, client: ClientId, is_congested: bool) {
@@ -216,6 +231,7 @@ impl Replies {
         self.congested.remove(&client);
         self.ended.remove(&client);
         self.barred.remove(&client);
+        self.held_before_pause.remove(&client);
     }
 
     /// Whether any reply waits for the disk or the barrier.
@@ -287,6 +303,11 @@ impl Replies {
             }
         }
         self.take_output(store, &progress, holds, &mut writers);
+        for client in store.paused() {
+            if let Some(held) = self.held.get(&client) {
+                self.held_before_pause.entry(client).or_insert(*held);
+            }
+        }
         self.close_ended(store);
     }
 
@@ -360,6 +381,9 @@ impl Replies {
                 *held -= 1;
                 if *held == 0 {
                     self.held.remove(&client);
+                }
+                if let Some(earlier) = self.held_before_pause.get_mut(&client) {
+                    *earlier = earlier.saturating_sub(1);
                 }
                 if is_lost { Released::Abort(client) } else { Released::Part(client, part) }
             }

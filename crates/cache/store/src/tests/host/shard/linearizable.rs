@@ -155,6 +155,25 @@ fn no_reply_shows_an_uncommitted_write() {
 }
 
 #[test]
+fn steady_events_do_not_starve_commands_of_a_subscriber() {
+    let mut pair = Pair::new(Mode::Auto);
+    pair.primary.query("config set notify-keyspace-events E$");
+    pair.commit();
+    let subscriber = pair.primary.begin("subscribe __keyevent@0__:set");
+    pair.hold("set b 1");
+    assert_eq!(pair.primary.ask(subscriber, "ping"), "");
+    // Each write begins before the previous one is committed, so an event is always held.
+    for _ in 0..4 {
+        pair.sync_replica();
+        pair.hold("set b 1");
+        pair.primary.run_disk();
+    }
+    let output = pair.primary.take(subscriber);
+    assert!(output.starts_with("*3 $7 message") && output.contains("pong"), "{output}");
+    assert_eq!(output.matches("message").count(), 4, "the last event still waits");
+}
+
+#[test]
 fn disks_work_in_parallel_and_share_one_fsync() {
     let mut pair = Pair::new(Mode::Auto);
     let clients = [pair.hold("incr b"), pair.hold("incr b")];

@@ -86,7 +86,6 @@ impl Config {
             }
             Command::Rollout(command) => self.apply_rollout(index.into(), command),
             Command::RecordPast { versions } => self.apply_past(index.into(), versions),
-            Command::ExpireHistory { before_ms } => self.apply_expiry(before_ms),
             Command::History(command) => self.apply_history(index.into(), command),
         }
     }
@@ -120,10 +119,7 @@ impl Config {
                 | RolloutCommand::Unhealthy { key, .. }
                 | RolloutCommand::Stop { key, .. },
             ) => gray(key, &GrayName::Rollout),
-            Command::PublishGray { .. }
-            | Command::RecordPast { .. }
-            | Command::History(_)
-            | Command::ExpireHistory { .. } => 0,
+            Command::PublishGray { .. } | Command::RecordPast { .. } | Command::History(_) => 0,
         };
         // One row is for the current version, and one for the history.
         2 * bytes

@@ -93,8 +93,7 @@ pub(crate) fn conditions(command: &Command) -> Result<(), Refusal> {
         | Command::Rollout(_)
         | Command::RecordPast { .. }
         | Command::Describe { .. }
-        | Command::History(_)
-        | Command::ExpireHistory { .. } => Ok(()),
+        | Command::History(_) => Ok(()),
     }
 }
 

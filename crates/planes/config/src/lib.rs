@@ -75,7 +75,7 @@
 //! * A row of table 4 exists exactly as long as a history row refers to it. The history row of a current version is never
 //!   dropped, so neither is its content.
 //! * The history exceeds the limits of `Retention` only until the leader has trimmed it (`retention.rs`).
-//! * Only `Command::ExpireHistory` drops rows by age (`history/versions.rs`). The leader proposes it by the time that the
+//! * Only `HistoryCommand::Trim` drops rows by age (`history/versions.rs`). The leader proposes it by the time that the
 //!   members agree on, so one wrong clock deletes nothing.
 //! * Unless a restore is in progress, `published_grays = grays`, and every listener has been notified of the md5 of the
 //!   version that its client sees, or waits in the outbox (`notify.rs`).

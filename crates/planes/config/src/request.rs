@@ -232,10 +232,6 @@ pub enum Command {
         author: Author,
         at_ms: u64,
     },
-    /// Drops some of the history rows that were replaced before this time, in milliseconds since 1970.
-    ExpireHistory {
-        before_ms: u64,
-    },
     History(HistoryCommand),
 }
 
@@ -245,10 +241,7 @@ impl Command {
     pub fn frees_space(&self) -> bool {
         match self {
             Self::Publish { changes, .. } => changes.iter().all(|change| change.to.is_none()),
-            Self::Remove { .. }
-            | Self::RemoveGray { .. }
-            | Self::ExpireHistory { .. }
-            | Self::History(_) => true,
+            Self::Remove { .. } | Self::RemoveGray { .. } | Self::History(_) => true,
             Self::PublishGray { .. }
             | Self::Rollout(_)
             | Self::RecordPast { .. }

@@ -120,7 +120,7 @@ pub enum HistoryCommand {
     SetRetention(RetentionPatch),
     /// Sets the automatic size limit.
     Fit { bytes: u64 },
-    /// Drops some of the rows that exceed the limits of count and size.
+    /// Drops some of the rows that exceed a limit at this time, in milliseconds since 1970.
     Trim { at_ms: u64 },
 }
 
@@ -161,12 +161,12 @@ impl Config {
         {
             return;
         }
-        let before_ms = reached_ms.saturating_sub(self.retention.age_ms);
         let command = if let Some(bytes) = disks.and_then(|disks| self.better_limit(disks)) {
             Command::History(HistoryCommand::Fit { bytes })
-        } else if self.history.expired(before_ms).is_some() {
-            Command::ExpireHistory { before_ms }
-        } else if self.over_count().is_some() || self.history.bytes() > self.retention.bytes_max() {
+        } else if self.over_age(reached_ms).is_some()
+            || self.over_count().is_some()
+            || self.history.bytes() > self.retention.bytes_max()
+        {
             Command::History(HistoryCommand::Trim { at_ms: reached_ms })
         } else {
             return;
@@ -214,20 +214,23 @@ impl Config {
             }
             HistoryCommand::Trim { at_ms } => {
                 self.maintenance_proposed = None;
-                self.trim_history(at_ms, &mut rows);
+                // Expired rows go first, so that no younger row is evicted in their place.
+                if self.over_age(at_ms).is_some() {
+                    self.expire_history(at_ms, &mut rows);
+                } else {
+                    self.trim_history(at_ms, &mut rows);
+                }
             }
         }
         Applied { outcome: Outcome::Published(revision), rows }
     }
 
-    pub(crate) fn apply_expiry(&mut self, before_ms: u64) -> Applied {
-        self.maintenance_proposed = None;
-        let mut rows = Vec::new();
+    /// Drops some of the rows that exceed the age limit.
+    fn expire_history(&mut self, at_ms: u64, rows: &mut Vec<Deferred<Row>>) {
         for _ in 0..DROPPED_ROWS_MAX {
-            let Some((key, revision)) = self.history.expired(before_ms) else { break };
-            self.drop_history(&key, &[revision], &mut rows);
+            let Some((key, revision)) = self.over_age(at_ms) else { break };
+            self.drop_history(&key, &[revision], rows);
         }
-        Applied { outcome: Outcome::Removed { existed: !rows.is_empty() }, rows }
     }
 
     /// Drops some of the rows that exceed the limits of count and size.
@@ -256,6 +259,10 @@ impl Config {
             self.outputs.push_back(Output::Publish(ViewUpdate::Retention(self.retention)));
         }
         has_changed
+    }
+
+    fn over_age(&self, at_ms: u64) -> Option<RowId> {
+        self.history.expired(at_ms.saturating_sub(self.retention.age_ms))
     }
 
     fn over_count(&self) -> Option<RowId> {

@@ -102,8 +102,7 @@ fn written_configs(command: &config::Command) -> Vec<Resource> {
         | C::Rollout(R::Start { key, .. } | R::Stop { key, .. }) => vec![resource(key)],
         C::Rollout(R::Continue { .. } | R::Unhealthy { .. })
         | C::RecordPast { .. }
-        | C::History(_)
-        | C::ExpireHistory { .. } => vec![Resource::Server],
+        | C::History(_) => vec![Resource::Server],
     }
 }
 

@@ -257,7 +257,6 @@ impl Model {
             }
             Command::History(_) => unreachable!("`retention.rs` tests them"),
             Command::Rollout(_) => unreachable!("`rollouts.rs` tests them"),
-            Command::ExpireHistory { .. } => unreachable!("the model has no expiry"),
             Command::RecordPast { .. } => {
                 unreachable!("a script tests it")
             }
@@ -495,7 +494,8 @@ fn gray_changes_do_not_age_formal_versions() {
     let commands = changes.map(|change| command(&change, 0));
     let mut config = Config::new(Settings::default());
     let mut tables = Tables::default();
-    for (index, command) in (1..).zip(commands.chain([Command::ExpireHistory { before_ms: 1 }])) {
+    let trim = Command::History(HistoryCommand::Trim { at_ms: config.retention.age_ms + 1 });
+    for (index, command) in (1..).zip(commands.chain([trim])) {
         tables.write(config.apply(LogIndex(index), command).rows);
     }
     assert_eq!(config.history.newest(&key("0"), None, 0, 100, u64::MAX), [2, 1].map(Revision));

@@ -226,6 +226,19 @@ fn lower_limits_apply_to_existing_history() {
 }
 
 #[test]
+fn trim_obeys_an_age_that_was_raised_after_its_proposal() {
+    let mut node = Node::new();
+    node.run(publish("app", "a", None));
+    node.run(remove("app"));
+    node.config.step(Now::START, Input::MaintainHistory { reached_ms: 31 * DAY_MS, disks: None });
+    let Some(Output::ProposeInternal(trim)) = node.config.poll() else { panic!("no proposal") };
+    let patch = RetentionPatch { age_ms: Some(90 * DAY_MS), ..RetentionPatch::default() };
+    node.run(Request::SetRetention { patch });
+    node.apply(trim);
+    assert_eq!(node.history(), "aa");
+}
+
+#[test]
 fn promoted_gray_version_expires() {
     let mut node = Node::new();
     for request in [beta("b"), promote(), remove("app")] {

@@ -15,7 +15,7 @@ impl Plane for Config {
 
     fn command_protocol(command: &Command) -> u16 {
         match command {
-            Command::ExpireHistory { .. } | Command::History(_) => 3,
+            Command::History(_) => 3,
             Command::Describe { .. }
             | Command::PatchGray { .. }
             | Command::PromoteGray { .. }

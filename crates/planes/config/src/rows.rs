@@ -22,6 +22,7 @@ pub(crate) const CONTENTS: u8 = 4;
 pub(crate) const RETENTION: u8 = 5;
 
 /// Up to this size, a second copy of a content costs less than another row.
+/// All builds that share a log must agree on it, because the size of the history decides which rows are dropped.
 pub(crate) const INLINE_BYTES_MAX: usize = 128;
 
 /// Format version, the first byte of every value.

@@ -23,7 +23,6 @@ pub(crate) struct RowSummary {
     pub is_current: bool,
     is_removal: bool,
     gray: Option<Box<GrayName>>,
-    md5_prefix: u64,
     content_bytes: u32,
     other_bytes: u32,
 }
@@ -33,7 +32,6 @@ impl RowSummary {
         let entry = &row.entry;
         let rule_bytes = row.gray.as_ref().map_or(0, |rule| rule.text().len());
         let other_bytes = ROW_BYTES + bytes_of(&entry.details) + rule_bytes + row.message.len();
-        let md5_prefix = entry.md5.get(..16).and_then(|hex| u64::from_str_radix(hex, 16).ok());
         Self {
             revision: row.revision,
             at_ms: entry.modified_ms,
@@ -41,7 +39,6 @@ impl RowSummary {
             is_current,
             is_removal: row.operation == Operation::Delete,
             gray: row.gray.as_ref().map(|rule| Box::new(rule.name())),
-            md5_prefix: md5_prefix.unwrap_or_default(),
             content_bytes: content.map_or(entry.content.len() as u32, |content| content.bytes),
             other_bytes: other_bytes as u32,
         }
@@ -60,10 +57,12 @@ impl RowSummary {
         self.is_removal && self.gray.is_none()
     }
 
-    /// Whether the next change kept the content, which then counts only there. This must not depend on `content_revision`:
-    /// nodes that were upgraded at different log indexes store the same version differently, but must drop the same rows.
+    /// Whether the next change continues this series with the same stored content, which then counts only there.
     fn passes_content_to(&self, next: &Self) -> bool {
-        self.md5_prefix == next.md5_prefix && !self.is_removal && self.gray == next.gray
+        let is_continued = !self.is_removal && self.gray == next.gray;
+        is_continued
+            && self.content_revision.is_some()
+            && self.content_revision == next.content_revision
     }
 }
 

@@ -295,6 +295,7 @@ impl Model {
             |row: &HistoryRow| (row.gray.as_ref().map(GrayRule::name), row.entry.md5.clone());
         let size = |row: &HistoryRow| {
             let is_shared = row.operation != Operation::Delete
+                && row.entry.content.len() > rows::INLINE_BYTES_MAX
                 && self.next(row).map(version) == Some(version(row));
             let content = if is_shared { 0 } else { row.entry.content.len() };
             1024 + "text".len() + content + row.gray.as_ref().map_or(0, |rule| rule.text().len())

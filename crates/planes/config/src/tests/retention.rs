@@ -138,6 +138,7 @@ fn contents_with_one_md5_are_not_confused() {
         node.apply(command);
     }
     assert_eq!(node.history(), "ab");
+    assert_eq!(node.config.history_bytes() / 100_000, 1);
 }
 
 #[test]
@@ -158,7 +159,8 @@ fn old_rows_with_inline_contents_keep_working() {
         }
         assert_eq!(old.history(), if has_history { "aaaa" } else { "aaa" });
         assert_eq!(old.written_bytes / 10_000, 10);
-        assert_eq!(old.config.history_bytes() == new.config.history_bytes(), has_history);
+        assert_eq!(old.config.history_bytes() / 100_000, if has_history { 2 } else { 1 });
+        assert_eq!(new.config.history_bytes() / 100_000, 1);
     }
 }
 

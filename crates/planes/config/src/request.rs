@@ -236,14 +236,17 @@ pub enum Command {
 }
 
 impl Command {
-    /// Whether the command is short and only removes data. Such a command may use the reserve of a full disk.
+    /// Whether the command is short and serves to remove data. Such a command may use the reserve of a full disk.
     #[must_use]
     pub fn frees_space(&self) -> bool {
         match self {
             Self::Publish { changes, .. } => changes.iter().all(|change| change.to.is_none()),
+            // A bad content must not stay with clients for lack of disk space.
+            Self::Rollout(command) => {
+                matches!(command, RolloutCommand::Stop { .. } | RolloutCommand::Unhealthy { .. })
+            }
             Self::Remove { .. } | Self::RemoveGray { .. } | Self::History(_) => true,
             Self::PublishGray { .. }
-            | Self::Rollout(_)
             | Self::RecordPast { .. }
             | Self::Describe { .. }
             | Self::PatchGray { .. }

@@ -264,6 +264,19 @@ fn deleted_configs_have_limited_rows() {
 }
 
 #[test]
+fn rollout_can_be_rolled_back_on_a_full_disk() {
+    let stop = RolloutCommand::Stop { key: key("app"), author: Author::default(), at_ms: 0 };
+    let report = RolloutCommand::Unhealthy {
+        key: key("app"),
+        started: Revision(1),
+        instances: Vec::new(),
+        at_ms: 0,
+    };
+    assert!(Command::Rollout(stop).frees_space());
+    assert!(Command::Rollout(report).frees_space());
+}
+
+#[test]
 fn invalid_limits_are_refused() {
     let none = RetentionPatch::default();
     for patch in [

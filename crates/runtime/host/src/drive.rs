@@ -230,6 +230,14 @@ impl Host {
         }
     }
 
+    /// Waits for the node's lock, and reads from the node.
+    pub(crate) fn with_node<T>(&self, now: Now, read: impl FnOnce(&node::Node) -> T) -> T {
+        let value = read(&lock(&self.node).node);
+        // Another thread may have queued an input meanwhile, and relies on the lock holder to process it.
+        self.run(now, &[]);
+        value
+    }
+
     /// Steps the node with one batch, after which the caller must check the lanes again. Returns `false` if the node has
     /// halted, or if another thread holds its lock and so will process the queued inputs.
     fn try_drive(&self, now: Now, ready: &mut Ready) -> bool {

@@ -59,7 +59,7 @@ impl Host {
         self.push_input(node::Input::DiskAvailable(bytes));
         self.run(now, &[]);
         // If another thread is stepping the node, the next measurement sees the change.
-        let needs_space = lock(&self.node).node.needs_disk_space();
+        let needs_space = self.with_node(now, node::Node::needs_disk_space);
         let needed_space = std::mem::replace(&mut lock(&self.disk_jobs).needs_space, needs_space);
         if needs_space && !needed_space && self.halted().is_none() {
             self.schedule_reclaim(now);
@@ -68,10 +68,7 @@ impl Host {
 
     /// Adds the load since the last call. `requests` is the number of all requests since the start.
     pub fn record_load(&self, now: Now, requests: u64) {
-        let counters = lock(&self.node).node.counters();
-        // Processes the queued inputs. Another thread may have queued one while this thread held the node's lock, and
-        // relies on the lock holder to process it.
-        self.run(now, &[]);
+        let counters = self.with_node(now, node::Node::counters);
         let totals = Load {
             registrations: counters.registered,
             pushes: counters.pushed,

@@ -120,16 +120,12 @@ impl Host {
     /// Reads the current values. Waits for the node's lock, which is acceptable because scrapes are rare.
     #[must_use]
     pub fn gauges(&self, now: Now) -> Gauges {
-        let (status, links) = {
-            let node = &lock(&self.node).node;
+        let (status, links) = self.with_node(now, |node| {
             let status = node.status();
             let links = status.peers.iter().filter_map(|peer| self.link_gauge(node, *peer));
             let links = links.collect();
             (status, links)
-        };
-        // Processes the queued inputs. Another thread may have queued one while this thread held the node's lock, and
-        // relies on the lock holder to process it.
-        self.run(now, &[]);
+        });
         let disk_pending_since = lock(&self.disk_jobs).watch(now.instant);
         Gauges {
             health: self.health(),

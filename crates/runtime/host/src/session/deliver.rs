@@ -212,10 +212,7 @@ impl Host {
 
     /// Upper bound for the number of instances that this node's clients register again when they move.
     pub fn instances_to_move(&self, now: Now) -> usize {
-        let counts = lock(&self.node).node.status().counts;
-        // Another thread may have queued an input, and relies on the holder of the lock to process it.
-        self.run(now, &[]);
-        counts.responsible_instances
+        self.with_node(now, node::Node::status).counts.responsible_instances
     }
 
     /// All open connections.

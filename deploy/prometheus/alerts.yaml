@@ -60,6 +60,17 @@ groups:
           command: trine status
           runbook: docs/operate/runbooks/disk-full.md
 
+      - alert: TrineDiskFilling
+        expr: trine_disk_filling{job="trine"} == 1 unless on (job, instance) trine_disk_full{job="trine"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The disk of {{ $labels.instance }} is filling up
+          description: Free some space or enlarge the disk, before publishes are rejected.
+          command: trine config retention
+          runbook: docs/operate/runbooks/disk-full.md
+
       - alert: TrineConfigHistoryFull
         expr: max by (job) (trine_config_history_evicting{job="trine"}) == 1
         for: 10m

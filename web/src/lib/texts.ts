@@ -113,6 +113,7 @@ export const texts = {
   'warning.link_down': ['No link between {nodes}', '{nodes} 之间的连接已断开'],
   'warning.registry_differs': ['{nodes} list different instances', '{nodes} 列出的实例不同'],
   'warning.disk_full': ['The disk of {nodes} is almost full', '{nodes} 的磁盘空间即将用尽'],
+  'warning.disk_filling': ['The disk of {nodes} is filling up', '{nodes} 的磁盘空间不足'],
   'warning.history_full': ['The config history is at its size limit, so old versions are dropped early', '配置历史已达到大小上限，旧版本会被提前删除'],
   'warning.no_answer': ['{nodes} did not answer, so conditions there are unknown', '{nodes} 没有应答，其状态未知'],
   'warning.two_voters': ['The loss of one of {nodes} stops changes of configs and locks: add a third node', '{nodes} 中任一节点故障，配置和锁都将无法修改：请添加第三个节点'],

@@ -33,7 +33,7 @@ pub struct Warnings {
 pub struct Warning {
     /// Kind of the warning: `no-leader`, `node-isolated`, `node-starting`, `node-lagging`, `node-down`,
     /// `link-down`, `other-cluster`, `key-refused`,
-    /// `member-expected`, `other-engine`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `history-full`, `two-voters`,
+    /// `member-expected`, `other-engine`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `disk-filling`, `history-full`, `two-voters`,
     /// `service-unhealthy` or `service-disabled`. Without the parameter `node` also `no-answer`, and for the cache
     /// `cache-silent`, `cache-down`, `cache-loading`, `cache-memory-low`, `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
     /// `lease-missing`, `replica-link-down`, `cache-on-one-node`, `primaries-on-one-node` and `replica-missing`. For the
@@ -123,6 +123,14 @@ impl Warning {
         if status.disk_full {
             let text = format!("the disk of {this} is nearly full: configs cannot be published");
             found.push(Self::new("disk-full", vec![this.clone()], text, "trine status"));
+        } else if status.disk_filling {
+            let text = format!("the disk of {this} is filling up: free some space, or enlarge it");
+            found.push(Self::new(
+                "disk-filling",
+                vec![this.clone()],
+                text,
+                "trine config retention",
+            ));
         }
         for member in status.cluster.members.iter().filter(|member| !member.is_self) {
             let node = names.of(member.node);

@@ -25,6 +25,8 @@ pub struct Status {
     pub voters: Vec<NodeId>,
     /// Writes are refused because the disk is full, or publishes because it is nearly full.
     pub disk_full: bool,
+    /// Whether so little disk space is left that an operator should act.
+    pub disk_filling: bool,
     /// Time since the node started.
     pub uptime: Duration,
     /// Nodes to which there is a link.

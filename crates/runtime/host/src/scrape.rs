@@ -21,6 +21,8 @@ pub struct Gauges {
     pub applied: LogIndex,
     /// Whether writes are rejected because the disk is full.
     pub disk_full: bool,
+    /// Whether so little disk space is left that an operator should act.
+    pub disk_filling: bool,
     /// Number of proposed writes that still wait for their outcome.
     pub proposals_pending: usize,
     /// Numbers of services, instances, clients and subscriptions in the registry.
@@ -135,6 +137,7 @@ impl Host {
             commit: status.commit,
             applied: status.applied,
             disk_full: status.disk_full,
+            disk_filling: status.disk_filling,
             proposals_pending: status.proposals_pending,
             counts: status.counts,
             configs: self.views.configs_len(),

@@ -11,6 +11,11 @@ pub(crate) fn is_low(free_bytes: u64, capacity_bytes: u64) -> bool {
     free_bytes < (capacity_bytes / 4).min(HEADROOM_BYTES_MAX)
 }
 
+/// Whether less than twice the headroom is left. Replicas fill up together, so a warning at [`is_low`] would come too late.
+pub(crate) fn is_filling(free_bytes: u64, capacity_bytes: u64) -> bool {
+    is_low(free_bytes / 2, capacity_bytes)
+}
+
 /// Whether every quorum needs a disk that is low on space. Takes one item per voter, which is `None` if it is silent.
 fn quorum_needs_low_disk(are_low: &[Option<bool>]) -> bool {
     let with_room = are_low.iter().filter(|is_low| **is_low == Some(false)).count();

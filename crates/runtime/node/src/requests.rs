@@ -138,6 +138,7 @@ impl Node {
             uptime: self.now.instant.since(self.started),
             voters: self.consensus.as_ref().map_or_else(Vec::new, |e| e.members().voters.to_vec()),
             disk_full: self.disk_full || self.needs_disk_space(),
+            disk_filling: self.health.is_disk_filling(),
             peers: self.peers.iter().copied().collect(),
             unreachable: self.unreachable_voters(),
             lags: self

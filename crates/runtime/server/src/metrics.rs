@@ -130,6 +130,11 @@ fn write_node(page: &mut Page, gauges: &Gauges) {
         .set(gauges.uptime.as_secs_f64());
     page.gauge("trine_disk_full", "1 if writes are refused because the disk is full")
         .set(gauges.disk_full);
+    page.gauge(
+        "trine_disk_filling",
+        "1 if less than 512 MiB and less than half of the disk is free",
+    )
+    .set(gauges.disk_filling);
     page.counter("trine_log_lines_dropped", "Log lines that standard error did not accept in time")
         .set(crate::log_queue::dropped_lines());
 }

@@ -579,6 +579,7 @@ fn status() -> edge::Status {
         applied: LogIndex(9),
         voters: vec![NodeId(1)],
         disk_full: false,
+        disk_filling: false,
         unreachable: Vec::new(),
         uptime: Duration::from_secs(61),
         peers: Vec::new(),

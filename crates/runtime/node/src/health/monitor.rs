@@ -91,6 +91,7 @@ pub(crate) struct Monitor {
     disk_pending_since: Option<Instant>,
     disk_capacity: Option<u64>,
     is_disk_low: bool,
+    is_disk_filling: bool,
     conditions: Conditions,
     /// The last lag and its time, until the node has recovered.
     last_lag: Option<(Lag, Instant)>,
@@ -114,6 +115,7 @@ impl Monitor {
             disk_pending_since: None,
             disk_capacity: None,
             is_disk_low: false,
+            is_disk_filling: false,
             conditions: Conditions::default(),
             last_lag: None,
         }
@@ -149,11 +151,17 @@ impl Monitor {
     }
 
     pub(crate) fn set_disk_available(&mut self, bytes: u64) {
-        let is_low = self.disk_capacity.is_some_and(|size| crate::disk_space::is_low(bytes, size));
+        let Some(capacity) = self.disk_capacity else { return };
+        self.is_disk_filling = crate::disk_space::is_filling(bytes, capacity);
+        let is_low = crate::disk_space::is_low(bytes, capacity);
         if is_low != self.is_disk_low {
             self.is_disk_low = is_low;
             self.report_now();
         }
+    }
+
+    pub(crate) fn is_disk_filling(&self) -> bool {
+        self.is_disk_filling
     }
 
     /// Whether a node is low on disk space. `None` for a peer without a recent report.

@@ -29,6 +29,21 @@ fn assert_alarms(net: &mut Net, expected: [bool; 3]) {
 }
 
 #[test]
+fn filling_disk_warns_before_publishes_are_rejected() {
+    let mut net = Net::new(3, crate::LOG_BYTES_MAX);
+    net.run_until_ready();
+    for (available, is_raised) in
+        [([CAPACITY / 3; 3], true), ([LOW, CAPACITY, CAPACITY], true), ([CAPACITY / 2; 3], false)]
+    {
+        set_available(&mut net, available);
+        assert_alarms(&mut net, [false; 3]);
+        assert_eq!(net.host(0).gauges(net.now).disk_filling, is_raised);
+        let (_, warnings) = net.ask(0, "GET", "/v1/warnings");
+        assert_eq!(warnings.contains("disk-filling"), is_raised, "{warnings}");
+    }
+}
+
+#[test]
 fn low_quorum_warns_and_reclaims_until_it_has_space() {
     let mut net = Net::new(3, crate::LOG_BYTES_MAX);
     net.run_until_ready();

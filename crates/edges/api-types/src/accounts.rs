@@ -12,6 +12,9 @@ pub struct Me {
     /// Name of the user. Absent if the request has no login.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<Arc<str>>,
+    /// Identity provider that manages the user: `ldap` or `oidc`. Absent for a local user.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub provider: Option<Arc<str>>,
     /// Whether the server requires a login.
     pub login_required: bool,
     /// Whether the server offers single sign-on with OIDC.

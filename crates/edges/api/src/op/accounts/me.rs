@@ -28,6 +28,7 @@ fn me(cx: &Context<'_>) -> Next {
     let permissions = roles.filter_map(|role| access.permissions.get(role)).flatten();
     json(&Me {
         user: (!user.is_empty()).then(|| user.into()),
+        provider: access.provider_of(user).map(|provider| provider.label().into()),
         login_required: cx.facts.login != Login::Open,
         sso: cx.views.has_provider(access::Provider::Oidc),
         admin: level(Resource::Accounts) == AccessLevel::Write,

@@ -65,6 +65,9 @@ test('the console logs in', async (t) => {
   await page.fill('[name=password]', PASSWORD)
   await page.keyboard.press('Enter')
   assert.equal((await consoleLogin(page)).user, 'bob')
+  await page.evaluate(() => (location.hash = '/access'))
+  await page.getByText('You are logged in as bob').waitFor()
+  assert.equal(await page.getByRole('button', { name: 'Change password' }).count(), 0)
 })
 
 test('the CLI logs in', async () => {

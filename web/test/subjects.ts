@@ -20,6 +20,7 @@ export async function createSubjects(cluster: Cluster, name: string) {
   await cluster.call('PUT', `v1/users/${name}`, { password: PASSWORD })
   await cluster.call('PUT', `v1/roles/${name}/users/${name}`)
   await cluster.call('PUT', `v1/roles/${name}/permissions?resource=${name}:*:*&action=r`)
+  await cluster.call('POST', 'v1/tokens', { name: 'nightly-deploy', role: name, ttl_s: 86_400 })
   await cluster.runApplication(1, { namespace: name, group: name, name, address: '10.0.0.1:80' })
 }
 
@@ -75,6 +76,9 @@ export function places(name: string): Place[] {
     [to('access')],
     [to('access'), name],
     [to('access'), name, 'Give a role'],
+    [to('access'), 'nightly-deploy'],
+    [to('access'), 'nightly-deploy', 'Revoke'],
+    [to('access'), 'New token'],
     [to('access'), 'New namespace'],
     [to(''), 'Search'],
   ]

@@ -1,27 +1,17 @@
 <script lang="ts">
+  import { copy } from '../lib/clipboard'
   import { commandLine } from '../lib/command.svelte'
-  import { notify } from '../lib/notice.svelte'
   import { t } from '../lib/text'
   import Icon from './Icon.svelte'
 
+  let code: HTMLElement
   let kind = $state<'cli' | 'curl'>('cli')
   const text = $derived(commandLine.current[kind])
-
-  async function copy() {
-    // Browsers offer the clipboard only over HTTPS and to `localhost`.
-    try {
-      await navigator.clipboard.writeText(text)
-      notify(t('command.copied'))
-    } catch {
-      getSelection()?.selectAllChildren(document.querySelector('.command code')!)
-      notify(t('command.selected'))
-    }
-  }
 </script>
 
 <footer class="command">
-  <span aria-hidden="true">$</span><code title={text}>{text}</code>
+  <span aria-hidden="true">$</span><code bind:this={code} title={text}>{text}</code>
   <button onclick={() => (kind = 'cli')} aria-pressed={kind === 'cli'}>CLI</button>
   <button onclick={() => (kind = 'curl')} aria-pressed={kind === 'curl'}>curl</button>
-  <button onclick={copy} aria-label={t('command.copy')}><Icon name="copy" /></button>
+  <button onclick={() => copy(code)} aria-label={t('command.copy')}><Icon name="copy" /></button>
 </footer>

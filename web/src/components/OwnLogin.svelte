@@ -2,6 +2,7 @@
 <script lang="ts">
   import { logIn, send } from '../api/client'
   import { session } from '../api/session.svelte'
+  import { rights } from '../lib/me.svelte'
   import { notify } from '../lib/notice.svelte'
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
@@ -27,7 +28,7 @@
   <div class="tools">
     <p class="lead">{t('access.user', { name: session.login.user })}</p>
     <span class="grow"></span>
-    <button class="button" onclick={() => (isChanging = true)}>{t('access.change_password')}</button>
+    {#if rights.ownPassword}<button class="button" onclick={() => (isChanging = true)}>{t('access.change_password')}</button>{/if}
     <button class="button" onclick={logOut}>{t('palette.leave')}</button>
   </div>
 {:else}

@@ -18,6 +18,8 @@
   /** Namespaces with a column of their own. */
   const COLUMNS = 3
 
+  let { roles, changed }: { roles: Role[]; changed: () => void } = $props()
+
   let contains = $state('')
   let open = $state('')
   let isCreating = $state(false)
@@ -25,13 +27,12 @@
   let password = $state('')
 
   const users = new Loader((signal) => get<List<User>>('v1/users', { contains: contains || undefined, limit: LIMIT }, signal))
-  const roles = new Loader((signal) => get<List<Role>>('v1/roles', { limit: 1000 }, signal))
   const shown = $derived(live.namespaces.slice(0, COLUMNS).map(({ id }) => id))
-  const rolesOf = (user: User) => (roles.data?.items ?? []).filter((role) => user.roles.includes(role.name))
+  const rolesOf = (user: User) => roles.filter((role) => user.roles.includes(role.name))
 
   function reload() {
     users.reload()
-    roles.reload()
+    changed()
   }
 </script>
 
@@ -53,7 +54,7 @@
           <span role="cell" class="rights"><Rights action={whole} {hasPartial} /></span>
         {/each}
       </Row>
-      {#if open === user.name}<UserDetail {user} roles={roles.data?.items ?? []} changed={reload} />{/if}
+      {#if open === user.name}<UserDetail {user} {roles} changed={reload} />{/if}
     {/each}
   </Table>
   {#if users.data.count > LIMIT}<p class="quiet">{t('users.more', { n: LIMIT, of: users.data.count })}</p>{/if}

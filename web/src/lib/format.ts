@@ -21,6 +21,8 @@ export const ago = (at: string | number, now: number) => t('ago', { span: span(n
 
 const locale = () => (preferences.language === 'zh' ? 'zh-CN' : 'en-GB')
 
+export const date = (at: string) => new Date(at).toLocaleDateString(locale(), { dateStyle: 'medium' })
+
 /** Time of day, with the date if that is another day. */
 export function time(at: string | number, now = Date.now()): string {
   const date = new Date(at)

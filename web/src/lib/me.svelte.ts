@@ -19,6 +19,8 @@ class Rights {
   /** Whether pages can be shown. If the rights cannot be read, pages offer everything, and the server decides. */
   isKnown = $derived(this.#me !== undefined || ![undefined, 401].includes(this.#loader?.problem?.status))
   isAdmin = $derived(this.#me?.admin ?? false)
+  /** Whether the user may change their password. An external user has none here. */
+  ownPassword = $derived(!this.#me?.provider)
   /** Whether the user may change the cluster. */
   server = $derived(this.#me === undefined || this.#me.server === 'write')
   locks = $derived(this.#me === undefined || this.#me.locks === 'write')

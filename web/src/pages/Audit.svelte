@@ -10,7 +10,8 @@
   import { t } from '../lib/audit_text'
   import { curl, option, showCommand, trine } from '../lib/command.svelte'
   import { count, time } from '../lib/format'
-  import { router } from '../lib/router.svelte'
+  import { link, router } from '../lib/router.svelte'
+  import { t as commonText } from '../lib/text'
 
   const FIELDS = [['actor', 'audit.actor'], ['address', 'audit.address'], ['event', 'audit.action'], ['contains', 'audit.resource']] as const
   const COLUMNS = ['audit.time', 'audit.actor', 'audit.action', 'audit.resource', 'audit.result'] as const
@@ -25,10 +26,15 @@
   const query = $derived(Object.fromEntries(used.map(([name]) => [name, value(name)])))
   const records = new Loader((signal) => get<AuditRecords>('v1/audit', query, signal))
 
+  function showNewest() {
+    router.update({ before: '' })
+    records.reload()
+  }
+
   showCommand(() => ({ cli: trine('audit', [], used.flatMap(([name, flag]) => option(flag, value(name)))), curl: curl('v1/audit', query) }))
 </script>
 
-<Page title={t('audit.title')}>
+<Page title={t('audit.title')} up={{ href: link('access'), text: commonText('nav.access') }}>
   <div class="tools">
     {#each FIELDS as [name, label] (name)}
       <label class="field">
@@ -43,7 +49,7 @@
   {#if records.problem}
     <ProblemView problem={records.problem} retry={records.reload} />
   {:else if records.data}
-    {@const { items, next } = records.data}
+    {const { items, next } = $derived(records.data)}
     {#if items.length}
       <Table kind="audit" label={t('audit.title')} columns={COLUMNS.map((key) => ({ text: t(key) }))}>
         {#each items as record (record.id)}
@@ -58,16 +64,15 @@
       </Table>
     {:else}<p class="quiet">{t('audit.empty')}</p>{/if}
     <div class="tools">
-      <button class="button" onclick={() => router.update({ before: '' })}>{t('audit.newest')}</button>
+      <button class="button" onclick={showNewest}>{t('audit.newest')}</button>
       {#if next}<button class="button" onclick={() => router.update({ before: String(next) })}>{t('audit.older')}</button>{/if}
     </div>
   {:else}<Skeleton />{/if}
 </Page>
 
 <style>
-  .tools { flex-wrap: wrap; }
   .field { flex: 1 1 140px; min-width: 0; }
-  :global(.audit .line) { grid-template-columns: 150px minmax(0, 1fr) minmax(0, 1fr) minmax(0, 2fr) 110px; height: auto; min-height: var(--row); }
+  :global(.audit .line) { grid-template-columns: 150px minmax(0, 1fr) minmax(0, 1fr) minmax(0, 2fr) 110px; padding-block: var(--s1); }
   :global(.audit .line > span) { white-space: normal; overflow-wrap: anywhere; }
   @media (max-width: 760px) {
     :global(.audit .line) { grid-template-columns: minmax(0, 1fr) minmax(0, 1fr); }

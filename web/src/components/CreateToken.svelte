@@ -1,0 +1,35 @@
+<script lang="ts">
+  import { send } from '../api/client'
+  import type { ApiTokenOptions, NewApiToken, Role } from '../api/types'
+  import { t } from '../lib/text'
+  import Dialog from './Dialog.svelte'
+
+  const LIFETIMES_DAYS = [1, 7, 30, 90, 365]
+  const DAY_S = 86_400
+
+  let { roles, created, close }: { roles: Role[]; created: (token: NewApiToken) => void; close: () => void } = $props()
+
+  let name = $state('')
+  let role = $state('')
+  let days = $state<number | 'never'>(90)
+
+  async function submit() {
+    const body: ApiTokenOptions = { name, role, ttl_s: days === 'never' ? undefined : days * DAY_S }
+    const response = await send('POST', 'v1/tokens', { body })
+    created(await response.json())
+  }
+</script>
+
+<Dialog title={t('tokens.new')} action={t('act.create')} {submit} {close}>
+  <label>{t('tokens.name')}<input bind:value={name} required autocomplete="off" spellcheck="false" placeholder="deploy"></label>
+  <label>{t('roles.name')}<input bind:value={role} required list="roles" spellcheck="false"></label>
+  <datalist id="roles">{#each roles as { name } (name)}<option value={name}></option>{/each}</datalist>
+  <p>{t('roles.grant_why')}</p>
+  <label>
+    {t('tokens.expires')}
+    <select bind:value={days}>
+      {#each LIFETIMES_DAYS as n (n)}<option value={n}>{t('tokens.in_days', { n })}</option>{/each}
+      <option value="never">{t('tokens.never')}</option>
+    </select>
+  </label>
+</Dialog>

@@ -8,8 +8,8 @@ priority: optional
 maintainer: The Trine authors
 license: Apache-2.0
 description: |
-  Service registry and config center for Nacos applications.
-  One server for the clients of Nacos, without a JVM and without a database.
+  Service registry, config center and Redis-compatible cache.
+  One server for the clients of Nacos and Redis, without a JVM and without a database.
 
 contents:
   - { src: '${TREE}/trine', expand: true, dst: /usr/bin/trine }

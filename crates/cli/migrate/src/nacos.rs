@@ -107,6 +107,7 @@ impl Source {
         inventory.configs = self.configs(&ids, gaps, progress).await?;
         inventory.services = self.all_services(&ids, gaps, progress).await?;
         self.accounts(&mut inventory).await?;
+        inventory.remove_ldap_placeholders();
         inventory.remove_default_passwords();
         inventory.name_uncopied_details();
         let reason = "a running server does not list them: they are only in a dump of its database"

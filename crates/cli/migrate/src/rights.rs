@@ -6,8 +6,23 @@ use std::{collections::BTreeSet, sync::Arc};
 
 /// Password of the first administrator of a Nacos server. Attackers try it first.
 const DEFAULT_PASSWORD: &str = "nacos";
+/// Prefix of the accounts that Nacos creates for users who log in with LDAP.
+const LDAP_PREFIX: &str = "LDAP_";
 
 impl Inventory {
+    /// Removes the accounts that stand for LDAP users, and their grants. They all have the same
+    /// well-known password, with which anybody could log in to a copy.
+    pub(crate) fn remove_ldap_placeholders(&mut self) {
+        for name in self.users.keys().filter(|name| name.starts_with(LDAP_PREFIX)) {
+            let reason = "Nacos gives LDAP users such an account with a fixed password, so it is not copied. \
+                          Connect the directory with --ldap-url, and map its groups to roles";
+            let data = format!("user {name}");
+            self.gaps.push(Gap { data, reason: reason.to_owned(), is_normal: true });
+        }
+        self.users.retain(|name, _| !name.starts_with(LDAP_PREFIX));
+        self.grants.retain(|grant| !grant.user.starts_with(LDAP_PREFIX));
+    }
+
     /// Removes an administrator's password from the inventory if anybody can guess it: if it is
     /// `nacos` or the user name. Adds a gap for each removed password.
     pub(crate) fn remove_default_passwords(&mut self) {
@@ -79,6 +94,19 @@ mod tests {
     use super::*;
     use crate::{Grant, User};
     use access::Permission;
+
+    #[test]
+    fn placeholder_of_ldap_user_is_removed() {
+        let mut inventory = Inventory::default();
+        for name in ["LDAP_ann", "app"] {
+            inventory.users.insert(name.into(), User::default());
+            inventory.grants.insert(Grant { user: name.into(), role: "dev".into() });
+        }
+        inventory.remove_ldap_placeholders();
+        assert_eq!(inventory.users.keys().map(|name| &**name).collect::<Vec<_>>(), ["app"]);
+        assert_eq!(inventory.grants.iter().map(|grant| &*grant.user).collect::<Vec<_>>(), ["app"]);
+        assert_eq!(inventory.gaps[0].data, "user LDAP_ann");
+    }
 
     #[test]
     fn guessable_password_of_administrator_is_removed() {

@@ -238,6 +238,7 @@ impl Tables {
     pub(super) fn finish(self, version: Option<u8>) -> Inventory {
         let is_of_version_3 = version.map(|version| version >= 3).or(self.is_of_version_3());
         let Self { mut inventory, history, tags, unknown_grays, ambiguous, .. } = self;
+        inventory.remove_ldap_placeholders();
         inventory.remove_default_passwords();
         match is_of_version_3 {
             Some(true) => {}

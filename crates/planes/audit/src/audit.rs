@@ -82,7 +82,7 @@ impl Audit {
 
     /// Applies a committed command. Returns the changed rows.
     pub fn apply(&mut self, command: Command) -> Vec<Row> {
-        let Command::Append { node, batch, records } = command;
+        let Command::Append { node, batch, records } = command else { return Vec::new() };
         if self.is_applied(node, batch) {
             return Vec::new();
         }

@@ -1,9 +1,10 @@
 //! The audit log: who did what, from where, and with which result. Every node has the same records.
 //!
-//! A record reaches the replicated state in one of two ways:
+//! A record reaches the replicated state in one of three ways:
 //!
 //! * **A change of the replicated state** carries its [`Event`] in its own log entry. Each node calls [`Audit::append`]
 //!   when it applies the entry. So the record is committed with the change, and costs no round trip and no fsync.
+//! * **A procedure**, such as a failover, has no single entry. It begins after a [`Command::Announce`] with its event.
 //! * **Anything else**, such as a login or a backup, must work without a quorum. Its node queues the record
 //!   ([`Input::Submit`]), and proposes it until it is applied.
 //!

@@ -144,7 +144,7 @@ impl Shards {
     fn carry_out(&mut self, action: Action) {
         // The next plan tries again if this is refused.
         if let Action::HandOver { shard, to } = action {
-            let _ = self.request_handover(shard, Some(to));
+            self.answer(crate::Request::HandOver { shard, to: Some(to) });
         } else if let Some(command) = action.command(&self.map, || self.rng.next_u64()) {
             self.propose(command);
         }

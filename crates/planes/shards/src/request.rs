@@ -110,36 +110,67 @@ pub enum Refusal {
     NodeDown,
 }
 
+/// The effect of an accepted request.
+enum Change {
+    Propose(Command),
+    Send(NodeId, Body),
+    AcceptLoss(ShardId),
+}
+
+/// The epoch for [`Reply::Begun`], and the effect, if there is one.
+type Decision = Result<(Epoch, Option<Change>), Refusal>;
+
 impl Shards {
+    /// Whether the request would have an effect now. A repetition that only follows the progress has none.
+    ///
+    /// # Errors
+    /// If it would be refused.
+    pub fn has_effect(&self, request: &Request) -> Result<bool, Refusal> {
+        self.decide_request(request).map(|(_, change)| change.is_some())
+    }
+
     pub(crate) fn answer(&mut self, request: Request) -> Reply {
-        let result = match request {
-            Request::Plan => return Reply::Plan(self.steps()),
+        match request {
+            Request::Plan => Reply::Plan(self.steps()),
             Request::Loads => {
-                let reported = self
-                    .map
-                    .shards
-                    .iter()
-                    .filter(|(id, _)| self.statistics.shards.contains_key(id));
-                return Reply::Loads(
-                    reported.map(|(id, it)| (*id, self.statistics.total(it))).collect(),
-                );
+                let shards = self.map.shards.iter();
+                let reported = shards.filter(|(id, _)| self.statistics.shards.contains_key(id));
+                Reply::Loads(reported.map(|(id, it)| (*id, self.statistics.total(it))).collect())
             }
+            request => self.begin_request(&request).map_or_else(Reply::Refused, Reply::Begun),
+        }
+    }
+
+    fn begin_request(&mut self, request: &Request) -> Result<Epoch, Refusal> {
+        let (epoch, change) = self.decide_request(request)?;
+        match change {
+            Some(Change::Propose(command)) => self.propose(command),
+            Some(Change::Send(node, body)) => self.send(node, body),
+            Some(Change::AcceptLoss(id)) => {
+                let new = || Election::new(self.now.instant, &self.map.shards[&id]);
+                self.elections.entry(id).or_insert_with(new).accepts_loss = true;
+            }
+            None => {}
+        }
+        Ok(epoch)
+    }
+
+    fn decide_request(&self, request: &Request) -> Decision {
+        match *request {
+            Request::Plan | Request::Loads => Ok((self.map.version, None)),
             Request::Move { slots, to } => self.request_move(slots, to),
             Request::Drain { node, is_draining } => self.drain(node, is_draining),
             Request::HandOver { shard, to } => self.request_handover(shard, to),
-            Request::Switch { is_adoption } => self.request_switch(is_adoption),
+            Request::Switch { is_adoption } => {
+                Ok((self.map.version, Some(Change::Propose(self.switch_command(is_adoption)?))))
+            }
             Request::AcceptLoss(shard) => self.accept_loss(shard),
             Request::AcknowledgeLoss(shard, epoch) => self.acknowledge_loss(shard, epoch),
-        };
-        result.map_or_else(Reply::Refused, Reply::Begun)
+        }
     }
 
-    pub(crate) fn request_handover(
-        &mut self,
-        id: ShardId,
-        to: Option<StoreName>,
-    ) -> Result<Epoch, Refusal> {
-        let shard = self.map.shards.get(&id).cloned().ok_or(Refusal::UnknownShard(id))?;
+    fn request_handover(&self, id: ShardId, to: Option<StoreName>) -> Decision {
+        let shard = self.map.shards.get(&id).ok_or(Refusal::UnknownShard(id))?;
         self.leader.ok_or(Refusal::NoLeader)?;
         let primary = shard.primary.filter(|_| !self.view.has_failed(id));
         let primary = primary.ok_or(Refusal::Failed(id))?;
@@ -147,13 +178,13 @@ impl Shards {
         if !shard.in_sync.iter().any(fits) {
             return Err(Refusal::NoSuccessor(id));
         }
-        self.send(primary.store.node, Body::HandOver { shard: id, epoch: shard.epoch, to });
-        Ok(shard.epoch)
+        let body = Body::HandOver { shard: id, epoch: shard.epoch, to };
+        Ok((shard.epoch, Some(Change::Send(primary.store.node, body))))
     }
 
     /// Does nothing while either shard has another move.
-    fn request_move(&mut self, (first, last): (u16, u16), to: ShardId) -> Result<Epoch, Refusal> {
-        let map = self.map.clone();
+    fn request_move(&self, (first, last): (u16, u16), to: ShardId) -> Decision {
+        let map = &self.map;
         let target = map.shards.get(&to).ok_or(Refusal::UnknownShard(to))?;
         self.leader.ok_or(Refusal::NoLeader)?;
         let mut ranges =
@@ -165,7 +196,7 @@ impl Shards {
             });
         let Some((from, source, first, last)) = ranges.find(|(.., first, last)| first <= last)
         else {
-            return Ok(map.version);
+            return Ok((map.version, None));
         };
         if let Some(failed) = [from, to].into_iter().find(|id| self.view.has_failed(*id)) {
             return Err(Refusal::Failed(failed));
@@ -179,13 +210,11 @@ impl Shards {
         let slots = vec![(first, last.min(first + MOVE_SLOTS_MAX as u16 - 1))];
         let action = Action::Move(Move { from, to, slots, purpose: Purpose::Operator });
         let is_free = map.moves.of(from).or(map.moves.of(to)).is_none();
-        if is_free && let Some(command) = action.command(&map, || 0) {
-            self.propose(command);
-        }
-        Ok(map.version)
+        let command = if is_free { action.command(map, || 0) } else { None };
+        Ok((map.version, command.map(Change::Propose)))
     }
 
-    fn drain(&mut self, node: NodeId, is_draining: bool) -> Result<Epoch, Refusal> {
+    fn drain(&self, node: NodeId, is_draining: bool) -> Decision {
         self.leader.ok_or(Refusal::NoLeader)?;
         let mut goals = self.map.goals.clone();
         goals.draining.retain(|other| *other != node);
@@ -201,13 +230,11 @@ impl Shards {
                 return Err(Refusal::TooFewNodes);
             }
         }
-        if goals != self.map.goals {
-            self.propose(Command::SetGoals(goals));
-        }
-        Ok(self.map.version)
+        let command = (goals != self.map.goals).then_some(Command::SetGoals(goals));
+        Ok((self.map.version, command.map(Change::Propose)))
     }
 
-    fn acknowledge_loss(&mut self, shard: ShardId, epoch: Option<Epoch>) -> Result<Epoch, Refusal> {
+    fn acknowledge_loss(&self, shard: ShardId, epoch: Option<Epoch>) -> Decision {
         self.leader.ok_or(Refusal::NoLeader)?;
         if epoch.is_some_and(|epoch| epoch > self.map.version) {
             return Err(Refusal::FutureEpoch);
@@ -215,23 +242,22 @@ impl Shards {
         let oldest = self.map.open_losses().find(|loss| loss.shard == shard).map(|loss| loss.epoch);
         let seen = epoch.or(oldest).unwrap_or(self.map.version);
         if oldest.is_some_and(|oldest| oldest <= seen) {
-            self.propose(Command::AcknowledgeLoss { shard, seen });
-        } else if !self.map.shards.contains_key(&shard)
+            return Ok((seen, Some(Change::Propose(Command::AcknowledgeLoss { shard, seen }))));
+        }
+        if !self.map.shards.contains_key(&shard)
             && self.map.losses.iter().all(|loss| loss.shard != shard)
         {
             return Err(Refusal::UnknownShard(shard));
         }
-        Ok(seen)
+        Ok((seen, None))
     }
 
-    fn accept_loss(&mut self, id: ShardId) -> Result<Epoch, Refusal> {
+    fn accept_loss(&self, id: ShardId) -> Decision {
         let shard = self.map.shards.get(&id).ok_or(Refusal::UnknownShard(id))?;
         self.leader.ok_or(Refusal::NoLeader)?;
         if !self.view.has_failed(id) {
             return Err(Refusal::Working(id));
         }
-        let election = self.elections.entry(id);
-        election.or_insert_with(|| Election::new(self.now.instant, shard)).accepts_loss = true;
-        Ok(shard.epoch)
+        Ok((shard.epoch, Some(Change::AcceptLoss(id))))
     }
 }

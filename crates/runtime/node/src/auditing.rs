@@ -29,6 +29,25 @@ impl Node {
         self.audited.insert(waiter, AuditedRequest { at_ms: self.now.unix_ms, event });
     }
 
+    /// The shards propose their entries by themselves, often on another node. So the record of a change is committed first,
+    /// and `Node::reply` then passes the request on.
+    pub(crate) fn request_shards(&mut self, waiter: Waiter, request: shards::Request) {
+        let Waiter { to, id } = waiter;
+        if self.audited.contains_key(&waiter) {
+            match self.planes.shards.has_effect(&request) {
+                Ok(true) => {
+                    self.announced.insert(waiter, request);
+                    return self.propose(to, id, Command::Audit(audit::Command::Announce));
+                }
+                // Clients follow a move or a drain by repeating their request ten times a second.
+                Ok(false) => drop(self.audited.remove(&waiter)),
+                // The refusal is recorded with its reply.
+                Err(_) => {}
+            }
+        }
+        self.step_shards(shards::Input::Request { from: to, id, request });
+    }
+
     /// Takes the event for the log entry of a command.
     pub(crate) fn take_audited(
         &mut self,

@@ -184,6 +184,8 @@ pub struct Node {
     authorizations: authorization::Authorizations,
     /// Audited requests that are neither proposed nor answered yet. Their planes limit their number.
     audited: BTreeMap<Waiter, auditing::AuditedRequest>,
+    /// Changes of the cache that wait until their audit record is committed. `Proposals` limits their number and their time.
+    announced: BTreeMap<Waiter, shards::Request>,
     /// Set while the tables are read again after a snapshot.
     reloading: Option<commit::Reload>,
     backlog: backlog::Backlog,
@@ -477,6 +479,11 @@ impl Node {
     }
 
     fn reply(&mut self, to: ConnectionId, id: RequestId, reply: Reply) {
+        if let Some(request) = self.announced.remove(&Waiter { to, id })
+            && matches!(reply, Reply::Audit(_))
+        {
+            return self.step_shards(shards::Input::Request { from: to, id, request });
+        }
         self.audit_reply(Waiter { to, id }, &reply);
         if to != NO_CLIENT {
             if let Reply::Unavailable(why) = reply {

@@ -60,9 +60,7 @@ impl Node {
             Request::Lock(request) => {
                 self.planes.lock.step(now, lock::Input::Request { from, id, request });
             }
-            Request::Shards(request) => {
-                self.step_shards(shards::Input::Request { from, id, request })
-            }
+            Request::Shards(request) => self.request_shards(Waiter { to: from, id }, request),
             Request::Audit(request) => self.search_audit(Waiter { to: from, id }, request),
             Request::Fresh(demand) => {
                 self.step_reads(reads::Input::Read(Waiter { to: from, id }, demand))

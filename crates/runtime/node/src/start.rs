@@ -128,6 +128,7 @@ impl Node {
             clocks: crate::clock_watch::ClockWatch::default(),
             proposals: Proposals::new(id, generation, settings.proposals_max, entry_bytes_max),
             audited: Default::default(),
+            announced: Default::default(),
             authorizations: crate::authorization::Authorizations::default(),
             reloading: None,
             backlog: Backlog::default(),

@@ -16,7 +16,10 @@ impl Reply {
             Self::Naming(naming::Reply::Done) | Self::Cluster(membership::Reply::Leads(_)) => {
                 Outcome::Ok
             }
-            Self::Shards(shards::Reply::Begun(_)) | Self::Moved { .. } => Outcome::Begun,
+            // Searches are not audited, so `Audit` answers the announcement of a procedure.
+            Self::Audit(_) | Self::Shards(shards::Reply::Begun(_)) | Self::Moved { .. } => {
+                Outcome::Begun
+            }
             Self::Unavailable(Unavailable::Revoked) => Outcome::Denied,
             Self::Unavailable(Unavailable::OutcomeUnknown)
             | Self::Cluster(membership::Reply::Refused(membership::Refusal::TimedOut)) => {

@@ -1,12 +1,14 @@
 //! The audit log of a cluster, through the APIs that clients use.
 
 use crate::{
+    auto,
     outdated_permissions::{PASSWORD, User, ask_as_store, slow_down_disk, users, with_login},
-    three_nodes::{cluster, secs},
+    three_nodes::{call, cluster, leader_first, secs},
 };
 use host::{Arrival, StoreMail};
 use http::{Method, StatusCode};
 use serde_json::Value;
+use shards::Acks;
 use sim::{Fault, World};
 use store::{AccountOperation, AccountRequest};
 
@@ -152,4 +154,58 @@ fn acl_command_is_recorded_with_its_client() {
     ask_as_store(&mut world, eve.machine, Arrival::CacheAccount(request));
     let found = lines(&mut world, &admin, "actor=eve&address=127.0.0.7");
     assert!(found[0].starts_with("user.set_acl app ok password changed"), "{found:?}");
+}
+
+fn node_names(members: &Value) -> Vec<&str> {
+    let members = members["members"].as_array().expect("a list").iter();
+    members.map(|member| member["node"].as_str().expect("a name")).collect()
+}
+
+#[test]
+fn topology_change_does_not_begin_without_its_record() {
+    let mut world = auto::start(8, auto::layout(Acks::Primary));
+    let [leader, follower, other] = leader_first(&world);
+    world.split(&[&[follower], &[leader, other]]);
+    let path = "/v1/cache/shards/0/failover";
+    let reply = world.request_json(follower, Method::POST, path, "{}", secs(6));
+    assert!(reply.iter().all(|it| it.status.is_server_error()), "{reply:?}");
+}
+
+#[test]
+fn polled_drain_has_one_record_that_outlives_its_node() {
+    let mut world = auto::start(9, auto::layout(Acks::Primary));
+    let [leader, follower, _] = leader_first(&world);
+    let members = call(&mut world, leader, Method::GET, "/v1/cluster/members", "");
+    let path = format!("/v1/cache/drains/{}", node_names(&members)[0]);
+    world.request_json(follower, Method::POST, "/v1/cache/shards/99/failover", "{}", secs(6));
+    for method in [Method::PUT, Method::PUT, Method::PUT, Method::DELETE] {
+        world.run(secs(1));
+        call(&mut world, follower, method, &path, "");
+    }
+    world.stay_down(follower);
+    world.plan_on(follower, world.now(), Fault::Kill);
+    let page = call(&mut world, leader, Method::GET, "/v1/audit?event=cache.", "");
+    let items = page["items"].as_array().expect("a list").iter().rev();
+    let found = items.map(|it| ["action", "result"].map(|name| it[name].as_str().expect("a text")));
+    let expected =
+        [["cache.failover", "failed"], ["cache.drain", "begun"], ["cache.undrain", "begun"]];
+    assert_eq!(found.collect::<Vec<_>>(), expected);
+}
+
+#[test]
+fn changes_of_members_are_recorded_without_the_join_token() {
+    let mut world = cluster(10, with_login());
+    let (admin, eve) = users(&mut world, "ROLE_ADMIN");
+    eve.succeed(&mut world, r#"POST /v1/cluster/join-token {"ttl_s": 60}"#);
+    let created = ["join_token.create cluster ok ttl=60s reusable=false"];
+    assert_eq!(lines(&mut world, &admin, "actor=eve&event=join_token."), created);
+
+    let node = records(&mut world, &admin, "actor=eve")[0]["node"].clone();
+    let node = node.as_str().expect("a name");
+    world.stay_down(eve.machine);
+    world.plan_on(eve.machine, world.now(), Fault::Kill);
+    world.run(secs(10));
+    admin.succeed(&mut world, &format!("DELETE /v1/cluster/members/{node}?force=true"));
+    let removed = lines(&mut world, &admin, "actor=nacos&event=member.remove");
+    assert!(matches!(&removed[..], [line] if line.ends_with(" ok force=true")), "{removed:?}");
 }

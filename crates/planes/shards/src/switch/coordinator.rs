@@ -26,7 +26,7 @@ impl Shards {
         Some(self.map.mode(&own.cache))
     }
 
-    pub(crate) fn request_switch(&mut self, is_adoption: bool) -> Result<LogIndex, Refusal> {
+    pub(crate) fn switch_command(&self, is_adoption: bool) -> Result<Command, Refusal> {
         let cache = self.settings.stores.as_ref().ok_or(Refusal::NoStores)?.cache.clone();
         let mode = self.leader.and(self.mode()).ok_or(Refusal::NoLeader)?;
         if mode == if is_adoption { Mode::Auto } else { Mode::Manual } {
@@ -51,9 +51,7 @@ impl Shards {
                 None => {}
             }
         }
-        let expected = self.map.version;
-        self.propose(Command::BeginSwitch { cache, expected, stores });
-        Ok(expected)
+        Ok(Command::BeginSwitch { cache, expected: self.map.version, stores })
     }
 
     pub(crate) fn count_answer(

@@ -16,13 +16,14 @@ impl Plane for Audit {
     fn command_protocol(command: &Command) -> u16 {
         match command {
             // Every release reads it, so a login never prevents a downgrade.
-            Command::Append { .. } => 1,
+            Command::Append { .. } | Command::Announce => 1,
         }
     }
 
     fn apply_command(&mut self, _: LogIndex, command: Command) -> AppliedCommand<Reply> {
+        let outcome = matches!(command, Command::Announce).then(Reply::default);
         let rows = self.apply(command).into_iter().map(Into::into).collect();
-        plane::Applied { outcome: None, rows }
+        plane::Applied { outcome, rows }
     }
 
     fn input_for(event: NodeEvent) -> Option<Input> {

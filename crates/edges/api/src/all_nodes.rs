@@ -58,7 +58,7 @@ pub(crate) fn read_merged<T: Merge>(
 }
 
 pub(crate) fn request(principal: &Principal, by: QuotaOwner, uri: Arc<str>) -> ask::Read {
-    let read = NodeRead { uri, principal: principal.clone(), seen: LogIndex(0) };
+    let read = NodeRead { uri, principal: principal.clone(), seen: LogIndex(0), address: None };
     ask::Read { by, from: None, read }
 }
 

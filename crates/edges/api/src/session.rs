@@ -249,7 +249,8 @@ impl Session {
             Some(node) => {
                 params.refuse_watch()?;
                 let uri = format!("{}?{}", head.uri.path(), params.encode()).into();
-                let read = NodeRead { uri, principal: principal.clone(), seen };
+                let address = Some(Arc::clone(&address));
+                let read = NodeRead { uri, principal: principal.clone(), seen, address };
                 // The other node checks the rights.
                 Plan::new(Right::Everyone, move |cx| {
                     node_read::ask(cx, node, read, |_, response| relay(response))
@@ -501,9 +502,11 @@ impl Session {
     }
 }
 
-/// The path in [`Call::location`].
+/// The path in [`Call::location`]. It ends before a key of the cache, which can be a secret, such as the id of a session.
 fn path_of(location: &str) -> &str {
-    location.split(' ').nth(1).unwrap_or_default()
+    const KEYS: &str = "/v1/cache/keys";
+    let path = location.split(' ').nth(1).unwrap_or_default();
+    if path.starts_with(KEYS) { KEYS } else { path }
 }
 
 /// Counts a response against the output budget. `None` if the call is a read, and its response does not fit.

@@ -18,6 +18,8 @@ pub struct NodeRead {
     pub principal: Principal,
     /// Log index that the client has seen, for `consistency=session`.
     pub seen: LogIndex,
+    /// IP address of the client, for the audit log. `None` if the receiving node has admitted the request itself.
+    pub address: Option<Arc<str>>,
 }
 
 /// Response of a node to a [`NodeRead`].

@@ -115,7 +115,8 @@ impl TestSession {
             "node-read" => {
                 let (user, uri) = rest.split_once(' ').unwrap();
                 let principal = access::Principal::User(user.into());
-                let read = edge::NodeRead { uri: uri.into(), principal, seen: LogIndex(0) };
+                let read =
+                    edge::NodeRead { uri: uri.into(), principal, seen: LogIndex(0), address: None };
                 let call = self.next_call();
                 self.step(Input::NodeRead { call, read });
             }

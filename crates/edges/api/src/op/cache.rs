@@ -57,7 +57,7 @@ fn read_at(
     uri: Arc<str>,
     then: impl Then<Api, NodeResponse>,
 ) -> Next {
-    let read = NodeRead { uri, principal: cx.principal.clone(), seen: LogIndex(0) };
+    let read = NodeRead { uri, principal: cx.principal.clone(), seen: LogIndex(0), address: None };
     node_read::ask(cx, node, read, then)
 }
 

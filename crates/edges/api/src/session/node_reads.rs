@@ -11,7 +11,6 @@ use base::{LogIndex, Now};
 use bytes::Bytes;
 use edge::{CallId, INDEX_HEADER, NODE_RESPONSE_BYTES_MAX, NodeRead, NodeResponse, Views};
 use http::{Request, Response};
-use std::sync::Arc;
 
 /// Returns a problem if the response does not fit into a message between nodes.
 pub(super) fn refuse(response: &HttpResponse) -> Option<Problem> {
@@ -48,7 +47,8 @@ impl Session {
         });
         match request {
             Ok(request) => {
-                let (address, of_node) = (Arc::from(""), Some((read.principal, read.seen)));
+                let address = read.address.unwrap_or_default();
+                let of_node = Some((read.principal, read.seen));
                 self.request(now, views, Received { call, address, request, of_node });
             }
             Err(problem) => self.refuse(views, call, &location, problem),

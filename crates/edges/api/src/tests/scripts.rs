@@ -508,7 +508,12 @@ impl Subject for Conversation {
             }
             ["read", call, user, uri] => {
                 let principal = access::Principal::User((*user).into());
-                let read = edge::NodeRead { uri: (*uri).into(), principal, seen: LogIndex(0) };
+                let read = edge::NodeRead {
+                    uri: (*uri).into(),
+                    principal,
+                    seen: LogIndex(0),
+                    address: None,
+                };
                 self.step(Input::NodeRead { call: call_id(call), read });
             }
             [call, user, method, path, body @ ..] => {

@@ -50,7 +50,12 @@ pub(crate) fn read_list(
 pub(crate) fn read(context: &Context<'_>, path: &str, parameters: &[(&str, &str)]) -> ask::Read {
     let query = Serializer::new(String::new()).extend_pairs(parameters).finish();
     let uri = format!("{path}?{query}").into();
-    let read = NodeRead { uri, principal: context.call.principal.clone(), seen: LogIndex(0) };
+    let read = NodeRead {
+        uri,
+        principal: context.call.principal.clone(),
+        seen: LogIndex(0),
+        address: None,
+    };
     ask::Read { by: context.quota_owner(), from: None, read }
 }
 

@@ -209,3 +209,27 @@ fn changes_of_members_are_recorded_without_the_join_token() {
     let removed = lines(&mut world, &admin, "actor=nacos&event=member.remove");
     assert!(matches!(&removed[..], [line] if line.ends_with(" ok force=true")), "{removed:?}");
 }
+
+#[test]
+fn request_through_another_node_keeps_its_address() {
+    let mut world = cluster(11, with_login());
+    let (admin, eve) = users(&mut world, "team");
+    let members = admin.succeed(&mut world, "GET /v1/cluster/members");
+    let members: Value = serde_json::from_str(&members).expect("JSON");
+    for node in node_names(&members) {
+        eve.send(&mut world, &format!("GET /v1/cache/stores/1/export?snapshot=1&node={node}"));
+    }
+    world.run(secs(1));
+    let expected = ["request /v1/cache/stores/1/export denied no_right: read backup"; 3];
+    assert_eq!(lines(&mut world, &admin, "actor=eve&result=denied"), expected);
+}
+
+#[test]
+fn denial_names_no_cache_key() {
+    let mut world = cluster(12, with_login());
+    let (admin, eve) = users(&mut world, "team");
+    world.request(eve.machine, Method::GET, "/v1/cache/keys/secret", secs(6)).expect("a reply");
+    world.run(secs(1));
+    let expected = ["request /v1/cache/keys denied no_credential"];
+    assert_eq!(lines(&mut world, &admin, "contains=/v1/cache"), expected);
+}

@@ -2,6 +2,7 @@
 
 use super::{
     grpc_client::{CallResult, Client, OpenStream, STREAM, UNARY, message, prefixed, setup},
+    raw_client::ask_with,
     setup::{SHORT, Target, soon},
 };
 use bytes::Bytes;
@@ -169,6 +170,23 @@ async fn payload_without_permission_is_refused() {
         drop(open);
     }
     assert_eq!(target.config("stolen").await.status, 404);
+    target.check_and_stop().await;
+}
+
+#[tokio::test]
+async fn write_and_denial_leave_audit_records() {
+    let target = Target::start().await;
+    for (token, query) in [("", "result=denied"), (target.token.as_str(), "result=ok&actor=nacos")]
+    {
+        let client = Client::connect(target.grpc, token).await;
+        let _open = client.set_up().await;
+        let publish = json!({"dataId": "traced", "group": "g", "content": "x"});
+        client.ask("ConfigPublishRequest", publish).await;
+        let path = format!("/v1/audit?address=127.0.0.1&{query}");
+        let header = format!("authorization: Bearer {}\r\n", target.token);
+        let search = || ask_with(target.api, "GET", &path, &header, "");
+        soon(query, async { while !search().await.text().contains("public/g/traced") {} }).await;
+    }
     target.check_and_stop().await;
 }
 

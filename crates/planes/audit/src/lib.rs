@@ -11,7 +11,7 @@
 //! # Invariants
 //!
 //! * Each [`Category`] has its own size limit, in the state and in the queue. A record only evicts older records of its
-//!   own category.
+//!   own category, and one actor cannot take more than half of the room from the others.
 //! * A batch is applied at most once, however often it is proposed.
 //! * Records that do not fit into the queue are counted in a record with the action [`DROPPED`].
 #![forbid(unsafe_code)]

@@ -39,6 +39,8 @@ pub enum Category {
     Login,
     /// Failed logins and denied requests. Anybody can cause these.
     Denial,
+    /// Requests of the other categories that had no effect. They cost their sender nothing, so they must not evict changes.
+    NoEffect,
 }
 
 impl Category {
@@ -47,7 +49,12 @@ impl Category {
         match self {
             Self::Config => 8 << 20,
             Self::Access | Self::Registry | Self::Cache | Self::Login => 4 << 20,
-            Self::Password | Self::Cluster | Self::Backup | Self::Export | Self::Denial => 1 << 20,
+            Self::Password
+            | Self::Cluster
+            | Self::Backup
+            | Self::Export
+            | Self::Denial
+            | Self::NoEffect => 1 << 20,
         }
     }
 }
@@ -184,6 +191,15 @@ pub struct Record {
 }
 
 impl Record {
+    /// The category whose size limit applies.
+    pub(crate) fn category(&self) -> Category {
+        match self.outcome {
+            Outcome::Ok | Outcome::Begun | Outcome::Unknown => self.event.category,
+            Outcome::Unchanged | Outcome::Failed => Category::NoEffect,
+            Outcome::Denied => Category::Denial,
+        }
+    }
+
     /// Estimated size in memory.
     #[must_use]
     pub fn bytes(&self) -> usize {

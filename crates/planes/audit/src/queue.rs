@@ -20,7 +20,7 @@ pub(crate) struct Queue {
 
 impl Queue {
     pub(crate) fn push(&mut self, record: Arc<Record>) {
-        let category = record.event.category;
+        let category = record.category();
         let bytes = self.bytes.entry(category).or_default();
         if *bytes + record.bytes() <= QUEUED_BYTES_MAX {
             *bytes += record.bytes();
@@ -43,7 +43,7 @@ impl Queue {
             && let Some(record) = self.records.pop_front()
         {
             bytes += record.bytes();
-            *self.bytes.entry(record.event.category).or_default() -= record.bytes();
+            *self.bytes.entry(record.category()).or_default() -= record.bytes();
             batch.push(record);
         }
         batch.extend(std::mem::take(&mut self.dropped).into_values().map(Arc::new));

@@ -53,6 +53,34 @@ fn flood_of_denials_evicts_only_denials() {
 }
 
 #[test]
+fn flood_of_one_actor_leaves_half_to_the_others() {
+    let mut audit = empty();
+    for actor in ["ann", "eve"] {
+        for number in 0..5_000 {
+            audit.append(record(Category::Backup, actor, number).into());
+        }
+    }
+    for actor in ["ann", "eve"] {
+        let kept = search(&mut audit, by(actor));
+        let bytes: usize = kept.iter().map(|record| record.bytes()).sum();
+        assert!(bytes.abs_diff(Category::Backup.bytes_max() / 2) < 1_000, "{actor}: {bytes}");
+        assert_eq!(kept[0].at_ms, 4_999);
+    }
+}
+
+#[test]
+fn requests_without_effect_evict_no_change() {
+    let mut audit = empty();
+    audit.append(record(Category::Cluster, "eve", 0).into());
+    for outcome in [Outcome::Failed, Outcome::Unchanged, Outcome::Denied] {
+        for number in 0..5_000 {
+            audit.append(Record { outcome, ..record(Category::Cluster, "eve", number) }.into());
+        }
+    }
+    assert_eq!(search(&mut audit, Filter { outcome: Some(Outcome::Ok), ..by("eve") }).len(), 1);
+}
+
+#[test]
 fn restored_plane_evicts_the_same_records() {
     let mut audit = empty();
     let mut table: BTreeMap<Vec<u8>, Row> = BTreeMap::new();

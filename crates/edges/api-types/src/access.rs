@@ -10,7 +10,7 @@ use std::sync::Arc;
 #[cfg_attr(feature = "schema", derive(JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct TokenKeyRotation {
-    /// Milliseconds for which existing login tokens stay valid, at most 5 hours. 0 revokes them immediately.
+    /// Milliseconds for which the old key stays valid, at most 24 hours. 0 revokes all login tokens immediately.
     pub grace_ms: u64,
 }
 

@@ -136,7 +136,7 @@ pub(crate) static ROUTES: &[Route] = &[
         .returns::<WriteResult>(),
     route(Method::POST, "/v1/cluster/token-key", op::cluster::token_key::parse)
         .summary("Replace the key that signs login tokens")
-        .body::<TokenKeyRotation>(r#"{"grace_ms": 18000000}"#)
+        .body::<TokenKeyRotation>(r#"{"grace_ms": 21600000}"#)
         .returns::<WriteResult>(),
     route(Method::GET, "/v1/events", op::events::parse)
         .summary("Follow the cluster, services, configs and the journal on one stream")

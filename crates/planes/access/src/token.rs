@@ -153,7 +153,7 @@ impl View {
                 .expect("a text and numbers are JSON");
         let mut token =
             format!("{}.{}", URL_SAFE_NO_PAD.encode(HEADER), URL_SAFE_NO_PAD.encode(claims));
-        let signature = mac(self.token_key.as_ref()?, &token).finalize().into_bytes();
+        let signature = mac(self.signing_key(now_unix_ms)?, &token).finalize().into_bytes();
         token.push('.');
         URL_SAFE_NO_PAD.encode_string(signature, &mut token);
         Some(token)

@@ -1,7 +1,8 @@
 //! Rotation of the key that signs login tokens.
 //!
-//! New tokens are signed with the current key. A retired key still verifies tokens until its grace period ends. A rotation
-//! without a grace period deletes all retired keys, so its effect does not depend on any clock.
+//! A retired key verifies tokens until its grace period ends. It also signs them for as long as it would outlive them, so
+//! a long grace period gives a lagging node time to learn the new key. A rotation without a grace period deletes all
+//! retired keys, so its effect does not depend on any clock.
 
 use crate::{
     Secret, TOKEN_KEY_BYTES, TOKEN_TTL, View,
@@ -13,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 /// Maximum number of keys in their grace period. An invalid token costs one HMAC for each.
 pub const RETIRED_KEYS_MAX: usize = 4;
+const GRACE_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// The former token keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,6 +40,14 @@ impl RetiredKeys {
     /// Whether a view of this revision accepts keys that have been revoked since.
     pub(crate) fn were_revoked_after(&self, revision: Revision) -> bool {
         self.revoked_at.is_some_and(|revoked_at| revision < revoked_at)
+    }
+}
+
+impl View {
+    /// The oldest key that stays valid for the whole life of a new token. It is the one that most nodes know.
+    pub(crate) fn signing_key(&self, now_unix_ms: u64) -> Option<&Secret> {
+        let expiry_ms = now_unix_ms.saturating_add(TOKEN_TTL.as_secs() * 1000);
+        self.retired_keys.valid_at(expiry_ms).next().or(self.token_key.as_ref())
     }
 }
 
@@ -67,11 +77,8 @@ pub(crate) fn check_key(key: &Secret) -> Result<(), String> {
 }
 
 pub(crate) fn check_rotation(key: &Secret, grace_ms: u64) -> Result<(), String> {
-    if Duration::from_millis(grace_ms) > TOKEN_TTL {
-        let seconds = TOKEN_TTL.as_secs();
-        return Err(format!(
-            "grace period: at most {seconds} s, the lifetime of a token, are allowed"
-        ));
+    if Duration::from_millis(grace_ms) > GRACE_MAX {
+        return Err(format!("grace period: at most {} s are allowed", GRACE_MAX.as_secs()));
     }
     check_key(key)
 }

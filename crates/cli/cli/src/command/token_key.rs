@@ -14,8 +14,8 @@ use std::time::Duration;
 /// Treatment of the existing login tokens.
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
-    /// Keep existing logins valid for this time, at most 5h
-    #[arg(long, default_value = "5h", value_parser = options::duration, value_name = "DURATION")]
+    /// Keep the old key valid for this time, at most 24h. Less than 5h ends some logins early
+    #[arg(long, default_value = "6h", value_parser = options::duration, value_name = "DURATION")]
     grace: Duration,
     /// End all logins immediately, including your own. Some SDKs need a restart to log in again
     #[arg(long, conflicts_with = "grace")]

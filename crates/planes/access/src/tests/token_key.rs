@@ -7,6 +7,8 @@ use crate::{
 };
 use base::{LogIndex, Now, Revision};
 
+const HOUR_MS: u64 = 3_600_000;
+
 fn rotate(access: &mut Access, at_ms: u64, grace_ms: u64) -> Applied {
     let index = access.view().revision.0 + 1;
     let change = Change::RotateTokenKey { key: key(100 + index as u8), grace_ms };
@@ -29,6 +31,18 @@ fn old_key_is_valid_until_the_grace_period_ends() {
     assert!(accepts(&access, &old, 1499));
     assert!(!accepts(&access, &old, 1500));
     assert!(accepts(&access, &issue(&access), 1500));
+}
+
+#[test]
+fn lagging_node_accepts_new_tokens_early_in_a_long_grace() {
+    let lagging = company();
+    let mut access = company();
+    rotate(&mut access, 0, 6 * HOUR_MS);
+    for (now_ms, has_old_key) in [(0, true), (HOUR_MS - 1000, true), (HOUR_MS, false)] {
+        let token = access.view().issue("nacos", now_ms, TOKEN_TTL).expect("there is a key");
+        assert_eq!(accepts(&lagging, &token, now_ms), has_old_key);
+        assert!(accepts(&access, &token, now_ms + 5 * HOUR_MS - 1));
+    }
 }
 
 #[test]
@@ -92,7 +106,7 @@ fn rows_with_keys_are_recognized_and_restored() {
 
 #[test]
 fn short_key_and_long_grace_period_are_refused() {
-    let longest = TOKEN_TTL.as_secs() * 1000;
+    let longest = 24 * HOUR_MS;
     let check = |key, grace_ms| check_change(&Change::RotateTokenKey { key, grace_ms });
     assert_eq!(check(key(1), longest), Ok(()));
     assert!(check(key(1), longest + 1).is_err());

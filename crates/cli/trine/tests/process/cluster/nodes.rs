@@ -40,6 +40,7 @@ pub struct Cluster {
     founders: usize,
     /// Flags for the cache of each node; `None` if they have none.
     cache_flags: Option<&'static str>,
+    auth_flags: &'static str,
     pub home: Home,
 }
 
@@ -73,7 +74,7 @@ impl Cluster {
             server: None,
         };
         let nodes: Vec<Node> = addresses.into_iter().enumerate().map(node).collect();
-        Self { founders: nodes.len(), nodes, cache_flags: None, home }
+        Self { founders: nodes.len(), nodes, cache_flags: None, auth_flags: "--auth off", home }
     }
 
     /// Gives all nodes this engine, whichever one the other tests use.
@@ -85,6 +86,13 @@ impl Cluster {
     /// Gives all nodes a cache with these flags. Its mode is `auto` unless they name one.
     pub fn with_cache(mut self, flags: &'static str) -> Self {
         self.cache_flags = Some(flags);
+        self
+    }
+
+    /// Requires logins, and gives the administrator this password.
+    pub fn with_login(mut self, password: &str) -> Self {
+        self.home.write("password", password);
+        self.auth_flags = "--admin-password-file password";
         self
     }
 
@@ -139,8 +147,9 @@ impl Cluster {
             format!("{mode} --name node{k} --listen-redis {ip}:0 {flags}")
         };
         let cache = self.cache_flags.map(cache).unwrap_or_default();
+        let auth = self.auth_flags;
         let line = format!(
-            "server --auth off --listen-api {ip}:{API_PORT} --listen-peer {ip}:{PEER_PORT} {cluster_flags} {cache}"
+            "server {auth} --listen-api {ip}:{API_PORT} --listen-peer {ip}:{PEER_PORT} {cluster_flags} {cache}"
         );
         let mut command = self.home.command_through(&program, &line);
         match node.engine {

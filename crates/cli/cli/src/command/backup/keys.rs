@@ -1,6 +1,8 @@
 //! `trine backup restore-keys`.
 
-use super::{failure, open_file, owners, rewrite::Rewriter, size, target::Target};
+use super::{
+    failure, is_standard_stream, open_file, owners, rewrite::Rewriter, size, target::Target,
+};
 use crate::{
     client::Client,
     command::recover::random,
@@ -12,8 +14,10 @@ use host::RestoreError;
 use serde::Serialize;
 use std::{
     collections::BTreeSet,
-    fs::File,
-    io::{Read, Seek},
+    env,
+    fs::{self, File},
+    io::{self, Read, Seek},
+    os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
 };
 use storage::{BackupDecoder, BackupPart, KeyPart, SavedKeys};
@@ -26,7 +30,7 @@ const PASSES_MAX: u32 = 3;
 /// Keys to restore, and their destination.
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
-    /// Backup to restore; a regular file, because it is checked completely first
+    /// Backup to restore; `-` for standard input, which is buffered in TMPDIR
     file: PathBuf,
     /// Restore into a cache that has keys: those of the backup replace them, and the others stay
     #[arg(long)]
@@ -151,8 +155,34 @@ fn choose(
     })
 }
 
+/// The backup is read at least twice, because it is checked completely first.
+fn open_rewindable(path: &Path) -> Result<File, Failure> {
+    if is_standard_stream(path) {
+        return buffer(io::stdin());
+    }
+    let file = open_file(path)?;
+    if size(&file).is_some() { Ok(file) } else { buffer(file) }
+}
+
+/// Copies a stream to a file without a name, so that even a killed command leaves no decrypted backup behind.
+fn buffer(mut stream: impl Read) -> Result<File, Failure> {
+    let directory = env::temp_dir();
+    let path = directory.join(format!("trine-{:016x}", u64::from_le_bytes(random()?)));
+    let created = File::options().read(true).write(true).create_new(true).mode(0o600).open(&path);
+    let copied = created.and_then(|mut file| {
+        fs::remove_file(&path)?;
+        io::copy(&mut stream, &mut file)?;
+        Ok(file)
+    });
+    copied.map_err(|error| {
+        let why = format!("the backup cannot be copied to {}: {error}", directory.display());
+        Failure::usage(NOT_RESTORED, why, "name a regular file, or another directory in TMPDIR")
+    })
+}
+
 pub(super) async fn restore(client: &Client, args: &Args) -> Result<(), Failure> {
-    let (path, file) = (&args.file, open_file(&args.file)?);
+    let path = &args.file;
+    let file = open_rewindable(path)?;
     let saved = Reader::new(path, &file, "checking")?.check()?;
     let from = choose(
         &saved.caches.keys().cloned().collect(),

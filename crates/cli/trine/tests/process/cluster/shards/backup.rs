@@ -193,7 +193,10 @@ fn restore_of_keys_can_be_repeated_after_each_failure() {
 
     ask_at(store, "mset {c}list other key1 other added 1");
     ask_at(store, "expire key2 100");
-    server.run("backup restore-keys backup --replace");
+    let mut piped = server.spawn_command("backup restore-keys - --replace");
+    std::io::copy(&mut file.as_slice(), piped.0.stdin.as_mut().expect("piped")).expect("it reads");
+    let (code, _, errors) = piped.finish();
+    assert_eq!(code, 0, "{errors}");
     assert_eq!(digests(store), expected);
     assert_eq!(ask_at(store, "dbsize"), format!(":{}", LARGE.len() + SMALL + 1));
 }

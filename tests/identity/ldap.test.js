@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { request } from 'node:http'
 import { after, before, test } from 'node:test'
 import { consoleLogin, launch, newPage } from './browser.js'
 import { ADMIN_PASSWORD, createCertificates, folder, HOST, run, start, stopAll, Trine, waitFor, write } from './support.js'
@@ -6,7 +8,7 @@ import { ADMIN_PASSWORD, createCertificates, folder, HOST, run, start, stopAll, 
 const LDAP = `ldap://${HOST}:21389`
 const LDAPS = `ldaps://${HOST}:21636`
 const PASSWORD = 'directory password'
-const DEVELOPERS = ['ann', 'bob', 'cleo', 'dan', 'eve', 'fay', 'gus', 'nacos']
+const DEVELOPERS = ['ann', 'bob', 'cleo', 'dan', 'eve', 'fay', 'gus', 'hal', 'ida', 'jo', 'nacos']
 
 // With `bind_anon_dn`, a bind with an empty password succeeds, as in Active Directory.
 const CONFIG = `
@@ -26,7 +28,7 @@ rootpw secret
 access to * by anonymous auth
 `
 
-const person = (name) => `dn: uid=${name},o=test\nobjectClass: account\nobjectClass: simpleSecurityObject\nuid: ${name}\nuserPassword: ${PASSWORD}\n`
+const person = (name, password = PASSWORD) => `dn: uid=${name},o=test\nobjectClass: account\nobjectClass: simpleSecurityObject\nuid: ${name}\nuserPassword: ${password}\n`
 const group = (name, members) => `dn: cn=${name},o=test\nobjectClass: groupOfNames\ncn: ${name}\n${members.map((it) => `member: uid=${it},o=test\n`).join('')}`
 const modify = (...records) => run('ldapmodify', ['-a', '-x', '-H', LDAP, '-D', 'cn=root,o=test', '-w', 'secret'], records.join('\n'))
 const settings = (url, trust = 'ca = "ca.crt"') => `
@@ -45,7 +47,7 @@ before(async () => {
   createCertificates()
   slapd = start('slapd', ['-d', 'none', '-f', write('slapd.conf', CONFIG), '-h', `${LDAP} ${LDAPS}`])
   await waitFor(slapd, () => modify('dn: o=test\nobjectClass: organization\no: test\n'))
-  modify(...[...DEVELOPERS, 'boss', 'visitor'].map(person), group('developers', DEVELOPERS), group('admins', ['boss']), group('guests', ['visitor']))
+  modify(...[...DEVELOPERS, 'boss', 'visitor'].map((name) => person(name)), group('developers', DEVELOPERS), group('admins', ['boss']), group('guests', ['visitor']))
   trine = await Trine.start(21848, settings(LDAPS))
 })
 after(stopAll)
@@ -88,7 +90,7 @@ test('an empty password is rejected, although the directory accepts it', async (
 })
 
 test('filter injection is rejected', async () => {
-  for (const name of ['*', 'bos*', 'boss)(uid=*', '\\62oss', 'boss\0', ' boss']) assert.equal((await trine.logIn(name, PASSWORD)).status, 401, name)
+  for (const name of ['*', 'bos*', 'boss)(uid=*', '\\62oss', 'boss\0', ' boss', 'boss ', 'ｂoss', 'boß', 'bo\u00adss']) assert.equal((await trine.logIn(name, PASSWORD)).status, 401, name)
 })
 
 test('the name of a local user is rejected', async () => {
@@ -108,6 +110,39 @@ test('a removed user cannot keep access', async () => {
   await trine.send('DELETE', '/v1/users/fay', trine.admin)
   assert.deepEqual(await trine.rights(token), [401, 401])
   assert.equal((await trine.logIn('fay', PASSWORD)).status, 401)
+})
+
+test('a name that passes to another person gives its former owner nothing', async () => {
+  await trine.logIn('hal', PASSWORD)
+  const { token } = await trine.logIn('hal', PASSWORD)
+  modify('dn: uid=hal,o=test\nchangetype: delete\n', person('hal', 'successor'), 'dn: cn=admins,o=test\nchangetype: modify\nadd: member\nmember: uid=hal,o=test\n')
+  const refused = await trine.logIn('hal', 'successor')
+  assert.deepEqual(await trine.rights(token), [200, 403])
+  assert.match(refused.why, /already has this name/)
+  await trine.send('DELETE', '/v1/users/hal', trine.admin)
+  assert.equal((await trine.logIn('hal', 'successor')).status, 200)
+  assert.equal((await trine.logIn('hal', PASSWORD)).status, 401)
+})
+
+test('a session under a second name does not outlive the user', async () => {
+  modify('dn: uid=ida,o=test\nchangetype: modify\nadd: uid\nuid: alias\n')
+  const { token } = await trine.logIn('alias', PASSWORD)
+  assert.deepEqual(await trine.rights(token), [200, 403])
+  await trine.logIn('ida', PASSWORD)
+  await trine.send('DELETE', '/v1/users/ida', trine.admin)
+  assert.deepEqual(await trine.rights(token), [401, 401])
+})
+
+test('a recent login does not let another address guess without limit', async () => {
+  async function guess(password) {
+    const options = { method: 'POST', localAddress: '127.0.0.2', headers: { 'content-type': 'application/json' } }
+    const [response] = await once(request(`${trine.url}/v1/login`, options).end(JSON.stringify({ username: 'jo', password })), 'response')
+    return response.resume().statusCode
+  }
+  await trine.logIn('jo', PASSWORD)
+  for (const wrong of 'abcde') assert.equal(await guess(wrong), 401)
+  assert.equal((await trine.logIn('jo', PASSWORD)).status, 200)
+  assert.equal(await guess(PASSWORD), await guess('f'))
 })
 
 test('StartTLS works, and both kinds of TLS verify the certificate', async () => {

@@ -73,7 +73,7 @@ impl<E: Edge> Step<E> {
     ) -> Next<E> {
         let views = E::views(cx);
         let access = views.access();
-        let digest = expiring(views.password_digest(&user, &password.0), E::now(cx).unix_ms);
+        let digest = reuse_key(views, &access, &user, &address, &password, E::now(cx).unix_ms);
         if views.is_verified(&digest) && access.provider_of(&user) == Some(Provider::Ldap) {
             return then(cx, Ok(VerifiedUser { name: user, access }));
         }
@@ -109,6 +109,23 @@ impl<E: Edge> Step<E> {
         let request = access::Request::Attempted { attempt, right: result.is_ok() };
         Self::send(Request::Access(request), move |cx, _| then(cx, result))
     }
+}
+
+/// The key under which the directory's answer is remembered.
+///
+/// A remembered password is accepted even after too many failures. So it counts only for its address: otherwise anyone could
+/// guess it without limit. It also counts only for the present owner of the name.
+fn reuse_key(
+    views: &dyn Views,
+    access: &access::View,
+    user: &str,
+    address: &str,
+    password: &Password,
+    now_unix_ms: u64,
+) -> PasswordDigest {
+    let created_at = access.users.get(user).map_or(0, |row| row.tokens_since.0);
+    let scope = format!("{user} {created_at} {address}");
+    expiring(views.password_digest(&scope, &password.0), now_unix_ms)
 }
 
 /// Mixes the current period into a digest. Remembered results, right or wrong, must expire, because the directory does not

@@ -11,8 +11,8 @@ use tls::{TlsClient, TlsError};
 /// Results of a bind that concern the account: `constraintViolation` (locked), `inappropriateAuthentication` (no password),
 /// `invalidCredentials` and `unwillingToPerform` (disabled).
 const ACCOUNT_REFUSED: [u32; 4] = [19, 48, 49, 53];
-/// Requests only the names of entries (RFC 4511, section 4.5.1.8).
-const NO_ATTRIBUTES: &str = "1.1";
+/// Attributes with the permanent id of an entry: in Active Directory, in 389 Directory Server, and by RFC 4530.
+const ID_ATTRIBUTES: [&str; 3] = ["objectGUID", "nsUniqueId", "entryUUID"];
 const WRONG_PASSWORD: Failure = Failure::Login(IdentityError::WrongPassword);
 
 pub(super) struct Directory {
@@ -36,58 +36,85 @@ impl Directory {
         if password.is_empty() || password.contains('\0') {
             return Err(WRONG_PASSWORD);
         }
-        // `ldaps://` ignores the option for StartTLS, and `ldap://` fails if the directory refuses it.
-        let options = LdapConnSettings::new().set_config(self.tls.config()).set_starttls(true);
-        let opened =
-            Box::pin(LdapConnAsync::from_url_with_settings(options, &self.settings.url)).await;
-        let (connection, mut ldap) = opened.map_err(failed("connect"))?;
-        // The connection runs in this task, so that a timeout closes it.
-        let (_, groups) = tokio::join!(Box::pin(connection.drive()), async {
-            let groups = Box::pin(self.verified_groups(&mut ldap, &name, password)).await;
-            // The connection ends with its last handle.
-            drop(ldap);
-            groups
-        });
-        let roles = GroupRole::roles(&self.settings.roles, Provider::Ldap, &groups?);
-        // The DN is no stable id, because it changes when a person moves to another department.
-        Ok(ExternalUser { subject: Arc::clone(&name), name, provider: Provider::Ldap, roles })
+        let (connection, ldap) = self.connect().await?;
+        drive(connection, Box::pin(self.verify(ldap, name, password))).await
     }
 
-    /// Returns the DNs of the user's groups, if the password is right.
-    async fn verified_groups(
-        &self,
-        ldap: &mut Ldap,
-        name: &str,
-        password: &str,
-    ) -> Result<Vec<String>, Failure> {
+    async fn connect(&self) -> Result<(LdapConnAsync, Ldap), Failure> {
+        // `ldaps://` ignores the option for StartTLS, and `ldap://` fails if the directory refuses it.
+        let options = LdapConnSettings::new().set_config(self.tls.config()).set_starttls(true);
+        let opened = Box::pin(LdapConnAsync::from_url_with_settings(options, &self.settings.url));
+        opened.await.map_err(failed("connect"))
+    }
+
+    async fn bind_for_search(&self, ldap: &mut Ldap) -> Result<(), Failure> {
         if let Some((dn, secret)) = &self.settings.account {
             let bound = ldap.simple_bind(dn, &secret.0).await;
             bound.and_then(ldap3::LdapResult::success).map_err(failed("bind as ldap.bind_dn"))?;
         }
-        let entries = self.search(ldap, &filter(&self.settings.user_filter, name, "")).await?;
-        let dn = match entries.as_slice() {
+        Ok(())
+    }
+
+    async fn verify(
+        &self,
+        mut ldap: Ldap,
+        name: Arc<str>,
+        password: &str,
+    ) -> Result<ExternalUser, Failure> {
+        let LdapSettings { user_filter, group_filter, roles, .. } = &self.settings;
+        self.bind_for_search(&mut ldap).await?;
+        let entries = self.search(&mut ldap, &filter(user_filter, &name, "")).await?;
+        let entry = match entries.as_slice() {
             [] => return Err(WRONG_PASSWORD),
-            [dn] => dn,
+            [entry] => entry,
             _ => return Err(Failure::Provider(format!("several entries match the user {name}"))),
         };
         // This search comes before the bind, because users often may not read groups.
-        let groups = self.search(ldap, &filter(&self.settings.group_filter, name, dn)).await?;
-        let bound = ldap.simple_bind(dn, password).await.map_err(failed("bind as the user"))?;
+        let groups = self.search(&mut ldap, &filter(group_filter, &name, &entry.dn)).await?;
+        let bound =
+            ldap.simple_bind(&entry.dn, password).await.map_err(failed("bind as the user"))?;
         if ACCOUNT_REFUSED.contains(&bound.rc) {
             return Err(WRONG_PASSWORD);
         }
         bound.success().map_err(failed("bind as the user"))?;
-        Ok(groups)
+        let groups: Vec<String> = groups.into_iter().map(|group| group.dn).collect();
+        let roles = GroupRole::roles(roles, Provider::Ldap, &groups);
+        Ok(ExternalUser { name, provider: Provider::Ldap, subject: subject(entry).into(), roles })
     }
 
-    /// DNs of the matching entries. Referrals to other servers are not followed.
-    async fn search(&self, ldap: &mut Ldap, filter: &str) -> Result<Vec<String>, Failure> {
-        let attributes = vec![NO_ATTRIBUTES.to_owned()];
+    /// The matching entries, with their ids. Referrals to other servers are not followed.
+    async fn search(&self, ldap: &mut Ldap, filter: &str) -> Result<Vec<SearchEntry>, Failure> {
+        let attributes = Vec::from(ID_ATTRIBUTES.map(str::to_owned));
         let found = ldap.search(&self.settings.base_dn, Scope::Subtree, filter, attributes).await;
         let (entries, _) =
             found.and_then(ldap3::SearchResult::success).map_err(failed("search"))?;
-        Ok(entries.into_iter().map(|entry| SearchEntry::construct(entry).dn).collect())
+        Ok(entries.into_iter().map(SearchEntry::construct).collect())
     }
+}
+
+/// Runs the connection in this task, so that a timeout closes it. `requests` must own the handle, which ends the connection.
+async fn drive<T>(connection: LdapConnAsync, requests: impl Future<Output = T>) -> T {
+    let (_, result) = tokio::join!(Box::pin(connection.drive()), requests);
+    result
+}
+
+/// Identifies the person behind a name: an entry can have several names, and a name can pass to another entry. The DN is the
+/// last resort, because it changes when a person moves to another department.
+fn subject(entry: &SearchEntry) -> String {
+    let id = ID_ATTRIBUTES.iter().find_map(|attribute| {
+        // The library files a binary value under the texts if it happens to be valid UTF-8.
+        let text = first_value(&entry.attrs, attribute).map(String::as_bytes);
+        text.or_else(|| first_value(&entry.bin_attrs, attribute).map(Vec::as_slice))
+    });
+    id.map_or_else(|| entry.dn.clone(), |id| id.escape_ascii().to_string())
+}
+
+fn first_value<'a, T: 'a>(
+    attributes: impl IntoIterator<Item = (&'a String, &'a Vec<T>)>,
+    name: &str,
+) -> Option<&'a T> {
+    let (_, values) = attributes.into_iter().find(|(other, _)| other.eq_ignore_ascii_case(name))?;
+    values.first()
 }
 
 /// Fills in the placeholders of a filter, with escaped values (RFC 4515). A placeholder inside a value stays as it is.
@@ -103,6 +130,17 @@ fn failed(action: &'static str) -> impl Fn(LdapError) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn ldap_subject_is_permanent_id_or_else_dn() {
+        let mut entry =
+            SearchEntry { dn: "uid=ann".to_owned(), attrs: [].into(), bin_attrs: [].into() };
+        assert_eq!(subject(&entry), "uid=ann");
+        entry.attrs.insert("entryuuid".to_owned(), vec!["1-2".to_owned()]);
+        assert_eq!(subject(&entry), "1-2");
+        entry.bin_attrs.insert("objectGUID".to_owned(), vec![vec![0xff, 0]]);
+        assert_eq!(subject(&entry), r"\xff\x00");
+    }
 
     #[test]
     fn ldap_filter_escapes_injected_syntax() {

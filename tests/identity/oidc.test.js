@@ -82,6 +82,15 @@ test('a device gets no token without approval', async () => {
   assertRefused(await poll('guessed'), /rejected the code/)
 })
 
+test('an empty or huge code does not reach the provider', async () => {
+  const { url, secret } = await begin()
+  const state = new URL(url).searchParams.get('state')
+  for (const code of ['', 'x'.repeat(8193)]) {
+    assert.match((await redeem({ secret, state, code })).why, /1 to 8192 bytes/)
+    assert.match((await trine.send('POST', '/v1/login/oidc/device/token', undefined, { device_code: code })).why, /1 to 8192 bytes/)
+  }
+})
+
 test('another server can finish a login, but a code works only once', async () => {
   const other = await Trine.start(21849, settings(provider.issuer))
   const grant = await authorize('ann')

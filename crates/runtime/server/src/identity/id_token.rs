@@ -99,9 +99,15 @@ impl Claims {
     }
 
     /// Adds the claims from the user info endpoint that the ID token lacks.
-    pub(super) fn add(&mut self, user_info: Self) -> Result<(), &'static str> {
+    pub(super) fn add(&mut self, mut user_info: Self) -> Result<(), &'static str> {
         if user_info.sub != self.sub {
             return Err("the user info describes another subject");
+        }
+        // `email_verified` describes only the address that comes with it.
+        if !self.has("email") {
+            self.others.remove("email_verified");
+        } else if self.text("email") != user_info.text("email") {
+            user_info.others.remove("email_verified");
         }
         for (claim, value) in user_info.others {
             self.others.entry(claim).or_insert(value);

@@ -212,7 +212,11 @@ impl OidcClient {
 
     fn form(&self, pairs: &[(&str, &str)]) -> String {
         let mut form = form_urlencoded::Serializer::new(String::new());
-        form.append_pair("client_id", &self.settings.client_id).extend_pairs(pairs).finish()
+        // A confidential client is named in its header. Some providers refuse a request that names it twice.
+        if self.settings.client_secret.is_none() {
+            form.append_pair("client_id", &self.settings.client_id);
+        }
+        form.extend_pairs(pairs).finish()
     }
 
     /// The header that authenticates a confidential client (RFC 6749, section 2.3.1).

@@ -11,6 +11,9 @@ use api_types::{DeviceLogin, DevicePoll, DeviceResult, OidcCode, OidcLogin, Toke
 use edge::{DeviceState, IdentityError, Password, Right, VerifiedUser, ask::identity};
 use std::sync::Arc;
 
+/// Longest code, state or secret. They come from anonymous clients, and stay in memory until the provider has answered.
+const FIELD_BYTES_MAX: usize = 8192;
+
 pub(crate) fn begin_code(_request: &mut HttpRequest) -> Result<Plan, Problem> {
     Ok(Plan::new(Right::Everyone, |_| {
         Step::ask(identity::BeginCode {}, |_, login| {
@@ -23,6 +26,7 @@ pub(crate) fn begin_code(_request: &mut HttpRequest) -> Result<Plan, Problem> {
 pub(crate) fn redeem_code(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let OidcCode { secret, state, code } =
         request.secret_json("{\"secret\": …, \"state\": …, \"code\": …}")?;
+    check_lengths(&[&secret, &state, &code])?;
     let redeem = identity::RedeemCode { secret: Password(secret), state, code: Password(code) };
     Ok(Plan::new(Right::Everyone, |_| {
         Step::ask(redeem, |cx, user| log_in(cx, user.map_err(problem)?, |token| json(&token)))
@@ -46,6 +50,7 @@ pub(crate) fn begin_device(_request: &mut HttpRequest) -> Result<Plan, Problem> 
 
 pub(crate) fn poll_device(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let DevicePoll { device_code } = request.secret_json("{\"device_code\": …}")?;
+    check_lengths(&[&device_code])?;
     let poll = identity::PollDevice { device_code: Password(device_code) };
     Ok(Plan::new(Right::Everyone, |_| {
         Step::ask(poll, |cx, state| match state.map_err(problem)? {
@@ -56,6 +61,17 @@ pub(crate) fn poll_device(request: &mut HttpRequest) -> Result<Plan, Problem> {
             }),
         })
     }))
+}
+
+fn check_lengths(fields: &[&str]) -> Result<(), Problem> {
+    if fields.iter().all(|field| (1..=FIELD_BYTES_MAX).contains(&field.len())) {
+        return Ok(());
+    }
+    Err(Problem::invalid(
+        "not logged in",
+        format!("each field must have 1 to {FIELD_BYTES_MAX} bytes"),
+        "begin the login again",
+    ))
 }
 
 fn log_in(cx: &mut Context<'_>, user: ExternalUser, respond: fn(Token) -> Next) -> Next {

@@ -92,3 +92,17 @@ fn user_info_of_another_subject_is_rejected() {
     let other = serde_json::from_value(json!({ "sub": "2", "groups": ["a"] })).expect("claims");
     assert!(claims.add(other).is_err());
 }
+
+#[test]
+fn verification_of_one_email_does_not_cover_another() {
+    let verified = json!({ "sub": "1", "email": "ann@a", "email_verified": true });
+    for (token, user_info, is_accepted) in [
+        (json!({ "email": "ann@a" }), verified.clone(), true),
+        (json!({ "email": "boss@a" }), verified, false),
+        (json!({ "email_verified": true }), json!({ "sub": "1", "email": "boss@a" }), false),
+    ] {
+        let mut claims = check(&signed(1, &token)).expect("valid");
+        claims.add(serde_json::from_value(user_info).expect("claims")).expect("same subject");
+        assert_eq!(claims.user_name("email").is_ok(), is_accepted, "{token}");
+    }
+}

@@ -28,6 +28,7 @@ tests:
       - { series: 'trine_raft_fsync_duration_seconds_bucket{job="trine", instance="n1", le="+Inf"}', values: "0+100x64" }
       - { series: 'trine_disk_pending_seconds{job="trine", instance="n1"}', values: "1x64" }
       - { series: 'trine_tls_certificate_expiry_timestamp_seconds{job="trine", instance="n1", used_by="clients"}', values: "1296000x64" }
+      - { series: 'trine_identity_provider_up{job="trine", instance="n1", provider="ldap"}', values: "1x50 0x9 1x3" }
       - { series: 'trine_cache_shards_down{job="trine", instance="n1"}', values: "0x20 1x1 0x42" }
       - { series: 'trine_cache_cluster_down{job="trine", instance="n1", store="1"}', values: "0x20 1x1 0x42" }
       - { series: 'trine_cache_shards_without_replica{job="trine", instance="n1"}', values: "0x20 1x1 0x42" }
@@ -266,3 +267,13 @@ tests:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 30h
         exp_samples: [{ labels: '{alertname="TrineBackupOverdue"}', value: 1 }]
+
+  - name: one of two identity providers is down
+    interval: 30s
+    input_series:
+      - { series: 'trine_identity_provider_up{job="trine", instance="n1", provider="ldap"}', values: "1x20 0x20" }
+      - { series: 'trine_identity_provider_up{job="trine", instance="n1", provider="oidc"}', values: "1x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineIdentityProviderDown"}', value: 1 }]

@@ -162,6 +162,17 @@ groups:
           command: journalctl -u trine --grep 'login refused'
           runbook: docs/operate/runbooks/password-lost.md
 
+      - alert: TrineIdentityProviderDown
+        expr: trine_identity_provider_up{job="trine"} == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The {{ $labels.provider }} provider is unavailable to {{ $labels.instance }}
+          description: Its users cannot log in. Local users, API tokens and existing sessions keep working.
+          command: journalctl -u trine --grep 'identity provider unavailable'
+          runbook: docs/operate/runbooks/provider-down.md
+
       # Lower the threshold if your certificates are renewed later than this.
       - alert: TrineCertificateExpiring
         expr: trine_tls_certificate_expiry_timestamp_seconds{job="trine"} - time() < 14 * 86400

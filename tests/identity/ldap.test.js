@@ -149,6 +149,7 @@ test('StartTLS works, and both kinds of TLS verify the certificate', async () =>
   for (const [port, text, status] of [[21849, settings(LDAP), 200], [21850, settings(LDAP, ''), 503], [21851, settings(LDAPS, ''), 503]]) {
     const other = await Trine.start(port, text)
     assert.equal((await other.logIn('ann', PASSWORD)).status, status, text)
+    assert.equal(await other.isUp('ldap'), status === 200)
   }
 })
 

@@ -123,6 +123,7 @@ for (const [name, forge, why] of [
 test('metadata of another issuer is rejected', async () => {
   const other = await Trine.start(21850, settings(`${provider.issuer}/`))
   assert.equal((await begin(other)).code, 'provider-unavailable')
+  assert.deepEqual([await trine.isUp('oidc'), await other.isUp('oidc')], [true, false])
 })
 
 test('the name of a local user or of another subject is rejected', async () => {

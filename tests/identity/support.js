@@ -87,6 +87,14 @@ export class Trine {
   /** Statuses of a request that the role `dev` allows, and of one that only administrators may send. */
   rights = (token) => Promise.all(['/v1/services', '/v1/users'].map(async (path) => (await this.send('GET', path, token)).status))
 
+  /** Waits for the first probe of a provider, and returns its result. */
+  async isUp(provider) {
+    const series = new RegExp(`^trine_identity_provider_up{provider="${provider}"} (\\d)`, 'm')
+    const metrics = async () => (await fetch(`${this.url}/metrics`, { headers: { authorization: `Bearer ${this.admin}` } })).text()
+    const [, value] = await waitFor(this.process, async () => series.exec(await metrics()))
+    return value === '1'
+  }
+
   startCli = (...args) => start(process.env.TRINE_BIN, [...args, '--server', this.url])
 
   async cli(...args) {

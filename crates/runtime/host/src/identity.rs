@@ -21,6 +21,7 @@ pub struct IdentityCall(ConnectionId, RequestId);
 #[derive(Default)]
 pub struct IdentityRequests {
     queue: Mutex<Queue>,
+    probes: Mutex<BTreeMap<Provider, bool>>,
     /// Raised when there is a new request.
     pub signal: Signal,
 }
@@ -37,6 +38,17 @@ impl IdentityRequests {
     #[must_use]
     pub fn take(&self) -> Vec<(IdentityCall, IdentityRequest)> {
         std::mem::take(&mut lock(&self.queue).new)
+    }
+
+    /// Records whether a provider has passed a probe.
+    pub fn record_probe(&self, provider: Provider, is_up: bool) {
+        lock(&self.probes).insert(provider, is_up);
+    }
+
+    /// Whether each provider has passed its last probe.
+    #[must_use]
+    pub fn probes(&self) -> BTreeMap<Provider, bool> {
+        lock(&self.probes).clone()
     }
 
     /// # Errors

@@ -1,6 +1,6 @@
 //! Calls to identity providers: an LDAP directory and an OIDC provider.
 //!
-//! Providers are contacted only during a login. So a node starts without them, and existing sessions do not need them.
+//! Only logins depend on a provider. So a node starts without them, and existing sessions do not need them.
 
 mod https;
 mod id_token;
@@ -23,11 +23,14 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::{sync::watch, task::JoinSet};
+use tracing::Instrument;
 
 /// Time for all network calls of one request. It is shorter than the timeouts of the CLI and the console.
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// Minimum time between two warnings, because anonymous clients can cause them.
 const WARNING_INTERVAL: Duration = Duration::from_secs(1);
+/// Pause between two probes of a provider.
+const PROBE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Reason why a request has failed.
 #[derive(Debug, PartialEq, Eq)]
@@ -75,6 +78,11 @@ impl Providers {
     ) {
         let (requested, waker) = waker::notify_one();
         host.identity_requests.signal.listen(waker);
+        let mut probes = JoinSet::new();
+        for provider in self.configured() {
+            let probe = Arc::clone(&self).monitor(provider, Arc::clone(&host));
+            spawn_in(&mut probes, probe.in_current_span());
+        }
         let mut tasks = JoinSet::new();
         let mut calls = BTreeMap::new();
         let mut warned_at: Option<Instant> = None;
@@ -108,31 +116,59 @@ impl Providers {
         }
     }
 
+    /// Probes a provider for the metrics. Failed logins would be a poor signal: there may be no login for hours, and anonymous
+    /// clients can provoke errors.
+    async fn monitor(self: Arc<Self>, provider: Provider, host: Arc<Host>) {
+        loop {
+            let result = match provider {
+                Provider::Ldap => in_time(Box::pin(self.ldap().probe())).await,
+                Provider::Oidc => in_time(Box::pin(self.oidc().probe())).await,
+            };
+            host.identity_requests.record_probe(provider, result.is_ok());
+            if let Err(Failure::Provider(error)) = result {
+                tracing::warn!(provider = provider.label(), error, "identity provider unavailable");
+            }
+            tokio::time::sleep(PROBE_INTERVAL).await;
+        }
+    }
+
+    fn ldap(&self) -> &Directory {
+        self.ldap.as_ref().expect("only configured providers are asked")
+    }
+
+    fn oidc(&self) -> &OidcClient {
+        self.oidc.as_ref().expect("only configured providers are asked")
+    }
+
     async fn answer_in_time(
         self: Arc<Self>,
         request: IdentityRequest,
     ) -> Result<IdentityReply, Failure> {
-        let answer = tokio::time::timeout(TIMEOUT, Box::pin(self.answer(request))).await;
-        answer.map_err(|_| Failure::Provider(format!("no answer within {TIMEOUT:?}")))?
+        in_time(Box::pin(self.answer(request))).await
     }
 
     async fn answer(&self, request: IdentityRequest) -> Result<IdentityReply, Failure> {
-        let ldap = || self.ldap.as_ref().expect("the host asks only configured providers");
-        let oidc = || self.oidc.as_ref().expect("the host asks only configured providers");
         match request {
             IdentityRequest::Bind { user, password } => {
-                ldap().authenticate(user, &password.0).await.map(IdentityReply::User)
+                self.ldap().authenticate(user, &password.0).await.map(IdentityReply::User)
             }
-            IdentityRequest::BeginCode => oidc().begin_code().await.map(IdentityReply::CodeLogin),
+            IdentityRequest::BeginCode => {
+                self.oidc().begin_code().await.map(IdentityReply::CodeLogin)
+            }
             IdentityRequest::RedeemCode { secret, state, code } => {
-                oidc().redeem_code(&secret.0, &state, &code.0).await.map(IdentityReply::User)
+                self.oidc().redeem_code(&secret.0, &state, &code.0).await.map(IdentityReply::User)
             }
             IdentityRequest::BeginDevice => {
-                oidc().begin_device().await.map(IdentityReply::DeviceLogin)
+                self.oidc().begin_device().await.map(IdentityReply::DeviceLogin)
             }
             IdentityRequest::PollDevice { device_code } => {
-                oidc().poll_device(&device_code.0).await.map(IdentityReply::DeviceState)
+                self.oidc().poll_device(&device_code.0).await.map(IdentityReply::DeviceState)
             }
         }
     }
+}
+
+async fn in_time<T>(calls: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+    let result = tokio::time::timeout(TIMEOUT, calls).await;
+    result.map_err(|_| Failure::Provider(format!("no answer within {TIMEOUT:?}")))?
 }

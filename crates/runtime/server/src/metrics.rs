@@ -99,6 +99,7 @@ fn page(gauges: &Gauges, connection: &HttpConnection) -> String {
     peers::write(&mut page, host, gauges, &connection.shared.peer_log);
     write_journal(&mut page, gauges);
     write_rejections(&mut page, gauges, host);
+    write_identity_providers(&mut page, host);
     cache::write(&mut page, &connection.shared.stores, connection.shared.clock.instant());
     cache::write_shards(&mut page, &host.shards());
     process::write(&mut page);
@@ -320,4 +321,14 @@ fn write_rejections(page: &mut Page, gauges: &Gauges, host: &Host) {
     }
     page.counter("trine_auth_warnings", "Accepted requests that `--auth on` would refuse")
         .set(host.counters.admitted.load(Ordering::Relaxed));
+}
+
+fn write_identity_providers(page: &mut Page, host: &Host) {
+    let providers = page.gauge(
+        "trine_identity_provider_up",
+        "1 if the LDAP directory or OIDC provider has passed its last probe",
+    );
+    for (provider, is_up) in host.identity_requests.probes() {
+        providers.add(&[("provider", provider.label())], is_up);
+    }
 }

@@ -40,6 +40,12 @@ impl Directory {
         drive(connection, Box::pin(self.verify(ldap, name, password))).await
     }
 
+    /// Checks that the directory is reachable, and accepts the account for searches.
+    pub(super) async fn probe(&self) -> Result<(), Failure> {
+        let (connection, mut ldap) = self.connect().await?;
+        drive(connection, Box::pin(async move { self.bind_for_search(&mut ldap).await })).await
+    }
+
     async fn connect(&self) -> Result<(LdapConnAsync, Ldap), Failure> {
         // `ldaps://` ignores the option for StartTLS, and `ldap://` fails if the directory refuses it.
         let options = LdapConnSettings::new().set_config(self.tls.config()).set_starttls(true);

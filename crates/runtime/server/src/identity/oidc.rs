@@ -82,6 +82,12 @@ impl OidcClient {
         Ok(Self { settings, tls })
     }
 
+    /// Checks that the provider serves its metadata and its keys.
+    pub(super) async fn probe(&self) -> Result<(), Failure> {
+        let metadata = self.discover().await?;
+        self.get::<KeySet>(&metadata.jwks_uri, None).await.map(drop)
+    }
+
     pub(super) async fn begin_code(&self) -> Result<CodeLogin, Failure> {
         let metadata = self.discover().await?;
         let seed = random_seed().map_err(|error| Failure::Provider(error.to_string()))?;

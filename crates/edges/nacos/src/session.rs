@@ -643,6 +643,9 @@ impl Session {
         if !self.client.registered || self.closed {
             return;
         }
+        if self.client.has_revoked_login(now, views) {
+            return self.close("its user or API token has ended");
+        }
         match self.liveness.check(now.instant) {
             LivenessAction::None => {}
             LivenessAction::SendDetection => {

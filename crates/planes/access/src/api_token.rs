@@ -43,6 +43,10 @@ impl ApiToken {
         let stored = Self { digest: digest(&text), created_ms, expires_ms };
         (text, stored)
     }
+
+    pub(crate) fn has_expired(&self, now_unix_ms: u64) -> bool {
+        self.expires_ms.is_some_and(|end| end <= now_unix_ms)
+    }
 }
 
 impl View {
@@ -73,7 +77,7 @@ impl View {
             Some(Origin::ApiToken(token)) if token.digest == sent => token,
             Some(_) | None => return Err(TokenError::ApiTokenUnknown),
         };
-        if token.expires_ms.is_some_and(|end| end <= now_unix_ms) {
+        if token.has_expired(now_unix_ms) {
             return Err(TokenError::ApiTokenExpired);
         }
         if !self.roles.contains_key(&user) {

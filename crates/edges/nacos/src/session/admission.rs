@@ -51,6 +51,7 @@ fn authenticate(context: &mut Context<'_>, start: Start) -> Next {
 /// Returns the principal of an authenticated user, and keeps the authorization if the call depends on it.
 fn log_in(context: &mut Context<'_>, user: Authorization) -> Principal {
     let principal = user.principal();
+    context.client.record_login(context.views, &user);
     if context.call.is_write() && guest_purpose(context).is_none() {
         context.call.authorization = Some(user);
     }

@@ -68,6 +68,20 @@ fn token_from_login_works_in_every_protocol() {
     assert!(transcript.contains(r#"ServiceListResponse {"resultCode":200"#), "{transcript}");
 }
 
+#[test]
+fn grpc_connection_ends_with_its_api_token() {
+    const ENDED: &str = "its user or API token has ended";
+    let mut test = TestSession::new(Login::Required);
+    let (text, token) = access::ApiToken::generate("ci", "secret", 0, None);
+    test.views.user("token:ci", "ROLE_ADMIN");
+    test.views.access.origins.insert("token:ci".into(), access::Origin::ApiToken(token));
+    let script = format!("setup\nunary ServiceListRequest @accessToken={text} {{}}");
+    assert!(!run_script(&mut test, &script).contains(ENDED));
+    test.views.access.users.remove("token:ci");
+    let transcript = run_script(&mut test, "unary HealthCheckRequest {}");
+    assert!(transcript.contains(ENDED), "{transcript}");
+}
+
 /// Covers HTTP and gRPC.
 #[test]
 fn user_without_permission_is_refused() {

@@ -10,6 +10,7 @@ const FOLDERS: &[&str] = &["root", "work", "home", "Users"];
 const HOSTS: &[&str] = &[
     "crates.io",
     "docs.rs",
+    "feross.org",
     "github.com",
     "maven.apache.org",
     "opencollective.com",

@@ -2,7 +2,7 @@
 
 use crate::{
     ADMINISTRATOR, ADMINISTRATOR_ROLE, Access, Applied, Change, Command, ConfigConsistency,
-    Namespace, Outcome, Output, Permission, User, View, api_token, cache_user, edit::Edit,
+    Namespace, Outcome, Output, Permission, Secret, User, View, api_token, cache_user, edit::Edit,
     external_user, origin, token_key,
 };
 use base::{LogIndex, Revision};
@@ -66,16 +66,7 @@ fn decide(view: &View, revision: Revision, command: &Command) -> Decision {
     match change {
         _ if origin::forbids(view, change) => Err(Outcome::NotLocal),
         Change::Initialize { token_key, password_hash } => {
-            let mut edits = match password_hash {
-                Some(hash) if view.administrators().next().is_none() => {
-                    first_administrator(user(hash))
-                }
-                Some(_) | None => Vec::new(),
-            };
-            if view.token_key.is_none() {
-                edits.push(Edit::SetTokenKey(token_key.clone()));
-            }
-            Ok(edits)
+            Ok(initialize(view, token_key, password_hash.as_ref().map(user)))
         }
         Change::CreateAdministrator { password_hash } => {
             if view.administrators().next().is_some() {
@@ -130,6 +121,18 @@ fn decide(view: &View, revision: Revision, command: &Command) -> Decision {
             cache_user::replace(view, revision, name, before.as_ref(), after.as_ref())
         }
     }
+}
+
+/// Sets only what is missing, because several nodes can propose this change.
+fn initialize(view: &View, token_key: &Secret, administrator: Option<User>) -> Vec<Edit> {
+    let mut edits = match administrator {
+        Some(user) if view.administrators().next().is_none() => first_administrator(user),
+        Some(_) | None => Vec::new(),
+    };
+    if view.token_key.is_none() {
+        edits.push(Edit::SetTokenKey(token_key.clone()));
+    }
+    edits
 }
 
 fn first_administrator(user: User) -> Vec<Edit> {

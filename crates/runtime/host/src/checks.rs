@@ -22,6 +22,6 @@ impl Host {
 
     pub(crate) fn queue_check(&self, check: Check) {
         lock(&self.checks).push(check);
-        self.check_signal.raise();
+        self.signals.check.raise();
     }
 }

@@ -69,7 +69,7 @@ impl Host {
         self.counters.deny(request.why);
         let user_exists = self.views.access().users.contains_key(&request.user);
         lock(&self.denials).add(request, user_exists);
-        self.denial_signal.raise();
+        self.signals.denial.raise();
     }
 
     /// Adds events about denied registrations to the journal. A repeated denial adds no event until the next

@@ -29,7 +29,7 @@ impl Host {
     }
 
     /// Processes the due timers of the node, its links and its disk. It touches no session, so that consensus never waits for
-    /// a response to be rendered. If sessions have work, it raises `session_signal`, and `wake_sessions` must follow.
+    /// a response to be rendered. If sessions have work, it raises `signals.session`, and `wake_sessions` must follow.
     pub fn wake_node(&self, now: Now) {
         let is_due = |timer: Option<Instant>| timer.is_some_and(|at| at <= now.instant);
         let mut timers = lock(&self.timers);
@@ -62,7 +62,7 @@ impl Host {
         }
         if sessions || !ready.is_empty() || self.udp.has_input() || self.has_clients_task() {
             lock(&self.timers).ready.extend(ready);
-            self.session_signal.raise();
+            self.signals.session.raise();
         }
     }
 
@@ -356,7 +356,7 @@ impl Host {
             Output::Compute(computation) => self.push_node_work(Task::Compute(computation)),
             Output::Left => {
                 self.left.store(true, Ordering::Relaxed);
-                self.state_signal.raise();
+                self.signals.state.raise();
             }
             Output::Peer { to, message } => self.send_to_peer(now, to, message),
             Output::ReportHealth(report) => self.report_health(now, &report),
@@ -437,7 +437,7 @@ impl Host {
             self.notify_access_watchers(ready);
         }
         if turned || renamed || of_health {
-            self.state_signal.raise();
+            self.signals.state.raise();
         }
         if cache_moved {
             self.cache_requests.moved.raise();
@@ -446,7 +446,7 @@ impl Host {
             self.review_inbounds(&view);
             // Wakes the server, because this may be the first view that contains the cluster secret. The server accepts
             // peer connections only once this node knows the secret.
-            self.link_signal.raise();
+            self.signals.link.raise();
         }
     }
 
@@ -499,7 +499,7 @@ impl Host {
 
     pub(crate) fn push_work(&self, source: Option<IpAddr>, work: Work) -> Result<(), ()> {
         lock(&self.work).push(source, work)?;
-        self.work_signal.raise();
+        self.signals.work.raise();
         Ok(())
     }
 
@@ -529,7 +529,7 @@ impl Host {
         let closer = timers.first().is_some_and(|at| timers.alarm.is_none_or(|alarm| at < alarm));
         drop(timers);
         if closer {
-            self.timer_signal.raise();
+            self.signals.timer.raise();
         }
     }
 

@@ -114,7 +114,7 @@ pub use session::{
     ALL_STREAMS_BYTES_MAX, Arrival, Chunk, DATAGRAMS_LEN_MAX, Datagram, STREAM_BYTES_MAX,
     STREAM_PATIENCE, Sending, StoreMail, StreamId, StreamLimits, TransportId,
 };
-pub use signal::Signal;
+pub use signal::{Signal, Signals};
 pub use start::{ClusterSettings, Settings, StartError, StartedHost, password};
 pub use stores::PUBLISHED_BYTES_MAX;
 pub use work::{BCRYPT_COST, WORK_LEN_MAX, Work, WorkResult, hash_password};
@@ -184,26 +184,8 @@ pub struct Host {
     left: AtomicBool,
     generated_password: Mutex<Option<GeneratedPassword>>,
     pub counters: HostCounters,
-    /// One for each `DiskLane`.
-    disk_signals: [Signal; 2],
-    /// Raised when there is work for a worker thread.
-    pub work_signal: Signal,
-    /// Raised when `deadline` becomes earlier than the last `alarm`.
-    pub timer_signal: Signal,
-    /// Raised when `wake_sessions` has work.
-    pub session_signal: Signal,
-    /// Raised when there is an instance to health-check.
-    pub check_signal: Signal,
-    /// Raised when there is a datagram to send.
-    pub udp_signal: Signal,
-    /// Raised when there is an address to dial or a link to close, and when the view of the cluster changes.
-    pub link_signal: Signal,
-    /// Raised when there is an event for the server log, see `take_notices`.
-    pub notice_signal: Signal,
-    /// Raised when a request was denied, see `take_denials`.
-    pub denial_signal: Signal,
-    /// Raised when the readiness of the node changes, when `has_left` becomes `true`, and when the node halts.
-    pub state_signal: Signal,
+    /// Wake the tasks and threads that drive this host.
+    pub signals: Signals,
 }
 
 /// Password that this node has proposed for the first administrator.
@@ -294,7 +276,7 @@ impl Host {
         lock(&self.timers).first()
     }
 
-    /// Time until which a timer may sleep, unless `timer_signal` is raised. It is `deadline`, or an earlier deadline that was
+    /// Time until which a timer may sleep, unless `signals.timer` is raised. It is `deadline`, or an earlier deadline that was
     /// withdrawn. So requests that each set and withdraw a deadline do not each wake the timer.
     #[must_use]
     pub fn alarm(&self, now: Instant) -> Option<Instant> {
@@ -376,7 +358,7 @@ impl Host {
     /// Raised when a disk worker should take its jobs.
     #[must_use]
     pub fn disk_signal(&self, lane: DiskLane) -> &Signal {
-        &self.disk_signals[lane as usize]
+        &self.signals.disk[lane as usize]
     }
 
     /// Takes the jobs that a disk worker may run now, in order. Unless there are none, `disk_done` must follow.
@@ -417,6 +399,6 @@ impl Host {
             open.connection.close();
         }
         self.end_links();
-        self.state_signal.raise();
+        self.signals.state.raise();
     }
 }

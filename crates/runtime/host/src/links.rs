@@ -18,7 +18,7 @@
 //!
 //! * Dial the addresses that [`Host::take_dials`] returns. Connect both lanes, authenticate with the key that
 //!   [`Host::peer_key`] returns for `Dial::key`, and then exchange an `Introduction` with the peer. Complete each dial with
-//!   `link_opened`, `link_refused`, `link_port_closed` or `link_closed`. Close the links that [`Host::take_hangups`] returns. `link_signal` is
+//!   `link_opened`, `link_refused`, `link_port_closed` or `link_closed`. Close the links that [`Host::take_hangups`] returns. `signals.link` is
 //!   raised when `take_dials` or `take_hangups` has new items.
 //! * Write the frames that [`Host::take_frame`] returns, in order, on each lane. `listen_link` registers a waker that is
 //!   called when there is a new frame.
@@ -440,7 +440,7 @@ impl Host {
         let has_requests = !links.dials.is_empty() || !links.hangups.is_empty();
         drop(links);
         if has_requests {
-            self.link_signal.raise();
+            self.signals.link.raise();
         }
         result
     }

@@ -14,7 +14,7 @@ impl Host {
         let mut notices = lock(&self.notices);
         if notices.len() < NOTICES_MAX {
             notices.push_back(notice);
-            self.notice_signal.raise();
+            self.signals.notice.raise();
         }
     }
 

@@ -181,7 +181,6 @@ impl Host {
             timers: Mutex::new(Timers::default()),
             disk_jobs: Mutex::new(DiskQueues::new(settings.limits.log_bytes_max)),
             checks: Mutex::default(),
-            check_signal: crate::Signal::default(),
             salts,
             halted: Mutex::default(),
             notices: Mutex::new(warning.into_iter().collect()),
@@ -197,15 +196,7 @@ impl Host {
             generated_password: Mutex::default(),
             settings,
             counters,
-            disk_signals: Default::default(),
-            work_signal: crate::Signal::default(),
-            session_signal: crate::Signal::default(),
-            timer_signal: crate::Signal::default(),
-            udp_signal: crate::Signal::default(),
-            link_signal: crate::Signal::default(),
-            notice_signal: crate::Signal::default(),
-            denial_signal: crate::Signal::default(),
-            state_signal: crate::Signal::default(),
+            signals: crate::Signals::default(),
         });
         host.start_disk_work(now, id);
         Ok(StartedHost { host, workers })

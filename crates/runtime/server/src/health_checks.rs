@@ -16,7 +16,7 @@ use tokio::{net::TcpStream, sync::watch, task::JoinSet};
 /// at the same time.
 pub(crate) async fn run(host: Arc<Host>, clock: Clock, mut phase: watch::Receiver<Phase>) {
     let (signal, waker) = waker::notify_one();
-    host.check_signal.listen(waker);
+    host.signals.check.listen(waker);
     let mut checks = JoinSet::new();
     loop {
         for check in host.take_checks() {

@@ -61,7 +61,7 @@ fn is_managed_by_owner(owner: u32, own: u32, mode: u32) -> bool {
 /// Logs the notices of a node until the node has stopped.
 pub(crate) async fn run_notices(host: Arc<Host>, phase: watch::Receiver<Phase>) {
     let write = || log_notices(host.take_notices(), &host.names());
-    run(&host.notice_signal, NOTICES_INTERVAL, phase, write).await;
+    run(&host.signals.notice, NOTICES_INTERVAL, phase, write).await;
 }
 
 /// Adds the current name of the node to `span`, until the node has stopped.
@@ -87,7 +87,7 @@ pub(crate) async fn follow_name(
 /// Logs denied requests until the node has stopped.
 pub(crate) async fn run_denials(host: Arc<Host>, phase: watch::Receiver<Phase>) {
     let write = || log_denials(host.take_denials());
-    run(&host.denial_signal, DENIALS_INTERVAL, phase, write).await;
+    run(&host.signals.denial, DENIALS_INTERVAL, phase, write).await;
 }
 
 /// Logs audit records until the node has stopped.

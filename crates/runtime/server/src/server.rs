@@ -222,7 +222,7 @@ impl BoundServer {
 /// Notifies its waiters whenever the state of the node changes.
 fn watch_state(host: &Host) -> Arc<Notify> {
     let (state_changed, waker) = waker::notify_all();
-    host.state_signal.listen(waker);
+    host.signals.state.listen(waker);
     state_changed
 }
 
@@ -516,7 +516,7 @@ const TIMER_TURN: Duration = Duration::from_millis(1);
 /// Wakes the node at its deadline. The resulting responses and pushes are rendered on the session thread.
 async fn run_timer(host: Arc<Host>, clock: Clock, mut phase: watch::Receiver<Phase>) {
     let (deadline_changed, waker) = waker::notify_one();
-    host.timer_signal.listen(waker);
+    host.signals.timer.listen(waker);
     loop {
         let deadline = host.alarm(clock.now().instant);
         let sleep = async {

@@ -41,7 +41,7 @@ impl Threads {
         unpark_on(host.disk_signal(DiskLane::Tables), vec![tables]);
         let sessions =
             threads.spawn("sessions", host, move |host, stop| run_sessions(host, clock, stop))?;
-        unpark_on(&host.session_signal, vec![sessions]);
+        unpark_on(&host.signals.session, vec![sessions]);
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let mut bcrypt_threads = Vec::new();
         for number in 0..(cores / 2).max(1) {
@@ -50,7 +50,7 @@ impl Threads {
                 threads.spawn(&name, host, move |host, stop| run_bcrypt(host, clock, stop))?;
             bcrypt_threads.push(thread);
         }
-        unpark_on(&host.work_signal, bcrypt_threads);
+        unpark_on(&host.signals.work, bcrypt_threads);
         Ok(threads)
     }
 

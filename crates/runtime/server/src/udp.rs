@@ -37,7 +37,7 @@ impl Udp {
         mut phase: watch::Receiver<Phase>,
     ) {
         let (signal, waker) = waker::notify_one();
-        host.udp_signal.listen(waker);
+        host.signals.udp.listen(waker);
         let mut received = vec![0; RECEIVED_BYTES_MAX];
         loop {
             tokio::select! {

@@ -268,7 +268,7 @@ fn administrative_commands_are_audited_without_values() {
     let mut store = Store::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
     store.begin_turn(Now::START);
     let client = store.connect("127.0.0.1:50000", "127.0.0.1:7010");
-    let commands = "CONFIG GET port\r\nCONFIG SET masterauth secret\r\nCONFIG SET secret x\r\n\
+    let commands = "CONFIG GET port\r\nCONFIG SET slowlog-max-len 7\r\nCONFIG SET secret x\r\n\
                     MULTI\r\nREPLICAOF NO ONE\r\nEXEC\r\n";
     store.receive(client, commands.as_bytes());
     let lines = store.state.audited.iter().map(|audited| {
@@ -277,7 +277,11 @@ fn administrative_commands_are_audited_without_values() {
     });
     assert_eq!(
         lines.collect::<Vec<_>>(),
-        ["redis.config.set ok masterauth", "redis.config.set failed ", "redis.replicaof ok NO ONE"]
+        [
+            "redis.config.set ok slowlog-max-len",
+            "redis.config.set failed ",
+            "redis.replicaof ok NO ONE"
+        ]
     );
     for name in ["cluster|setslot", "cluster|failover", "cluster|migrateslots", "psync"] {
         let command = keyspace::command::find(name.as_bytes()).expect("a command");

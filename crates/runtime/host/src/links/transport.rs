@@ -34,13 +34,13 @@ impl Host {
         Some(self.views.cluster()?.me.clone())
     }
 
-    /// Current view of the cluster; `None` before the node has read its disk. `link_signal` is raised when it changes.
+    /// Current view of the cluster; `None` before the node has read its disk. `signals.link` is raised when it changes.
     #[must_use]
     pub fn cluster(&self) -> Option<Arc<membership::View>> {
         self.views.cluster()
     }
 
-    /// Names of the nodes. A change raises `state_signal`.
+    /// Names of the nodes. A change raises `signals.state`.
     #[must_use]
     pub fn names(&self) -> membership::Names {
         self.views.cluster().map(|view| view.names.clone()).unwrap_or_default()
@@ -283,7 +283,7 @@ impl Host {
     pub(crate) fn end_links(&self) {
         lock(&self.links).end();
         lock(&self.timers).links = None;
-        self.link_signal.raise();
+        self.signals.link.raise();
     }
 
     /// States of all addresses that the node wants a link to.

@@ -81,7 +81,7 @@ impl Host {
         self.run(now, &[]);
     }
 
-    /// Takes the next datagram to send. `udp_signal` is raised when there is one.
+    /// Takes the next datagram to send. `signals.udp` is raised when there is one.
     #[must_use]
     pub fn take_datagram(&self) -> Option<Datagram> {
         lock(&self.udp.outbox).pop_front()
@@ -114,7 +114,7 @@ impl Host {
         }
         drop(cell);
         if send {
-            self.udp_signal.raise();
+            self.signals.udp.raise();
         }
     }
 

@@ -40,7 +40,7 @@ pub(crate) async fn run(
     mut phase: watch::Receiver<Phase>,
 ) {
     let (links_changed, waker) = waker::notify_one();
-    peers.host.link_signal.listen(waker);
+    peers.host.signals.link.listen(waker);
     let mut secret_known = Some(secret_known);
     let mut close_senders: BTreeMap<LinkId, oneshot::Sender<()>> = BTreeMap::new();
     let mut tasks = JoinSet::new();

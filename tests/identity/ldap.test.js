@@ -165,3 +165,9 @@ test('local users and sessions work while the directory is slow or down', async 
     for (const { status } of await Promise.all(waiting)) assert.equal(status, 503)
   }
 })
+
+test('the logs name users, but no passwords', async () => {
+  const logs = await trine.logs()
+  assert.match(logs, /boss/)
+  for (const secret of [PASSWORD, 'directory+password', 'wrong Eve']) assert.ok(!logs.includes(secret), secret)
+})

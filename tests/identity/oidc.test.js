@@ -140,6 +140,14 @@ test('a user without a mapped group is refused, and loses its sessions', async (
   assert.deepEqual(await trine.rights(token), [401, 401])
 })
 
+test('the logs contain no secret of a login', async () => {
+  const grant = await authorize('ann')
+  const { token } = await redeem(grant)
+  await redeem(grant)
+  const logs = await trine.logs()
+  for (const secret of [CLIENT_SECRET, grant.secret, grant.code, token]) assert.ok(!logs.includes(secret), secret)
+})
+
 test('local users and sessions work while the provider is slow or down', async () => {
   const { token } = await logIn('ann')
   for (const fail of [() => (provider.hangs = true), provider.stop]) {

@@ -95,6 +95,9 @@ export class Trine {
     return value === '1'
   }
 
+  /** The server's output and its audit log. */
+  logs = async () => this.process.out + this.process.err + JSON.stringify(await this.send('GET', '/v1/audit', this.admin))
+
   startCli = (...args) => start(process.env.TRINE_BIN, [...args, '--server', this.url])
 
   async cli(...args) {

@@ -27,3 +27,19 @@ test('a token expires', async () => {
   const token = await command('create', 'short', '--role', 'dev', '--expires', '1s')
   await waitFor(trine.process, async () => /expired/.test((await trine.send('GET', '/v1/services', token)).why))
 })
+
+test('revocation ends an open stream of events', async () => {
+  const token = await command('create', 'watcher', '--role', 'ROLE_ADMIN')
+  const headers = { authorization: `Bearer ${token}`, accept: 'text/event-stream' }
+  const stream = await fetch(`${trine.url}/v1/events?topics=status`, { headers, signal: AbortSignal.timeout(30_000) })
+  assert.equal(stream.status, 200)
+  await command('revoke', 'watcher')
+  assert.match(await stream.text(), /unknown or revoked/)
+})
+
+test('a token cannot be exchanged for a session or a password', async () => {
+  const token = await command('create', 'root', '--role', 'ROLE_ADMIN')
+  assert.equal((await trine.logIn('token:root', token)).status, 401)
+  assert.equal((await trine.send('POST', '/nacos/v1/auth/login', token)).accessToken, undefined)
+  assert.equal((await trine.send('PUT', '/v1/users/token:root', token, { password: 'a new password' })).status, 400)
+})

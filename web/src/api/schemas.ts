@@ -26,6 +26,33 @@ export interface components {
             items: components["schemas"]["AnonymousClient"][];
             silent: string[];
         };
+        ApiToken: {
+            created_at: string;
+            expires_at?: string;
+            name: string;
+            role?: string;
+        };
+        ApiTokenList: {
+            count: number;
+            items: components["schemas"]["ApiToken"][];
+            offset: number;
+        };
+        AuditRecord: {
+            action: string;
+            actor: string;
+            address: string;
+            at: string;
+            count: number;
+            detail: string;
+            id: number;
+            node: string;
+            resource: string;
+            result: string;
+        };
+        AuditRecords: {
+            items: components["schemas"]["AuditRecord"][];
+            next: number | null;
+        };
         BeatResult: {
             interval_ms: number;
             known: boolean;
@@ -315,6 +342,17 @@ export interface components {
             instances: number;
             services: number;
             subscriptions: number;
+        };
+        DeviceLogin: {
+            device_code: string;
+            expires_in_s: number;
+            interval_s: number;
+            url: string;
+            user_code: string;
+        };
+        DeviceResult: {
+            login?: components["schemas"]["Token"];
+            slow_down: boolean;
         };
         Disk: {
             kept: boolean;
@@ -638,7 +676,9 @@ export interface components {
             login_required: boolean;
             namespaces: components["schemas"]["NamespaceAccess"][];
             permissions: components["schemas"]["Permission"][];
+            provider?: string;
             server: components["schemas"]["AccessLevel"];
+            sso?: boolean;
             user?: string;
         };
         Member: {
@@ -779,6 +819,11 @@ export interface components {
             items: components["schemas"]["Namespace"][];
             offset: number;
         };
+        NewApiToken: {
+            expires_at?: string;
+            name: string;
+            token: string;
+        };
         NewJoinToken: {
             expires_at: string;
             join: string | null;
@@ -812,6 +857,10 @@ export interface components {
             healthy?: boolean;
             lists: boolean;
             node: string;
+        };
+        OidcLogin: {
+            secret: string;
+            url: string;
         };
         OkToStop: {
             ok: boolean;
@@ -1238,6 +1287,7 @@ export interface components {
         User: {
             name: string;
             password_fingerprint: string;
+            provider?: string;
             roles: string[];
         };
         UserList: {
@@ -1283,6 +1333,10 @@ export type Advice = components['schemas']['Advice'];
 export type Agreement = components['schemas']['Agreement'];
 export type AnonymousClient = components['schemas']['AnonymousClient'];
 export type AnonymousClients = components['schemas']['AnonymousClients'];
+export type ApiToken = components['schemas']['ApiToken'];
+export type ApiTokenList = components['schemas']['ApiTokenList'];
+export type AuditRecord = components['schemas']['AuditRecord'];
+export type AuditRecords = components['schemas']['AuditRecords'];
 export type BeatResult = components['schemas']['BeatResult'];
 export type CacheBatchResult = components['schemas']['CacheBatchResult'];
 export type CacheElement = components['schemas']['CacheElement'];
@@ -1318,6 +1372,8 @@ export type ConfigRetention = components['schemas']['ConfigRetention'];
 export type ConfigSummary = components['schemas']['ConfigSummary'];
 export type ConfigSummaryList = components['schemas']['ConfigSummaryList'];
 export type Counts = components['schemas']['Counts'];
+export type DeviceLogin = components['schemas']['DeviceLogin'];
+export type DeviceResult = components['schemas']['DeviceResult'];
 export type Disk = components['schemas']['Disk'];
 export type DrainEvent = components['schemas']['DrainEvent'];
 export type DrainResult = components['schemas']['DrainResult'];
@@ -1358,6 +1414,7 @@ export type MovingKeys = components['schemas']['MovingKeys'];
 export type Namespace = components['schemas']['Namespace'];
 export type NamespaceAccess = components['schemas']['NamespaceAccess'];
 export type NamespaceList = components['schemas']['NamespaceList'];
+export type NewApiToken = components['schemas']['NewApiToken'];
 export type NewJoinToken = components['schemas']['NewJoinToken'];
 export type NoFailover = components['schemas']['NoFailover'];
 export type NodeAgreement = components['schemas']['NodeAgreement'];
@@ -1365,6 +1422,7 @@ export type NodeClients = components['schemas']['NodeClients'];
 export type NodeList = components['schemas']['NodeList'];
 export type NodeRedundancy = components['schemas']['NodeRedundancy'];
 export type NodeState = components['schemas']['NodeState'];
+export type OidcLogin = components['schemas']['OidcLogin'];
 export type OkToStop = components['schemas']['OkToStop'];
 export type PairAgreement = components['schemas']['PairAgreement'];
 export type Permission = components['schemas']['Permission'];

@@ -1,6 +1,6 @@
 <script lang="ts">
   import { send } from '../api/client'
-  import type { ApiTokenOptions, NewApiToken, Role } from '../api/types'
+  import type { NewApiToken, Role } from '../api/types'
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
 
@@ -14,7 +14,7 @@
   let days = $state<number | 'never'>(90)
 
   async function submit() {
-    const body: ApiTokenOptions = { name, role, ttl_s: days === 'never' ? undefined : days * DAY_S }
+    const body = { name, role, ttl_s: days === 'never' ? undefined : days * DAY_S }
     const response = await send('POST', 'v1/tokens', { body })
     created(await response.json())
   }

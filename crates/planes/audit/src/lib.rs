@@ -27,6 +27,6 @@ mod surface;
 mod tests;
 
 pub use self::audit::Audit;
-pub use model::{Category, DROPPED, Event, Outcome, Record, list};
+pub use model::{Category, DROPPED, Event, LOGIN, Outcome, Record, list};
 pub use repeats::Repeats;
 pub use surface::{Command, Filter, Input, Output, Reply, Request};

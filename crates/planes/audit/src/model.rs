@@ -6,6 +6,8 @@ use std::{fmt::Display, str::FromStr};
 
 /// Action of a record that stands for lost records.
 pub const DROPPED: &str = "audit.dropped";
+/// Action of successful and failed logins.
+pub const LOGIN: &str = "login";
 
 const NAME_BYTES_MAX: usize = 256;
 const RESOURCE_BYTES_MAX: usize = 8 << 10;
@@ -93,7 +95,11 @@ impl Event {
     /// A successful login. `way` is the path or the command that the client has used.
     #[must_use]
     pub fn login(user: &str, address: impl Display, way: &str) -> Self {
-        Self::new(Category::Login, "login", truncated(way, NAME_BYTES_MAX)).by(user, address)
+        Self::new(Category::Login, LOGIN, truncated(way, NAME_BYTES_MAX)).by(user, address)
+    }
+
+    pub(crate) fn is_failed_login(&self) -> bool {
+        self.category == Category::Denial && &*self.action == LOGIN
     }
 
     /// Sets actor and address.

@@ -2,7 +2,7 @@
 
 use crate::{Category, Event, Record};
 use base::{Duration, Instant};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 const PERIOD: Duration = Duration::from_secs(60);
 /// Number of different events of one actor and category in a period. Further ones lose address, resource and detail.
@@ -10,8 +10,13 @@ const LOGINS_PER_ACTOR_MAX: usize = 1_024;
 const DENIALS_PER_ACTOR_MAX: usize = 32;
 /// The same limit for all actors together.
 const EVENTS_MAX: usize = 4_096;
+/// Number of addresses in a period whose first failed login is written at once.
+const FAILING_ADDRESSES_MAX: usize = 32;
 
 /// Lets the first of equal events pass at once, and counts the others until the end of a period.
+///
+/// Of failed logins, only the first from each address passes. Anybody can see the log index grow, so a record for each new
+/// actor would reveal which users exist.
 ///
 /// The memory is bounded if actors are existing users, because beyond the limits each adds only one event per action.
 #[derive(Debug, Default)]
@@ -20,6 +25,7 @@ pub struct Repeats {
     seen: BTreeMap<Event, Option<Record>>,
     by_actor: BTreeMap<(Category, Box<str>), usize>,
     by_category: BTreeMap<Category, usize>,
+    failing_addresses: BTreeSet<Box<str>>,
     end: Option<Instant>,
 }
 
@@ -27,14 +33,22 @@ impl Repeats {
     /// Returns the record if it must be written now.
     pub fn admit(&mut self, now: Instant, mut record: Record) -> Option<Record> {
         self.end.get_or_insert(now.after(PERIOD));
+        let is_failed_login = record.event.is_failed_login();
+        if is_failed_login
+            && self.failing_addresses.len() < FAILING_ADDRESSES_MAX
+            && self.failing_addresses.insert(record.event.address.clone())
+        {
+            return Some(record);
+        }
         if !self.seen.contains_key(&record.event) && !self.reserve(&record.event) {
             let Event { category, actor, action, .. } = &record.event;
             record.event = Event::new(*category, action, "*").by(actor, "*");
         }
-        let Some(repeated) = self.seen.get_mut(&record.event) else {
-            self.seen.insert(record.event.clone(), None);
+        let is_first = !self.seen.contains_key(&record.event);
+        let repeated = self.seen.entry(record.event.clone()).or_default();
+        if is_first && !is_failed_login {
             return Some(record);
-        };
+        }
         record.count += repeated.as_ref().map_or(0, |earlier| earlier.count);
         *repeated = Some(record);
         None

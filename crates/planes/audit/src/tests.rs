@@ -163,6 +163,19 @@ fn flood_is_counted_and_hides_no_other_user() {
 }
 
 #[test]
+fn time_of_a_record_does_not_reveal_that_a_user_exists() {
+    let mut repeats = Repeats::default();
+    let is_written_at_once = ["(unknown)", "(unknown)", "ann"].map(|actor| {
+        let event = Event::new(Category::Denial, crate::LOGIN, "/v1/login").by(actor, "127.0.0.1");
+        let failure = Record { event, ..record(Category::Denial, actor, 0) };
+        repeats.admit(Instant::START, failure).is_some()
+    });
+    assert_eq!(is_written_at_once, [true, false, false]);
+    let later = repeats.end_period();
+    assert!(later.iter().map(|it| (&*it.event.actor, it.count)).eq([("(unknown)", 1), ("ann", 1)]));
+}
+
+#[test]
 fn long_texts_are_truncated() {
     let long = "配".repeat(100_000);
     let event = Event::new(Category::Config, "test.act", &long).by(&long, &long).with(&long);

@@ -57,7 +57,7 @@ impl Host {
         let is_known = user.is_empty() || self.views.access().users.contains_key(user);
         let actor = if is_known { &**user } else { UNKNOWN_USER };
         let is_login = matches!(why, Denial::WrongPassword | Denial::TooManyFailures);
-        let action = if is_login { "login" } else { "request" };
+        let action = if is_login { audit::LOGIN } else { "request" };
         let event = Event::new(Category::Denial, action, request).by(actor, address);
         let event = match needed {
             "" => event.with(why.label()),

@@ -139,14 +139,16 @@ async fn login_reply_does_not_reveal_unknown_user() {
         let mut socket = from(10, target.api).await;
         let reply = log_in(&mut socket, user, "wrong").await;
         assert_eq!(reply.status, 403);
-        texts.push(format!("{}{}", without_date(&reply.head), reply.text()));
+        texts.push(format!("{}{}", constant_headers(&reply.head), reply.text()));
     }
     assert_eq!(texts[0], texts[1]);
     target.check_and_stop().await;
 }
 
-fn without_date(head: &str) -> String {
-    head.lines().filter(|line| !line.starts_with("date:")).collect()
+/// The audit record of the first failure advances the index, whichever name it had.
+fn constant_headers(head: &str) -> String {
+    let varies = |line: &str| line.starts_with("date:") || line.starts_with("x-trine-index:");
+    head.lines().filter(|line| !varies(line)).collect()
 }
 
 #[tokio::test]

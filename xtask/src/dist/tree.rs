@@ -18,6 +18,7 @@ const FILES: &[&str] = &[
 /// Git path patterns of the files that keep their paths in the archive, because the manual refers to these paths.
 const TREES: &[&str] = &[
     "CHANGELOG.md",
+    "SECURITY.md",
     "tests/conformance/README.md",
     "crates/edges/nacos/apis.txt",
     "crates/lab/lab/comparison.json",

@@ -169,7 +169,7 @@ async fn create(client: &Client, format: Format, args: &CreateArgs) -> Result<()
     retention::prune(directory, &name, keep).map_err(|error| {
         let what = "the backup was written, but older ones were not deleted";
         let next = "check the permissions of the directory";
-        Failure::new(Exit::Failed, "write", what, error.to_string(), next)
+        Failure::new(Exit::Failed, "file", what, error.to_string(), next)
             .at(directory.display().to_string())
     })?;
     record(client)

@@ -57,7 +57,7 @@ fn field_larger_than_a_log_entry_is_rejected() {
         let (cost, response) = server.measure(call);
         assert!(server.limits_hit().contains(&limit), "{response:?}");
         assert!(response.is_err());
-        assert_eq!(cost.log, 0);
+        assert!(cost.log < 200, "only the audit record is written");
     }
     server.succeed([Call::http("PUT /v1/configs/a", "x")]);
 }

@@ -14,6 +14,8 @@ use std::collections::BTreeSet;
 const NOISE_BYTES: isize = 48 << 10;
 /// Bytes that one byte of a request may cost. A short metadata key is the worst case.
 const BYTES_PER_REQUEST_BYTE: isize = 128;
+/// A rejected request writes only its audit record, which lists the first of its items.
+const AUDIT_RECORD_BYTES_MAX: usize = 8 << 10;
 
 const SMALL: Shape = Shape { name: 8, count: 4, argument: 2, stored: 2, waiting: 1 };
 const LARGE: Shape = Shape { name: 250, count: 100, argument: 100, stored: 100, waiting: 40 };
@@ -86,7 +88,10 @@ fn is_limited(route: Route, pair: &[Dimension]) -> bool {
     let mut server = Server::start();
     let call = route(&mut server, shape(EXTREME, pair));
     let (cost, response) = server.measure(call);
-    response.is_err() && !server.limits_hit().is_empty() && cost.memory < 1 << 20 && cost.log == 0
+    response.is_err()
+        && !server.limits_hit().is_empty()
+        && cost.memory < 1 << 20
+        && cost.log <= AUDIT_RECORD_BYTES_MAX
 }
 
 fn check(routes: &[(&str, Route)], dimensions: &[Dimension]) {

@@ -186,7 +186,7 @@ impl edge::Session for Session {
         } else {
             None
         };
-        [held, streamed, Some(self.liveness.deadline())].into_iter().flatten().min()
+        [held, streamed, Some(self.liveness.deadline(self.calls.len()))].into_iter().flatten().min()
     }
 }
 
@@ -646,7 +646,7 @@ impl Session {
         if self.client.has_revoked_login(now, views) {
             return self.close("its user or API token has ended");
         }
-        match self.liveness.check(now.instant) {
+        match self.liveness.check(now.instant, self.calls.len()) {
             LivenessAction::None => {}
             LivenessAction::SendDetection => {
                 if self.client.is_streaming() {

@@ -10,6 +10,8 @@ pub(crate) const DETECTION_TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// Time within which a client must disconnect after it was asked to use another node.
 pub(crate) const DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
+/// Further time for calls that are still running at `DRAIN_TIMEOUT`. Closing at once would leave their outcome unknown.
+const DRAIN_GRACE: Duration = Duration::from_secs(1);
 
 /// Tracks when a client was last active, when it was sent a detection request, and when it was asked to use another node.
 #[derive(Debug)]
@@ -54,8 +56,13 @@ impl Liveness {
         first
     }
 
-    pub(crate) fn check(&mut self, now: Instant) -> LivenessAction {
-        if self.drain_started.is_some_and(|since| now.since(since) >= DRAIN_TIMEOUT) {
+    fn drain_end(&self, running_calls: usize) -> Option<Instant> {
+        let end = self.drain_started?.after(DRAIN_TIMEOUT);
+        Some(if running_calls == 0 { end } else { end.after(DRAIN_GRACE) })
+    }
+
+    pub(crate) fn check(&mut self, now: Instant, running_calls: usize) -> LivenessAction {
+        if self.drain_end(running_calls).is_some_and(|end| end <= now) {
             return LivenessAction::Close("asked to use another node, and did not go by itself");
         }
         match self.detection_sent {
@@ -70,11 +77,11 @@ impl Liveness {
         }
     }
 
-    pub(crate) fn deadline(&self) -> Instant {
+    pub(crate) fn deadline(&self, running_calls: usize) -> Instant {
         let silence = match self.detection_sent {
             Some(sent) => sent.after(DETECTION_TIMEOUT),
             None => self.last_seen.after(SILENCE_MAX),
         };
-        self.drain_started.map_or(silence, |since| since.after(DRAIN_TIMEOUT).min(silence))
+        self.drain_end(running_calls).map_or(silence, |end| end.min(silence))
     }
 }

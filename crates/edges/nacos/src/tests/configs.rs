@@ -207,3 +207,13 @@ fn listener_over_key_limit_is_refused() {
     let poll = run(&format!("http POST /nacos/v1/cs/configs/listener | Listening-Configs={lines}"));
     assert_eq!(poll, format!("http 1 400 text/plain;charset=UTF-8 | caused: {refused};\n"));
 }
+
+#[test]
+fn drain_waits_briefly_for_a_running_call() {
+    let publish = r#"unary ConfigPublishRequest {"dataId":"a","group":"G","content":"x"}"#;
+    let ending_with = |last: &str| run(&format!("setup\ndrain\n{publish}\nwait 3000\n{last}"));
+    let answered = ending_with("answer q1 published");
+    let (before_close, _) = answered.split_once("close asked").expect("it closes");
+    assert!(before_close.contains("ConfigPublishResponse"), "{answered}");
+    assert!(ending_with("wait 1000").contains("close asked"));
+}

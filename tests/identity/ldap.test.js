@@ -169,5 +169,6 @@ test('local users and sessions work while the directory is slow or down', async 
 test('the logs name users, but no passwords', async () => {
   const logs = await trine.logs()
   assert.match(logs, /boss/)
+  assert.match(logs, /"actor":"visitor"/)
   for (const secret of [PASSWORD, 'directory+password', 'wrong Eve']) assert.ok(!logs.includes(secret), secret)
 })

@@ -11,7 +11,7 @@ use store::Audited;
 
 /// Maximum size of the records that wait for the server log. Further ones are only counted.
 const LINES_BYTES_MAX: usize = 4 << 20;
-/// Replaces a name that belongs to no user, because it may be a password that was typed into the wrong field.
+/// Replaces an unverified name that belongs to no user, because it may be a password that was typed into the wrong field.
 const UNKNOWN_USER: &str = "(unknown)";
 
 #[derive(Default)]
@@ -55,7 +55,9 @@ impl Host {
     pub(crate) fn audit_denial(&self, now: Now, denied: &DeniedRequest, needed: &str) {
         let DeniedRequest { why, user, address, request } = denied;
         let is_known = user.is_empty() || self.views.access().users.contains_key(user);
-        let actor = if is_known { &**user } else { UNKNOWN_USER };
+        // Permissions are checked after the identity, which a provider may confirm for a user who is not stored.
+        let is_verified = *why == Denial::NoRight;
+        let actor = if is_known || is_verified { &**user } else { UNKNOWN_USER };
         let is_login = matches!(why, Denial::WrongPassword | Denial::TooManyFailures);
         let action = if is_login { audit::LOGIN } else { "request" };
         let event = Event::new(Category::Denial, action, request).by(actor, address);

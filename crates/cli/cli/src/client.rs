@@ -41,6 +41,8 @@ use tokio::time::timeout;
 
 /// Maximum size of a reply. Without a limit, a faulty server could exhaust the memory.
 const REPLY_BYTES_MAX: usize = 64 << 20;
+/// Distinguishes API tokens from those of a login.
+const API_TOKEN_PREFIX: &str = "trine_";
 
 #[derive(Clone, Debug)]
 pub(crate) struct Call {
@@ -366,14 +368,21 @@ impl Client {
         advice.replace("`trine ", &format!("`trine --server {} ", self.server()))
     }
 
+    fn login_advice(&self) -> &'static str {
+        if self.token.as_ref().is_some_and(|token| token.starts_with(API_TOKEN_PREFIX)) {
+            "replace the API token in the file; an administrator gets one with `trine token create`"
+        } else {
+            "log in with `trine login`"
+        }
+    }
+
     fn server_error(&self, status: u16, body: &[u8], location: &str) -> Failure {
         match serde_json::from_slice::<Problem>(body) {
             Ok(mut problem) => {
                 problem.location = format!("{} ({})", problem.location, self.server());
                 if problem.code == "unauthenticated" {
-                    // Replaces the server's advice, which also mentions `POST /v1/login`. Users of
-                    // the command line need only `trine login`.
-                    problem.next = "log in with `trine login`".to_owned();
+                    // Replaces the server's advice, which also mentions `POST /v1/login`.
+                    self.login_advice().clone_into(&mut problem.next);
                 }
                 problem.next = self.with_server(&problem.next);
                 Failure::of(problem)

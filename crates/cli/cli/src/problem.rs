@@ -116,6 +116,13 @@ impl Failure {
         self
     }
 
+    /// Replaces the statement of what failed.
+    pub(crate) fn with_what(mut self, what: &str) -> Self {
+        what.clone_into(&mut self.problem.title);
+        what.clone_into(&mut self.problem.what);
+        self
+    }
+
     /// Appends a detail to the reason.
     pub(crate) fn with_detail(mut self, detail: &str) -> Self {
         self.problem.why = format!("{}; {detail}", self.problem.why);

@@ -97,6 +97,12 @@ fn login_advice_repeats_server_option() {
 }
 
 #[test]
+fn refused_api_token_needs_a_new_one() {
+    let (token, _) = access::ApiToken::generate("ci", "secret", 0, None);
+    assert!(client(1, Some(&token)).login_advice().contains("`trine token create`"));
+}
+
+#[test]
 fn unknown_reply_format_is_an_error() {
     for reply in [
         "HTTP/1.1 404 Not Found\r\ncontent-length: 5\r\n\r\nnginx",

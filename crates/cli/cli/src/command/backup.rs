@@ -166,16 +166,16 @@ async fn create(client: &Client, format: Format, args: &CreateArgs) -> Result<()
     }
     let name = retention::file_name(now().unix_ms);
     save(client, format, args, &directory.join(&name)).await?;
+    // Recording needs a quorum, so the backups of a node that is cut off never displace better ones.
+    record(client).await.map_err(|failure| {
+        failure.with_what("the backup was written, but not recorded; older ones were kept")
+    })?;
     retention::prune(directory, &name, keep).map_err(|error| {
         let what = "the backup was written, but older ones were not deleted";
         let next = "check the permissions of the directory";
         Failure::new(Exit::Failed, "file", what, error.to_string(), next)
             .at(directory.display().to_string())
-    })?;
-    record(client)
-        .await
-        .map_err(|failure| failure.with_detail("the backup was written, but not recorded"))?;
-    Ok(())
+    })
 }
 
 async fn record(client: &Client) -> Result<WriteResult, Failure> {
@@ -375,6 +375,9 @@ fn open_file(file: &Path) -> Result<File, Failure> {
 fn write_error(file: &Path, error: &io::Error) -> Failure {
     let (exit, next) = match error.kind() {
         io::ErrorKind::StorageFull => (Exit::Unavailable, "free some space, then run it again"),
+        _ if is_standard_stream(file) => {
+            (Exit::Failed, "check the command or the file that receives standard output")
+        }
         io::ErrorKind::InvalidInput => {
             (Exit::Usage, "name a new file, or write to standard output with `-`")
         }
@@ -421,4 +424,16 @@ fn failure(what: &str, place: &Path, why: &RestoreError) -> Failure {
         }
     };
     Failure::new(exit, code, what, why.to_string(), next).at(place.display().to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn closed_pipe_is_not_a_usage_error() {
+        let failure = write_error(Path::new("-"), &io::ErrorKind::BrokenPipe.into());
+        assert_eq!(failure.exit, Exit::Failed);
+        assert!(failure.to_string().contains("receives standard output"), "{failure}");
+    }
 }

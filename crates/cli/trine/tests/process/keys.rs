@@ -75,6 +75,12 @@ fn backup_user_creates_prunes_and_records_backups() {
     assert!(server.fails(4, create).contains("no permission"));
     assert_eq!(server.metric(METRIC), [0.0]);
 
+    server.run("permission grant backup backup r");
+    for _ in 0..3 {
+        assert!(server.fails(4, create).contains("]: the backup was written, but not recorded"));
+    }
+    assert_eq!(fs::read_dir(&directory).expect("a directory").count(), 3);
+
     server.run("permission grant backup backup rw");
     for _ in 0..3 {
         server.run(create);

@@ -192,6 +192,7 @@ fn move_never_mixes_the_libraries_of_two_shards() {
         target.apply(&offer);
         assert_eq!(target.dump(), expected);
 
+        target.0.state.keyspace.serve_waiting();
         let mut log = Vec::new();
         target.0.state.keyspace.take_log(&mut log);
         let mut replica = TestStore::new();

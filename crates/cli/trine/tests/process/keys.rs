@@ -63,7 +63,7 @@ fn restore_keeps_logins_only_with_the_secret() {
 #[test]
 fn backup_user_creates_prunes_and_records_backups() {
     const METRIC: &str = "trine_backup_last_success_timestamp_seconds";
-    let server = start(&Home::new(), "--memory --listen-redis 127.0.0.1:0");
+    let server = start(&Home::new(), "--memory --cache-cluster single --listen-redis 127.0.0.1:0");
     server.log_in();
     server.home.write("password", "a-long-password");
     server.run("user put nightly --password-file password");

@@ -435,7 +435,8 @@ fn acknowledged_copy_makes_room_for_dropped_slots() {
             unix_ms: 0,
             is_acknowledged,
         });
-        machine.order(recovered, Duty::Lead(terms()));
+        let lease_end = machine.now.instant.after(shards::LEASE);
+        machine.order(recovered, Duty::Lead(Leading { lease_end, ..terms() }));
         worker.step(machine.now, mem::take(&mut machine.jobs));
         while let Some(output) = worker.poll() {
             if let DiskOutput::Report(report) = output {

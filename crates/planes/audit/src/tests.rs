@@ -166,7 +166,7 @@ fn flood_is_counted_and_hides_no_other_user() {
 fn time_of_a_record_does_not_reveal_that_a_user_exists() {
     let mut repeats = Repeats::default();
     let is_written_at_once = ["(unknown)", "(unknown)", "ann"].map(|actor| {
-        let event = Event::new(Category::Denial, crate::LOGIN, "/v1/login").by(actor, "127.0.0.1");
+        let event = Event::new(Category::Denial, LOGIN, "/v1/login").by(actor, "127.0.0.1");
         let failure = Record { event, ..record(Category::Denial, actor, 0) };
         repeats.admit(Instant::START, failure).is_some()
     });

@@ -2,7 +2,7 @@
 //!
 //! Recorded test output is left alone. It states what is expected, so each change of it needs a decision.
 
-use crate::command::{output, run_command, target_directory};
+use crate::command::{cargo_in, output, run_command, target_directory};
 use std::{fs, path::Path, process::Command};
 
 type Generator = fn(&Path) -> Result<(), String>;
@@ -46,8 +46,8 @@ pub fn run(root: &Path, names: &[&str]) -> Result<(), String> {
 
 /// Selects the whole workspace, so that it shares its build with `cargo test --workspace`.
 fn cargo_test(root: &Path) -> Command {
-    let mut cargo = Command::new(env!("CARGO"));
-    cargo.current_dir(root).args(["test", "--workspace"]);
+    let mut cargo = cargo_in(root);
+    cargo.args(["test", "--workspace"]);
     cargo
 }
 

@@ -10,7 +10,7 @@ mod list;
 mod moves;
 mod shards;
 
-use crate::command::{output, target_directory};
+use crate::command::{cargo_in, output, target_directory};
 use std::{
     collections::BTreeSet,
     fs,
@@ -186,8 +186,8 @@ impl Checkout {
     /// Runs a test. Returns its output if it fails.
     fn failure_of(&self, test: Test) -> Result<Option<String>, String> {
         let name = test.name();
-        let mut cargo = Command::new(env!("CARGO"));
-        cargo.current_dir(&self.0).env("CARGO_TARGET_DIR", self.0.join("target"));
+        let mut cargo = cargo_in(&self.0);
+        cargo.env("CARGO_TARGET_DIR", self.0.join("target"));
         cargo.env("CARGO_INCREMENTAL", "1").env("RUSTFLAGS", "--cap-lints=allow");
         cargo.args(["test", "--quiet"]).args(test.cargo_target()).args(["--", "--exact", &name]);
         let run = cargo.output().map_err(|error| format!("cargo did not start: {error}"))?;

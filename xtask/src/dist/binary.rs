@@ -1,7 +1,8 @@
 //! Builds the static binary.
 
 use super::{Release, run_command};
-use std::{env, path::PathBuf, process::Command};
+use crate::command::cargo_in;
+use std::{path::PathBuf, process::Command};
 
 /// Paths of the built programs.
 pub(super) struct Binaries {
@@ -41,8 +42,7 @@ fn build_static(release: &Release, options: &[&str]) -> Result<(), String> {
 }
 
 fn cargo(release: &Release) -> Command {
-    let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    let mut cargo = cargo_in(&release.root);
     cargo.args(["rustc", "--release", "--locked", "--package", "trine", "--bin", "trine"]);
-    cargo.current_dir(&release.root);
     cargo
 }

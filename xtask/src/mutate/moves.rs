@@ -41,7 +41,7 @@ pub const MUTATIONS: &[Mutation] = &[
             replacement: "self.pause_slots(None);",
         }],
         test: Sim("cache_moves", "source_stays_paused_while_it_is_cut_off"),
-        finding: "move: store",
+        finding: "one writer: store",
     },
     Mutation {
         name: "move-raises-no-floor",

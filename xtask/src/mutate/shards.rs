@@ -106,8 +106,8 @@ pub const MUTATIONS: &[Mutation] = &[
             text: "position.is_some_and(|position| position.reaches(floor))",
             replacement: "true",
         }],
-        test: Shards("failover", "shard_whose_stores_are_all_empty_records_a_loss"),
-        finding: "promoted below the floor",
+        test: Shards("moves", "commit_rules_out_a_replica_that_lacks_the_import"),
+        finding: "a candidate lacks imported keys",
     },
     Mutation {
         name: "shards-no-in-sync-list",

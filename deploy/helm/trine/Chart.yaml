@@ -1,6 +1,6 @@
 apiVersion: v2
 name: trine
-description: Service registry and config center for Nacos applications
+description: Service registry, config center and cache for Nacos and Redis clients
 type: application
 version: 0.1.0-rc.1
 appVersion: 0.1.0-rc.1

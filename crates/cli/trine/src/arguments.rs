@@ -15,7 +15,7 @@ node was removed from the cluster, and with 70 after an internal error or a disk
 
 Data is written to standard output, messages to standard error. With -o json, both are JSON.";
 
-/// Service registry and config center for Nacos clients
+/// Service registry, config center and cache for Nacos and Redis clients
 #[derive(Debug, Parser)]
 #[command(name = "trine", version, after_help = format!("{EXIT_CODES}{AFTER_EXIT_CODES}"), propagate_version = true)]
 pub(crate) struct Cli {

@@ -1,6 +1,6 @@
 //! The token key in rotations and restores, and scheduled backups.
 
-use crate::harness::{Home, Server, wait_until};
+use crate::harness::{Home, Server, redis, wait_until};
 use std::fs;
 
 fn start(home: &Home, flags: &str) -> Server {
@@ -57,6 +57,46 @@ fn restore_keeps_logins_only_with_the_secret() {
         assert_eq!(accepts_token(&restored), keeps);
         save_token(&restored, "nacos", &password);
         assert!(accepts_token(&restored));
+    }
+}
+
+/// The backup has what the first format lacks: encrypted token keys, API tokens, audit records, shared contents and cache
+/// keys. It must restore with every later build. Never make it again.
+#[test]
+fn backup_of_first_release_restores() {
+    const BACKUP: &[u8] = include_bytes!("../../../../../tests/upgrade/backups/0.1.0-rc.1.backup");
+    let home = Home::new();
+    home.write("backup", BACKUP);
+    home.write("secret", "the cluster secret of the old backup\n");
+    home.write("deploy", "trine_deploy.78008823-cefe-4abc-ae4d-aa14a2dc2e2a");
+    home.write("revoked", "trine_gone.c2663554-1509-48e9-b774-257d6a2cc458");
+    let (code, report, errors) =
+        home.run("backup restore backup --data data --cluster-secret-file secret -o json");
+    assert_eq!(code, 0, "{errors}");
+    assert!(report.contains(r#""keeps_logins": true"#), "{report}");
+
+    let server = start(&home, "--data data --cache-cluster single --listen-redis 127.0.0.1:0");
+    assert_eq!(server.run("config get app --token-file deploy"), "a: 2\n");
+    assert_eq!(server.run("config get twin --token-file deploy"), "a: 1\n");
+    server.fails(4, "config get app --token-file revoked");
+    save_token(&server, "dev", "password-of-dev");
+    let records = server.json("audit --action token.revoke --token-file token");
+    assert_eq!(records["items"][0]["actor"], "nacos", "{records}");
+    assert_eq!(records["items"][0]["resource"], "gone", "{records}");
+
+    server.run("backup restore-keys backup --token-file token");
+    let mut cache = redis::Connection::open(server.address("redis"));
+    for (command, reply) in [
+        ("AUTH dev password-of-dev", &["+OK"][..]),
+        ("GET text", &["$5", "value"]),
+        ("HEXPIRETIME hash FIELDS 1 field", &["*1", ":32503680000"]),
+        ("XLEN stream", &[":1"]),
+        ("FCALL answer 0", &[":42"]),
+    ] {
+        cache.send(command).expect("an open connection");
+        for line in reply {
+            assert_eq!(cache.receive().as_deref(), Some(*line), "{command}");
+        }
     }
 }
 

@@ -4,18 +4,21 @@ use crate::{commands::shown, session::Session, state::StoreState};
 use access::{Denial, DeniedRequest};
 use audit::{Category, Event, Outcome};
 use keyspace::{
-    Arguments,
+    Arguments, CommandError,
     command::{Command, Flag},
 };
-use std::net::SocketAddr;
+use std::{
+    collections::{BTreeMap, VecDeque},
+    net::SocketAddr,
+};
 
-/// Maximum number of events in one turn. One more event reports that further ones are missing.
+/// Number of events in one turn from which audited commands are rejected.
 const EVENTS_MAX: usize = 4_096;
 /// Denials only use this part of the queue, so that they cannot displace other events.
 const DENIALS_MAX: usize = 256;
 const ARGUMENTS_MAX: usize = 16;
 
-/// Administrative commands without an event. They only read, or the node records their changes.
+/// Administrative commands without an event. They change neither data nor settings, or the node records their changes.
 const UNRECORDED: &[&str] = &[
     "acl|deluser",
     "acl|dryrun",
@@ -58,10 +61,50 @@ const PROCEDURES: &[&str] = &[
 /// An event for the audit log of the node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Audited {
-    /// A login or a command, with its result.
-    Done(Event, Outcome),
+    /// A command that has changed something, with its result.
+    Change(Event, Outcome),
+    /// A login, an export or a failed command. Clients can repeat these at will, so equal ones are counted.
+    Repeatable {
+        /// The request.
+        event: Event,
+        /// Its result.
+        outcome: Outcome,
+        /// Number of such requests in this turn.
+        count: u64,
+    },
     /// A failed login, or a command without the permission.
     Denied(DeniedRequest),
+}
+
+/// The events of a turn, until they are sent to the node.
+#[derive(Debug, Default)]
+pub(crate) struct AuditQueue {
+    /// Changes and denials, oldest first.
+    ordered: VecDeque<Audited>,
+    /// The counts of [`Audited::Repeatable`].
+    repeatable: BTreeMap<(Event, Outcome), u64>,
+}
+
+impl AuditQueue {
+    /// Checks that the event of a command fits, so that no command runs without one.
+    pub(crate) fn check_room(&self) -> Result<(), CommandError> {
+        if self.ordered.len() + self.repeatable.len() < EVENTS_MAX {
+            return Ok(());
+        }
+        Err("ERR too many administrative commands at once for the audit log, send fewer at a time"
+            .into())
+    }
+
+    pub(crate) fn pop(&mut self) -> Option<Audited> {
+        self.ordered.pop_front().or_else(|| {
+            let ((event, outcome), count) = self.repeatable.pop_first()?;
+            Some(Audited::Repeatable { event, outcome, count })
+        })
+    }
+
+    fn count(&mut self, event: Event, outcome: Outcome) {
+        *self.repeatable.entry((event, outcome)).or_default() += 1;
+    }
 }
 
 /// Whether a command gets an event. A new administrative command does, unless it is listed as an exception.
@@ -79,13 +122,13 @@ impl StoreState {
     pub fn audit_login(&mut self, session: &Session, user: &str) {
         let event =
             Event::login(user, ip_of(&session.address), &request_name(session.last_command));
-        self.audit(event, Outcome::Ok);
+        self.audited.count(event, Outcome::Ok);
     }
 
     /// The event names no key, because keys can be secrets, such as the ids of sessions.
     #[cold]
     pub fn audit_denial(&mut self, session: &Session, why: Denial, command: &str) {
-        if self.audited.len() >= DENIALS_MAX {
+        if self.audited.ordered.len() >= DENIALS_MAX {
             return;
         }
         let user: &str = match why {
@@ -94,7 +137,7 @@ impl StoreState {
         };
         let request =
             DeniedRequest::new(why, user, &ip_of(&session.address), &request_name(command));
-        self.audited.push_back(Audited::Denied(request));
+        self.audited.ordered.push_back(Audited::Denied(request));
     }
 
     #[cold]
@@ -105,10 +148,6 @@ impl StoreState {
         args: Arguments<'_>,
         is_ok: bool,
     ) {
-        // The stores of the cluster synchronize all the time.
-        if session.store.is_some() {
-            return;
-        }
         let is_export = EXPORTS.contains(&command.name);
         let outcome = if !is_ok {
             Outcome::Failed
@@ -123,15 +162,12 @@ impl StoreState {
         let detail = if is_ok { public_arguments(command, args) } else { String::new() };
         let event = Event::new(category, &action, format_args!("port {}", self.facts.port));
         let user = session.user.as_deref().unwrap_or_default();
-        self.audit(event.by(user, ip_of(&session.address)).with(detail), outcome);
-    }
-
-    fn audit(&mut self, event: Event, outcome: Outcome) {
-        let room = EVENTS_MAX.checked_sub(self.audited.len());
-        self.audited.extend(room.map(|room| match room {
-            0 => Audited::Done(Event { action: audit::DROPPED.into(), ..event }, Outcome::Unknown),
-            _ => Audited::Done(event, outcome),
-        }));
+        let event = event.by(user, ip_of(&session.address)).with(detail);
+        if is_ok && !is_export {
+            self.audited.ordered.push_back(Audited::Change(event, outcome));
+        } else {
+            self.audited.count(event, outcome);
+        }
     }
 }
 

@@ -369,7 +369,7 @@ impl StoreHost {
         let disk_wait = self.replies.disk_wait(store.state.now.instant);
         let disk = self.files.disk_state(store);
         None.or_else(|| store.state.account_requests.pop_front().map(Output::Account))
-            .or_else(|| store.state.audited.pop_front().map(Output::Audit))
+            .or_else(|| store.state.audited.pop().map(Output::Audit))
             .or_else(|| store.take_node_mail(holds_replies, disk_wait, disk).map(Output::Node))
             .or_else(|| store.take_migration().map(Output::Migrate))
             .or_else(|| store.take_link_request().map(Output::Primary))

@@ -466,6 +466,11 @@ impl Session {
                 return Err("ERR This instance has cluster support disabled".into());
             }
             commands::check_size(command, args)?;
+            // The stores of the cluster synchronize all the time.
+            let is_audited = crate::auditing::is_audited(command) && self.store.is_none();
+            if is_audited {
+                state.audited.check_room()?;
+            }
             let start = output.len();
             // Most of these commands have effects, so their room is that of a write.
             let budget = state.output_budget.clone();
@@ -473,7 +478,7 @@ impl Session {
                 Reply::new(output, self.protocol()).within(Some(ReplyRoom::new(&budget, true)));
             let mut context = Context { session: self, state, args, reply };
             let result = handler(&mut context).and(context.reply.finish());
-            if crate::auditing::is_audited(command) {
+            if is_audited {
                 let is_ok = result.is_ok() && output.get(start) != Some(&b'-');
                 state.audit_command(self, command, args, is_ok);
             }

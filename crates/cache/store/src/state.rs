@@ -2,7 +2,7 @@
 
 use crate::{
     accounts::{AccountRequest, DEFAULT_USER},
-    auditing::Audited,
+    auditing::AuditQueue,
     cluster::Member,
     commands::{Denials, Overrides},
     config_file::Config,
@@ -105,7 +105,7 @@ pub(crate) struct StoreState {
     /// Logins and changes of users that have not been sent to the node yet.
     pub account_requests: VecDeque<AccountRequest>,
     /// Events for the audit log that have not been sent to the node yet.
-    pub audited: VecDeque<Audited>,
+    pub audited: AuditQueue,
     /// Login deadlines of connections, the earliest first. A connection is closed if it has not logged in by its
     /// deadline. An entry stays in the queue until its deadline, even if the client logs in earlier.
     pub logins_due: VecDeque<(Instant, ClientId)>,
@@ -170,7 +170,7 @@ impl StoreState {
             access: None,
             sessions: BTreeMap::new(),
             account_requests: VecDeque::new(),
-            audited: VecDeque::new(),
+            audited: AuditQueue::default(),
             logins_due: VecDeque::new(),
             killed: Vec::new(),
             idle: IdleTimeout::default(),

@@ -1,13 +1,13 @@
-//! Limits the rate of the records that clients can cause without changing anything: logins and denials.
+//! Limits the rate of the records that clients can cause without changing anything: logins, denials, and a store's exports and failed commands.
 
-use crate::{Category, Event, Record};
+use crate::{Category, Event, Outcome, Record};
 use base::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet};
 
 const PERIOD: Duration = Duration::from_secs(60);
 /// Number of different events of one actor and category in a period. Further ones lose address, resource and detail.
 const LOGINS_PER_ACTOR_MAX: usize = 1_024;
-const DENIALS_PER_ACTOR_MAX: usize = 32;
+const OTHERS_PER_ACTOR_MAX: usize = 32;
 /// The same limit for all actors together.
 const EVENTS_MAX: usize = 4_096;
 /// Number of addresses in a period whose first failed login is written at once.
@@ -22,7 +22,7 @@ const FAILING_ADDRESSES_MAX: usize = 32;
 #[derive(Debug, Default)]
 pub struct Repeats {
     /// Events of this period, each with its latest repetition, which has the count.
-    seen: BTreeMap<Event, Option<Record>>,
+    seen: BTreeMap<(Event, Outcome), Option<Record>>,
     by_actor: BTreeMap<(Category, Box<str>), usize>,
     by_category: BTreeMap<Category, usize>,
     failing_addresses: BTreeSet<Box<str>>,
@@ -40,12 +40,13 @@ impl Repeats {
         {
             return Some(record);
         }
-        if !self.seen.contains_key(&record.event) && !self.reserve(&record.event) {
+        let key = |record: &Record| (record.event.clone(), record.outcome);
+        if !self.seen.contains_key(&key(&record)) && !self.reserve(&record.event) {
             let Event { category, actor, action, .. } = &record.event;
             record.event = Event::new(*category, action, "*").by(actor, "*");
         }
-        let is_first = !self.seen.contains_key(&record.event);
-        let repeated = self.seen.entry(record.event.clone()).or_default();
+        let is_first = !self.seen.contains_key(&key(&record));
+        let repeated = self.seen.entry(key(&record)).or_default();
         if is_first && !is_failed_login {
             return Some(record);
         }
@@ -68,7 +69,7 @@ impl Repeats {
     /// Counts a new event. Returns `false` if it exceeds a limit.
     fn reserve(&mut self, event: &Event) -> bool {
         let is_login = event.category == Category::Login;
-        let limit = if is_login { LOGINS_PER_ACTOR_MAX } else { DENIALS_PER_ACTOR_MAX };
+        let limit = if is_login { LOGINS_PER_ACTOR_MAX } else { OTHERS_PER_ACTOR_MAX };
         let of_actor = self.by_actor.entry((event.category, event.actor.clone())).or_default();
         let of_all = self.by_category.entry(event.category).or_default();
         let has_room = *of_actor < limit && *of_all < EVENTS_MAX;

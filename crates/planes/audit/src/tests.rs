@@ -163,6 +163,16 @@ fn flood_is_counted_and_hides_no_other_user() {
 }
 
 #[test]
+fn failed_attempts_do_not_absorb_a_successful_one() {
+    let mut repeats = Repeats::default();
+    let is_written_at_once = [Outcome::Failed, Outcome::Failed, Outcome::Begun].map(|outcome| {
+        let export = Record { outcome, ..record(Category::Export, "ann", 0) };
+        repeats.admit(Instant::START, export).is_some()
+    });
+    assert_eq!(is_written_at_once, [true, false, true]);
+}
+
+#[test]
 fn time_of_a_record_does_not_reveal_that_a_user_exists() {
     let mut repeats = Repeats::default();
     let is_written_at_once = ["(unknown)", "(unknown)", "ann"].map(|actor| {

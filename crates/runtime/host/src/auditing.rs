@@ -47,20 +47,32 @@ impl Host {
     /// Records an event of a store. It never steps the node, so the store's thread may call it.
     pub fn audit_store(&self, now: Now, audited: Audited) {
         match audited {
-            Audited::Done(event, outcome) => self.audit(now, event, outcome),
-            Audited::Denied(request) => self.audit_denial(now, &request, ""),
+            Audited::Change(event, outcome) => self.audit(now, event, outcome),
+            Audited::Repeatable { event, outcome, count } => {
+                let record = Record { at_ms: now.unix_ms, node: self.id, event, outcome, count };
+                self.submit_repeatable(now, record);
+            }
+            Audited::Denied(request) => self.audit_denial(now, &self.mask_user(request), ""),
         }
     }
 
+    /// Replaces a name that no log may show by [`UNKNOWN_USER`].
+    pub(crate) fn mask_user(&self, denied: DeniedRequest) -> DeniedRequest {
+        let is_known =
+            denied.user.is_empty() || self.views.access().users.contains_key(&denied.user);
+        // Permissions are checked after the identity, which a provider may confirm for a user who is not stored.
+        if is_known || denied.why == Denial::NoRight {
+            return denied;
+        }
+        DeniedRequest { user: UNKNOWN_USER.into(), ..denied }
+    }
+
+    /// `denied` must come from [`Self::mask_user`].
     pub(crate) fn audit_denial(&self, now: Now, denied: &DeniedRequest, needed: &str) {
         let DeniedRequest { why, user, address, request } = denied;
-        let is_known = user.is_empty() || self.views.access().users.contains_key(user);
-        // Permissions are checked after the identity, which a provider may confirm for a user who is not stored.
-        let is_verified = *why == Denial::NoRight;
-        let actor = if is_known || is_verified { &**user } else { UNKNOWN_USER };
         let is_login = matches!(why, Denial::WrongPassword | Denial::TooManyFailures);
         let action = if is_login { audit::LOGIN } else { "request" };
-        let event = Event::new(Category::Denial, action, request).by(actor, address);
+        let event = Event::new(Category::Denial, action, request).by(user, address);
         let event = match needed {
             "" => event.with(why.label()),
             // Anybody can choose this name, so it must not take the room of many records.
@@ -69,12 +81,17 @@ impl Host {
         self.audit(now, event, Outcome::Denied);
     }
 
-    /// Repeated logins and denials are only counted, so that a flood of them causes few writes.
     pub(crate) fn audit(&self, now: Now, event: Event, outcome: Outcome) {
         let record = Record { at_ms: now.unix_ms, node: self.id, event, outcome, count: 1 };
-        if !matches!(record.event.category, Category::Login | Category::Denial) {
-            return self.submit_record(now, record);
+        if matches!(record.event.category, Category::Login | Category::Denial) {
+            self.submit_repeatable(now, record);
+        } else {
+            self.submit_record(now, record);
         }
+    }
+
+    /// Repetitions are only counted, so that a flood of them causes few writes.
+    fn submit_repeatable(&self, now: Now, record: Record) {
         let mut repeats = lock(&self.auditing.repeats);
         if let Some(record) = repeats.admit(now.instant, record) {
             self.set_deadline(|timers| &mut timers.audit, repeats.deadline());

@@ -65,6 +65,7 @@ impl Host {
 
     /// Counts and records a denied request. `needed` describes the right that it needed, and may be empty.
     pub fn deny(&self, now: Now, request: DeniedRequest, needed: &str) {
+        let request = self.mask_user(request);
         self.audit_denial(now, &request, needed);
         self.counters.deny(request.why);
         let user_exists = self.views.access().users.contains_key(&request.user);

@@ -255,32 +255,65 @@ fn logins_and_denials_are_audited_without_keys() {
     };
     let login = audit::Event::login("ann", "127.0.0.1", "redis HELLO");
     let expected = [
-        crate::Audited::Done(login, audit::Outcome::Ok),
         denied(access::Denial::NoRight, "ann", "redis GET"),
         denied(access::Denial::NoRight, "ann", "redis CONFIG SET"),
         denied(access::Denial::NoCredential, "", "redis GET"),
+        crate::Audited::Repeatable { event: login, outcome: audit::Outcome::Ok, count: 1 },
     ];
-    assert_eq!(store.clients.state.audited, expected);
+    assert_eq!(take_audited(&mut store.clients), expected);
+}
+
+fn take_audited(store: &mut Store) -> Vec<crate::Audited> {
+    std::iter::from_fn(|| store.state.audited.pop()).collect()
+}
+
+/// Runs the commands in one turn of a new store. Returns it, and a line for each audit event.
+fn audit_pipeline(commands: &str) -> (Store, Vec<String>) {
+    let mut store = Store::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
+    store.begin_turn(Now::START);
+    let client = store.connect("127.0.0.1:50000", "127.0.0.1:7010");
+    store.receive(client, commands.as_bytes());
+    let lines = take_audited(&mut store).into_iter().map(|audited| match audited {
+        crate::Audited::Change(event, outcome) => {
+            format!("{} {} {}", event.action, outcome.name(), event.detail)
+        }
+        crate::Audited::Repeatable { event, outcome, count } => {
+            format!("{} {} x{count}", event.action, outcome.name())
+        }
+        crate::Audited::Denied(request) => panic!("{request:?}"),
+    });
+    (store, lines.collect())
+}
+
+#[test]
+fn flood_of_failed_commands_hides_no_export() {
+    let (_, lines) = audit_pipeline(&format!("{}MONITOR\r\n", "PSYNC a b\r\n".repeat(5_000)));
+    assert_eq!(lines, ["redis.monitor begun x1", "redis.psync failed x5000"]);
+}
+
+#[test]
+fn change_does_not_run_without_its_audit_event() {
+    let flood = "SLOWLOG RESET\r\n".repeat(5_000);
+    let change = "CONFIG SET slowlog-max-len 7777\r\n";
+    let (mut store, lines) = audit_pipeline(&format!("MULTI\r\n{flood}{change}EXEC\r\n"));
+    assert_eq!(lines, vec!["redis.slowlog.reset ok "; 4_096]);
+    let other = store.connect("127.0.0.1:50001", "127.0.0.1:7010");
+    store.receive(other, b"CONFIG GET slowlog-max-len\r\n");
+    let setting = TestStore { clients: store, received: BTreeMap::new() }.take(other);
+    assert!(setting.ends_with(" 128 "), "{setting}");
 }
 
 #[test]
 fn administrative_commands_are_audited_without_values() {
-    let mut store = Store::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
-    store.begin_turn(Now::START);
-    let client = store.connect("127.0.0.1:50000", "127.0.0.1:7010");
     let commands = "CONFIG GET port\r\nCONFIG SET slowlog-max-len 7\r\nCONFIG SET secret x\r\n\
                     MULTI\r\nREPLICAOF NO ONE\r\nEXEC\r\n";
-    store.receive(client, commands.as_bytes());
-    let lines = store.state.audited.iter().map(|audited| {
-        let crate::Audited::Done(event, outcome) = audited else { panic!("{audited:?}") };
-        format!("{} {} {}", event.action, outcome.name(), event.detail)
-    });
+    let (_, lines) = audit_pipeline(commands);
     assert_eq!(
-        lines.collect::<Vec<_>>(),
+        lines,
         [
             "redis.config.set ok slowlog-max-len",
-            "redis.config.set failed ",
-            "redis.replicaof ok NO ONE"
+            "redis.replicaof ok NO ONE",
+            "redis.config.set failed x1"
         ]
     );
     for name in ["cluster|setslot", "cluster|failover", "cluster|migrateslots", "psync"] {

@@ -154,10 +154,10 @@ fn refused_login_is_logged_with_user_and_address() {
     let home = Home::new();
     let server = start(&home, "--memory");
     for _ in 0..3 {
-        let login = "username=ann&password=wrong";
+        let login = "username=nacos&password=wrong";
         assert_eq!(server.request("POST", "/nacos/v1/auth/login", login).status, 403);
     }
-    let json = r#"{"username":"bob","password":"wrong"}"#;
+    let json = r#"{"username":"misplaced-password","password":"wrong"}"#;
     assert_eq!(server.request("POST", "/v1/login", json).status, 401);
     assert_eq!(server.request("GET", "/nacos/v1/cs/configs?dataId=a&group=g", "").status, 403);
     assert_eq!(server.metric(r#"trine_auth_failures_total{reason="wrong_password"}"#), [4.0]);
@@ -167,7 +167,8 @@ fn refused_login_is_logged_with_user_and_address() {
         let of_user = refused.iter().filter(|line| line["user"] == user);
         of_user.map(|line| line["count"].as_u64().expect("a number")).sum()
     };
-    assert_eq!((count("ann"), count("bob")), (3, 1), "{refused:?}");
+    assert_eq!((count("nacos"), count("(unknown)")), (3, 1), "{refused:?}");
+    assert!(!home.log("server").contains("misplaced-password"));
     let is_whole = |line: &serde_json::Value| {
         line["client"] == "127.0.0.1"
             && line["reason"] == "wrong_password"

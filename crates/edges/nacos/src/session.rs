@@ -463,6 +463,9 @@ impl Session {
         if let Some(poll) = self.calls.get_mut(&id).and_then(|call| call.state.poll.take())
             && let Some(mut call) = self.calls.remove(&id)
         {
+            // A client that has lost its access learns nothing. It polls again, and that poll is checked as usual.
+            let is_hidden = !changed.is_empty() && !call.state.is_still_allowed(now, views);
+            let changed = if is_hidden { &[] } else { changed };
             self.finish(now, views, &mut call, Ok(poll.response(changed)));
         }
     }

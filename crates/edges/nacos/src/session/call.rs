@@ -153,6 +153,16 @@ impl CallState {
         matches!(self.credential, Credential::OfNode(_))
     }
 
+    /// Whether the token and the permissions with which a held call was admitted are still valid.
+    pub(super) fn is_still_allowed(&self, now: Now, views: &dyn Views) -> bool {
+        if let (Credential::Token(token), Principal::User(_)) = (&self.credential, &self.principal)
+            && views.access().authenticate(token, now.unix_ms).is_err()
+        {
+            return false;
+        }
+        self.guard.right().check(views, &self.principal).is_ok()
+    }
+
     pub(super) fn is_write(&self) -> bool {
         self.guard.right().action() == Some(Action::Write)
     }

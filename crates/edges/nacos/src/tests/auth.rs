@@ -82,6 +82,23 @@ fn grpc_connection_ends_with_its_api_token() {
     assert!(transcript.contains(ENDED), "{transcript}");
 }
 
+#[test]
+fn long_poll_reveals_no_change_after_its_token_is_revoked() {
+    let mut test = TestSession::new(Login::Required);
+    let (text, token) = access::ApiToken::generate("ci", "secret", 0, None);
+    test.views.user("token:ci", "ROLE_ADMIN");
+    test.views.access.origins.insert("token:ci".into(), access::Origin::ApiToken(token));
+    let poll = format!(
+        "http POST /nacos/v1/cs/configs/listener?accessToken={text} long-pulling-timeout=30000 | Listening-Configs=a%02G%021%01"
+    );
+    run_script(&mut test, &format!("{poll}\nanswer q1 listening\n{poll}\nanswer q2 listening"));
+    let allowed = run_script(&mut test, "notify 2 public/G/a 2");
+    assert!(allowed.contains("http 1 200") && allowed.contains("a%02G%01"), "{allowed}");
+    test.views.access.origins.remove("token:ci");
+    let revoked = run_script(&mut test, "notify 3 public/G/a 2");
+    assert!(revoked.contains("http 2 200") && !revoked.contains("a%02G%01"), "{revoked}");
+}
+
 /// Covers HTTP and gRPC.
 #[test]
 fn user_without_permission_is_refused() {

@@ -502,11 +502,12 @@ impl Session {
     }
 }
 
-/// The path in [`Call::location`]. It ends before a key of the cache, which can be a secret, such as the id of a session.
+/// The path in [`Call::location`]. It ends before a segment that can be a secret: a key of the cache, such as the id of a
+/// session, or a whole token that was pasted in place of its name.
 fn path_of(location: &str) -> &str {
-    const KEYS: &str = "/v1/cache/keys";
+    const BEFORE_SECRETS: [&str; 3] = ["/v1/cache/keys", "/v1/tokens", "/v1/cluster/join-token"];
     let path = location.split(' ').nth(1).unwrap_or_default();
-    if path.starts_with(KEYS) { KEYS } else { path }
+    BEFORE_SECRETS.into_iter().find(|prefix| path.starts_with(prefix)).unwrap_or(path)
 }
 
 /// Counts a response against the output budget. `None` if the call is a read, and its response does not fit.

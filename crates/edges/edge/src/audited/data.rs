@@ -1,7 +1,7 @@
 //! Audit events for configs and the registry.
 
 use audit::{Category, Event, list};
-use config::{ConfigKey, RolloutRequest};
+use config::{ConfigKey, RetentionPatch, RolloutRequest, SizeLimit};
 use naming::{Edit, FieldEdit, InstanceAddress, ServiceKey};
 use std::fmt::Display;
 
@@ -30,7 +30,9 @@ pub(super) fn of_configs(request: &config::Request) -> Option<Event> {
         }
         // These two remove evidence, so ordinary writes of configs must not evict their records.
         R::Purge { key } => Event::new(Category::Cluster, "config.history.purge", key),
-        R::SetRetention { .. } => Event::new(Category::Cluster, "config.history.limit", "cluster"),
+        R::SetRetention { patch } => {
+            Event::new(Category::Cluster, "config.history.limit", "cluster").with(new_limits(patch))
+        }
         R::Rollout(RolloutRequest::Read { .. })
         | R::CheckMany { .. }
         | R::Listen { .. }
@@ -55,6 +57,18 @@ fn of_many<'a>(changes: impl Iterator<Item = (&'a ConfigKey, bool)> + Clone) -> 
     Event::new(Category::Config, "config.publish", list(names))
 }
 
+fn new_limits(patch: &RetentionPatch) -> String {
+    let limits = [
+        patch.age_ms.map(|age_ms| format!("age={}s", age_ms / 1000)),
+        patch.versions.map(|versions| format!("versions={versions}")),
+        patch.size.map(|size| match size {
+            SizeLimit::Automatic => "size=auto".to_owned(),
+            SizeLimit::Bytes(bytes) => format!("size={bytes}"),
+        }),
+    ];
+    list(limits.into_iter().flatten())
+}
+
 pub(super) fn of_registry(request: &naming::Request) -> Option<Event> {
     use naming::Request as R;
     let event = |action, service: &ServiceKey| Event::new(Category::Registry, action, service);
@@ -72,13 +86,16 @@ pub(super) fn of_registry(request: &naming::Request) -> Option<Event> {
             .with(format_args!("{} {}", list(addresses.iter().map(name)), edited_fields(edit))),
         R::SetHealth { service, address, healthy } => event("instance.override", service)
             .with(format_args!("{} healthy={healthy}", name(address))),
+        // No heartbeat brings a persistent instance back, so its removal is as lasting as an override.
+        R::DeregisterPersistent { service, ip, port } => {
+            event("instance.deregister", service).with(format_args!("{ip}:{port}"))
+        }
         R::Switch(switch) => Event::new(Category::Cluster, "registry.switch", "cluster")
             .with(format_args!("{switch:?}")),
         R::Register { .. }
         | R::RegisterBatch { .. }
         | R::RegisterPersistent { .. }
         | R::Deregister { .. }
-        | R::DeregisterPersistent { .. }
         | R::Beat { .. }
         | R::Subscribe { .. }
         | R::Unsubscribe { .. }

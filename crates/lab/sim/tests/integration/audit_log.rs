@@ -233,3 +233,36 @@ fn denial_names_no_cache_key() {
     let expected = ["request /v1/cache/keys denied no_credential"];
     assert_eq!(lines(&mut world, &admin, "contains=/v1/cache"), expected);
 }
+
+#[test]
+fn token_pasted_in_place_of_its_name_is_not_recorded() {
+    let mut world = cluster(13, with_login());
+    let (admin, eve) = users(&mut world, "team");
+    for path in ["/v1/tokens/trine_deploy.secret", "/v1/cluster/join-token/trine-1-secret"] {
+        world.request(eve.machine, Method::DELETE, path, secs(6)).expect("a reply");
+        eve.send(&mut world, &format!("DELETE {path}"));
+        let reply = admin.send(&mut world, &format!("DELETE {path}")).expect("a reply");
+        assert_eq!(reply.status, StatusCode::BAD_REQUEST);
+    }
+    world.run(secs(1));
+    let expected = [
+        "request /v1/tokens denied no_credential",
+        "request /v1/cluster/join-token denied no_credential",
+    ];
+    assert_eq!(lines(&mut world, &admin, "contains=token"), expected);
+}
+
+#[test]
+fn removed_persistent_instance_and_new_retention_are_recorded() {
+    let mut world = cluster(14, with_login());
+    let (admin, _) = users(&mut world, "team");
+    let instance = "/nacos/v1/ns/instance?serviceName=db&ip=127.0.0.9&port=80&ephemeral=false";
+    admin.succeed(&mut world, &format!("POST {instance}"));
+    admin.succeed(&mut world, &format!("DELETE {instance}"));
+    let removed = ["instance.deregister public/DEFAULT_GROUP@@db ok 127.0.0.9:80"];
+    assert_eq!(lines(&mut world, &admin, "event=instance."), removed);
+
+    admin.succeed(&mut world, r#"PATCH /v1/config-retention {"versions": 5}"#);
+    let limited = ["config.history.limit cluster ok versions=5"];
+    assert_eq!(lines(&mut world, &admin, "event=config.history."), limited);
+}

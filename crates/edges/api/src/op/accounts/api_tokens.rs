@@ -61,6 +61,14 @@ fn store(cx: &Context<'_>, options: ApiTokenOptions, secret: &str) -> Next {
 
 pub(crate) fn revoke(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let name: Arc<str> = request.segment(0).into();
+    // The audit log records the name of a failed request, too. This one could be a whole token that is still valid.
+    if name.contains('.') {
+        return Err(Problem::invalid(
+            "no token was revoked",
+            "this is not the name of a token, because it contains a dot",
+            "pass only the name: `deploy` for the token `trine_deploy.SECRET`",
+        ));
+    }
     let missing = Problem::not_found(
         format!("there is no token {name}"),
         "`trine token list` lists all tokens",

@@ -262,7 +262,7 @@ fn removed_persistent_instance_and_new_retention_are_recorded() {
     let removed = ["instance.deregister public/DEFAULT_GROUP@@db ok 127.0.0.9:80"];
     assert_eq!(lines(&mut world, &admin, "event=instance."), removed);
 
-    admin.succeed(&mut world, r#"PATCH /v1/config-retention {"versions": 5}"#);
+    admin.succeed(&mut world, r#"PATCH /v1/config-retention {"max_versions": 5}"#);
     let limited = ["config.history.limit cluster ok versions=5"];
     assert_eq!(lines(&mut world, &admin, "event=config.history."), limited);
 }

@@ -193,7 +193,11 @@ def run_block(server: Server, page: Page, language: str, content: str):
             check(server, command, expected)
         return
     page.commands += 1
+    deadline = time.monotonic() + PATIENCE_SECONDS
     code, output = server.run(content)
+    # A query of all nodes waits one second for each, which a loaded machine can exceed. A node that stays silent still fails.
+    while code != 0 and "error[silent]" in output and time.monotonic() < deadline:
+        code, output = server.run(content)
     if code != 0:
         raise Mismatch(f"{content.strip()}\n--- exit code {code}\n{output.strip()}")
 

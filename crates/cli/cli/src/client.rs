@@ -412,7 +412,7 @@ fn unreachable(error: &dyn std::fmt::Display) -> Failure {
         "unreachable",
         "the server cannot be reached",
         error.to_string(),
-        "start one with `trine dev`, or name another with --server or TRINE_SERVER",
+        "check that it runs, name another with --server or TRINE_SERVER, or try Trine with `trine dev`",
     )
 }
 

@@ -419,6 +419,11 @@ fn failure(what: &str, place: &Path, why: &RestoreError) -> Failure {
             "newer-version",
             "use the version of Trine that wrote it, or a newer one",
         ),
+        RestoreError::Backup(storage::BackupError::NoBackup) => (
+            Exit::Failed,
+            "damaged",
+            "if it is encrypted or compressed, pipe it through `age -d` or `zstd -dc` and pass `-`; otherwise use another backup",
+        ),
         RestoreError::Backup(_) | RestoreError::State(_) => {
             (Exit::Failed, "damaged", "use another backup")
         }

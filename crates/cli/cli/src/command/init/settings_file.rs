@@ -26,7 +26,7 @@ pub(super) fn join(plan: &Plan) -> String {
 }
 
 fn identity(plan: &Plan, node: &Node) -> String {
-    let mut text = "# `trine server --help` describes all settings.\n\n".to_owned();
+    let mut text = "# The manual describes all settings in reference/settings.md.\n\n".to_owned();
     text += &setting("name", node.name.as_str());
     text += &setting("advertise", node.host.as_str());
     text += &setting("data", plan.data.as_str());

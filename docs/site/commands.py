@@ -239,8 +239,8 @@ def main() -> int:
         *ROOT.glob("README*.md"),
         *(path for path in ROOT.glob("docs/**/*.md") if ROOT / "docs/site" not in path.parents),
     ]
-    # They mostly wait.
-    with concurrent.futures.ThreadPoolExecutor(8) as executor:
+    # Pages mostly wait, but with more clusters at once, nodes of a debug build miss their heartbeats on two cores.
+    with concurrent.futures.ThreadPoolExecutor(4) as executor:
         pages = list(executor.map(lambda path: run_page(Page(path), binary), sorted(paths)))
     for page in pages:
         for skipped in page.skipped:

@@ -34,7 +34,7 @@ pub(crate) fn check(instances: &InstanceHistory) -> Findings {
 mod tests {
     use super::*;
     use crate::check::test_history::{
-        TimedEvent, at, client_event, instance, listed, registered, restart,
+        TimedEvent, at, client_event, instance, listed, pushed, registered, restart,
     };
     use crate::history::{ClientEvent, Event, InstanceEnd};
     use base::Duration;
@@ -92,6 +92,28 @@ mod tests {
         };
         assert_eq!((shown(&[0, 1], 64), shown(&[0, 1], 70)), (0, 1));
         assert_eq!(shown(&[0], 64), 1, "the second one remembers");
+    }
+
+    /// The client moves from machine 1, which is paused until 49 s, to machine 0, and deregisters there.
+    #[test]
+    fn resumed_owner_excuses_no_push_from_before_it_resumed() {
+        let on_paused = |event| (at(1), Event::Client { client: 0, machine: 1, event });
+        let shown = |s| {
+            let up = (0..2).flat_map(|machine| {
+                [(at(0), Event::Up { machine }), (at(0), Event::Ready { machine })]
+            });
+            let first = vec![
+                on_paused(ClientEvent::RegisterSent(instance())),
+                on_paused(ClientEvent::Registered(instance())),
+                (at(9), Event::Paused { machine: 1, duration: Duration::from_secs(40) }),
+            ];
+            let ended = vec![
+                client_event(14, ClientEvent::Leaving(instance())),
+                client_event(14, ClientEvent::Ended(instance(), InstanceEnd::Deregistered)),
+            ];
+            found(&[up.collect(), first, registered(12), ended, vec![pushed(s, 1, &["a:1"])]])
+        };
+        assert_eq!([48, 49, 75].map(shown), [1, 0, 1]);
     }
 
     /// Two machines are paused when the instance ends. The third machine restarts at `restarted`.

@@ -495,7 +495,8 @@ impl InstanceHistory {
                 // cut, the other node must first send the change.
                 let orphan = ended.max(span.from).after(UNREACHABLE_OWNER_TIME_MAX + bound);
                 let informed = span.to.map(|end| end.after(ORPHAN_TIME.max(CONVERGE_TIME) + bound));
-                let again = |informed| span.to <= Some(observed.from) && observed.from < informed;
+                // The list may have been built as late as `observed.to`.
+                let again = |informed| span.to <= Some(observed.to) && observed.from < informed;
                 matters
                     && span.from <= observed.from
                     && (observed.from < orphan || informed.is_some_and(again))

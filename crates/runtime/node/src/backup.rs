@@ -31,7 +31,9 @@ pub struct BackupCounts {
     pub gray_versions: usize,
     /// Versions of configs in the history.
     pub config_changes: usize,
+    /// Local and external users.
     pub users: usize,
+    pub api_tokens: usize,
     /// Namespaces besides `public`.
     pub namespaces: usize,
     /// Services with settings or persistent instances.
@@ -82,7 +84,8 @@ impl BackupCheck {
             configs: node.planes.config.entries_count(),
             gray_versions,
             config_changes,
-            users: access.users.len(),
+            users: access.user_names().count(),
+            api_tokens: access.api_tokens().count(),
             namespaces: access.namespaces.len(),
             services: naming.services,
             persistent_instances: naming.responsible_instances,

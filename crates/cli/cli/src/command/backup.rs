@@ -119,6 +119,7 @@ struct Counts {
     gray_versions: usize,
     config_changes: usize,
     users: usize,
+    api_tokens: usize,
     namespaces: usize,
     services: usize,
     persistent_instances: usize,
@@ -288,6 +289,7 @@ impl Report {
             gray_versions: counts.gray_versions,
             config_changes: counts.config_changes,
             users: counts.users,
+            api_tokens: counts.api_tokens,
             namespaces: counts.namespaces,
             services: counts.services,
             persistent_instances: counts.persistent_instances,
@@ -329,6 +331,7 @@ impl Report {
             row("gray versions", counts.gray_versions.to_string());
             row("changes of configs", counts.config_changes.to_string());
             row("users", counts.users.to_string());
+            row("API tokens", counts.api_tokens.to_string());
             row("namespaces", counts.namespaces.to_string());
             row("services", counts.services.to_string());
             row("persistent instances", counts.persistent_instances.to_string());

@@ -73,7 +73,9 @@ fn backup_of_first_release_restores() {
     let (code, report, errors) =
         home.run("backup restore backup --data data --cluster-secret-file secret -o json");
     assert_eq!(code, 0, "{errors}");
-    assert!(report.contains(r#""keeps_logins": true"#), "{report}");
+    for fact in [r#""keeps_logins": true"#, r#""users": 2,"#, r#""api_tokens": 1,"#] {
+        assert!(report.contains(fact), "{report}");
+    }
 
     let server = start(&home, "--data data --cache-cluster single --listen-redis 127.0.0.1:0");
     assert_eq!(server.run("config get app --token-file deploy"), "a: 2\n");

@@ -43,6 +43,7 @@ fn backup_of_version_1_can_be_restored() {
         gray_versions: 1,
         config_changes: 4,
         users: 2,
+        api_tokens: 0,
         namespaces: 1,
         services: 2,
         persistent_instances: 1,

@@ -90,6 +90,10 @@ class Cluster:
     def shards(self):
         return json.loads(self.trine("cache shards -o json"))["shards"]
 
+    def primary_nodes(self):
+        """The name of the node of each shard's primary."""
+        return [shard["primary"]["store"].split("/")[0] for shard in self.shards()]
+
     def slot_counts(self):
         return [sum(last - first + 1 for first, last in shard["slots"]) for shard in self.shards()]
 
@@ -182,7 +186,7 @@ def drain(cluster, _writers):
 
 
 def failover(cluster, writers):
-    primaries = [shard["primary"]["store"].split("/")[0] for shard in cluster.shards()]
+    primaries = cluster.primary_nodes()
     node = max(cluster.nodes, key=lambda node: primaries.count(node.name))
     node.kill()
     recover(writers)
@@ -191,10 +195,12 @@ def failover(cluster, writers):
 
 def addresses(cluster, writers):
     for node in cluster.nodes:
+        # node-redis knows only its seeds and the primaries. The seeds are old addresses here, so a primary must remain.
+        until(lambda node=node: set(cluster.primary_nodes()) != {node.name}, MOVES_SECONDS_MAX, pause=1)
+        recover(writers)
         node.kill(signal.SIGTERM)
         node.host = cluster.unused_hosts.pop(0)
         cluster.start(node)
-        recover(writers)
 
 
 PHASES = (start, growth, drain, failover, addresses)

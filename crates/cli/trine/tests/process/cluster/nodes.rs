@@ -144,7 +144,9 @@ impl Cluster {
         program.push(node.program.to_str().expect("plain text"));
         let cache = |flags: &str| {
             let mode = if flags.contains("--cache-cluster") { "" } else { "--cache-cluster auto" };
-            format!("{mode} --name node{k} --listen-redis {ip}:0 {flags}")
+            // On a busy machine, a script that fills a large key can reach any time limit.
+            let scripts = "--cache-script-time-limit 0";
+            format!("{mode} --name node{k} --listen-redis {ip}:0 {scripts} {flags}")
         };
         let cache = self.cache_flags.map(cache).unwrap_or_default();
         let auth = self.auth_flags;

@@ -14,19 +14,27 @@ use std::net::{SocketAddr, TcpStream};
 
 const KEYS: usize = 12;
 
-/// Runs a command at the store that owns its key. Repeats it until that store gives no error.
+/// Runs a command at the store that owns its key. Repeats it until that store gives no error, and prints each new error.
 fn ask(cluster: &Cluster, command: &str) -> String {
     ask_at(cluster.stores()[0], command)
 }
 
 fn ask_at(first: SocketAddr, command: &str) -> String {
+    let mut last_error = String::new();
     wait_for(command, || {
         let mut address = first;
         for _ in 0..3 {
             TcpStream::connect(address).ok()?;
             let reply = Connection::open(address).ask(command)?;
+            if !reply.starts_with('-') {
+                return Some(reply);
+            }
             let Some(moved) = reply.strip_prefix("-MOVED ") else {
-                return Some(reply).filter(|reply| !reply.starts_with('-'));
+                if reply != last_error {
+                    eprintln!("{address} answers {reply}");
+                    last_error = reply;
+                }
+                return None;
             };
             address = moved.split_once(' ')?.1.parse().ok()?;
         }

@@ -179,7 +179,10 @@ impl Cluster {
             Input::TokenUsed { token, node } => self.token_used(token, node),
             Input::IdentityKept => self.persisted(),
             Input::Leader { leader, is_self } => self.leader_changed(leader, is_self),
-            Input::Members { voters, learners } => self.members_changed(voters, learners),
+            Input::Members { voters, learners, is_joint } => {
+                self.membership.is_joint = is_joint;
+                self.members_changed(voters, learners);
+            }
             Input::Applied(index) => self.membership.applied = index,
             Input::Request { from, id, request } => self.request(from, id, request),
             Input::Restore(rows) => self.restore(&rows),

@@ -29,6 +29,7 @@ const HAND_OVER_INTERVAL: Duration = Duration::from_secs(30);
 pub(crate) struct Membership {
     pub(crate) voters: BTreeSet<NodeId>,
     pub(crate) learners: BTreeSet<NodeId>,
+    pub(crate) is_joint: bool,
     pub(crate) leader: Option<NodeId>,
     pub(crate) leads: bool,
     /// `None` while this node is not the leader.

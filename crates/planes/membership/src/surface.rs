@@ -45,8 +45,8 @@ pub enum Input {
         leader: Option<NodeId>,
         is_self: bool,
     },
-    /// The Raft members changed.
-    Members { voters: Vec<NodeId>, learners: Vec<NodeId> },
+    /// The Raft members changed. During a joint change, `voters` are the new ones.
+    Members { voters: Vec<NodeId>, learners: Vec<NodeId>, is_joint: bool },
     /// All entries up to this index are applied.
     Applied(LogIndex),
     /// A client request. The plane answers it with one `Reply`, or emits one `Propose`. Then the node sends the outcome

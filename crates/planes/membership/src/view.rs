@@ -42,6 +42,8 @@ pub struct View {
     pub cache: Option<NodeId>,
     /// Nodes that run stores of a Redis Cluster. They may be down.
     pub with_stores: BTreeSet<NodeId>,
+    /// Whether a joint change is in progress. Decisions then also need a majority of the former voters.
+    pub is_joint: bool,
     pub names: Names,
 }
 
@@ -116,6 +118,7 @@ impl View {
             protocol: 0,
             cache: None,
             with_stores: BTreeSet::new(),
+            is_joint: false,
             names: Names::default(),
         }
     }
@@ -206,6 +209,7 @@ impl Cluster {
             protocol: self.replicated.protocol,
             cache: self.replicated.cache,
             with_stores: self.replicated.with_stores.clone(),
+            is_joint: self.membership.is_joint,
             names: self.replicated.names.clone(),
         }
     }

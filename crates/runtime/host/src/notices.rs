@@ -134,6 +134,7 @@ mod tests {
             protocol: 0,
             cache: None,
             with_stores: Default::default(),
+            is_joint: false,
             names: membership::Names::default(),
         }
     }

@@ -93,8 +93,9 @@ impl Node {
                 self.leader_changed(leader, term, is_self);
             }
             consensus::Output::MembersChanged { index: _, proposal: _, members } => {
+                let is_joint = members.is_joint();
                 let consensus::Members { voters, learners, .. } = members;
-                self.step_membership(membership::Input::Members { voters, learners });
+                self.step_membership(membership::Input::Members { voters, learners, is_joint });
             }
             consensus::Output::Checkpoint => {
                 self.flush_tables();

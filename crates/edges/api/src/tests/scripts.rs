@@ -389,6 +389,8 @@ impl Conversation {
                 });
                 responses(&[(1, &own), (2, &other)], &[3])
             }
+            "both voters serve" => responses(&[(1, &serving("n1")), (2, &serving("n2"))], &[]),
+            "replacement serves" => responses(&[(1, &serving("n1")), (4, &serving("n2"))], &[2]),
             "reloaded" => {
                 let (applied, need_restart) = (vec!["auth"], vec!["listen"]);
                 let reloaded = edge::Reloaded { applied, need_restart };
@@ -451,6 +453,9 @@ impl Subject for Conversation {
                 for (node, name) in (1..).zip(names) {
                     view.names.grant(NodeId(node), &Arc::from(*name), &view.removed);
                 }
+            }
+            ["joint"] => {
+                self.views.cluster.as_mut().map(Arc::make_mut).expect("a cluster").is_joint = true;
             }
             ["removed", node] => {
                 let view = self.views.cluster.as_mut().map(Arc::make_mut).expect("a cluster");
@@ -551,6 +556,10 @@ fn responses(responses: &[(u64, &str)], silent: &[u64]) -> edge::Reply {
         responses: responses.iter().map(response).collect(),
         silent: silent.iter().copied().map(NodeId).collect(),
     }
+}
+
+fn serving(name: &str) -> String {
+    format!(r#"{{"nodes":[{{"node":"{name}","serving":true,"shards":[]}}],"silent":[]}}"#)
 }
 
 fn begun(backup: Result<edge::Backup, edge::BackupRefusal>) -> edge::Reply {
@@ -693,6 +702,7 @@ testkit::scripts! {
         member_removal
         node_names
         node_reads
+        ok_to_stop
         past
         probes_and_login
         rebalance

@@ -22,7 +22,7 @@ pub(super) fn command(world: &mut World, words: &[&str]) {
             let names: Vec<String> = world.machines.keys().cloned().collect();
             for name in names {
                 let (voters, learners) = (voters.clone(), learners.clone());
-                world.step(&name, Input::Members { voters, learners });
+                world.step(&name, Input::Members { voters, learners, is_joint: false });
             }
         }
         ["remove", asked, name] => {

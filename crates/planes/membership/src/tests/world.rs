@@ -166,7 +166,10 @@ impl World {
                 assert_eq!(machine.started, None, "the engine starts once");
                 machine.started = Some(voters.clone());
                 if !voters.is_empty() {
-                    self.step(name, Input::Members { voters, learners: Vec::new() });
+                    self.step(
+                        name,
+                        Input::Members { voters, learners: Vec::new(), is_joint: false },
+                    );
                 }
             }
             Output::Effect(Effect::Links(wanted)) => machine.wanted = wanted,

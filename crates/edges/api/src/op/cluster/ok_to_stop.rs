@@ -3,7 +3,7 @@
 //! Gossip and the map are seconds behind a failure. So a node counts only if it answers GET /v1/cluster/redundancy now.
 
 use crate::{
-    all_nodes::{self, Merge},
+    all_nodes::{self, Merge, Responses},
     names,
     operation::{Context, HttpRequest, Plan, json},
     problem::Problem,
@@ -13,7 +13,7 @@ use api_types::{NodeRedundancy, OkToStop, Redundancy};
 use base::NodeId;
 use edge::{HealthState, Right};
 use membership::Role;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let nodes = request.params.required("nodes", "names of nodes, separated by commas")?;
@@ -25,8 +25,8 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         }
         let stopping = nodes.split(',').map(|name| names::current_member(name, cx.views));
         let stopping = stopping.collect::<Result<BTreeSet<NodeId>, Problem>>()?;
-        all_nodes::read_merged(cx, "/v1/cluster/redundancy".into(), move |cx, answers| {
-            let reasons = objections(cx, &stopping, &answers);
+        all_nodes::read(cx, "/v1/cluster/redundancy".into(), move |cx, responses| {
+            let reasons = objections(cx, &stopping, &by_node(responses));
             json(&OkToStop { ok: reasons.is_empty(), reasons })
         })
     }))
@@ -44,14 +44,26 @@ pub(crate) fn parse_redundancy(request: &mut HttpRequest) -> Result<Plan, Proble
     }))
 }
 
-fn objections(cx: &Context<'_>, stopping: &BTreeSet<NodeId>, answers: &Redundancy) -> Vec<String> {
+/// The answer of each node. Its name cannot identify it: a replacement has the name of a lost voter before it has its vote.
+fn by_node(responses: Responses) -> BTreeMap<NodeId, NodeRedundancy> {
+    let found = responses.found.into_iter().filter(|(_, response)| response.status == 200);
+    let answers = found.filter_map(|(node, response)| {
+        let mut part: Redundancy = serde_json::from_slice(response.body.as_bytes()).ok()?;
+        Some((node, part.nodes.pop()?))
+    });
+    answers.collect()
+}
+
+fn objections(
+    cx: &Context<'_>,
+    stopping: &BTreeSet<NodeId>,
+    answers: &BTreeMap<NodeId, NodeRedundancy>,
+) -> Vec<String> {
     let Some(cluster) = cx.views.cluster() else {
         return vec!["this node belongs to no cluster yet".to_owned()];
     };
-    let remaining = |node: NodeId| {
-        let name = cluster.names.of(node);
-        answers.nodes.iter().find(|it| it.node == name && it.serving && !stopping.contains(&node))
-    };
+    let remaining =
+        |node: NodeId| answers.get(&node).filter(|it| it.serving && !stopping.contains(&node));
     let mut reasons = Vec::new();
 
     let voters = cluster.members.iter().filter(|member| member.role == Role::Voter);
@@ -60,6 +72,9 @@ fn objections(cx: &Context<'_>, stopping: &BTreeSet<NodeId>, answers: &Redundanc
     if serving < quorum {
         reasons
             .push(format!("the quorum is {quorum}, but {serving} of the other voters would serve"));
+    }
+    if cluster.is_joint {
+        reasons.push("the voters are changing, and the former ones are still needed".to_owned());
     }
 
     let shards = cx.views.shards();

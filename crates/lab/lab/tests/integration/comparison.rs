@@ -15,6 +15,7 @@ fn duration(text: &str, seed: u64) -> f64 {
 }
 
 /// With timeouts in [T, 2T] and s live nodes, an election takes T · (1 + 1/(s + 1)) minus half a heartbeat (Ongaro 2014, ch. 9).
+/// That leaves out split votes, which need another timeout. About one run in ten has one, because timeouts are whole ticks.
 #[test]
 #[ignore = "many seeds"]
 fn raft_fails_over_as_fast_as_in_theory() {
@@ -22,7 +23,10 @@ fn raft_fails_over_as_fast_as_in_theory() {
         let text = format!(
             "> cluster raft {nodes}\n> set latency 0.5ms\n> +1s\n> kill n1\n> until leader\n"
         );
-        let mean = (1..=40).map(|seed| duration(&text, seed) - 1.0).sum::<f64>() / 40.0;
+        let times = (1..=40).map(|seed| duration(&text, seed) - 1.0);
+        let (first_rounds, splits): (Vec<f64>, Vec<f64>) = times.partition(|time| *time <= 2.0);
+        assert!(splits.len() <= 8, "{nodes} nodes: {splits:?}");
+        let mean = first_rounds.iter().sum::<f64>() / first_rounds.len() as f64;
         println!("{nodes} nodes: a new leader after {mean:.2} s, in theory {expected} s");
         assert!((mean - expected).abs() < 0.15, "{nodes} nodes: {mean}");
     }

@@ -192,13 +192,15 @@ fn secret_rotation_loses_nothing() -> ProcedureResult {
     operator.audit()
 }
 
+/// The node is isolated by its new secret, and reports ready after a minute, like any isolated node.
 #[test]
 #[ignore = "full run"]
-fn secret_rotation_without_first_round_stalls() -> ProcedureResult {
+fn secret_rotation_without_first_round_isolates_the_node() -> ProcedureResult {
     let mut operator = Operator::install(11, large_cache(Acks::Primary), 3)?;
     let secret = membership::Secret::new(&[8; 32])?;
     let finding = operator.switch_cluster_secret(&secret, Gate::Ready).unwrap_err();
-    assert!(finding.contains("still waiting until n1 is ready"), "{finding}");
+    assert!(finding.starts_with("instances: n1 is ready with"), "{finding}");
+    assert!(!operator.is_ok_to_stop(&[1]));
     Ok(())
 }
 

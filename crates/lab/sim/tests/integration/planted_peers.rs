@@ -66,7 +66,7 @@ bugs! {
     #[ignore = "full run"]
     newer_records_overwritten: "newer-records-overwritten" by "gone" in PARTITIONS from 2;
     #[ignore = "full run"]
-    unlisted_records_deleted: "unlisted-records-deleted" by "living" in PARTITIONS from 1;
+    unlisted_records_deleted: "unlisted-records-deleted" by "living" in PARTITIONS from 10;
     pushes_empty: "pushes-empty" by "empty-push" in NO_FAULTS from 1;
     #[ignore = "full run"]
     lock_renewals_ignored: "lock-renewals-ignored" by "locks" in LOCKS from 1;

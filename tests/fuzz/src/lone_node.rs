@@ -113,6 +113,7 @@ impl LoneNode {
                     | Output::Audited(_)
                     | Output::Order(..)
                     | Output::Published { .. }
+                    | Output::ReportHealth(_)
                     | Output::NeedSecrets => {}
                 }
             }

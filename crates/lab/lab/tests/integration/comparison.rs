@@ -15,7 +15,7 @@ fn duration(text: &str, seed: u64) -> f64 {
 }
 
 /// With timeouts in [T, 2T] and s live nodes, an election takes T · (1 + 1/(s + 1)) minus half a heartbeat (Ongaro 2014, ch. 9).
-/// That leaves out split votes, which need another timeout. About one run in ten has one, because timeouts are whole ticks.
+/// That leaves out split votes, which need another timeout. With three nodes, about one run in ten takes that long.
 #[test]
 #[ignore = "many seeds"]
 fn raft_fails_over_as_fast_as_in_theory() {

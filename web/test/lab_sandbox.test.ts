@@ -1,4 +1,4 @@
-// One session in the sandbox. `crates/lab/lab/tests/integration/sessions.rs` covers the other protocols and the limits.
+// One session in the sandbox. `crates/lab/lab/tests/simulation/sessions.rs` covers the other protocols and the limits.
 
 import { expect, onTestFinished, test } from 'vitest'
 import { violations, withAxe } from './accessibility'

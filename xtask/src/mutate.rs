@@ -50,7 +50,7 @@ impl Test {
     /// The file that defines the test, and the name of its function.
     pub fn source(self) -> (String, &'static str) {
         match self {
-            Self::Sim(file, name) => (format!("crates/lab/sim/tests/integration/{file}.rs"), name),
+            Self::Sim(file, name) => (format!("crates/lab/sim/tests/simulation/{file}.rs"), name),
             Self::Search(engine, name) => {
                 (format!("crates/protocols/consensus/src/tests/search/{engine}.rs"), name)
             }

@@ -13,15 +13,15 @@ const ALLOWED: &[(&str, &str)] = &[
         "records the replies of a real Redis, in real time",
     ),
     (
-        "crates/runtime/server/tests/integration/attacks/bodies.rs",
+        "crates/runtime/server/tests/sockets/attacks/bodies.rs",
         "a slow client waits between its packets",
     ),
     (
-        "crates/runtime/server/tests/integration/attacks/heads.rs",
+        "crates/runtime/server/tests/sockets/attacks/heads.rs",
         "a slow client waits between its packets",
     ),
     (
-        "crates/runtime/server/tests/integration/attacks/slow_readers.rs",
+        "crates/runtime/server/tests/sockets/attacks/slow_readers.rs",
         "a client that does not read sends its requests in steps",
     ),
 ];

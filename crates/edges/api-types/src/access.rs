@@ -1,13 +1,11 @@
 //! Namespaces and login.
 
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// Request to replace the key that signs login tokens.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TokenKeyRotation {
     /// Milliseconds for which the old key stays valid, at most 24 hours. 0 revokes all login tokens immediately.
@@ -15,8 +13,7 @@ pub struct TokenKeyRotation {
 }
 
 /// Namespace of services and configs.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Namespace {
     /// Id of the namespace.
     pub id: Arc<str>,
@@ -33,8 +30,7 @@ pub struct Namespace {
 }
 
 /// Request to set the lowest consistency at which SDKs read the configs of a namespace.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NamespaceConsistency {
     /// `stale`, `bounded(2s)`, `linearizable`, `auto(2s,50ms)`, or `default` to remove the setting.
@@ -42,8 +38,7 @@ pub struct NamespaceConsistency {
 }
 
 /// Request to create or change a namespace.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NamespaceUpdate {
     /// Display name. If omitted, it stays as it is; a new namespace gets its id.
@@ -55,8 +50,7 @@ pub struct NamespaceUpdate {
 }
 
 /// Request to log in.
-#[derive(Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Credentials {
     /// Name of the user.
@@ -72,8 +66,7 @@ impl std::fmt::Debug for Credentials {
 }
 
 /// Response to a login.
-#[derive(Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Token {
     /// Login token, to be sent as `Authorization: Bearer …`.
     pub token: String,

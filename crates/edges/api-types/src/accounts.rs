@@ -1,13 +1,11 @@
 //! Users, roles and permissions.
 
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::{fmt, sync::Arc};
 
 /// Identity and access rights of the client that sends the request.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Me {
     /// Name of the user. Absent if the request has no login.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -33,8 +31,7 @@ pub struct Me {
 }
 
 /// Access to a whole namespace. A permission for only some of its groups does not count here.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NamespaceAccess {
     /// Id of the namespace.
     pub id: Arc<str>,
@@ -47,8 +44,7 @@ pub struct NamespaceAccess {
 }
 
 /// Actions that a client may perform.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum AccessLevel {
     /// Neither read nor write.
@@ -60,8 +56,7 @@ pub enum AccessLevel {
 }
 
 /// User with its roles.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct User {
     /// Name of the user.
     pub name: Arc<str>,
@@ -76,8 +71,7 @@ pub struct User {
 }
 
 /// Role with its users and permissions.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Role {
     /// Name of the role.
     pub name: Arc<str>,
@@ -88,8 +82,7 @@ pub struct Role {
 }
 
 /// Permission of a role.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Permission {
     /// Pattern `NAMESPACE:GROUP:TYPE/NAME`, such as `public:*:*`. `TYPE` is `naming` or `config`,
     /// and `*` matches any text. Locks and the cache have other forms: `lock/NAME` for one lock,
@@ -101,8 +94,7 @@ pub struct Permission {
 }
 
 /// Request to create a user, or to set its password. Contains either the password or its hash.
-#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct UserUpdate {
     /// New password.
@@ -118,8 +110,7 @@ pub struct UserUpdate {
 }
 
 /// Request to change one's own password.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PasswordChange {
     /// Current password.

@@ -4,14 +4,12 @@ use crate::dates::{parse_rfc3339, rfc3339};
 use base::NodeId;
 use edge::Disagreement;
 use membership::Names;
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Periods in which the nodes listed different instances.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Agreement {
     /// Start of the time range that the response covers.
     pub since: String,
@@ -29,8 +27,7 @@ pub struct Agreement {
 }
 
 /// Periods in which a node's instance lists differed from those of the main group of nodes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeAgreement {
     /// Name of the node.
     pub node: String,
@@ -44,8 +41,7 @@ pub struct NodeAgreement {
 }
 
 /// Periods in which two nodes listed different instances.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PairAgreement {
     /// Names of both nodes.
     pub nodes: [String; 2],
@@ -54,8 +50,7 @@ pub struct PairAgreement {
 }
 
 /// Period of time.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Span {
     /// Start of the period.
     pub from: String,

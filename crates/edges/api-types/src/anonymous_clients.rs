@@ -1,7 +1,6 @@
 //! Clients that a required login would refuse.
 
 use crate::dates::rfc3339;
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -11,8 +10,7 @@ use std::{
 
 /// Clients that `--auth warn` accepts but `--auth on` would refuse. Each node remembers the 1 000
 /// most recent clients, until it restarts.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AnonymousClients {
     /// The clients, those with the newest requests first.
     pub items: Vec<AnonymousClient>,
@@ -21,8 +19,7 @@ pub struct AnonymousClients {
 }
 
 /// Client that `--auth on` would refuse.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AnonymousClient {
     /// Address without a port.
     pub address: Arc<str>,

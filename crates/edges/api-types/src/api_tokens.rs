@@ -1,13 +1,11 @@
 //! API tokens.
 
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// An API token, without its secret.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ApiToken {
     /// Name of the token.
     pub name: Arc<str>,
@@ -22,8 +20,7 @@ pub struct ApiToken {
 }
 
 /// Request to create an API token.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ApiTokenOptions {
     /// Name of the token: 1 to 48 letters, digits, `_` and `-`.
@@ -36,8 +33,7 @@ pub struct ApiTokenOptions {
 }
 
 /// A new API token.
-#[derive(Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct NewApiToken {
     /// Name of the token.
     pub name: Arc<str>,

@@ -1,13 +1,11 @@
 //! The cache and its keys. Invalid UTF-8 in keys and values is shown as replacement characters.
 
 use super::CacheStore;
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Statistics of the cache, summed over the stores of all nodes. Counters are totals since each store started.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheStatus {
     /// Node that runs the cache. In a Redis Cluster, the node that answers.
     pub node: String,
@@ -44,8 +42,7 @@ pub struct CacheStatus {
 }
 
 /// One page of a scan of the keys.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheKeys {
     /// Keys that match the pattern. A page can be empty although further pages follow.
     pub keys: Vec<String>,
@@ -61,8 +58,7 @@ pub struct CacheKeys {
 }
 
 /// Key of the cache with its value.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheKey {
     /// The key.
     pub key: String,
@@ -92,8 +88,7 @@ pub struct CacheKey {
 }
 
 /// Element of a hash, list, set or sorted set. A text of more than 256 bytes is cut off, and ends with `…`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheElement {
     /// Field of a hash, index in a list, or member of a set or sorted set.
     pub name: String,
@@ -103,8 +98,7 @@ pub struct CacheElement {
 }
 
 /// Request to store a string under a key.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CacheValue {
     /// The string.
@@ -115,8 +109,7 @@ pub struct CacheValue {
 }
 
 /// Keys that clients use most, according to a sample of the newest commands.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HotKeys {
     /// Number of sampled commands, at most 1024 per store.
     pub samples: usize,
@@ -128,8 +121,7 @@ pub struct HotKeys {
 }
 
 /// Key that clients use often.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HotKey {
     /// The key.
     pub key: String,
@@ -144,8 +136,7 @@ pub struct HotKey {
 }
 
 /// Hash slots of the cache.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheSlots {
     /// Slot ranges with their owners. Slots without an owner are left out.
     pub ranges: Vec<SlotRange>,
@@ -159,8 +150,7 @@ pub struct CacheSlots {
 }
 
 /// Range of consecutive slots that one store owns.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SlotRange {
     /// First slot.
     pub from: u16,
@@ -174,8 +164,7 @@ pub struct SlotRange {
 }
 
 /// Number of keys in a slot.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SlotKeys {
     /// The slot.
     pub slot: u16,

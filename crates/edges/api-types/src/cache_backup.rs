@@ -1,7 +1,6 @@
 //! Backups of the keys of the cache.
 
 use base64::{Engine, engine::general_purpose::STANDARD};
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error};
 
@@ -22,8 +21,7 @@ impl<'de> Deserialize<'de> for Base64 {
 }
 
 /// The owners of the slots of all caches.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheOwners {
     /// Name of the node that answers.
     pub node: String,
@@ -32,8 +30,7 @@ pub struct CacheOwners {
 }
 
 /// Slots of one cache, and the store that serves them.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheOwner {
     /// Name of the cache; `default` outside of the mode `auto`.
     pub cache: String,
@@ -46,38 +43,35 @@ pub struct CacheOwner {
 }
 
 /// A part of a snapshot of some slots.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheExport {
     /// First and last slot of each range of the snapshot.
     pub slots: Vec<[u16; 2]>,
     /// Number of its keys.
     pub keys: u64,
     /// The next bytes of the Redis commands that create the keys, in Base64. They can end within a command.
-    #[cfg_attr(feature = "schema", schemars(with = "String"))]
+    #[schemars(with = "String")]
     pub commands: Base64,
     /// Whether the snapshot ends here.
     pub last: bool,
 }
 
 /// A piece of a batch of Redis commands that restore keys. The store runs the batch when it has the last piece.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheBatch {
     /// Random number that names the restore.
     pub id: u64,
     /// Position of the piece in the batch, in bytes.
     pub offset: usize,
     /// The bytes, in Base64.
-    #[cfg_attr(feature = "schema", schemars(with = "String"))]
+    #[schemars(with = "String")]
     pub commands: Base64,
     /// Whether the batch ends here.
     pub last: bool,
 }
 
 /// State of a store that has accepted a piece of a batch.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheBatchResult {
     /// Changes with each restart and promotion of the store. Earlier batches may then be lost.
     pub history: String,

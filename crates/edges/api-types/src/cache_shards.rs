@@ -2,14 +2,12 @@
 
 use super::{CacheStatus, Time};
 use membership::Names;
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use shards::{Acks, Balance, Cause, EndedMove, Move, Purpose, Shard, ShardId, StoreName, View};
 
 /// The map of the mode `auto`, as one node knows it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheShards {
     /// Log index of the last change.
     pub version: u64,
@@ -28,8 +26,7 @@ pub struct CacheShards {
 }
 
 /// Slots that move, or were to move, from one shard to another.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SlotMove {
     /// Log index of the entry that has ended the move; while it runs, of the one that has begun it.
     pub index: u64,
@@ -40,7 +37,7 @@ pub struct SlotMove {
     /// First and last slot of each range.
     pub slots: Vec<[u16; 2]>,
     /// Reason for the move.
-    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["fill", "empty", "memory", "load", "operator"])))]
+    #[schemars(extend("enum" = ["fill", "empty", "memory", "load", "operator"]))]
     pub purpose: String,
     /// Absent while it runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -57,8 +54,7 @@ pub struct SlotMove {
 }
 
 /// Number and size of keys.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct KeyAmount {
     /// Number of keys.
     pub keys: u64,
@@ -67,8 +63,7 @@ pub struct KeyAmount {
 }
 
 /// Request to begin the next move that brings slots to a shard. One move takes up to 1 024 slots of one source.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SlotMoveStart {
     /// First and last slot.
@@ -78,29 +73,27 @@ pub struct SlotMoveStart {
 }
 
 /// Settings that all nodes of a cache follow.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CachePolicy {
     /// Name of the cache.
     pub name: String,
     /// Wanted number of replicas of each shard.
     pub replicas: u8,
     /// Who must have a write before it is acknowledged: `primary` or `replica`.
-    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["primary", "replica"])))]
+    #[schemars(extend("enum" = ["primary", "replica"]))]
     pub acks: String,
     /// The configured guarantee. Each shard shows the one that is in force.
-    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["eventual", "linearizable"])))]
+    #[schemars(extend("enum" = ["eventual", "linearizable"]))]
     pub consistency: String,
     /// Time for which a node that is down keeps its places, in seconds.
     pub replace_after_s: u64,
     /// What the planner evens out by moving slots.
-    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["load", "memory", "slots", "off"])))]
+    #[schemars(extend("enum" = ["load", "memory", "slots", "off"]))]
     pub balance: String,
 }
 
 /// Slots, and the stores that hold their keys.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheShard {
     /// Number of the shard, unique among all caches.
     pub id: u16,
@@ -111,7 +104,7 @@ pub struct CacheShard {
     /// Whether its primary works.
     pub state: ShardState,
     /// The guarantee that is in force.
-    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["eventual", "linearizable"])))]
+    #[schemars(extend("enum" = ["eventual", "linearizable"]))]
     pub consistency: String,
     /// Log index of the entry that has named the primary; 0 before the first one.
     pub epoch: u64,
@@ -131,8 +124,7 @@ pub struct CacheShard {
 }
 
 /// Whether the primary of a shard works.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ShardState {
     /// Its node is up, and no voter reports it.
@@ -144,8 +136,7 @@ pub enum ShardState {
 }
 
 /// The primary of a shard, and its promotion.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ShardPrimary {
     /// Name of the store.
     pub store: String,
@@ -159,8 +150,7 @@ pub struct ShardPrimary {
 }
 
 /// Reason why a store has become the primary of its shard.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum PromotionCause {
     /// The shard was new.
@@ -174,8 +164,7 @@ pub enum PromotionCause {
 }
 
 /// A replica of a shard.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ShardReplica {
     /// Name of the store.
     pub store: String,
@@ -190,16 +179,14 @@ pub struct ShardReplica {
 }
 
 /// The next steps of the planner.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CachePlan {
     /// Each step with its reason, in words.
     pub steps: Vec<String>,
 }
 
 /// Request to make a replica the primary, without a loss.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ShardFailover {
     /// Name of the replica. By default, any that is in sync.
@@ -208,8 +195,7 @@ pub struct ShardFailover {
 }
 
 /// Request to give a failed shard to the best store that answers.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ShardPromotion {
     /// Must be true: the writes that only silent stores have are lost for good.
@@ -217,8 +203,7 @@ pub struct ShardPromotion {
 }
 
 /// The promotions of a shard that may have lost acknowledged writes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ShardLosses {
     /// The request covers the losses up to this epoch.
     pub epoch: u64,
@@ -229,8 +214,7 @@ pub struct ShardLosses {
 }
 
 /// A change of the primary that has begun. It may still fail.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ShardChange {
     /// Number of the shard.
     pub shard: u16,

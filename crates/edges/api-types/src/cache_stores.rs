@@ -1,14 +1,12 @@
 //! Stores of the cache. A store is what Redis calls a node.
 
 use super::KeyAmount;
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// Store that a Trine node runs, or another member of the same Redis Cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheStore {
     /// Node and number of the store, such as `n1/2`. Outside of the mode `auto`, its address if `node` is absent.
     pub name: String,
@@ -46,8 +44,7 @@ impl CacheStore {
 }
 
 /// Role of a store.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum StoreRole {
     /// The store can own slots.
@@ -59,8 +56,9 @@ pub enum StoreRole {
 }
 
 /// Whether a store answers on the cluster bus.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "kebab-case")]
 pub enum StoreHealth {
     /// The store answers.
@@ -74,8 +72,7 @@ pub enum StoreHealth {
 }
 
 /// Statistics of a store.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StoreNumbers {
     /// Number of keys.
     pub keys: u64,
@@ -104,8 +101,7 @@ pub struct StoreNumbers {
 }
 
 /// The keys that one side of a move has in the moving slots.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct MovingKeys {
     /// Log index of the entry that has begun the move.
     pub index: u64,

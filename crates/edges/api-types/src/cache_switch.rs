@@ -2,14 +2,12 @@
 
 use super::store_name;
 use membership::Names;
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use shards::{Cancellation, Map};
 
 /// Changes of the mode, as one node knows them.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheSwitches {
     /// Log index of the last change of the map.
     pub version: u64,
@@ -19,15 +17,14 @@ pub struct CacheSwitches {
 }
 
 /// One attempt to change the mode of a cache.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CacheSwitch {
     /// Log index of the entry that has begun it.
     pub index: u64,
     /// Name of the cache.
     pub cache: String,
     /// The wanted mode.
-    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["auto", "manual"])))]
+    #[schemars(extend("enum" = ["auto", "manual"]))]
     pub mode: String,
     /// Whether it has succeeded or was cancelled.
     pub ended: bool,

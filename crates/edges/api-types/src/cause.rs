@@ -2,7 +2,6 @@
 
 use super::SlotCause;
 use crate::dates::{parse_rfc3339, rfc3339};
-#[cfg(feature = "schema")]
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 
@@ -15,8 +14,7 @@ pub struct Time {
 }
 
 /// Input of a node that caused an event.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 pub enum Trigger {
     /// A request of a client, or the end of its connection.
@@ -42,10 +40,9 @@ pub enum Trigger {
 
 /// Explanation of an observed state, such as a missing instance. It consists of an `id` and the `values` for that id.
 /// Ids are unique across all kinds of causes.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
-#[cfg_attr(feature = "schema", schemars(transform = exactly_one))]
+#[schemars(transform = exactly_one)]
 pub enum Cause {
     /// About an instance that the node lists.
     Listed(ListedCause),
@@ -64,7 +61,6 @@ pub enum Cause {
 }
 
 /// States that the variants exclude each other, which `schemars` does not assume of an untagged enum.
-#[cfg(feature = "schema")]
 fn exactly_one(schema: &mut Schema) {
     if let Some(variants) = schema.remove("anyOf") {
         schema.insert("oneOf".to_owned(), variants);
@@ -72,8 +68,7 @@ fn exactly_one(schema: &mut Schema) {
 }
 
 /// Cause of the state of a listed instance.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "id", content = "values", rename_all = "kebab-case")]
 pub enum ListedCause {
     /// The instance has been listed since its registration.
@@ -137,8 +132,7 @@ pub enum ListedCause {
 }
 
 /// Reason why a node does not list an instance.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "id", content = "values", rename_all = "kebab-case")]
 pub enum MissingCause {
     /// The instance was deregistered.
@@ -264,8 +258,7 @@ pub enum MissingCause {
 }
 
 /// Reason why callers may see an instance differently than the nodes do.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "id", content = "values", rename_all = "kebab-case")]
 pub enum CallerCause {
     /// Some subscribers have not confirmed the newest list of the service, and may use an old one.
@@ -280,8 +273,7 @@ pub enum CallerCause {
 }
 
 /// Cause of the state of a config.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "id", content = "values", rename_all = "kebab-case")]
 pub enum ConfigCause {
     /// The config exists.
@@ -314,8 +306,7 @@ pub enum ConfigCause {
 }
 
 /// Cause of the state of a lock.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "id", content = "values", rename_all = "kebab-case")]
 pub enum LockCause {
     /// The lock is held.
@@ -385,8 +376,7 @@ pub enum LockCause {
 }
 
 /// Reason why the journals do not explain a state.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "id", content = "values", rename_all = "kebab-case")]
 pub enum EventGap {
     /// The journals have dropped their oldest events.
@@ -415,8 +405,7 @@ pub enum EventGap {
 
 /// Advice for an operator. The description of each value names the situation that leads to this
 /// advice.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Advice {
     /// The application may have stopped or lost its network.
@@ -456,8 +445,7 @@ pub enum Advice {
 }
 
 /// Cause with advice.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Finding {
     /// The cause.
     #[serde(flatten)]
@@ -485,7 +473,6 @@ impl TryFrom<String> for Time {
     }
 }
 
-#[cfg(feature = "schema")]
 impl JsonSchema for Time {
     fn inline_schema() -> bool {
         true

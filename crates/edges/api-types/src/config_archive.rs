@@ -1,13 +1,11 @@
 //! Result of an import of configs.
 
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// Result of the import of an archive.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ImportResult {
     /// Number of published configs.
     pub published: usize,
@@ -20,8 +18,7 @@ pub struct ImportResult {
 }
 
 /// Config that was not published.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct UnpublishedConfig {
     /// Group of the config.
     pub group: Arc<str>,

@@ -2,14 +2,12 @@
 
 use super::Config;
 use config::GrayRule;
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// Gray version of a config: a content for some clients only.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct GrayVersion {
     /// Name of the version: `beta` selects clients by address, and `tag_…` selects clients that
     /// send this tag. Any other name belongs to a version that selects clients by `labels`.
@@ -25,8 +23,7 @@ pub struct GrayVersion {
 }
 
 /// Rule that selects clients by their labels.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct GrayLabels {
     /// Condition in the syntax of Nacos, such as `region=east`.
     pub expression: Arc<str>,
@@ -36,8 +33,7 @@ pub struct GrayLabels {
 
 /// Request to publish a gray version. The version `beta` is for the clients in `ips`, and a version `tag_…` for clients
 /// that send this tag.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct GrayUpdate {
     /// New content.

@@ -1,14 +1,12 @@
 //! Clients that listen to configs, and the contents that they have.
 
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// Clients that listen to a config. Watches of this API (`watch=true`) are not listed, because they receive each new
 /// content directly.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ConfigListeners {
     /// Listeners, by node.
     pub items: Vec<ConfigListener>,
@@ -17,8 +15,7 @@ pub struct ConfigListeners {
 }
 
 /// Client that listens to a config.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ConfigListener {
     /// Name of the application. Empty if the client did not send it.
     pub application: Arc<str>,
@@ -40,8 +37,7 @@ pub struct ConfigListener {
 }
 
 /// Listener counts of several configs.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ListenerCounts {
     /// Counts for each config, in the requested order.
     pub items: Vec<ListenerCount>,
@@ -50,8 +46,7 @@ pub struct ListenerCounts {
 }
 
 /// Number of clients that listen to a config.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ListenerCount {
     /// Namespace of the config.
     pub namespace: Arc<str>,
@@ -68,8 +63,7 @@ pub struct ListenerCount {
 }
 
 /// Number of clients that a gray version is meant for.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct GrayListeners {
     /// Name of the gray version: `beta`, `tag_…`, `rollout` or the name of a label rule.
     pub name: String,

@@ -2,14 +2,12 @@
 
 use super::{GrayListeners, Problem};
 use edge::ContentChange;
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// Effects of several changes.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ConfigPlan {
     /// Effects of each change, in the order of the request.
     pub changes: Vec<ChangeEffect>,
@@ -21,8 +19,7 @@ pub struct ConfigPlan {
 }
 
 /// Effect of the change of one config.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ChangeEffect {
     /// Namespace of the config.
     pub namespace: Arc<str>,
@@ -52,8 +49,7 @@ pub struct ChangeEffect {
 }
 
 /// Method by which two contents are compared.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ComparedBy {
     /// By key path, such as `server.port`.
@@ -66,14 +62,13 @@ pub enum ComparedBy {
 }
 
 /// Difference between two contents.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct KeyChange {
     /// Key path or line number. A removed line has its number in the old content, an added line its
     /// number in the new content.
     pub key: String,
     /// `added`, `changed` or `removed`.
-    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["added", "changed", "removed"])))]
+    #[schemars(extend("enum" = ["added", "changed", "removed"]))]
     pub kind: String,
     /// Current value. Long values are cut.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -1,12 +1,10 @@
 //! Limits of the config history.
 
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Limits and size of the config history.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ConfigRetention {
     /// Time for which a version is kept after it was replaced, in milliseconds.
     pub max_age_ms: u64,
@@ -25,8 +23,7 @@ pub struct ConfigRetention {
 }
 
 /// New limits of the config history. Omitted limits stay as they are.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RetentionUpdate {
     /// Time for which a version is kept after it was replaced, in milliseconds; at least one hour.
@@ -41,8 +38,7 @@ pub struct RetentionUpdate {
 }
 
 /// Result of purging a config's history.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PurgeResult {
     /// Number of removed versions.
     pub purged: usize,

@@ -1,14 +1,12 @@
 //! Rollouts: a new content of a config is given to a growing share of its clients.
 
 use crate::dates::rfc3339;
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// Rollout to start.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RolloutStart {
     /// New content.
@@ -29,8 +27,7 @@ pub struct RolloutStart {
 }
 
 /// Condition that rolls back a rollout.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RolloutGuard {
     /// Service in the namespace of the config: its name, or `GROUP@@NAME`.
@@ -42,8 +39,7 @@ pub struct RolloutGuard {
 }
 
 /// Running rollout of a config, or the result of the last one.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Rollout {
     /// Namespace of the config.
     pub namespace: Arc<str>,
@@ -83,8 +79,7 @@ pub struct Rollout {
 }
 
 /// Progress or result of a rollout.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum RolloutState {
     /// No client has the content yet, because the leader is still collecting the config's listeners

@@ -1,14 +1,12 @@
 //! Configs, their changes and their history.
 
 use crate::dates::rfc3339;
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// Config without its content, as in a list.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ConfigSummary {
     /// Namespace of the config.
     pub namespace: Arc<str>,
@@ -47,8 +45,7 @@ pub struct ConfigSummary {
 }
 
 /// Config with its content.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Config {
     /// Fields that lists also show.
     #[serde(flatten)]
@@ -60,8 +57,7 @@ pub struct Config {
 }
 
 /// One change in a request to change several configs. Either all changes are made, or none.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PlannedChange {
     /// Namespace of the config. The default is `public`.
@@ -100,13 +96,12 @@ pub struct PlannedChange {
 }
 
 /// Past change of a config.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ConfigChange {
     /// Log index of the change.
     pub revision: u64,
     /// `insert`, `update` or `delete`.
-    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["insert", "update", "delete"])))]
+    #[schemars(extend("enum" = ["insert", "update", "delete"]))]
     pub operation: String,
     /// md5 of the new content; for a removal, of the removed content.
     pub md5: Arc<str>,
@@ -134,8 +129,7 @@ pub struct ConfigChange {
 }
 
 /// Rollout event in the history of a config.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum RolloutChange {
     /// The rollout started.
@@ -147,8 +141,7 @@ pub enum RolloutChange {
 }
 
 /// History entry of a config, to be imported from another server.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PastChange {
     /// Namespace of the config. The default is `public`.
@@ -180,8 +173,7 @@ pub struct PastChange {
 }
 
 /// Kind of a past change.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum PastOperation {
     /// The config was created.
@@ -193,8 +185,7 @@ pub enum PastOperation {
 }
 
 /// Page of the history of a config.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ConfigHistory {
     /// Changes, newest first.
     pub changes: Vec<ConfigChange>,

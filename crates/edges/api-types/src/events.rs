@@ -2,14 +2,12 @@
 
 use super::{Agreement, Config, Event, Namespace, Perspectives, Problem, Service, Status};
 use config::ConfigKey;
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// Data of an event. The name of the event determines the variant.
-#[derive(Clone, Debug, Serialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum TopicEvent {
     /// `status`: the response of `/v1/status`.
@@ -40,8 +38,7 @@ pub enum TopicEvent {
 }
 
 /// Full name of a config.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ConfigName {
     /// Namespace of the config.
     pub namespace: Arc<str>,
@@ -52,24 +49,21 @@ pub struct ConfigName {
 }
 
 /// Version of the service lists of a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ServicesVersion {
     /// Greatest version of all service lists. It grows with each change of a service in any namespace.
     pub version: u64,
 }
 
 /// Gap in the events of the journal.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LostEvents {
     /// Time after which events are missing. The gap ends with the next journal event in the stream.
     pub since: String,
 }
 
 /// Topic that the client may not read.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RefusedTopic {
     /// Name of the topic, as requested.
     pub topic: String,

@@ -1,13 +1,11 @@
 //! Journal events and explanations.
 
 use super::{Cause, Finding, Trigger};
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Event of a node's journal.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Event {
     /// Hybrid time of the event. Unique together with the node.
     pub id: String,
@@ -24,7 +22,7 @@ pub struct Event {
     /// Type of the event, such as `registered`.
     pub kind: String,
     /// Further data of the event, by name.
-    #[cfg_attr(feature = "schema", schemars(with = "serde_json::Map<String, serde_json::Value>"))]
+    #[schemars(with = "serde_json::Map<String, serde_json::Value>")]
     pub values: serde_json::Value,
     /// Input of the node that caused the event.
     pub trigger: Trigger,
@@ -34,8 +32,7 @@ pub struct Event {
 }
 
 /// Identifies an event in the whole cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct EventId {
     /// Node that recorded the event.
     pub node: String,
@@ -44,8 +41,7 @@ pub struct EventId {
 }
 
 /// Events of a subject.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct History {
     /// Subject of the events.
     pub subject: String,
@@ -59,8 +55,7 @@ pub struct History {
 }
 
 /// State of an instance on a node.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeState {
     /// Name of the node.
     pub node: String,
@@ -74,8 +69,7 @@ pub struct NodeState {
 }
 
 /// Events of a subject, with an explanation of its state.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Explanation {
     /// Events of the subject.
     #[serde(flatten)]

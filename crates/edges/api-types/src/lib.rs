@@ -112,13 +112,11 @@ pub use subscribers::{
 pub use verify::{Repair, ServiceCursor, ServiceDifference, Verification};
 pub use warnings::{ServiceName, Warning, Warnings};
 
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Error response (RFC 9457): what, where, why, and what to do next. `code` is stable; the texts are for people.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Problem {
     /// `urn:trine:problem:`, followed by the code.
     #[serde(rename = "type")]
@@ -170,8 +168,8 @@ impl Problem {
 }
 
 /// Page of a list.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema), schemars(rename = "{T}List"))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "{T}List")]
 pub struct List<T> {
     /// Number of all matching items, on all pages.
     pub count: usize,
@@ -182,8 +180,7 @@ pub struct List<T> {
 }
 
 /// Response to a change.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct WriteResult {
     /// Log index of the change, if it has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -1,7 +1,6 @@
 //! Load of the nodes by minute.
 
 use crate::dates::{parse_rfc3339, rfc3339};
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, ops::Range};
@@ -12,8 +11,7 @@ const STEPS_MAX: u64 = 24 * 60;
 
 /// Per-minute counts of registrations, pushes, config writes and requests. The lists begin with the
 /// first minute for which any node has counts, so the period can be shorter than requested.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Load {
     /// Length of each step in seconds: one minute.
     pub step_s: u64,

@@ -1,14 +1,12 @@
 //! Locks and their leases.
 
 use crate::dates::rfc3339;
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// Lock that is held.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Lock {
     /// Name of the lock.
     pub key: Arc<str>,
@@ -27,8 +25,7 @@ pub struct Lock {
 }
 
 /// Request to acquire a lock.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Acquisition {
     /// Name that identifies the holder. Clients that must exclude each other need different names,
@@ -43,8 +40,7 @@ pub struct Acquisition {
 }
 
 /// Request to renew a lock.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Renewal {
     /// Fencing token of the grant.
@@ -55,8 +51,7 @@ pub struct Renewal {
 }
 
 /// Response to a granted or renewed lock.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Grant {
     /// Name of the lock.
     pub key: Arc<str>,

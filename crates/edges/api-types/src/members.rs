@@ -3,13 +3,11 @@
 use crate::dates::rfc3339;
 use base::NodeId;
 use membership::{Admission, ClientCount, Formation, Role, State, View};
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Cluster, as seen by the node that answers.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Cluster {
     /// Id of the cluster. Absent if the node belongs to none.
     pub id: Option<String>,
@@ -17,7 +15,7 @@ pub struct Cluster {
     /// `adopted`: it has accepted the list of founding nodes. `formed`: all founding nodes have
     /// accepted that list, so the cluster exists. `joining`: it is joining an existing cluster, or
     /// has joined it.
-    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["fresh", "adopted", "formed", "joining"])))]
+    #[schemars(extend("enum" = ["fresh", "adopted", "formed", "joining"]))]
     pub formation: String,
     /// Consensus engine: `raft`, `paxos` or `zab`. Absent until the node has read its disk.
     pub consensus: Option<String>,
@@ -28,18 +26,17 @@ pub struct Cluster {
 }
 
 /// Member of the cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Member {
     /// Name of the node. Its id until the cluster has granted a name.
     pub node: String,
     /// Id of the node, which never changes. Requests accept it in place of the name.
     pub id: String,
     /// `alive`, `suspect`, `down` or `left`.
-    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["alive", "suspect", "down", "left"])))]
+    #[schemars(extend("enum" = ["alive", "suspect", "down", "left"]))]
     pub state: String,
     /// `voter`, `learner` or `none`.
-    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["voter", "learner", "none"])))]
+    #[schemars(extend("enum" = ["voter", "learner", "none"]))]
     pub role: String,
     /// Whether the node is the leader, as far as is known.
     pub leader: bool,
@@ -81,8 +78,7 @@ pub struct Member {
 }
 
 /// Valid join token, without its secret.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct JoinToken {
     /// Id of the token.
     pub id: String,
@@ -97,8 +93,7 @@ pub struct JoinToken {
 }
 
 /// Request for a join token.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct JoinTokenOptions {
     /// Validity in seconds. The default is one day.
@@ -110,8 +105,7 @@ pub struct JoinTokenOptions {
 }
 
 /// New join token.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NewJoinToken {
     /// The token, to be saved in the file that `--token-file` names. It is shown only once.
     pub token: String,
@@ -129,8 +123,7 @@ impl std::fmt::Debug for NewJoinToken {
 }
 
 /// Request to change the leader, and its response.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Leadership {
     /// In the request, the node that is to become leader. In the response, the current leader.

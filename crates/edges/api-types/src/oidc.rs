@@ -1,13 +1,11 @@
 //! Single sign-on with OIDC. These types contain secrets, so they have no debug output.
 
 use crate::Token;
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// A login that continues in the browser.
-#[derive(Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct OidcLogin {
     /// Login page of the provider.
     pub url: String,
@@ -16,8 +14,7 @@ pub struct OidcLogin {
 }
 
 /// Request to finish a login in the browser.
-#[derive(Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct OidcCode {
     /// The secret from the start of this login.
@@ -29,8 +26,7 @@ pub struct OidcCode {
 }
 
 /// A login that the user approves on any device with a browser.
-#[derive(Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DeviceLogin {
     /// Page on which the user approves the login.
     pub url: String,
@@ -45,8 +41,7 @@ pub struct DeviceLogin {
 }
 
 /// Request for the result of a device login.
-#[derive(Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DevicePoll {
     /// The device code from the start of this login.
@@ -54,8 +49,7 @@ pub struct DevicePoll {
 }
 
 /// Result of a device login.
-#[derive(Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DeviceResult {
     /// The login. Absent until the user has approved it.
     #[serde(default, skip_serializing_if = "Option::is_none")]

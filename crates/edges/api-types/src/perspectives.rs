@@ -1,13 +1,11 @@
 //! The members of the cluster, as each node sees them.
 
 use super::Member;
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The members, as each node sees them.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Perspectives {
     /// View of each node that answered.
     pub nodes: Vec<Perspective>,
@@ -16,8 +14,7 @@ pub struct Perspectives {
 }
 
 /// The members, as one node sees them.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Perspective {
     /// Name of the node.
     pub node: String,

@@ -1,14 +1,12 @@
 //! Instances of a service with their clients and nodes.
 
 use super::Instance;
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// Instances of a service, as all nodes list them.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ProvidedInstances {
     /// Instances, sorted by IP, port and cluster name.
     pub items: Vec<ProvidedInstance>,
@@ -17,8 +15,7 @@ pub struct ProvidedInstances {
 }
 
 /// Instance with the client that registered it, and the nodes that list it.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ProvidedInstance {
     /// The instance.
     #[serde(flatten)]
@@ -32,8 +29,7 @@ pub struct ProvidedInstance {
 
 /// Client that registered an instance. Only the node responsible for the client knows its SDK,
 /// application and last beat. These fields are absent if that node did not answer.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Provider {
     /// Owner of the registration: the node responsible for the client.
     pub owner: String,

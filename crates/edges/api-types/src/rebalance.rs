@@ -2,13 +2,11 @@
 
 use base::NodeId;
 use membership::{ClientCount, ClientMove};
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Body of `POST /v1/cluster/rebalance`. May be empty.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Rebalance {
     /// Percentage by which a node may exceed its share of the clients before any are moved. The default is 10.
@@ -20,8 +18,7 @@ pub struct Rebalance {
 }
 
 /// Distribution of clients, and planned moves.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RebalanceResult {
     /// Clients of each node, before the moves.
     pub nodes: Vec<NodeClients>,
@@ -34,8 +31,7 @@ pub struct RebalanceResult {
 }
 
 /// Number of clients of a node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeClients {
     /// Name of the node.
     pub node: String,
@@ -48,8 +44,7 @@ pub struct NodeClients {
 }
 
 /// Planned move of clients between two nodes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PlannedMove {
     /// Node that loses the clients.
     pub from: String,

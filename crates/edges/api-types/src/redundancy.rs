@@ -1,12 +1,10 @@
 //! Whether the cluster can do without some of its nodes.
 
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The share of each node in the cluster's redundancy.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Redundancy {
     /// The nodes that answered.
     pub nodes: Vec<NodeRedundancy>,
@@ -15,8 +13,7 @@ pub struct Redundancy {
 }
 
 /// The share of one node, by its own account.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeRedundancy {
     /// Name of the node.
     pub node: String,
@@ -27,8 +24,7 @@ pub struct NodeRedundancy {
 }
 
 /// Whether some nodes can be stopped now.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct OkToStop {
     /// True if the remaining nodes have a quorum, and an in-sync copy of each cache shard.
     pub ok: bool,

@@ -2,7 +2,6 @@
 
 use crate::{List, dates::rfc3339};
 use naming::ServiceView;
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -11,8 +10,7 @@ use std::{
 };
 
 /// Service without its instances, as in a list.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ServiceSummary {
     /// Namespace of the service.
     pub namespace: Arc<str>,
@@ -37,8 +35,7 @@ pub struct ServiceSummary {
 }
 
 /// Page of the list of services.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ServiceList {
     /// The services.
     #[serde(flatten)]
@@ -55,8 +52,7 @@ pub struct ServiceList {
 }
 
 /// Number of services by state.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ServiceStates {
     /// All services.
     pub all: usize,
@@ -67,8 +63,7 @@ pub struct ServiceStates {
 }
 
 /// Subscriber counts of several services.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SubscriberCounts {
     /// Number for each service, in the order of the request.
     pub counts: Vec<usize>,
@@ -77,8 +72,7 @@ pub struct SubscriberCounts {
 }
 
 /// Service with its instances.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Service {
     /// Namespace of the service.
     pub namespace: Arc<str>,
@@ -105,8 +99,7 @@ pub struct Service {
 pub const COPIED_FROM: &str = "trine.copied-from";
 
 /// Instance of a service.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Instance {
     /// IP address or host name, as registered.
     pub ip: Arc<str>,
@@ -127,8 +120,7 @@ pub struct Instance {
 }
 
 /// Request to create a service, or to change its settings. Absent values stay unchanged.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ServiceUpdate {
     /// If the share of healthy instances is at or below this value, all instances are shown as
@@ -141,8 +133,7 @@ pub struct ServiceUpdate {
 }
 
 /// Request to register an instance.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Registration {
     /// IP address or host name.
@@ -169,8 +160,7 @@ pub struct Registration {
 
 /// Request to override properties of an instance. The new values take precedence over those that
 /// the application registers. Absent values stay unchanged.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct InstanceUpdate {
     /// Whether callers see the instance.
@@ -185,8 +175,7 @@ pub struct InstanceUpdate {
 }
 
 /// Response to a registration.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct RegistrationResult {
     /// Time without a beat after which the instance is removed, in milliseconds. Absent for a persistent instance.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -194,8 +183,7 @@ pub struct RegistrationResult {
 }
 
 /// Response to a beat.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct BeatResult {
     /// Whether the instance is registered. If not, it must register again.
     pub known: bool,

@@ -1,13 +1,11 @@
 //! Causes of the state of a hash slot of the cache.
 
 use super::Time;
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Cause of the state of a hash slot.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "id", content = "values", rename_all = "kebab-case")]
 pub enum SlotCause {
     /// A store owns the slot.
@@ -136,8 +134,7 @@ pub enum SlotCause {
 }
 
 /// Reason why no replica replaces a primary that does not answer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum NoFailover {
     /// At most half of the primaries answer, and an election needs a majority.
@@ -151,8 +148,7 @@ pub enum NoFailover {
 }
 
 /// Way in which a store became the owner of a slot.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum SlotOrigin {
     /// The slot has had the same owner since the reporting store started.

@@ -2,22 +2,20 @@
 
 use super::Cluster;
 use edge::{ListenerKind, NodePhase, Views};
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// Status of a node.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Status {
     /// Name of the node.
     pub node: String,
     /// Node state: `starting`, `ready` or `draining`.
-    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["starting", "ready", "draining"])))]
+    #[schemars(extend("enum" = ["starting", "ready", "draining"]))]
     pub state: String,
     /// Health of the node, as in `/readyz`: `starting`, `serving`, `lagging`, `no-quorum` or `stopping`.
-    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["starting", "serving", "lagging", "no-quorum", "stopping"])))]
+    #[schemars(extend("enum" = ["starting", "serving", "lagging", "no-quorum", "stopping"]))]
     pub health: String,
     /// Voters from which the node has not heard for some seconds.
     pub unreachable: Vec<String>,
@@ -40,8 +38,7 @@ pub struct Status {
 }
 
 /// State of consensus on a node.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Raft {
     /// Term that the node is in.
     pub term: u64,
@@ -56,8 +53,7 @@ pub struct Raft {
 }
 
 /// Numbers of items on a node.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Counts {
     /// Number of services.
     pub services: usize,
@@ -72,8 +68,7 @@ pub struct Counts {
 }
 
 /// State of a node's disk.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Disk {
     /// Whether the node stores its data on disk.
     pub kept: bool,

@@ -2,7 +2,6 @@
 
 use base::ConnectionId;
 use naming::{PushTransport, SubscribingClient};
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -11,8 +10,7 @@ use std::sync::Arc;
 pub const WATCH: &str = "watch";
 
 /// Clients that receive the changes of a service.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Subscribers {
     /// Total number of subscribers. `items` contains at most 10 000 per node.
     pub count: usize,
@@ -25,8 +23,7 @@ pub struct Subscribers {
 }
 
 /// Client that receives the changes of a service.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Subscriber {
     /// Name of the application. Empty if the client did not send it.
     pub application: Arc<str>,
@@ -41,7 +38,7 @@ pub struct Subscriber {
     /// Transport by which the client receives changes. `connection`: a gRPC connection. `udp`: UDP
     /// pushes to an old SDK, which also polls the list. `watch`: a watch over HTTP, which cannot
     /// confirm a list.
-    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["connection", "udp", "watch"])))]
+    #[schemars(extend("enum" = ["connection", "udp", "watch"]))]
     pub by: String,
     /// Version of the newest list that the client has confirmed, or that was sent to a watch. 0 if none.
     pub version: u64,
@@ -50,8 +47,7 @@ pub struct Subscriber {
 }
 
 /// Service list of one node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeList {
     /// Name of the node.
     pub node: String,
@@ -68,8 +64,7 @@ pub struct NodeList {
 }
 
 /// Request to drain an instance.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Drain {
     /// Time to wait after the last confirmation, in milliseconds, because callers may cache the list. The default is 0.
@@ -90,8 +85,7 @@ pub struct Drain {
 }
 
 /// Event of a drain.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
 pub enum DrainEvent {
     /// The state of a subscriber has changed.
@@ -103,8 +97,7 @@ pub enum DrainEvent {
 }
 
 /// Subscriber during a drain.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DrainingSubscriber {
     /// Name of the application. Empty if the client did not send it.
     pub application: Arc<str>,
@@ -121,8 +114,7 @@ pub struct DrainingSubscriber {
 }
 
 /// State of a subscriber during a drain.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum DrainState {
     /// The client has confirmed a list without the instance.
@@ -139,16 +131,14 @@ pub enum DrainState {
 }
 
 /// Last phase of a drain, in which it waits for the callers' cached lists to expire.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Settling {
     /// Time at which the drain ends.
     pub until: String,
 }
 
 /// Result of a drain.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DrainResult {
     /// Whether every subscriber of every node has confirmed a list without the instance.
     pub drained: bool,

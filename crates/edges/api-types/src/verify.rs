@@ -2,13 +2,11 @@
 
 use membership::Names;
 use naming::{Difference, ServiceKey, VerifyReport};
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Differences between the service lists of the nodes, for one page of services.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Verification {
     /// Number of compared services on the answering node.
     pub services: usize,
@@ -26,8 +24,7 @@ pub struct Verification {
 }
 
 /// Service that another node lists differently.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ServiceDifference {
     /// Name of the other node.
     pub node: String,
@@ -44,8 +41,7 @@ pub struct ServiceDifference {
 }
 
 /// Service after which the next page begins.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ServiceCursor {
     /// Value for `after_namespace`.
     pub namespace: String,
@@ -57,8 +53,7 @@ pub struct ServiceCursor {
 
 /// Request and response of `POST /v1/cluster/repair`, which immediately compares all records with those of another
 /// node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Repair {
     /// Name of the node, as in `GET /v1/cluster/members`.
     pub node: String,

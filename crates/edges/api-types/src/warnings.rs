@@ -3,7 +3,6 @@
 use edge::HealthState;
 use membership::{Address, Role, State, Stranger};
 use naming::ServiceView;
-#[cfg(feature = "schema")]
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -18,8 +17,7 @@ const LAG_MS_MAX: u128 = 5_000;
 const MEMBERS: &str = "trine cluster members";
 
 /// Conditions that need the attention of an operator, as all nodes see them.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Warnings {
     /// The conditions: first those of nodes, then those of services, then those of the cache.
     pub items: Vec<Warning>,
@@ -28,8 +26,7 @@ pub struct Warnings {
 }
 
 /// Condition that needs the attention of an operator.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct Warning {
     /// Kind of the warning: `no-leader`, `node-isolated`, `node-starting`, `node-lagging`, `node-down`,
     /// `link-down`, `other-cluster`, `key-refused`,
@@ -58,8 +55,7 @@ pub struct Warning {
 }
 
 /// Full name of a service.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(JsonSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct ServiceName {
     /// Namespace of the service.
     pub namespace: Arc<str>,

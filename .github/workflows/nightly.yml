@@ -1,4 +1,4 @@
-# Looks for problems that no commit announces: failures with fresh seeds, and new security advisories.
+# Runs all stages, and looks for problems that no commit announces: failures with fresh seeds, and new security advisories.
 name: Nightly
 
 on:
@@ -10,21 +10,22 @@ permissions:
   contents: read
 
 jobs:
-  fresh-seeds:
+  full:
+    uses: ./.github/workflows/stages.yml
+    with:
+      scope: full
+      first-seed: ${{ github.run_number }}0000
+
+  search:
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container:
       image: rust:1-bookworm
       options: --privileged --init
-    strategy:
-      fail-fast: false
-      matrix:
-        stage: [test, seeds, paxos, zab, fuzz]
     steps:
       - uses: actions/checkout@v5
       - uses: ./.github/actions/setup
-      # Its first line of output is the command that repeats the search.
-      - run: .ci/search ${{ matrix.stage }}
+      - run: .ci/run search
 
   advisories:
     runs-on: ubuntu-latest

@@ -13,6 +13,11 @@ defaults:
     shell: bash
 
 jobs:
+  full:
+    uses: ./.github/workflows/stages.yml
+    with:
+      scope: full
+
   build:
     name: ${{ matrix.architecture }}
     runs-on: ${{ matrix.runner }}
@@ -50,7 +55,7 @@ jobs:
 
   # The only job that may write. It runs no code of the repository or its dependencies.
   draft:
-    needs: build
+    needs: [full, build]
     runs-on: ubuntu-latest
     timeout-minutes: 15
     permissions:

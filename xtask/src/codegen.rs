@@ -3,6 +3,7 @@
 //! Recorded test output is left alone. It states what is expected, so each change of it needs a decision.
 
 use crate::command::{cargo_in, output, run_command, target_directory};
+use crate::tiers::Tier;
 use std::{fs, path::Path, process::Command};
 
 type Generator = fn(&Path) -> Result<(), String>;
@@ -44,17 +45,10 @@ pub fn run(root: &Path, names: &[&str]) -> Result<(), String> {
     Ok(())
 }
 
-/// Selects the whole workspace, so that it shares its build with `cargo test --workspace`.
-fn cargo_test(root: &Path) -> Command {
-    let mut cargo = cargo_in(root);
-    cargo.args(["test", "--workspace"]);
-    cargo
-}
-
 fn rust(root: &Path) -> Result<(), String> {
-    let mut cargo = cargo_test(root);
+    let mut cargo = Tier::Quick.command(root);
     // One thread, because two tests can write the same page.
-    cargo.args(["--tests", "--", "--test-threads=1"]).args(WRITING_TESTS);
+    cargo.arg("--test-threads=1").args(WRITING_TESTS);
     let report = output(cargo.env("UPDATE_GOLDENFILES", "1").env("UPDATE_SEEDS", "1"))?;
     match WRITING_TESTS.iter().find(|test| !report.contains(*test)) {
         Some(test) => Err(format!("the test `{test}` did not run: update xtask/src/codegen.rs")),
@@ -64,7 +58,7 @@ fn rust(root: &Path) -> Result<(), String> {
 
 /// The reference of settings, metrics and errors, which is read from the binary.
 fn manual(root: &Path) -> Result<(), String> {
-    run_command(cargo_test(root).args(["--test", "process", "--no-run"]))?;
+    run_command(cargo_in(root).arg("build"))?;
     let binary = target_directory(root).join("debug/trine");
     let mut script = Command::new(root.join("docs/site/reference.py"));
     run_command(script.arg("--write").env("TRINE_BIN", binary))

@@ -1,28 +1,40 @@
-//! Tasks of the repository. `cargo tidy` reads every tracked file and reports violations of the rules in
-//! ARCHITECTURE.md; `cargo test` runs the same checks. `cargo xtask dist` builds the files of a release, and
-//! `cargo xtask mutate` plants bugs that the simulator must find. `cargo xtask codegen` regenerates the generated files.
+//! Tasks of the repository. [`USAGE`] lists them.
 #![forbid(unsafe_code)]
 
 mod codegen;
 mod command;
 mod dist;
 mod mutate;
+mod search;
 mod tidy;
+mod tiers;
 
 use std::path::Path;
 use std::process::ExitCode;
+use tiers::Tier;
+
+const USAGE: &str = "usage: cargo xtask TASK
+  sim [FILTER…] [OPTION…]       run the simulations and stories; the options are those of Rust's test runner
+  system [FILTER…] [OPTION…]    run the tests of real processes and sockets
+  search MINUTES                run the random tests with fresh seeds
+  mutate [NAME…]                plant bugs that the tests must find
+  tidy                          check the rules of ARCHITECTURE.md
+  codegen [rust] [manual] [web] regenerate the generated files
+  dist [--arch ARCH] [all | sbom deb rpm image chart]
+                                build the files of a release";
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
+        ["sim", ref arguments @ ..] => exit_code("sim", Tier::Sim.run(root(), arguments)),
+        ["system", ref arguments @ ..] => exit_code("system", Tier::System.run(root(), arguments)),
+        ["search", minutes] => exit_code("search", search::run(root(), minutes)),
         ["tidy"] => report(),
         ["codegen", ref parts @ ..] => exit_code("codegen", codegen::run(root(), parts)),
         ["dist", ref formats @ ..] => exit_code("dist", dist::run(root(), formats)),
         ["mutate", ref names @ ..] => exit_code("mutate", mutate::run(root(), names)),
         _ => {
-            eprintln!(
-                "usage: cargo xtask tidy\n       cargo xtask codegen [rust] [manual] [web]\n       cargo xtask dist [--arch ARCH] [all | sbom deb rpm image chart]\n       cargo xtask mutate [NAME…]"
-            );
+            eprintln!("{USAGE}");
             ExitCode::from(2)
         }
     }

@@ -38,7 +38,7 @@ pub struct Edit {
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Test {
-    /// A test of `sim`: its file in `tests/integration/`, and its name.
+    /// A test of `sim`: its file in `tests/simulation/`, and its name.
     Sim(&'static str, &'static str),
     /// An exhaustive search of `consensus`: its engine, and its name.
     Search(&'static str, &'static str),
@@ -69,7 +69,7 @@ impl Test {
 
     fn cargo_target(self) -> Vec<&'static str> {
         match self {
-            Self::Sim(..) => vec!["-p", "sim", "--test", "integration"],
+            Self::Sim(..) => vec!["-p", "sim", "--test", "simulation"],
             Self::Search(..) => vec!["-p", "consensus", "--lib"],
             Self::Shards(..) => vec!["-p", "shards", "--lib"],
         }

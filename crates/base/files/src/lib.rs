@@ -119,12 +119,11 @@ fn kind(found: FileType) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rustix::fs::{CWD, FileType as Kind, Mode, mknodat};
-    use std::{os::unix::fs::symlink, path::PathBuf};
+    use std::{os::unix::fs::symlink, path::PathBuf, process::Command};
 
     pub(crate) fn fifo(directory: &Path) -> PathBuf {
         let path = directory.join("fifo");
-        mknodat(CWD, &path, Kind::Fifo, Mode::RUSR | Mode::WUSR, 0).expect("a FIFO");
+        assert!(Command::new("mkfifo").arg(&path).status().expect("mkfifo").success());
         path
     }
 

@@ -90,6 +90,7 @@ pub struct Server {
 
 /// Runs nodes on loopback, for evaluation.
 pub fn dev(dev: Dev) -> ExitCode {
+    server::raise_open_files_limit();
     let flags = without_login_token(dev.flags);
     // Without an explicit `--listen-redis` the cache is optional, so that `trine dev` also starts
     // when a local Redis already uses the default port.
@@ -125,6 +126,7 @@ pub fn dev(dev: Dev) -> ExitCode {
 }
 
 pub fn server(server: Server) -> ExitCode {
+    server::raise_open_files_limit();
     let flags = without_login_token(server.flags);
     let variables: BTreeMap<String, String> = std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))

@@ -10,6 +10,7 @@ mod formed;
 mod gone;
 mod instances;
 mod leaders;
+mod leaderships;
 mod linear;
 mod listen;
 mod living;

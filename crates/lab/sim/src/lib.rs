@@ -128,7 +128,7 @@ pub use history::{
     ServiceList,
 };
 pub use operator::{Disk, Gate, Operator, ProcedureResult};
-pub use run::{Report, RunSettings, run, run_cluster, run_drill};
+pub use run::{Report, RunSettings, run, run_cluster};
 pub use timeline::timeline;
 pub use world::{
     CLOSED_PORT, Endpoint, EventQueue, HttpReply, NodeStatus, Tapped, TappedMessage, Trace, World,

@@ -2,14 +2,11 @@
 //! The exit code is 1 if a run fails, or if a checker has required nothing in a whole sweep.
 #![forbid(unsafe_code)]
 
-use sim::{Coverage, Drill, PlantedBug, RunSettings};
+use sim::{Drill, PlantedBug, Report, RunSettings};
 use std::process::ExitCode;
 
 const USAGE: &str = "usage: sim [[--seed] SEED] [--seeds COUNT] [--nodes COUNT] [--consensus raft|paxos|zab] [--drill crashes|partitions|lost-fsyncs|bit-flips|locks|reads|gray|no-faults|bootstrap] [--timeline] [--trace] [--planted BUG]
   a drill needs several nodes";
-
-/// With fewer seeds, a checker can be idle by chance.
-const SWEEP_SEEDS_MIN: u64 = 12;
 
 struct Options {
     first: RunSettings,
@@ -35,7 +32,7 @@ fn options() -> Option<Options> {
             seed => first.seed = seed.parse().ok()?,
         }
     }
-    let is_valid = first.machines > 1 || first.drill.is_none();
+    let is_valid = count > 0 && (first.machines > 1 || first.drill.is_none());
     is_valid.then_some(Options { first, count, timeline, trace })
 }
 
@@ -46,9 +43,7 @@ fn main() -> ExitCode {
         return ExitCode::from(2);
     };
     let mut failed = false;
-    let mut sweep = Coverage::default();
-    for seed in options.first.seed..options.first.seed + options.count {
-        let report = RunSettings { seed, ..options.first }.run(options.trace);
+    let mut print = |report: &Report| {
         for line in report.timeline.iter().filter(|_| options.timeline) {
             println!("{line}");
         }
@@ -57,15 +52,22 @@ fn main() -> ExitCode {
         }
         println!("{report}");
         failed |= !report.passed();
-        sweep.merge(&report.coverage);
-    }
-    if options.count > 1 {
-        println!("{} seeds: {sweep}", options.count);
-    }
-    let idle = options.first.idle_checkers(&sweep);
-    if options.count >= SWEEP_SEEDS_MIN && !idle.is_empty() {
-        println!("FAILED: these checkers have required nothing: {}", idle.join(", "));
-        failed = true;
+    };
+    let first = options.first;
+    if options.count == 1 {
+        let report = first.run(options.trace);
+        print(&report);
+        for checker in first.idle_checkers(&report.coverage) {
+            eprintln!("  this run has not tested `{checker}`");
+        }
+    } else {
+        match first.sweep(first.seed..first.seed + options.count, options.trace, print) {
+            Ok(coverage) => println!("all seeds: {coverage}"),
+            Err(idle) => {
+                println!("FAILED: {idle}");
+                failed = true;
+            }
+        }
     }
     ExitCode::from(u8::from(failed))
 }

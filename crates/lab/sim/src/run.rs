@@ -21,6 +21,11 @@ const CALM: Duration = Duration::from_secs(50);
 /// After the calm phase, everything must have recovered within this time.
 const LIVENESS_LIMIT: Duration = Duration::from_secs(20);
 
+/// Time for which the clients of a drill go on writing after its faults. The faults alone would excuse most answers.
+const AFTERMATH: Duration = Duration::from_secs(15);
+/// Maximum number of seeds that a sweep adds to give each checker a case.
+const FURTHER_SEEDS_MAX: u64 = 40;
+
 /// Maximum number of violations in a report. Further ones mostly repeat the first.
 const VIOLATIONS_SHOWN_MAX: usize = 5;
 
@@ -99,7 +104,38 @@ impl RunSettings {
         run_phases(self, profile, world, phases)
     }
 
-    /// The checkers that have required nothing in a sweep with these settings, although they apply to such runs.
+    /// Runs these seeds, and passes each report to `inspect`. Returns the counts of all runs.
+    ///
+    /// A checker can be idle by chance in a few runs, so the sweep goes on with the following seeds while one is.
+    ///
+    /// # Errors
+    /// If a checker that applies to such runs has still required nothing after 40 further seeds.
+    pub fn sweep(
+        &self,
+        seeds: impl IntoIterator<Item = u64>,
+        keep_trace: bool,
+        mut inspect: impl FnMut(&Report),
+    ) -> Result<Coverage, String> {
+        let mut run = |seed| {
+            let report = Self { seed, ..*self }.run(keep_trace);
+            inspect(&report);
+            report.coverage
+        };
+        let mut coverage = Coverage::default();
+        let mut last = self.seed;
+        for seed in seeds {
+            coverage.merge(&run(seed));
+            last = seed;
+        }
+        let mut further = (1..=FURTHER_SEEDS_MAX).map(|count| last.wrapping_add(count));
+        while let Some(idle) = self.idle_checkers(&coverage).first() {
+            let seed = further.next().ok_or_else(|| format!("`{idle}` is idle: {coverage}"))?;
+            coverage.merge(&run(seed));
+        }
+        Ok(coverage)
+    }
+
+    /// The checkers that have required nothing in runs with these settings, although they apply to such runs.
     #[must_use]
     pub fn idle_checkers(&self, sweep: &Coverage) -> Vec<&'static str> {
         sweep.idle().filter(|checker| self.exercises(checker)).collect()
@@ -115,10 +151,6 @@ impl RunSettings {
         match (checker, self.drill) {
             ("locks", Some(drill)) => drill.lock_clients > 0,
             ("floors", Some(drill)) => drill.readers > 0,
-            ("persistent", Some(_)) => false,
-            // The clients of these drills stop writing before the grace period of the start, or of a partition, has ended.
-            ("listen" | "empty-push", Some(drill)) if drill.name == Drill::BOOTSTRAP.name => false,
-            ("listen", Some(drill)) => !drill.kinds.contains(&"partition"),
             // Other runs rarely leave a writing client without a majority for a whole request.
             ("minority", drill) => drill.is_some_and(|it| it.name == Drill::PARTITIONS.name),
             ("formed" | "leaders" | "replicas" | "floors" | "locks", _) => self.machines > 1,
@@ -199,18 +231,6 @@ pub fn run_cluster(
     RunSettings { bug, ..RunSettings::new(seed, machines) }.run(keep_trace)
 }
 
-/// Runs a seed with a Raft cluster of `machines`, for a shorter time and with few kinds of faults.
-#[must_use]
-pub fn run_drill(
-    seed: u64,
-    machines: usize,
-    drill: &Drill,
-    bug: Option<PlantedBug>,
-    keep_trace: bool,
-) -> Report {
-    RunSettings { drill: Some(*drill), bug, ..RunSettings::new(seed, machines) }.run(keep_trace)
-}
-
 /// Runs the three phases, then the checkers, and creates the report.
 fn run_phases(
     settings: &RunSettings,
@@ -225,6 +245,10 @@ fn run_phases(
         world.run(phase);
         None
     };
+    if settings.drill.is_some() {
+        world.end_faults();
+        world.run(AFTERMATH);
+    }
     world.heal();
     // The calm phase begins after the last pause, because `heal` does not end pauses.
     let pause_end = |(at, event): &(Instant, Event)| {
@@ -263,6 +287,15 @@ impl World {
 
     /// Ends the faults of network and disks, but not pauses. From now on clients only read, except lock clients.
     pub fn heal(&mut self) {
+        self.end_faults();
+        for index in 0..self.clients.len() {
+            if self.clients[index].alive {
+                self.with_client(index, Client::faults_ended);
+            }
+        }
+    }
+
+    fn end_faults(&mut self) {
         self.trace.line(self.now, format_args!("healed"));
         self.reset_network();
         for machine in 0..self.machines.len() {
@@ -273,11 +306,6 @@ impl World {
             if alone && self.may_be_damaged(machine) && !is_down && !self.serves(machine) {
                 self.kill_process(machine);
                 self.restore_disk(machine);
-            }
-        }
-        for index in 0..self.clients.len() {
-            if self.clients[index].alive {
-                self.with_client(index, Client::faults_ended);
             }
         }
     }

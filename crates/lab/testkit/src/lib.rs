@@ -53,6 +53,6 @@ pub use network::{Faults, Network};
 pub use ports::{reserve_port, reserve_ports};
 pub use samples::samples;
 pub use script::{Subject, check, check_names, duration, run, transcript, unknown};
-pub use seeds::{seeds, seeds_are_overridden, sweep, sweeps_are_full};
+pub use seeds::{seed_bytes, seeds, seeds_are_overridden};
 pub use tcp::{Cuts, Pipe, RETRANSMISSION};
 pub use wait::Wait;

@@ -5,6 +5,7 @@ use crate::{
     bind::{advertised_host, api_host, store_ip},
     identity::Providers,
     nacos_console::NacosConsole,
+    open_files,
     peer::Tls,
     tls::{Identity, acceptor::ClientTls},
 };
@@ -32,6 +33,7 @@ pub async fn check(settings: &Settings) -> Result<Vec<String>, StartError> {
     }
     Providers::load(&settings.identity)?;
     let mut warnings = uncovered_addresses(settings).await?;
+    warnings.extend(open_files::shortage(&settings.limits));
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     for expired in certificates.iter().filter(|files| files.certificate_end() <= now) {
         warnings.push(format!("the certificate in {} has expired: replace it", expired.setting()));

@@ -35,6 +35,7 @@ mod machine_load;
 mod metrics;
 mod nacos_console;
 mod name_server;
+mod open_files;
 mod password_reset;
 mod peer;
 mod phase;
@@ -62,6 +63,7 @@ pub use edge::ListenerKind;
 pub use lab::{LabError, LabFuture, LabListener, LabNode, LabRequest, LabRoutes};
 pub use log_queue::LogQueue;
 pub use nacos_console::NacosConsoleError;
+pub use open_files::raise_open_files_limit;
 pub use peer::{DialFuture, Dialer, PeerCertificates};
 pub use server::{RunningServer, SettingsSource, StartError, new_password, start};
 pub use settings::{

@@ -2,7 +2,7 @@
 //! of value. `node` and `name` are id and name of the node that writes the line; `member` and
 //! `member_name` are those of another node. Lines have ids, too, because names can change.
 
-use crate::{phase::Phase, waker};
+use crate::{open_files, phase::Phase, settings::limits::Limits, waker};
 use access::Denial;
 use base::NodeId;
 use edge::{Health, HealthState};
@@ -32,6 +32,12 @@ const AUDIT_INTERVAL: Duration = Duration::from_millis(20);
 pub(crate) fn accessible_to_others(directory: &Path) -> Option<u32> {
     let mode = std::fs::metadata(directory).ok()?.permissions().mode() & 0o7777;
     (mode & 0o077 != 0).then_some(mode)
+}
+
+pub(crate) fn log_open_files(limits: &Limits) {
+    if let Some(problem) = open_files::shortage(limits) {
+        tracing::warn!(problem, "the limit of open files is low");
+    }
 }
 
 /// Logs a line if other users can access the data directory, or could before the node started to use it. `before` holds the

@@ -189,6 +189,7 @@ impl BoundServer {
         };
         let span = server.span.clone();
         data.inspect(|data| span.in_scope(|| log::log_permissions(data, mode_before)));
+        span.in_scope(|| log::log_open_files(&settings.limits));
         server.spawn_tasks(self.udp, providers, data, &phase);
         let follow = follow_certificates(certificates.clone(), phase.clone());
         server.tasks.push(spawn(follow.instrument(span.clone())));

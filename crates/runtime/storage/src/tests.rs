@@ -30,8 +30,8 @@ impl Disk {
     }
 }
 
-pub(crate) fn rng(seed: u8) -> Rng {
-    Rng::from_seed([seed; 32])
+pub(crate) fn rng(seed: u64) -> Rng {
+    Rng::from_seed(testkit::seed_bytes(seed))
 }
 
 pub(crate) fn entry(index: u64, text: &str) -> LogRecord {

@@ -14,8 +14,9 @@ struct TestStore {
 }
 
 impl TestStore {
-    fn new(seed: u8) -> Self {
-        let mut clients = Store::new(Now::START, Rng::from_seed([seed; 32]), Facts::default());
+    fn new(seed: u64) -> Self {
+        let mut clients =
+            Store::new(Now::START, Rng::from_seed(testkit::seed_bytes(seed)), Facts::default());
         let user = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
         Self { clients, user }
     }
@@ -85,8 +86,8 @@ struct Pair {
 }
 
 impl Pair {
-    fn new(seed: u8) -> Self {
-        let rng = Rng::from_seed([seed; 32]);
+    fn new(seed: u64) -> Self {
+        let rng = Rng::from_seed(testkit::seed_bytes(seed));
         let (primary, replica) = (TestStore::new(seed), TestStore::new(seed.wrapping_add(100)));
         Self { now: Now::START, rng, primary, replica, link: None, pipe: Vec::new(), file: None }
     }

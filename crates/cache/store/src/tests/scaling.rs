@@ -148,7 +148,6 @@ fn check_products(cases: impl Iterator<Item = Case>) -> BTreeSet<String> {
 }
 
 #[test]
-#[ignore = "runs thousands of stores"]
 fn no_command_costs_a_product() {
     let needed = check_products(case::all().into_iter());
     for Exception { reason, findings } in EXCEPTIONS {
@@ -156,12 +155,6 @@ fn no_command_costs_a_product() {
             assert!(needed.contains(*finding), "remove the exception for {finding} ({reason})");
         }
     }
-}
-
-#[test]
-fn sample_of_commands_costs_no_product() {
-    let sample = ["blpop", "mget", "psync", "rename", "migrate", "monitor"];
-    check_products(case::all().into_iter().filter(|case| sample.contains(&case.name())));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //! clients write to all of them. The checkers of the simulator verify the clients' history.
 //!
 //! The partitions need network namespaces, which need root:
-//! `cargo test -p trine --test process netns -- --ignored`.
+//! `cargo xtask system netns --ignored`.
 
 mod backup;
 mod engines;

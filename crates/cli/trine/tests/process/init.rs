@@ -18,7 +18,6 @@ fn check(home: &Home, exit: i32, options: &str) -> String {
 }
 
 #[test]
-#[ignore = "starts four nodes with TLS and a cache"]
 fn written_files_form_a_secure_cluster_that_can_grow() {
     let home = Home::new();
     // The nodes use the default ports, on loopback addresses that no other test has.

@@ -4,7 +4,7 @@
 //! the manual's tables. Without the variable, it checks that they are current.
 //!
 //! ```sh
-//! UPDATE_GOLDENFILES=1 cargo test --release -p lab recorded_comparison_is_current -- --ignored
+//! UPDATE_GOLDENFILES=1 cargo xtask sim recorded_comparison_is_current
 //! ```
 
 use serde::{Deserialize, Serialize};

@@ -17,7 +17,6 @@ fn duration(text: &str, seed: u64) -> f64 {
 /// With timeouts in [T, 2T] and s live nodes, an election takes T · (1 + 1/(s + 1)) minus half a heartbeat (Ongaro 2014, ch. 9).
 /// That leaves out split votes, which need another timeout. With three nodes, about one run in ten takes that long.
 #[test]
-#[ignore = "many seeds"]
 fn raft_fails_over_as_fast_as_in_theory() {
     for (nodes, expected) in [(3, 1.28), (5, 1.15)] {
         let text = format!(
@@ -34,7 +33,6 @@ fn raft_fails_over_as_fast_as_in_theory() {
 
 /// Prints the figures that the manual sets beside those of real processes. A client writes every 50 ms.
 #[test]
-#[ignore = "many seeds"]
 fn pauses_are_as_long_as_with_real_processes() {
     for (cluster, fault, real) in [
         ("raft 3", "kill n1", 0.05..0.3),
@@ -90,7 +88,6 @@ fn each_engine_writes_with_three_of_five_nodes_but_not_with_two() {
 
 /// Prints the rows of the manual. Each engine notices a killed leader at once, and waits for its timeout after a split.
 #[test]
-#[ignore = "many seeds"]
 fn time_without_a_leader() {
     for (engine, fault) in Engine::ALL.into_iter().flat_map(|it| [(it, "kill"), (it, "split")]) {
         let text = format!(
@@ -166,7 +163,6 @@ fn check_manual(comparison: &Comparison) {
 
 /// The tests below read the recording. This one ties it to the code.
 #[test]
-#[ignore = "many runs"]
 fn recorded_comparison_is_current() {
     let comparison = Comparison::run(5, Network::Lan, &|_| {}).expect("a valid size");
     assert_eq!(comparison.failures, [""; 0]);

@@ -1,4 +1,4 @@
-//! Integration tests of `lab`. A filter selects a module: `cargo test -p lab comparison::`.
+//! Integration tests of `lab`. A filter selects a module: `cargo xtask sim comparison::`.
 
 mod comparison;
 mod playing;

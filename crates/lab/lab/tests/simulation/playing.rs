@@ -107,7 +107,6 @@ fn branch_keeps_the_past_and_drops_later_captions() {
 }
 
 #[test]
-#[ignore = "full run"]
 fn each_cluster_recovers_from_each_fault_twice() {
     for (cluster, write) in [
         ("raft 3", "write"),

@@ -82,19 +82,16 @@ fn replay_all(engine: Engine) {
 }
 
 #[test]
-#[ignore = "full run"]
 fn replays_with_raft() {
     replay_all(Engine::Raft);
 }
 
 #[test]
-#[ignore = "full run"]
 fn replays_with_paxos() {
     replay_all(Engine::Paxos);
 }
 
 #[test]
-#[ignore = "full run"]
 fn replays_with_zab() {
     replay_all(Engine::Zab);
 }
@@ -113,8 +110,8 @@ fn replay_claims_nothing_and_its_text_reproduces_it() {
 }
 
 macro_rules! stories {
-    ($($(#[$attribute:meta])* $name:ident)+) => {
-        $(#[test] $(#[$attribute])* fn $name() { check(stringify!($name)) })+
+    ($($name:ident)+) => {
+        $(#[test] fn $name() { check(stringify!($name)) })+
 
         #[test]
         fn every_story_is_listed_and_tested() {
@@ -133,6 +130,6 @@ stories! {
     zab_broadcast zab_recovery zab_star
     responsible_node new_node verify_and_repair node_dies two_plus_one
     rumour join_and_fail moved failover three_plus_three
-    auto_failover linearizable_cache slot_move #[ignore = "simulates several minutes"] hot_shard
+    auto_failover linearizable_cache slot_move hot_shard
     strong_or_eventual stale_list adaptive_reads
 }

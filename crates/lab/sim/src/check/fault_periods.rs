@@ -1,7 +1,7 @@
 //! Periods in which machines may have different data, because a machine was down or paused, or the network between
 //! machines was cut.
 
-use super::History;
+use super::{History, leaderships::Leaderships};
 use crate::{history::Event, world::Endpoint};
 use base::{Duration, Engine, Instant};
 use std::collections::BTreeMap;
@@ -12,6 +12,9 @@ const PUSH_AGE: Duration = Duration::from_secs(2);
 /// Time from the end of a fault until two nodes have the same data again: reconnecting (at most 5 s
 /// between attempts), then two rounds of digests and their deltas.
 pub(crate) const CONVERGE_TIME: Duration = Duration::from_secs(12);
+
+/// Time from the end of a fault until a follower that is linked to its leader has caught up.
+const CATCH_UP_TIME: Duration = Duration::from_secs(3);
 
 /// Time that a ZAB follower needs after its session has ended: reconnecting, an election, discovery and synchronization.
 const RESYNCHRONIZATION_TIME: Duration = Duration::from_secs(3);
@@ -54,11 +57,12 @@ pub(crate) struct FaultPeriods {
     /// Cuts between clients and machines.
     client_cuts: Vec<Span>,
     open_client_cuts: usize,
+    leaderships: Leaderships,
 }
 
 impl FaultPeriods {
     pub(crate) fn read(history: &History) -> Self {
-        let mut faults = Self::default();
+        let mut faults = Self { leaderships: Leaderships::read(history), ..Self::default() };
         for (at, event) in history {
             match event {
                 Event::Up { machine } => {
@@ -208,10 +212,25 @@ impl FaultPeriods {
     }
 
     /// Faults of two machines and of the network between them.
-    #[cfg(test)]
-    pub(crate) fn between(&self, a: usize, b: usize) -> Vec<Span> {
+    fn between(&self, a: usize, b: usize) -> Vec<Span> {
         let cuts = [(a, b), (b, a)].into_iter().filter_map(|pair| self.cuts.get(&pair)).flatten();
         self.of(a).chain(self.of(b)).chain(cuts.copied()).collect()
+    }
+
+    /// Whether this machine belonged to a working quorum from shortly before `from` until `to`. Faults elsewhere in the
+    /// cluster are then no excuse for it.
+    pub(crate) fn has_quorum(&self, machine: usize, from: Instant, to: Instant) -> bool {
+        let since = instant_before(from, CATCH_UP_TIME);
+        self.leaderships.has_quorum(machine, (since, to), |follower, leader| {
+            let mut faults = self.between(follower, leader);
+            for end in [follower, leader] {
+                faults.extend(self.unwritable_disk(end));
+                faults.extend(self.resynchronizations(end));
+            }
+            let slow = [(follower, leader), (leader, follower)].map(|link| self.slow.get(&link));
+            faults.extend(slow.into_iter().flatten().flatten());
+            none_during(&faults, since, to)
+        })
     }
 
     /// Faults that keep this machine out of date: its outages and pauses, and cuts between it and any other machine.

@@ -5,7 +5,8 @@
 //!         before the other write was requested.
 //! notify  The listener is notified within `NOTIFY_TIME` of each acknowledged change that was requested after it began
 //!         to listen, unless its connection or the host ends first. Pauses and recent faults extend this time.
-//!         In a cluster, a listener is not checked if its own machine had a recent fault or network cut.
+//!         In a cluster, a listener is not checked if its own machine had a recent fault or network cut,
+//!         unless that machine belongs to a working quorum.
 //! read    After a notification, the listener does not read the content that it already had. Replies marked as stale
 //!         are exempt, because the client may have newer content from another machine.
 //! ```
@@ -225,6 +226,16 @@ impl Listeners {
     fn is_excused(&self, listener: &Listener, change: &Request<'_>) -> bool {
         let since = instant_before(change.requested, CONVERGE_TIME);
         !none_during(&self.faults.around(listener.machine), since, listener.until)
+            && !self.is_undisturbed(listener, change)
+    }
+
+    /// Whether nothing was in the way of the change, from its request until the notification is due.
+    fn is_undisturbed(&self, listener: &Listener, change: &Request<'_>) -> bool {
+        change.acknowledged().is_some_and(|done| {
+            let due = done.after(NOTIFY_TIME);
+            self.faults.has_quorum(listener.machine, change.requested, due)
+                && !self.faults.any_client_cut(instant_before(change.requested, NOTIFY_TIME), due)
+        })
     }
 
     /// Describes a change for which this listener received no notification in time, if there is such a change.
@@ -244,7 +255,8 @@ impl Listeners {
                     .sum();
                 let all = self.faults.all();
                 let since = instant_before(request.requested, CONVERGE_TIME);
-                let is_healthy = none_during(&all, since, done.after(NOTIFY_TIME));
+                let is_healthy = none_during(&all, since, done.after(NOTIFY_TIME))
+                    || self.is_undisturbed(listener, request);
                 // After a fault, the change may reach the listener's node later than the node that acknowledged the
                 // write.
                 let spread_time = if is_healthy { Duration::ZERO } else { CONVERGE_TIME };

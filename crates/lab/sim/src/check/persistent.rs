@@ -59,7 +59,9 @@ pub(crate) fn check(history: &History) -> Findings {
             let from = if faults.is_cluster {
                 // A node that was healthy until now has applied everything that was committed
                 // `SPREAD_TIME` ago.
-                if !none_during(&around, instant_before(from, CONVERGE_TIME), *at) {
+                if !none_during(&around, instant_before(from, CONVERGE_TIME), *at)
+                    && !faults.has_quorum(machine, from, *at)
+                {
                     findings.counts.excused += 1;
                     continue;
                 }

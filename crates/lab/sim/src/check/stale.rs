@@ -1,6 +1,6 @@
 //! Checks that a read is marked as stale only with a reason: a recent fault in the cluster, a full disk of the machine
 //! that replies, a transfer of the leadership because of a full disk, or a network too slow to confirm a read in time.
-//! With ZAB, a reset of one of the machine's own links is a reason, too.
+//! With ZAB, a reset of one of the machine's own links is a reason, too. A member of a working quorum has no reason.
 
 use super::{
     Findings, History,
@@ -54,6 +54,9 @@ pub(super) fn is_explained(
     from: Instant,
     to: Instant,
 ) -> bool {
+    if faults.has_quorum(machine, from, to) {
+        return false;
+    }
     // Messages that were in transit when the latency dropped still arrive late.
     let slow_since = instant_before(from, Duration::from_secs(1));
     !(none_during(&faults.delaying_reads(machine), instant_before(from, CONVERGE_TIME), to)

@@ -99,20 +99,21 @@ impl Drill {
         }
     }
 
+    pub const ALL: [Self; 9] = [
+        Self::CRASHES,
+        Self::PARTITIONS,
+        Self::LOST_FSYNCS,
+        Self::BIT_FLIPS,
+        Self::NO_FAULTS,
+        Self::LOCKS,
+        Self::READS,
+        Self::GRAY,
+        Self::BOOTSTRAP,
+    ];
+
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
-        let all = [
-            Self::CRASHES,
-            Self::PARTITIONS,
-            Self::LOST_FSYNCS,
-            Self::BIT_FLIPS,
-            Self::NO_FAULTS,
-            Self::LOCKS,
-            Self::READS,
-            Self::GRAY,
-            Self::BOOTSTRAP,
-        ];
-        all.into_iter().find(|drill| drill.name == name)
+        Self::ALL.into_iter().find(|drill| drill.name == name)
     }
 
     pub(crate) fn phase(&self) -> Duration {

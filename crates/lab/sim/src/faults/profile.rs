@@ -101,10 +101,11 @@ impl Profile {
     pub(crate) fn with_busy_clients() -> Self {
         let millis = Duration::from_millis;
         let services = names("service", 2);
+        let persistent = names("fixed", 2);
         let naming = vec![
             NamingWorkload {
                 services: services.clone(),
-                watched: Vec::new(),
+                watched: persistent.clone(),
                 pause: millis(600),
                 manual: false
             };
@@ -115,14 +116,18 @@ impl Profile {
             keys: names("key", 2),
             pause: millis(500),
             content_bytes_max: 20_000,
-            requests_max: 40,
+            requests_max: 120,
             only_publishes: false,
         };
         Self {
             settings: WorldSettings::default(),
             naming,
             beat,
-            operators: Vec::new(),
+            operators: vec![BeatWorkload {
+                services: Vec::new(),
+                persistent,
+                pause: millis(2_000),
+            }],
             config: vec![config; 3],
             lock: Vec::new(),
             faults: Vec::new(),

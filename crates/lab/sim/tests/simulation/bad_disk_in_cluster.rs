@@ -1,8 +1,9 @@
 //! One disk of a cluster loses fsyncs or is damaged. No acknowledged write is lost. The host with the bad disk stops,
 //! and starts again with an empty disk.
 
+use crate::common::{assert_sweep_passes, drill};
 use base::Duration;
-use sim::{Drill, Event, Fault, World, WorldSettings, run_drill, seeded};
+use sim::{Drill, Event, Fault, World, WorldSettings, seeded};
 use storage::Survivors;
 
 const FIVE: Duration = Duration::from_secs(5);
@@ -48,7 +49,7 @@ fn halted(world: &World, machine: usize) -> Option<&str> {
 
 #[test]
 fn follower_without_acknowledged_entries_halts() {
-    for seed in testkit::sweep(0..3) {
+    for seed in testkit::seeds(0..3) {
         let mut world = cluster(seed);
         let leader = world.leader().expect("a leader");
         let bad = (leader + 1) % 3;
@@ -67,7 +68,7 @@ fn follower_without_acknowledged_entries_halts() {
 
 #[test]
 fn leader_without_acknowledged_entries_is_replaced() {
-    for seed in testkit::sweep(0..3) {
+    for seed in testkit::seeds(0..3) {
         let mut world = cluster(seed);
         let bad = world.leader().expect("a leader");
         lose_fsyncs(&mut world, bad, 400);
@@ -83,16 +84,10 @@ fn leader_without_acknowledged_entries_is_replaced() {
 
 #[test]
 fn seeds_with_lost_fsyncs_pass() {
-    for seed in testkit::seeds([7, 8]) {
-        let report = run_drill(seed, 3, &Drill::LOST_FSYNCS, None, false);
-        assert!(report.passed(), "{report}\n{}", report.timeline.join("\n"));
-    }
+    assert_sweep_passes(drill(Drill::LOST_FSYNCS), testkit::seeds([7, 8]));
 }
 
 #[test]
 fn seeds_with_bit_flips_pass() {
-    for seed in testkit::seeds([27, 29]) {
-        let report = run_drill(seed, 3, &Drill::BIT_FLIPS, None, false);
-        assert!(report.passed(), "{report}\n{}", report.timeline.join("\n"));
-    }
+    assert_sweep_passes(drill(Drill::BIT_FLIPS), testkit::seeds([27, 29]));
 }

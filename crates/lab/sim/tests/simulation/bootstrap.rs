@@ -44,7 +44,7 @@ fn five_nodes_form_one_cluster() {
 
 #[test]
 fn crashes_during_bootstrap_form_one_cluster() {
-    for seed in testkit::sweep(0..24) {
+    for seed in testkit::seeds(0..24) {
         let step = seed % 24;
         let mut world = World::cluster(seeded(seed), 3, WorldSettings::default(), false);
         let survivors = [Survivors::None, Survivors::TornLast, Survivors::All][step as usize % 3];
@@ -56,7 +56,7 @@ fn crashes_during_bootstrap_form_one_cluster() {
 
 #[test]
 fn network_cuts_during_bootstrap_form_one_cluster() {
-    for seed in testkit::sweep(0..8) {
+    for seed in testkit::seeds(0..8) {
         let step = seed % 8;
         let mut world = World::cluster(seeded(seed), 3, WorldSettings::default(), false);
         let endpoint = |n: u64| Endpoint::Machine(((step + n) % 3) as usize);

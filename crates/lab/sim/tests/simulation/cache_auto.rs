@@ -301,14 +301,13 @@ fn placement_is_restored_after_a_failure() {
 }
 
 #[test]
-#[ignore = "takes minutes"]
 fn placement_is_restored_after_50_failures() {
     kill_in_rounds(50);
 }
 
 #[test]
 fn laws_hold_under_random_faults() {
-    for seed in testkit::sweep(0..4) {
+    for seed in testkit::seeds(0..4) {
         let (machines, stores_per_machine, replicas) =
             [(3, 2, 1), (5, 1, 1), (3, 3, 2)][seed as usize % 3];
         let acks = [Acks::Replica, Acks::Primary][seed as usize % 2];

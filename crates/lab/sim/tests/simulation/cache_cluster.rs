@@ -64,7 +64,7 @@ fn cache_without_faults_loses_nothing() {
 
 #[test]
 fn cache_keeps_its_laws_under_random_faults() {
-    for seed in testkit::sweep(0..6) {
+    for seed in testkit::seeds(0..6) {
         let (machines, stores_per_machine) = [(3, 2), (6, 1), (5, 2)][seed as usize % 3];
         let persist = [Persist::Always, Persist::Everysec][seed as usize % 2];
         let mut world = start(seed, CacheLayout { machines, stores_per_machine, ..with(persist) });

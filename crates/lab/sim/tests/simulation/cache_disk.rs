@@ -210,7 +210,7 @@ fn run_with_fault(seed: u64, operation: u64, fault: DirectoryFault) -> u64 {
 fn sweep(fault: DirectoryFault) {
     let operations = run_with_fault(0, 0, fault);
     assert!(operations > 50, "{operations}");
-    for seed in testkit::sweep(0..RUNS) {
+    for seed in testkit::seeds(0..RUNS) {
         let one = 1 + seed * 7 % operations;
         let faulty_operations = if seed == 0 { 1..=operations } else { one..=one };
         for operation in faulty_operations {

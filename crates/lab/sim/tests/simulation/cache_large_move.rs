@@ -205,7 +205,7 @@ fn large_busy_slot_moves_into_a_target_that_evicts() {
 
 /// Without files, which the simulator would keep in memory too.
 #[test]
-#[ignore = "needs `--profile long`, and several GB of memory"]
+#[ignore = "takes minutes, and several GB of memory"]
 fn slot_with_500_mb_and_a_million_keys_moves() {
     move_slot(500_000, 1_000_000, false);
 }

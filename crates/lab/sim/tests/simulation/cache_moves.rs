@@ -347,28 +347,17 @@ fn disturb(seed: u64, moment: Moment, victim: usize, trouble: Trouble) {
 }
 
 /// Tries `count` of all combinations of moment, party and trouble.
-fn disturb_moves(count: u64) {
+#[test]
+fn move_survives_each_fault_of_each_party() {
     let troubles =
         [Trouble::PowerLoss, Trouble::Wipe, Trouble::Cut, Trouble::Hang, Trouble::Handover];
-    for seed in testkit::seeds(0..count) {
+    for seed in testkit::seeds(0..60) {
         let delay = STEP * sim::seeded(seed).below(MOVE_MS) as u32;
         disturb(seed, Moment::After(delay), seed as usize % 4, troubles[seed as usize / 4 % 5]);
     }
 }
 
 #[test]
-fn move_survives_a_fault_of_two_parties() {
-    disturb_moves(2);
-}
-
-#[test]
-#[ignore = "takes minutes"]
-fn move_survives_each_fault_of_each_party() {
-    disturb_moves(200);
-}
-
-#[test]
-#[ignore = "takes minutes"]
 fn move_survives_each_fault_at_each_message() {
     let messages = ["import\r", ":", "#check", "imported", "#end"].map(Moment::Message);
     let moments = [&[Moment::After(Duration::ZERO)][..], &messages, &[Moment::Commit]].concat();

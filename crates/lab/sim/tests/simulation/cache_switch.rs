@@ -137,7 +137,7 @@ fn progress(world: &World) -> impl PartialEq + use<> {
 /// Each case is one combination of direction, step, fault and machine.
 fn interrupt(case: u64) {
     let (is_release, fault, machine, step) =
-        (case % 2 == 1, case / 2 % 4, (case / 8 % 3) as usize, case / 8);
+        (case % 2 == 1, case / 2 % 4, (case / 8 % 3) as usize, case / 8 % 32);
     let mut world = manual(case, Persist::Always);
     if is_release {
         assert_eq!(switch(&mut world), Ok(()));
@@ -166,12 +166,6 @@ fn interrupt(case: u64) {
 }
 
 #[test]
-fn switch_survives_faults() {
-    testkit::sweep([80, 33, 122, 43, 92, 55]).for_each(interrupt);
-}
-
-#[test]
-#[ignore = "takes minutes"]
 fn switch_survives_each_fault_at_each_step() {
     for case in testkit::seeds(0..256) {
         interrupt(case);

@@ -1,42 +1,30 @@
-//! Runs of clusters: faults, a calm phase, then everything must recover. A few seeds are fixed.
-//! `SEEDS=1000..1020 cargo test -p sim three_nodes` runs other seeds.
+//! Runs of clusters: faults, a calm phase, then everything must recover.
+//! `SEEDS=1000..1020 cargo xtask sim three_nodes` runs other seeds.
 
-use crate::common::assert_sweep_passes;
+use crate::common::{assert_sweep_passes, drill};
 use base::Engine;
 use sim::{Drill, RunSettings};
 
-fn pass(settings: RunSettings) {
-    let report = settings.run(false);
-    assert!(report.passed(), "{report}\n{}", report.timeline.join("\n"));
-}
-
 #[test]
 fn seeds_of_three_nodes_pass() {
-    assert_sweep_passes(3, testkit::sweep(1..=6));
+    assert_sweep_passes(RunSettings::new(0, 3), testkit::seeds(1..=6));
 }
 
 #[test]
 fn seed_of_five_nodes_passes() {
-    for seed in testkit::seeds([1]) {
-        pass(RunSettings::new(seed, 5));
+    assert_sweep_passes(RunSettings::new(0, 5), testkit::seeds([1]));
+}
+
+fn pass_drills(engine: Engine) {
+    let five_nodes = RunSettings { machines: 5, ..drill(Drill::PARTITIONS) };
+    for settings in Drill::ALL.map(drill).into_iter().chain([five_nodes]) {
+        assert_sweep_passes(RunSettings { engine, ..settings }, testkit::seeds([1]));
     }
 }
 
 #[test]
-fn drill_with_gray_failures_passes() {
-    for seed in testkit::seeds([1]) {
-        pass(RunSettings { drill: Some(Drill::GRAY), ..RunSettings::new(seed, 3) });
-    }
-}
-
-fn pass_drills(engine: Engine) {
-    let drills = [(3, Drill::CRASHES), (3, Drill::LOCKS), (5, Drill::PARTITIONS)];
-    let count = if testkit::sweeps_are_full() { drills.len() } else { 1 };
-    for seed in testkit::seeds([1]) {
-        for (nodes, drill) in drills.into_iter().take(count) {
-            pass(RunSettings { engine, drill: Some(drill), ..RunSettings::new(seed, nodes) });
-        }
-    }
+fn drills_with_raft_pass() {
+    pass_drills(Engine::Raft);
 }
 
 #[test]

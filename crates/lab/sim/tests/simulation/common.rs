@@ -3,8 +3,8 @@
 
 use base::{Duration, Instant};
 use sim::{
-    ClientEvent, ConfigWorkload, Coverage, Event, Outcome, RunSettings, World, WorldSettings,
-    seeded,
+    ClientEvent, ConfigWorkload, Drill, Event, Outcome, PlantedBug, Report, RunSettings, World,
+    WorldSettings, seeded,
 };
 use storage::SimDisk;
 
@@ -60,19 +60,36 @@ pub fn assert_sound(world: &World, what: &str) {
     assert_eq!(sim::violations(world.history()), [] as [String; 0], "{what}");
 }
 
-/// Asserts that runs with random faults pass. In a full sweep, each checker must also have required something.
-pub fn assert_sweep_passes(machines: usize, seeds: impl Iterator<Item = u64>) {
-    let settings = RunSettings::new(0, machines);
-    let mut sweep = Coverage::default();
-    for seed in seeds {
-        let report = RunSettings { seed, ..settings }.run(false);
-        assert!(report.passed(), "{report}\n{}", report.timeline.join("\n"));
-        sweep.merge(&report.coverage);
+/// Asserts that the runs of these seeds pass, and that each checker has required something.
+pub fn assert_sweep_passes(settings: RunSettings, seeds: impl Iterator<Item = u64>) {
+    let assert_passed =
+        |report: &Report| assert!(report.passed(), "{report}\n{}", report.timeline.join("\n"));
+    println!("{}", settings.sweep(seeds, false, assert_passed).expect("no checker is idle"));
+}
+
+/// A planted bug must be found by one of the seeds from 1 to this one.
+pub const PLANTED_SEEDS_MAX: u64 = 100;
+
+/// Runs the seeds from 1 on until `checker` finds the planted bug. That seed must pass without the bug.
+pub fn assert_found(name: &str, checker: &str, settings: RunSettings) {
+    let bug = Some(PlantedBug::named(name).expect("a known bug"));
+    for seed in 1..=PLANTED_SEEDS_MAX {
+        let report = RunSettings { seed, bug, ..settings }.run(false);
+        let stuck = report.stuck.map(|reason| format!("stuck: {reason}"));
+        let mut findings = report.violations.into_iter().chain(stuck);
+        if let Some(finding) = findings.find(|finding| finding.starts_with(checker)) {
+            println!("{name}: found by seed {seed}: {finding}");
+            let without = RunSettings { seed, ..settings }.run(false);
+            assert!(without.passed(), "seed {seed} fails without the bug, too: {without}");
+            return;
+        }
     }
-    if testkit::sweeps_are_full() {
-        let idle = settings.idle_checkers(&sweep);
-        assert!(idle.is_empty(), "{idle:?} have required nothing: {sweep}");
-    }
+    panic!("{name} was not found by {checker} in {PLANTED_SEEDS_MAX} seeds");
+}
+
+/// A run of three nodes with this drill.
+pub fn drill(drill: Drill) -> RunSettings {
+    RunSettings { drill: Some(drill), ..RunSettings::new(0, 3) }
 }
 
 /// Times of acknowledged writes.

@@ -65,12 +65,6 @@ fn sweep(planted: Option<PlantedBug>, step: usize) -> Option<String> {
 }
 
 #[test]
-fn power_loss_with_lagging_tables_loses_nothing() {
-    assert_eq!(sweep(None, 23), None);
-}
-
-#[test]
-#[ignore = "full run"]
 fn power_loss_at_each_operation_of_both_workers_is_safe() {
     assert_eq!(sweep(None, 1), None);
 }
@@ -101,7 +95,6 @@ fn full_disk_empties_its_log_within_seconds() {
 }
 
 #[test]
-#[ignore = "full run"]
 fn idle_cluster_empties_its_log_within_ten_minutes() {
     for engine in [Engine::Raft, Engine::Paxos, Engine::Zab] {
         let mut world = cluster(1, WorldSettings { engine, ..settings() });

@@ -205,7 +205,6 @@ fn snapshot_over_slow_link_is_sent_once() {
 }
 
 #[test]
-#[ignore = "publishes 60 MB"]
 fn large_snapshot_over_slow_link_is_sent_once() {
     transfer_snapshot(Engine::Raft, 60, 1_250_000);
 }

@@ -199,7 +199,6 @@ fn handovers_and_moves_cause_no_error() {
 }
 
 #[test]
-#[ignore = "full run"]
 fn rolling_restart_switches_in_both_directions() -> ProcedureResult {
     let eventual = Policy { acks: Acks::Primary, ..policy(2) };
     let layout = CacheLayout { persist: Persist::Everysec, clients: 2, ..one_shard(eventual) };
@@ -231,7 +230,6 @@ fn rolling_restart_switches_in_both_directions() -> ProcedureResult {
 }
 
 #[test]
-#[ignore = "sweeps over seeds"]
 fn history_is_linearizable_under_random_faults() {
     for seed in testkit::seeds(0..8) {
         let layout = match seed % 4 {
@@ -256,7 +254,6 @@ fn history_is_linearizable_under_random_faults() {
 }
 
 #[test]
-#[ignore = "sweeps over seeds"]
 fn history_is_linearizable_during_procedures() {
     for seed in testkit::seeds(0..10) {
         run_procedure(seed).unwrap();

@@ -1,4 +1,4 @@
-//! Integration tests of `sim`. A filter selects a module: `cargo test -p sim bad_disk_in_cluster::`.
+//! Integration tests of `sim`. A filter selects a module: `cargo xtask sim bad_disk_in_cluster::`.
 
 mod audit_log;
 mod auto;

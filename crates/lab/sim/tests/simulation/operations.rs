@@ -27,7 +27,6 @@ fn rolling_restart_with_empty_disks_loses_nothing() -> ProcedureResult {
 
 /// The spare of a third node can take the place of the lost store, so the restarted node has no store to wait for.
 #[test]
-#[ignore = "full run"]
 fn empty_node_waits_for_the_copy_on_another_node() -> ProcedureResult {
     let auto = Some(Policy::default());
     let layout = CacheLayout { stores_per_machine: 1, auto, ..large_cache(Acks::Primary) };
@@ -46,7 +45,6 @@ fn scaling_out_and_in_loses_nothing() -> ProcedureResult {
 }
 
 #[test]
-#[ignore = "full run"]
 fn dead_nodes_are_replaced_one_after_another() -> ProcedureResult {
     let mut operator = Operator::install(5, large_cache(Acks::Replica), 3)?;
     for machine in [1, 2] {
@@ -78,7 +76,6 @@ fn recovery_keeps_the_keys_of_a_node_that_returns_last() -> ProcedureResult {
 }
 
 #[test]
-#[ignore = "sweeps over seeds"]
 fn recovery_keeps_all_keys_in_any_order() {
     for seed in testkit::seeds(0..12) {
         let other = [Disk::Empty, Disk::OnlyCache][seed as usize % 2];
@@ -160,7 +157,6 @@ fn empty_node_replaces_itself_after_a_power_loss_of_all() -> ProcedureResult {
 }
 
 #[test]
-#[ignore = "full run"]
 fn tokens_increase_after_recovery_of_an_outdated_node() -> ProcedureResult {
     let layout = CacheLayout { clients: 0, ..layout(Acks::Primary) };
     let mut operator = Operator::install(7, layout, 3)?;
@@ -194,7 +190,6 @@ fn secret_rotation_loses_nothing() -> ProcedureResult {
 
 /// The node is isolated by its new secret, and reports ready after a minute, like any isolated node.
 #[test]
-#[ignore = "full run"]
 fn secret_rotation_without_first_round_isolates_the_node() -> ProcedureResult {
     let mut operator = Operator::install(11, large_cache(Acks::Primary), 3)?;
     let secret = membership::Secret::new(&[8; 32])?;
@@ -255,7 +250,6 @@ fn audit_finds_the_loss_of_both_copies() -> ProcedureResult {
 }
 
 #[test]
-#[ignore = "sweeps over seeds"]
 fn restarts_lose_nothing_in_any_layout() {
     for seed in testkit::seeds(0..12) {
         let (machines, stores_per_machine, replicas) =
@@ -271,7 +265,6 @@ fn restarts_lose_nothing_in_any_layout() {
 }
 
 #[test]
-#[ignore = "sweeps over seeds"]
 fn procedures_lose_nothing_during_gray_failures() {
     for seed in testkit::seeds(0..12) {
         let layout = CacheLayout { machines: 4, ..large_cache(Acks::Replica) };

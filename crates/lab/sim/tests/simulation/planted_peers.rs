@@ -1,101 +1,61 @@
 //! Tests the simulator with deliberately planted bugs that need several nodes. For each bug, a fault scenario (`Drill`)
-//! provokes it, and the expected checker must find it within a few seeds. The table in the crate's README lists how
-//! many seeds were needed.
+//! provokes it, and the expected checker must find it. `--nocapture` prints the seed that finds it.
 
+use crate::common::{PLANTED_SEEDS_MAX, assert_found, drill};
 use base::Duration;
 use sim::{
-    ConfigWorkload, Drill, Endpoint, Fault, NetworkFault, PlantedBug, Report, World, WorldSettings,
-    run_drill, seeded,
+    ConfigWorkload, Drill, Endpoint, Fault, NetworkFault, PlantedBug, World, WorldSettings, seeded,
 };
 use storage::Survivors;
 
-/// Maximum number of seeds until a bug is found.
-const SEEDS_MAX: u64 = 6;
-
-/// Runs a drill (a schedule of faults) with the seeds from `first` on until `checker` finds the bug. The same seed must
-/// pass without the bug.
-fn assert_found(name: &str, checker: &str, drill: &Drill, first: u64) {
-    let bug = PlantedBug::named(name).expect("a known bug");
-    let by_checker = |report: &Report| {
-        let mut violations = report.violations.iter();
-        violations.any(|what| what.starts_with(checker))
-            || (checker == "stuck" && report.stuck.is_some())
-    };
-    for (needed, seed) in (1..).zip(testkit::seeds(first..first + SEEDS_MAX)) {
-        let report = run_drill(seed, 3, drill, Some(bug), false);
-        if by_checker(&report) {
-            let violation = report.violations.iter().find(|what| what.starts_with(checker));
-            let violation = violation.cloned().or(report.stuck).unwrap_or_default();
-            println!("| {name} | {first} | {needed} | {violation}");
-            let without = run_drill(seed, 3, drill, None, false);
-            assert!(without.passed(), "seed {seed} fails without the bug, too: {without}");
-            return;
-        }
-        println!("{name}: seed {seed} finds {report}");
-    }
-    panic!("{name} was not found by {checker} in {SEEDS_MAX} seeds from {first} on");
-}
-
 macro_rules! bugs {
-    ($($(#[$attribute:meta])* $test:ident: $name:literal by $checker:literal in $drill:ident from $first:literal;)*) => {
-        $(#[test] $(#[$attribute])* fn $test() { assert_found($name, $checker, &Drill::$drill, $first); })*
+    ($($test:ident: $name:literal by $checker:literal in $drill:ident;)*) => {
+        $(#[test] fn $test() { assert_found($name, $checker, drill(Drill::$drill)); })*
     };
 }
 
 bugs! {
-    #[ignore = "full run"]
-    stale_reads_unmarked: "stale-reads-unmarked" by "linear" in PARTITIONS from 2;
-    write_acked_before_crash: "write-acked-without-quorum" by "linear" in CRASHES from 1;
-    #[ignore = "full run"]
-    write_acked_by_minority: "write-acked-without-quorum" by "minority" in PARTITIONS from 1;
-    #[ignore = "full run"]
-    vote_not_written: "vote-not-written" by "the host of" in CRASHES from 1;
-    tables_ahead_of_log: "tables-ahead-of-log" by "the host of" in CRASHES from 1;
-    one_cluster_per_node: "one-cluster-per-node" by "formed" in NO_FAULTS from 1;
-    #[ignore = "full run"]
-    follower_views_lost: "follower-views-lost" by "replicas" in NO_FAULTS from 1;
-    #[ignore = "full run"]
-    follower_notifications_lost: "follower-notifications-lost" by "listen" in NO_FAULTS from 1;
-    all_reads_marked_stale: "all-reads-marked-stale" by "stale" in NO_FAULTS from 1;
+    stale_reads_unmarked: "stale-reads-unmarked" by "linear" in PARTITIONS;
+    write_acked_before_crash: "write-acked-without-quorum" by "linear" in CRASHES;
+    write_acked_by_minority: "write-acked-without-quorum" by "minority" in PARTITIONS;
+    vote_not_written: "vote-not-written" by "the host of" in CRASHES;
+    tables_ahead_of_log: "tables-ahead-of-log" by "the host of" in CRASHES;
+    one_cluster_per_node: "one-cluster-per-node" by "formed" in NO_FAULTS;
+    follower_views_lost: "follower-views-lost" by "replicas" in NO_FAULTS;
+    follower_notifications_lost: "follower-notifications-lost" by "listen" in NO_FAULTS;
+    all_reads_marked_stale: "all-reads-marked-stale" by "stale" in NO_FAULTS;
 }
 
 bugs! {
-    digests_ignored: "digests-ignored" by "stuck" in PARTITIONS from 30;
-    #[ignore = "full run"]
-    peer_deletions_ignored: "peer-deletions-ignored" by "gone" in NO_FAULTS from 1;
-    #[ignore = "full run"]
-    newer_records_overwritten: "newer-records-overwritten" by "gone" in PARTITIONS from 2;
-    #[ignore = "full run"]
-    unlisted_records_deleted: "unlisted-records-deleted" by "living" in PARTITIONS from 10;
-    pushes_empty: "pushes-empty" by "empty-push" in NO_FAULTS from 1;
-    #[ignore = "full run"]
-    lock_renewals_ignored: "lock-renewals-ignored" by "locks" in LOCKS from 1;
-    tokens_per_node: "tokens-per-node" by "locks" in LOCKS from 1;
+    digests_ignored: "digests-ignored" by "stuck" in PARTITIONS;
+    peer_deletions_ignored: "peer-deletions-ignored" by "gone" in NO_FAULTS;
+    newer_records_overwritten: "newer-records-overwritten" by "gone" in PARTITIONS;
+    unlisted_records_deleted: "unlisted-records-deleted" by "living" in PARTITIONS;
+    pushes_empty: "pushes-empty" by "empty-push" in NO_FAULTS;
+    lock_renewals_ignored: "lock-renewals-ignored" by "locks" in LOCKS;
+    tokens_per_node: "tokens-per-node" by "locks" in LOCKS;
 }
 
 bugs! {
-    staleness_from_heartbeat: "staleness-from-heartbeat" by "floors" in READS from 3;
-    #[ignore = "full run"]
-    staleness_from_end_of_round: "staleness-from-end-of-round" by "floors" in READS from 3;
-    #[ignore = "full run"]
-    read_budget_ignored: "read-budget-ignored" by "floors" in READS from 1;
-    #[ignore = "full run"]
-    index_ahead_of_views: "index-ahead-of-views" by "floors" in READS from 1;
+    staleness_from_heartbeat: "staleness-from-heartbeat" by "floors" in READS;
+    staleness_from_end_of_round: "staleness-from-end-of-round" by "floors" in READS;
+    read_budget_ignored: "read-budget-ignored" by "floors" in READS;
+    index_ahead_of_views: "index-ahead-of-views" by "floors" in READS;
 }
 
 /// Finds a bug with a short scenario: tries seeds until the scenario fails. Without the bug, the
 /// same seed must pass.
-fn assert_found_by(name: &str, seeds: u64, fails: fn(u64, Option<PlantedBug>) -> bool) {
+fn assert_found_by(name: &str, fails: fn(u64, Option<PlantedBug>) -> bool) {
     let bug = PlantedBug::named(name);
     assert!(bug.is_some(), "a known bug");
-    for seed in testkit::seeds(1..=seeds) {
+    for seed in 1..=PLANTED_SEEDS_MAX {
         if fails(seed, bug) {
-            println!("| {name} | 1 | {seed} | a scenario");
+            println!("{name}: found by seed {seed}");
             assert!(!fails(seed, None), "{name}: seed {seed} fails without the bug, too");
             return;
         }
     }
-    panic!("{name} was not found in {seeds} seeds");
+    panic!("{name} was not found in {PLANTED_SEEDS_MAX} seeds");
 }
 
 /// Whether a cut-off leader, unaware of the new leader, returns overwritten content without marking it as stale.
@@ -123,7 +83,7 @@ fn old_leader_returns_old_data(seed: u64, planted: Option<PlantedBug>) -> bool {
 
 #[test]
 fn leader_reads_without_quorum() {
-    assert_found_by("leader-reads-without-quorum", 10, old_leader_returns_old_data);
+    assert_found_by("leader-reads-without-quorum", old_leader_returns_old_data);
 }
 
 fn cluster(seed: u64, planted: Option<PlantedBug>) -> World {
@@ -135,7 +95,7 @@ fn cluster(seed: u64, planted: Option<PlantedBug>) -> World {
 
 #[test]
 fn follower_reads_without_leader() {
-    assert_found_by("follower-reads-without-leader", 10, |seed, planted| {
+    assert_found_by("follower-reads-without-leader", |seed, planted| {
         let mut world = cluster(seed, planted);
         let limit = Duration::from_secs(5);
         let leader = world.leader().expect("a leader");
@@ -149,7 +109,7 @@ fn follower_reads_without_leader() {
 
 #[test]
 fn log_write_acked_early() {
-    assert_found_by("log-write-acked-early", 10, |seed, planted| {
+    assert_found_by("log-write-acked-early", |seed, planted| {
         let mut world = cluster(seed, planted);
         let limit = Duration::from_secs(5);
         let leader = world.leader().expect("a leader");
@@ -168,7 +128,7 @@ fn log_write_acked_early() {
 
 #[test]
 fn peer_changes_not_pushed() {
-    assert_found_by("peer-changes-not-pushed", 3, |seed, planted| {
+    assert_found_by("peer-changes-not-pushed", |seed, planted| {
         let mut world = cluster(seed, planted);
         let watcher = world.add_manual_client(vec![1], &["orders"]);
         world.subscribe(watcher, "orders");
@@ -182,7 +142,7 @@ fn peer_changes_not_pushed() {
 
 #[test]
 fn identity_not_written() {
-    assert_found_by("identity-not-written", 3, |seed, planted| {
+    assert_found_by("identity-not-written", |seed, planted| {
         let mut world = cluster(seed, planted);
         let machine = 1;
         world.stay_down(machine);
@@ -197,7 +157,7 @@ fn identity_not_written() {
 /// A restarted machine has its disk, but not the instances that were registered while it was down.
 #[test]
 fn ready_before_sync() {
-    assert_found_by("ready-before-sync", 3, |seed, planted| {
+    assert_found_by("ready-before-sync", |seed, planted| {
         let mut world = cluster(seed, planted);
         world.stay_down(2);
         world.plan_on(2, world.now(), Fault::Kill);
@@ -218,7 +178,7 @@ fn ready_before_sync() {
 
 #[test]
 fn snapshot_rows_lost() {
-    assert_found_by("snapshot-rows-lost", 3, |seed, planted| {
+    assert_found_by("snapshot-rows-lost", |seed, planted| {
         let mut world = cluster(seed, planted);
         let leader = world.leader().expect("a leader");
         let behind = (leader + 1) % 3;
@@ -245,7 +205,7 @@ fn snapshot_rows_lost() {
 /// On a slow network, two candidates in one term are common.
 #[test]
 fn rejected_votes_counted() {
-    assert_found_by("rejected-votes-counted", 8, |seed, planted| {
+    assert_found_by("rejected-votes-counted", |seed, planted| {
         let millis = Duration::from_millis;
         let settings = WorldSettings {
             planted,

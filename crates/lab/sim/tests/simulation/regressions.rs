@@ -63,7 +63,7 @@ fn full_disk_at_first_start_delays_start() {
 fn rows_before_full_disk_survive_next_crash() {
     let disk = started_disk();
     let ends = [Fault::Stop, Fault::Kill, Fault::PowerLoss(Survivors::Random)];
-    for seed in testkit::sweep(0..6) {
+    for seed in testkit::seeds(0..6) {
         let end = ends[seed as usize % ends.len()];
         let mut world = world(seed, &disk);
         let pause = Duration::from_millis(60);
@@ -205,7 +205,7 @@ fn listen_after_partition_reports_change_as_stale() {
         let Event::Client { machine: 0, event, .. } = event else { return false };
         matches!(event, ClientEvent::ListenReplied { changed, stale: true, .. } if !changed.is_empty())
     };
-    for seed in testkit::sweep(0..8) {
+    for seed in testkit::seeds(0..8) {
         let mended_after = Duration::from_millis(200 * (seed % 8));
         let mut world = World::cluster(seeded(seed), 3, WorldSettings::default(), false);
         assert!(world.run_until(Duration::from_secs(20), World::is_ready));

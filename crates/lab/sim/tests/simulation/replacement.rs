@@ -10,7 +10,7 @@ use sim::{World, WorldSettings};
 fn second_disk_loss_keeps_the_quorum() {
     for engine in Engine::ALL {
         // During, before and after the handover of the vote.
-        for seconds in testkit::sweep([10, 6, 12]) {
+        for seconds in [10, 6, 12] {
             let restart = (secs(2), secs(2));
             let mut world =
                 cluster(1, WorldSettings { engine, restart, ..WorldSettings::default() });

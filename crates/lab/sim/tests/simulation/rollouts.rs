@@ -64,7 +64,7 @@ fn kill_leader(world: &mut World) -> usize {
 
 #[test]
 fn rollout_continues_after_death_of_leader() {
-    for seed in testkit::sweep(1..4) {
+    for seed in testkit::seeds(1..4) {
         let mut world = cluster(seed);
         start(&mut world, r#"{"content": "new", "steps": [25, 50, 100], "interval_ms": 5000}"#);
         assert!(world.run_until(secs(4), |world| having(world, "new").len() == 2), "a quarter");

@@ -1,13 +1,9 @@
-//! Runs of fixed seeds: faults, a calm phase, then everything must recover.
+//! Runs of a single node: faults, a calm phase, then everything must recover.
 
 use crate::common::assert_sweep_passes;
+use sim::RunSettings;
 
 #[test]
-fn seeds_1_to_12_pass() {
-    assert_sweep_passes(1, testkit::sweep(1..=12));
-}
-
-#[test]
-fn seeds_13_to_24_pass() {
-    assert_sweep_passes(1, testkit::sweep(13..=24));
+fn seeds_of_one_node_pass() {
+    assert_sweep_passes(RunSettings::new(0, 1), testkit::seeds(1..=24));
 }

@@ -1,6 +1,7 @@
 //! A seed gives the same run in another process. The real machine has no influence.
 
-use sim::{Drill, PlantedBug, Report, run, run_drill};
+use crate::common::drill;
+use sim::{Drill, PlantedBug, Report, RunSettings, run};
 use std::process::Command;
 
 fn outcome(arguments: &[&str]) -> String {
@@ -37,5 +38,6 @@ fn assert_replays(report: &Report) {
 #[test]
 fn failed_run_prints_command_that_repeats_it() {
     assert_replays(&run(1, Some(PlantedBug::OldListsPublished), false));
-    assert_replays(&run_drill(1, 3, &Drill::NO_FAULTS, Some(PlantedBug::PushesEmpty), false));
+    let bug = Some(PlantedBug::PushesEmpty);
+    assert_replays(&RunSettings { seed: 1, bug, ..drill(Drill::NO_FAULTS) }.run(false));
 }

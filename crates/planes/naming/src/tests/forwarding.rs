@@ -437,7 +437,7 @@ struct RandomRun {
 }
 
 impl RandomRun {
-    fn new(seed: u8, cuts: bool) -> Self {
+    fn new(seed: u64, cuts: bool) -> Self {
         let net = three();
         let test_client = |number| TestClient {
             instance: client(number),
@@ -447,7 +447,7 @@ impl RandomRun {
             since: net.now.instant,
         };
         let clients = (1..=8).map(test_client).collect();
-        Self { net, rng: Rng::from_seed([seed; 32]), clients, cuts }
+        Self { net, rng: Rng::from_seed(testkit::seed_bytes(seed)), clients, cuts }
     }
 
     fn node(&mut self) -> usize {
@@ -581,7 +581,7 @@ impl RandomRun {
 
     /// Checks that all nodes list exactly the running clients, and that each registration is owned by the responsible
     /// node.
-    fn check(&self, seed: u8) {
+    fn check(&self, seed: u64) {
         let number =
             |client: &TestClient| client.instance.ip.trim_start_matches("10.0.0.").to_owned();
         let expected: Vec<String> = self
@@ -603,7 +603,7 @@ impl RandomRun {
 
 #[test]
 fn after_random_faults_only_live_clients_are_listed() {
-    for seed in testkit::sweep(0..20) {
+    for seed in testkit::seeds(0..20) {
         let mut run = RandomRun::new(seed, true);
         for _ in 0..120 {
             run.step();
@@ -617,7 +617,7 @@ fn after_random_faults_only_live_clients_are_listed() {
 
 #[test]
 fn beating_client_is_always_listed_without_partition() {
-    for seed in testkit::sweep(0..20) {
+    for seed in testkit::seeds(0..20) {
         let mut run = RandomRun::new(seed, false);
         for _ in 0..120 {
             run.step();

@@ -87,14 +87,14 @@ pub const FAULTS: Faults = Faults {
 
 impl World {
     /// ZAB receives links that keep the order of messages, because its sessions end otherwise.
-    pub fn new(engine: Engine, seed: u8, voters: &[u64]) -> Self {
+    pub fn new(engine: Engine, seed: u64, voters: &[u64]) -> Self {
         let faults =
             if engine == Engine::Zab { Faults::none(FAULTS.delay_max / 2) } else { FAULTS };
         let mut world = Self {
             engine,
             now: Now::START,
             nodes: BTreeMap::new(),
-            network: Network::datagrams([seed; 32], faults),
+            network: Network::datagrams(testkit::seed_bytes(seed), faults),
             disk_max: Duration::from_millis(5),
             slow_disks: BTreeMap::new(),
             disk_due: BTreeMap::new(),

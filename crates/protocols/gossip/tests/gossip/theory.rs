@@ -91,7 +91,6 @@ fn updates_spread_in_logarithmic_time() {
 }
 
 #[test]
-#[ignore = "full run"]
 fn thousand_nodes_spread_updates_and_detect_death() {
     let mut network = Network::formed(1, LAN, 1000, |_| {});
     let rounds = seconds(update_one(&mut network)) / 0.2;

@@ -4,6 +4,5 @@ mod commands;
 mod messages;
 mod nodes_file;
 mod route;
-mod simulation;
 mod stock;
 mod votes;

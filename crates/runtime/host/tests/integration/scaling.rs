@@ -127,7 +127,6 @@ fn metadata_for_many_instances_is_limited() {
 }
 
 #[test]
-#[ignore = "starts more than 200 hosts"]
 fn no_batch_route_grows_with_a_product() {
     check(ROUTES, &DIMENSIONS);
 }

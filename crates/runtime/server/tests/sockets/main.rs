@@ -1,4 +1,4 @@
-//! Integration tests of `server`. A filter selects a module: `cargo test -p server attacks::`.
+//! Integration tests of `server`. A filter selects a module: `cargo xtask system attacks::`.
 
 mod attacks;
 mod cluster;

@@ -127,7 +127,7 @@ fn warm_start_snapshot_is_read_up_to_first_damage() {
     sim.flip_bit("hint", 5, 1);
     sim.flip_bit("hint", 5100, 1);
     drop(disk);
-    for seed in testkit::seeds(0..20_u64) {
+    for seed in 0..20 {
         let torn = sim.copy();
         for _ in 0..seed {
             torn.crash(Survivors::None);

@@ -46,8 +46,8 @@ fn write_until_crash(sim: &SimDisk, mut model: RecoveredLog, rng: &mut Rng) -> [
 
 #[test]
 fn torn_end_is_cut_off_and_a_flip_is_never_taken_for_one() {
-    for seed in testkit::seeds(0..8_u64) {
-        let mut rng = rng(seed as u8);
+    for seed in testkit::seeds(0..8) {
+        let mut rng = rng(seed);
         let (sim, mut model) = (SimDisk::new(rng.fork()), RecoveredLog::default());
         drop(open(&sim).unwrap());
         for _ in 0..150 {

@@ -195,7 +195,6 @@ fn fencing_tokens_increase_across_recoveries() {
 }
 
 #[test]
-#[ignore = "a replacement takes 10 s"]
 fn replacement_gets_the_name_of_its_former_self() {
     // Nodes with a cache have distinct names.
     let mut cluster = Cluster::on_loopback(3).with_cache("").started();

@@ -66,7 +66,6 @@ impl Writer {
 
 /// In the first round, the nodes know the old secret only from their disks, like nodes that have joined with a token.
 #[test]
-#[ignore = "seven restarts"]
 fn no_client_is_denied_during_both_rotations() {
     let mut cluster = Cluster::on_loopback(3).with_login(PASSWORD).started();
     cluster.home.write("next", "the next secret of this test, long enough");

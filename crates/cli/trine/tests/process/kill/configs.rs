@@ -44,7 +44,7 @@ fn acknowledged_publishes_survive_many_kills() {
     // By key: the last acknowledged value, and the greatest value that was sent.
     let mut published: BTreeMap<u64, (u64, u64)> = BTreeMap::new();
     let mut value = 0;
-    for round in testkit::sweep(0..KILLS) {
+    for round in 0..KILLS {
         let mut server =
             Server::start(&home, "server --listen-api 127.0.0.1:0 --auth off --data data");
         let mut stream = server.connect();
@@ -90,6 +90,5 @@ fn acknowledged_publishes_survive_many_kills() {
     }
     let acknowledged: u64 =
         published.values().map(|(acknowledged, _)| *acknowledged).max().unwrap_or(0);
-    let kills = testkit::sweep(0..KILLS).count() as u64;
-    assert!(acknowledged > kills, "too few publishes to show anything: {acknowledged}");
+    assert!(acknowledged > KILLS.into(), "too few publishes to show anything: {acknowledged}");
 }

@@ -9,16 +9,16 @@ const COPY: u64 = 13;
 
 /// The processes that run at the end of the test. With an even seed the copy is stopped, with an
 /// odd seed the original.
-fn remaining(seed: u8) -> [u64; 3] {
+fn remaining(seed: u64) -> [u64; 3] {
     [1, 2, if seed.is_multiple_of(2) { 3 } else { COPY }]
 }
 
 /// Cuts and heals links at random, with the original and the copy on different sides of each cut. Then stops one of the
 /// two and lets the other nodes converge.
-fn with_a_copy(seed: u8) -> World {
+fn with_a_copy(seed: u64) -> World {
     let mut world = World::new(Engine::Raft, seed, &[1, 2, 3]);
     world.run(2500);
-    let mut rng = base::Rng::from_seed([seed.wrapping_add(50); 32]);
+    let mut rng = base::Rng::from_seed(testkit::seed_bytes(seed.wrapping_add(50)));
     world.copy(3, COPY);
     let mut next = 0;
     for round in 0..60 {

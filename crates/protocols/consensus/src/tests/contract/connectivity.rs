@@ -3,10 +3,10 @@
 
 use super::*;
 
-const SEEDS: std::ops::Range<u8> = 0..5;
+const SEEDS: std::ops::Range<u64> = 0..5;
 
 /// Starts a group. Returns its leader, and then the followers by id.
-pub(super) fn group(engine: Engine, seed: u8, size: u64) -> (World, Vec<u64>) {
+pub(super) fn group(engine: Engine, seed: u64, size: u64) -> (World, Vec<u64>) {
     let mut ids: Vec<u64> = (1..=size).collect();
     let mut world = World::new(engine, seed, &ids);
     world.run(5000);

@@ -153,7 +153,7 @@ fn invalid_member_changes_are_refused(engine: Engine) {
     assert!(all.iter().all(|why| matches!(why, Refusal::InvalidMembers(_))));
 }
 
-fn small_log(engine: Engine, seed: u8) -> World {
+fn small_log(engine: Engine, seed: u64) -> World {
     let mut world = World::new(engine, seed, &[]);
     world.log_bytes_max = 8000;
     for id in 1..=3 {

@@ -68,14 +68,14 @@ fn voter_crash_at_any_write_keeps_acknowledged_writes(engine: Engine) {
 }
 
 /// Runs 30 s of random faults, then lets the group recover.
-fn chaos(engine: Engine, seed: u8) -> World {
+fn chaos(engine: Engine, seed: u64) -> World {
     let mut world = World::new(engine, seed, &[]);
     world.log_bytes_max = 6000;
     for id in 1..=3 {
         world.add(id, &[1, 2, 3]);
     }
     world.network.faults.lost_per_mille = 50;
-    let mut rng = base::Rng::from_seed([seed.wrapping_add(100); 32]);
+    let mut rng = base::Rng::from_seed(testkit::seed_bytes(seed.wrapping_add(100)));
     let mut next = 0;
     for _ in 0..300 {
         world.run(100);
@@ -149,14 +149,14 @@ fn same_seed_produces_same_trace(engine: Engine) {
 }
 
 /// Five nodes change their votes and suffer faults in quick succession, on a network that also reorders and repeats.
-fn churn(engine: Engine, seed: u8) -> World {
+fn churn(engine: Engine, seed: u64) -> World {
     let mut world = World::new(engine, seed, &[]);
     world.log_bytes_max = 6000;
     for id in 1..=5 {
         world.add(id, if id <= 3 { &[1, 2, 3] } else { &[] });
     }
     let calm = world.network.faults;
-    let mut rng = base::Rng::from_seed([seed.wrapping_add(7); 32]);
+    let mut rng = base::Rng::from_seed(testkit::seed_bytes(seed.wrapping_add(7)));
     for n in 1..=1500 {
         world.run(rng.below(if n % 10 == 0 { 600 } else { 8 }));
         let (id, other) = (1 + rng.below(5), 1 + rng.below(5));
@@ -198,7 +198,7 @@ fn churn(engine: Engine, seed: u8) -> World {
 
 fn changes_of_members_under_faults_keep_writes(engine: Engine) {
     let (mut acknowledged, mut changes) = (0, 0);
-    for seed in testkit::sweep([0, 1, 2, 3, 4, 5, 6, 7, 51, 64]) {
+    for seed in testkit::seeds([0, 1, 2, 3, 4, 5, 6, 7, 51, 64]) {
         let world = churn(engine, seed);
         let leader = world.leader().unwrap_or_else(|| panic!("seed {seed}: no leader"));
         let texts = world.texts(leader);
@@ -222,9 +222,8 @@ fn changes_of_members_under_faults_keep_writes(engine: Engine) {
         }
         acknowledged += texts.len();
     }
-    let (writes_min, changes_min) = if testkit::sweeps_are_full() { (1000, 50) } else { (200, 10) };
     assert!(
-        testkit::seeds_are_overridden() || acknowledged > writes_min && changes > changes_min,
+        testkit::seeds_are_overridden() || acknowledged > 1000 && changes > 50,
         "{acknowledged}, {changes}"
     );
 }

@@ -5,7 +5,7 @@ use super::{connectivity::group, *};
 fn for_each_group(size: u64, check: impl Fn(&mut World, &[u64])) {
     for seed in testkit::seeds(0..5) {
         for engine in [Engine::Raft, Engine::Paxos] {
-            let (mut world, ids) = group(engine, seed as u8, size);
+            let (mut world, ids) = group(engine, seed, size);
             check(&mut world, &ids);
         }
     }

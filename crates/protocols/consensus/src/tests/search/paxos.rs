@@ -142,7 +142,6 @@ fn repair_of_gaps() {
 }
 
 #[test]
-#[ignore = "long"]
 fn any_crash_during_a_change_of_leader() {
     for victim in [&[1], &[2], &[3]] {
         Scenario {
@@ -169,7 +168,6 @@ fn any_crash_during_a_change_of_leader() {
 
 /// Two candidates compete, for the same ballot or for successive ones.
 #[test]
-#[ignore = "long"]
 fn two_elections() {
     Scenario {
         start: first_leader([]),
@@ -186,7 +184,6 @@ fn two_elections() {
 }
 
 #[test]
-#[ignore = "long"]
 fn duplicates() {
     Scenario {
         start: first_leader([]),

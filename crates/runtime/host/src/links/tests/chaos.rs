@@ -5,7 +5,7 @@ use base::{Duration, Rng};
 
 const CONTENT_BYTES: usize = 60_000;
 /// Number of runs, about two seconds each.
-const SEEDS: u8 = 3;
+const SEEDS: u64 = 3;
 
 /// Causes or repairs one random failure.
 fn disturb(net: &mut Net, rng: &mut Rng) -> String {
@@ -42,8 +42,8 @@ fn disturb(net: &mut Net, rng: &mut Rng) -> String {
     }
 }
 
-fn survive(seed: u8) -> u64 {
-    let mut rng = Rng::from_seed([seed; 32]);
+fn survive(seed: u64) -> u64 {
+    let mut rng = Rng::from_seed(testkit::seed_bytes(seed));
     let mut net = Net::new(3, 1 << 20);
     net.run_until_ready();
     let mut events = Vec::new();

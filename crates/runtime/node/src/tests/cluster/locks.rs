@@ -30,12 +30,12 @@ struct Run {
 }
 
 impl Run {
-    fn new(seed: u8) -> Self {
+    fn new(seed: u64) -> Self {
         let mut cluster = Cluster::new(3, false);
         cluster.wait(Duration::from_secs(5));
         Self {
             cluster,
-            rng: Rng::from_seed([seed; 32]),
+            rng: Rng::from_seed(testkit::seed_bytes(seed)),
             clients: Default::default(),
             greatest_token: Token(0),
             owners: Default::default(),
@@ -179,7 +179,7 @@ impl Run {
 #[test]
 fn lock_has_one_holder_despite_random_crashes() {
     let mut grants = 0;
-    for seed in testkit::sweep(0..12) {
+    for seed in testkit::seeds(0..12) {
         let mut run = Run::new(seed);
         for _ in 0..STEPS {
             run.step();
@@ -189,6 +189,5 @@ fn lock_has_one_holder_despite_random_crashes() {
     if testkit::seeds_are_overridden() {
         return;
     }
-    let expected = if testkit::sweeps_are_full() { 60 } else { 10 };
-    assert!(grants > expected, "only {grants} grants: nothing was tried");
+    assert!(grants > 60, "only {grants} grants: nothing was tried");
 }

@@ -140,7 +140,6 @@ fn stalled_restore(store: SocketAddr, start: impl FnOnce() -> Process) -> Proces
 }
 
 #[test]
-#[ignore = "waits for several restores"]
 fn restore_of_keys_begins_again_after_a_failover() {
     let mut cluster = started("");
     fill(cluster.stores()[0]);
@@ -164,7 +163,6 @@ fn restore_of_keys_begins_again_after_a_failover() {
 }
 
 #[test]
-#[ignore = "waits for several restores"]
 fn restore_of_keys_can_be_repeated_after_each_failure() {
     let home = Home::new();
     let server = single(&home);

@@ -65,7 +65,6 @@ fn import_during_sync(cluster: &Cluster) {
 }
 
 #[test]
-#[ignore = "takes all cores for a minute"]
 fn full_sync_flood_and_import_cause_no_failover() {
     let mut cluster = started("");
     fill(&cluster);

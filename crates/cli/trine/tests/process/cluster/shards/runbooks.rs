@@ -95,7 +95,6 @@ fn wipe_all_but_the_cache(cluster: &Cluster, node: usize) {
 }
 
 #[test]
-#[ignore = "copies 150 MB several times"]
 fn rolling_restart_with_empty_directories_loses_nothing() {
     for flags in ["", "--cache-cluster single --cache-replicas 1"] {
         let mut cluster = filled(three_nodes(flags), 150_000_000 / KEYS);
@@ -109,7 +108,6 @@ fn rolling_restart_with_empty_directories_loses_nothing() {
 }
 
 #[test]
-#[ignore = "waits for several failovers"]
 fn lost_nodes_are_replaced_at_their_addresses() {
     for flags in [AUTO, SINGLE] {
         let mut cluster = filled(three_nodes(flags), VALUE_BYTES);
@@ -127,7 +125,6 @@ fn lost_nodes_are_replaced_at_their_addresses() {
 }
 
 #[test]
-#[ignore = "waits for several failovers"]
 fn lost_node_is_replaced_at_another_address() {
     for flags in [AUTO, SINGLE] {
         let mut cluster = filled(three_nodes(flags), VALUE_BYTES);
@@ -192,7 +189,6 @@ fn recover_from_quorum_loss(flags: &'static str, order: Return) {
 }
 
 #[test]
-#[ignore = "recovers three clusters"]
 fn quorum_loss_in_auto_keeps_everything_in_any_order() {
     for order in [Return::EmptyFirst, Return::KeysFirst, Return::Together] {
         recover_from_quorum_loss(AUTO, order);
@@ -200,7 +196,6 @@ fn quorum_loss_in_auto_keeps_everything_in_any_order() {
 }
 
 #[test]
-#[ignore = "recovers three clusters"]
 fn quorum_loss_in_single_keeps_everything_in_any_order() {
     for order in [Return::EmptyFirst, Return::KeysFirst, Return::Together] {
         recover_from_quorum_loss(SINGLE, order);
@@ -208,7 +203,7 @@ fn quorum_loss_in_single_keeps_everything_in_any_order() {
 }
 
 #[test]
-#[ignore = "needs mount namespaces"]
+#[ignore = "needs root and mount namespaces"]
 fn full_disk_is_freed_without_a_restart() {
     for flags in [AUTO, SINGLE] {
         let mut cluster = three_nodes(flags);
@@ -262,7 +257,6 @@ fn take_shard_down(cluster: &mut Cluster) -> [usize; 2] {
 }
 
 #[test]
-#[ignore = "waits for several failovers"]
 fn shard_that_is_down_returns_with_its_primary() {
     for flags in [AUTO, SINGLE] {
         let mut cluster = filled(three_nodes(flags), VALUE_BYTES);
@@ -274,7 +268,6 @@ fn shard_that_is_down_returns_with_its_primary() {
 }
 
 #[test]
-#[ignore = "waits for several failovers"]
 fn accepted_loss_is_reported_and_its_keys_are_kept() {
     for flags in [AUTO, SINGLE] {
         let mut cluster = filled(three_nodes(flags), VALUE_BYTES);

@@ -1,7 +1,7 @@
 //! Measures the bus traffic of an idle cluster. Run it with:
 //!
 //! ```sh
-//! cargo test --release -p slots bus_bytes -- --ignored --nocapture
+//! cargo xtask sim bus_bytes --ignored --nocapture
 //! ```
 
 use super::{host::NODE_TIMEOUT, world::World};

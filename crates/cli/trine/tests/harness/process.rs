@@ -36,12 +36,12 @@ impl Process {
         read_line(self.0.stderr.as_mut().expect("piped"))
     }
 
-    /// Sends a signal, such as `TERM`. After `STOP`, waits until no thread runs any more.
+    /// Sends a signal, such as `TERM`. After `STOP` on Linux, waits until no thread runs any more.
     pub fn signal(&self, name: &str) {
         let id = self.0.id().to_string();
         let sent = Command::new("kill").args([&format!("-{name}"), &id]).status();
         assert!(sent.expect("kill is installed").success(), "kill -{name}");
-        if name == "STOP" {
+        if cfg!(target_os = "linux") && name == "STOP" {
             let threads = || fs::read_dir(format!("/proc/{id}/task")).expect("a process");
             wait_until("all threads stop", || threads().all(is_stopped));
         }

@@ -219,9 +219,8 @@ fn simultaneous_candidates_share_no_voter() {
 /// Replacing eight primaries takes hardly longer than replacing one. Redis needs about 9 s more for
 /// several shards, because their candidates split the votes.
 #[test]
-#[ignore = "full run"]
 fn many_lost_primaries_are_replaced_in_order() {
-    for seed in testkit::sweep(0..2) {
+    for seed in testkit::seeds(0..2) {
         let time = |lost: usize| {
             let mut world = World::new(seed, 36);
             world.form_cluster(18);
@@ -338,7 +337,7 @@ fn forgotten_store_is_not_added_by_gossip() {
 /// Some messages are changed at random on their way. No store may panic, and none may list two owners for a slot.
 #[test]
 fn forged_messages_leave_consistent_views() {
-    for seed in testkit::sweep(0..3) {
+    for seed in testkit::seeds(0..3) {
         let mut world = World::new(seed, 6);
         world.form_cluster(3);
         world.forge = true;
@@ -353,7 +352,7 @@ fn forged_messages_leave_consistent_views() {
 
 #[test]
 fn cluster_survives_random_faults() {
-    for seed in testkit::sweep(0..3) {
+    for seed in testkit::seeds(0..3) {
         let primaries = if seed % 3 == 2 { 5 } else { 3 };
         println!("seed {seed}: {primaries} primaries");
         let mut world = World::new(seed, primaries * 2);

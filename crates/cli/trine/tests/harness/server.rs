@@ -1,6 +1,6 @@
 //! A running `trine server` or `trine dev`, and the command line as its client.
 
-use super::{Ended, Home, Process, http, wait_for, wait_until};
+use super::{Ended, Home, PROGRAM, Process, http, wait_for, wait_until};
 use serde_json::Value;
 use std::{fs, net::SocketAddr, process::Command};
 
@@ -32,6 +32,16 @@ impl Server {
     /// Starts a server without a data directory. It requires a login.
     pub fn in_memory() -> Self {
         Self::start(&Home::new(), "server --memory --listen-api 127.0.0.1:0 --listen-grpc=")
+    }
+
+    /// Starts a server without a data directory or logins, after `ulimit LIMIT`.
+    pub fn with_ulimit(limit: &str, options: &str) -> Self {
+        let home = Home::new();
+        let shell = ["sh", "-c", &format!(r#"ulimit {limit} && exec "$0" "$@""#), PROGRAM];
+        let line = format!("server --listen-api 127.0.0.1:0 --auth off --memory {options}");
+        let mut server = Self::spawn(&home, "server", home.command_through(&shell, &line));
+        server.wait_ready();
+        server
     }
 
     /// Starts a server without waiting for it. It appends to the log with this name.

@@ -1,0 +1,13 @@
+//! Quick tests of the `trine` binary. They need only 127.0.0.1, 256 open files and an ordinary user.
+//! All other tests of real processes are in `../process`, which `cargo xtask system` runs.
+#![allow(missing_docs, clippy::disallowed_methods)] // real processes need real time
+
+mod audit_log;
+#[path = "../harness/mod.rs"]
+#[expect(dead_code, unused_imports, reason = "the tests in `../process` use the rest")]
+mod harness;
+mod keys;
+mod open_files;
+mod planes;
+mod reload;
+mod troubleshooting;

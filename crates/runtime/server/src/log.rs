@@ -2,7 +2,7 @@
 //! of value. `node` and `name` are id and name of the node that writes the line; `member` and
 //! `member_name` are those of another node. Lines have ids, too, because names can change.
 
-use crate::{open_files, phase::Phase, settings::limits::Limits, waker};
+use crate::{Settings, open_files, phase::Phase, waker};
 use access::Denial;
 use base::NodeId;
 use edge::{Health, HealthState};
@@ -34,15 +34,19 @@ pub(crate) fn accessible_to_others(directory: &Path) -> Option<u32> {
     (mode & 0o077 != 0).then_some(mode)
 }
 
-pub(crate) fn log_open_files(limits: &Limits) {
-    if let Some(problem) = open_files::shortage(limits) {
+/// Warns of problems with the data directory and the limit of open files. See [`log_permissions`] for `mode_before`.
+pub(crate) fn log_environment(settings: &Settings, mode_before: Option<u32>) {
+    if let Some(data) = &settings.data {
+        log_permissions(data, mode_before);
+    }
+    if let Some(problem) = open_files::shortage(&settings.limits) {
         tracing::warn!(problem, "the limit of open files is low");
     }
 }
 
 /// Logs a line if other users can access the data directory, or could before the node started to use it. `before` holds the
 /// earlier permissions, if they gave other users access.
-pub(crate) fn log_permissions(directory: &Path, before: Option<u32>) {
+fn log_permissions(directory: &Path, before: Option<u32>) {
     let path = directory.display();
     if let Some(bits) = accessible_to_others(directory) {
         let mode = format!("{bits:o}");

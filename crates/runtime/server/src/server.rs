@@ -188,8 +188,7 @@ impl BoundServer {
             span: tracing::error_span!("node", node = %host.id(), name = tracing::field::Empty),
         };
         let span = server.span.clone();
-        data.inspect(|data| span.in_scope(|| log::log_permissions(data, mode_before)));
-        span.in_scope(|| log::log_open_files(&settings.limits));
+        span.in_scope(|| log::log_environment(&settings, mode_before));
         server.spawn_tasks(self.udp, providers, data, &phase);
         let follow = follow_certificates(certificates.clone(), phase.clone());
         server.tasks.push(spawn(follow.instrument(span.clone())));

@@ -2,7 +2,10 @@
 //! be pending. The tap reports the responses.
 
 use crate::world::{
-    MachineEvent, QueuedEvent, World, host_io::machine_address, scan::OPERATOR, tap::Tapped,
+    MachineEvent, QueuedEvent, World,
+    host_io::machine_address,
+    scan::{OPERATOR, take_response},
+    tap::Tapped,
 };
 use base::Duration;
 use bytes::Bytes;
@@ -43,7 +46,7 @@ impl World {
     pub(super) fn answer_calls(&mut self, machine: usize, host: &Host) {
         let (now, tap) = (self.machines[machine].now(self.now), &mut self.tap);
         self.machines[machine].calls.retain(|call| {
-            let Some(sending) = host.take_sending(call.connection) else { return true };
+            let Some(sending) = take_response(host, call.connection) else { return true };
             let response =
                 if let Sending::Http { response, .. } = sending { Some(response) } else { None };
             tap.report(Tapped::NodeReplied { call: call.number, response });

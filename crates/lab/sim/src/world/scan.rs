@@ -9,7 +9,7 @@ use crate::{
 use base::Duration;
 use bytes::Bytes;
 use edge::{CallId, Login};
-use host::{Arrival, Chunk, Host, Sending, StreamId};
+use host::{Arrival, Chunk, Host, Sending, StreamId, TransportId};
 use http::{Method, StatusCode};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -28,6 +28,12 @@ pub struct HttpReply {
     pub stale: bool,
     /// Log index that the response reports.
     pub index: Option<u64>,
+}
+
+/// The next output for a connection with a pending request. It skips `Sending::Close`, because `server` completes such
+/// requests before it closes the connection.
+pub(super) fn take_response(host: &Host, connection: TransportId) -> Option<Sending> {
+    std::iter::from_fn(|| host.take_sending(connection)).find(|it| !matches!(it, Sending::Close))
 }
 
 impl World {
@@ -138,7 +144,7 @@ impl World {
         self.process_host_outputs(machine);
         let mut reply = None;
         self.run_until(limit, |_| {
-            reply = reply.take().or_else(|| host.take_sending(connection));
+            reply = reply.take().or_else(|| take_response(&host, connection));
             reply.is_some()
         });
         host.close(self.machines[machine].now(self.now), connection, "the request is complete");
@@ -175,7 +181,7 @@ impl World {
         host.deliver(now, connection, Arrival::Http { call, forwarded: None, request });
         self.process_host_outputs(machine);
         let deadline = self.now.after(limit);
-        self.run_until(limit, |_| host.take_sending(connection).is_some());
+        self.run_until(limit, |_| take_response(&host, connection).is_some());
         let mut file = Vec::new();
         while self.advance(deadline) {
             let now = self.machines[machine].now(self.now);

@@ -1,6 +1,9 @@
 //! Nodes that run, but work badly: `/readyz` tells the truth, and the cluster works around them.
 
-use crate::common::assert_sound;
+use crate::{
+    common::assert_sound,
+    three_nodes::{cluster, leader_first},
+};
 use base::{Duration, Engine};
 use http::Method;
 use sim::{ClientEvent, Event, Fault, NetworkFault, World, WorldSettings, seeded};
@@ -237,4 +240,18 @@ fn paxos_elects_a_leader_with_slow_disks() {
 #[test]
 fn zab_elects_a_leader_with_slow_disks() {
     elect_with_slow_disks(Engine::Zab);
+}
+
+/// A node that begins to lag closes its idle connections. A request that is pending at that moment still gets its answer.
+#[test]
+fn read_is_answered_while_the_node_begins_to_lag() {
+    let mut world = cluster(1, WorldSettings::default());
+    let [leader, follower, _] = leader_first(&world);
+    world.hang_disk(follower, secs(30));
+    world.publish(leader, "key", "new", secs(5)).expect("a reply");
+    let end = world.now().after(secs(15));
+    while world.now() < end {
+        assert!(world.read_config(follower, "key", secs(5)).is_some(), "at {}", world.now());
+    }
+    assert!(!world.reports_ready(follower));
 }

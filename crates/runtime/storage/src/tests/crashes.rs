@@ -172,7 +172,7 @@ fn power_failure_during_creation_leaves_usable_files() {
     drop(Disk::open(Location::Simulated(whole.clone())).unwrap());
     for cut in 0..=whole.operations() {
         for survivors in [Survivors::None, Survivors::TornLast, Survivors::Random] {
-            let sim = SimDisk::new(rng(cut as u8));
+            let sim = SimDisk::new(rng(cut));
             sim.crash_after(cut);
             drop(Disk::open(Location::Simulated(sim.clone())));
             sim.crash(survivors);

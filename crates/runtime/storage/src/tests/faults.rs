@@ -84,7 +84,7 @@ fn disk_full_at_any_write_keeps_acknowledged_data() {
             if index == u64::from(at) + 1 {
                 sim.fill_with_reserve();
             }
-            let bytes = "z".repeat(3000 * usize::from(at % 3));
+            let bytes = "z".repeat(3000 * (at % 3) as usize);
             match disk.log.append(&[put(vec![entry(index, &bytes)])]) {
                 Ok(()) => acknowledged = index,
                 Err(Error::Full { .. }) => break,

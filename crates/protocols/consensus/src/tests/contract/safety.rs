@@ -46,7 +46,7 @@ fn sole_voter_crash_at_any_write_keeps_acknowledged_writes(engine: Engine) {
 fn voter_crash_at_any_write_keeps_acknowledged_writes(engine: Engine) {
     for victim in 1..=3 {
         for crash_at in 1..14 {
-            let mut world = World::new(engine, crash_at as u8, &[1, 2, 3]);
+            let mut world = World::new(engine, crash_at, &[1, 2, 3]);
             world.crash_at = Some((victim, crash_at));
             world.run(1500);
             let mut next = 0;

@@ -70,6 +70,7 @@ async fn many_abandoned_requests_end_connection() {
     let mut socket = connect(target.api).await;
     socket.write_all(PREFACE).await.expect("sent");
     let mut stream = 1;
+    let mut told_to_go_at = None;
     let ended = async {
         loop {
             // A ping is sent between the request and its reset. The reply to the ping shows that the request was processed.
@@ -82,6 +83,9 @@ async fn many_abandoned_requests_end_connection() {
                 match read_frame(&mut socket).await {
                     None => return,
                     Some(frame) if frame.kind == PING => break,
+                    Some(frame) if frame.kind == GOAWAY => {
+                        told_to_go_at.get_or_insert(stream);
+                    }
                     Some(_) => {}
                 }
             }
@@ -92,6 +96,8 @@ async fn many_abandoned_requests_end_connection() {
         }
     };
     soon("the connection ends", ended).await;
+    // The number of requests between `GOAWAY` and the end depends on the speed of the machine.
+    let stream = told_to_go_at.expect("GOAWAY comes first");
     assert!(stream > 200, "a client may give up some requests: {stream}");
     assert!(stream < 20_000, "and not any number: {stream}");
     drop(socket);

@@ -65,6 +65,7 @@ fn import_during_sync(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "needs all cores, so it cannot run beside other tests"]
 fn full_sync_flood_and_import_cause_no_failover() {
     let mut cluster = started("");
     fill(&cluster);

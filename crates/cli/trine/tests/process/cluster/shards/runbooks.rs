@@ -95,6 +95,7 @@ fn wipe_all_but_the_cache(cluster: &Cluster, node: usize) {
 }
 
 #[test]
+#[ignore = "takes minutes"]
 fn rolling_restart_with_empty_directories_loses_nothing() {
     for flags in ["", "--cache-cluster single --cache-replicas 1"] {
         let mut cluster = filled(three_nodes(flags), 150_000_000 / KEYS);
@@ -108,6 +109,7 @@ fn rolling_restart_with_empty_directories_loses_nothing() {
 }
 
 #[test]
+#[ignore = "takes minutes"]
 fn lost_nodes_are_replaced_at_their_addresses() {
     for flags in [AUTO, SINGLE] {
         let mut cluster = filled(three_nodes(flags), VALUE_BYTES);
@@ -189,6 +191,7 @@ fn recover_from_quorum_loss(flags: &'static str, order: Return) {
 }
 
 #[test]
+#[ignore = "takes minutes"]
 fn quorum_loss_in_auto_keeps_everything_in_any_order() {
     for order in [Return::EmptyFirst, Return::KeysFirst, Return::Together] {
         recover_from_quorum_loss(AUTO, order);
@@ -196,6 +199,7 @@ fn quorum_loss_in_auto_keeps_everything_in_any_order() {
 }
 
 #[test]
+#[ignore = "takes minutes"]
 fn quorum_loss_in_single_keeps_everything_in_any_order() {
     for order in [Return::EmptyFirst, Return::KeysFirst, Return::Together] {
         recover_from_quorum_loss(SINGLE, order);

@@ -135,6 +135,15 @@ tests:
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineRefusesRequests"}', value: 1 }]
 
+  - name: a peer is silent
+    interval: 30s
+    input_series:
+      - { series: 'trine_preservation_fallback_seconds{job="trine", instance="n1"}', values: "3590-30x10" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 2m
+        exp_samples: [{ labels: '{alertname="TrinePreservesInstances"}', value: 1 }]
+
   - name: open files run out
     interval: 30s
     input_series:

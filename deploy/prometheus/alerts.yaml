@@ -140,6 +140,17 @@ groups:
           command: trine cluster load
           runbook: docs/operate/runbooks/refused-requests.md
 
+      - alert: TrinePreservesInstances
+        expr: trine_preservation_fallback_seconds{job="trine"} > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} preserves the instances of a silent node, for up to {{ $value | humanizeDuration }}"
+          description: Its service lists can contain instances that have stopped, and lack new ones.
+          command: trine cluster warnings
+          runbook: docs/operate/runbooks/node-silent.md
+
       - alert: TrineFilesRunOut
         expr: process_open_fds{job="trine"} / process_max_fds{job="trine"} > 0.8
         for: 10m

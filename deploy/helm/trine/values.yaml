@@ -39,6 +39,7 @@ identitySecretName: ""
 # Further settings, as the variables of `trine server --help`.
 env: {}
 #  TRINE_LOG_LEVEL: debug
+#  TRINE_PRESERVE_HOLD_TIME: 3m  # how long the instances of a silent node stay listed
 
 # The cache for Redis clients, in the mode `auto`. Clients need support for Redis Cluster, and must reach the addresses of
 # the pods, which must be IPv4.

@@ -9,7 +9,7 @@ import { texts } from './texts'
 
 type Shown = string | number | { node: string } | { nodes: string[] }
 
-const TIMES = ['at', 'since', 'registered_at', 'closed_at', 'started_at', 'renewed_at']
+const TIMES = ['at', 'since', 'until', 'registered_at', 'closed_at', 'started_at', 'renewed_at']
 const NODES = ['silent', 'listed_by']
 
 function shown(name: string, value: unknown): Shown {

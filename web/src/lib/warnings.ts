@@ -23,6 +23,7 @@ export const anyFault = (warnings: Warning[]) => warnings.find((one) => !isRisk(
 /** `undefined` for a kind that this console does not know. */
 export function warningText({ kind, values }: Warning): TextKey | undefined {
   if (kind === 'hot-slot' && values?.key) return 'warning.hot_key'
+  if (kind === 'self-preservation' && !values?.held_until) return 'warning.fallback_only'
   const key = `warning.${kind.replaceAll('-', '_')}`
   return key in texts ? (key as TextKey) : undefined
 }

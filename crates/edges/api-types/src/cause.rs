@@ -96,6 +96,16 @@ pub enum ListedCause {
         /// Time when the owner became unreachable.
         at: Time,
     },
+    /// The instance is preserved in its last known state, because its client may be connected to a silent node.
+    Preserved {
+        /// Time at which it becomes a fallback.
+        until: Time,
+    },
+    /// Like `Preserved`, after the hold time. It is listed only because no other instance takes traffic.
+    ListedAsFallback {
+        /// Latest time at which it is removed.
+        until: Time,
+    },
     /// The listed instance is unhealthy, because its client sent no beat. It will be removed unless a beat arrives.
     BeatMissed {
         /// Time when the instance became unhealthy.
@@ -135,6 +145,11 @@ pub enum ListedCause {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "id", content = "values", rename_all = "kebab-case")]
 pub enum MissingCause {
+    /// The client of the instance may be connected to a silent node. The instance is listed again if no other takes traffic.
+    KeptAsFallback {
+        /// Latest time at which it is removed.
+        until: Time,
+    },
     /// The instance was deregistered.
     Deregistered {
         /// Time of the removal.

@@ -90,7 +90,9 @@ pub use faults::{DevNode, FaultChange, Faults, LAB_PORT_OFFSET, RunState};
 pub use journal::{Event, EventId, Explanation, History, NodeState};
 pub use load::Load;
 pub use locks::{Acquisition, Grant, Lock, Renewal};
-pub use members::{Cluster, JoinToken, JoinTokenOptions, Leadership, Member, NewJoinToken};
+pub use members::{
+    Cluster, DeadNode, JoinToken, JoinTokenOptions, Leadership, Member, NewJoinToken,
+};
 pub use oidc::{DeviceLogin, DevicePoll, DeviceResult, OidcCode, OidcLogin};
 pub use perspectives::{Perspective, Perspectives};
 pub use providers::{ProvidedInstance, ProvidedInstances, Provider};

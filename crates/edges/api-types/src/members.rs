@@ -122,6 +122,14 @@ impl std::fmt::Debug for NewJoinToken {
     }
 }
 
+/// Request to declare a silent node dead, and its response.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DeadNode {
+    /// Name or id of the node.
+    pub node: String,
+}
+
 /// Request to change the leader, and its response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]

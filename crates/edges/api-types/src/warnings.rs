@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
+    time::Duration,
 };
 
 /// A warning is reported if the registries of two nodes have differed for longer than this, in
@@ -29,7 +30,7 @@ pub struct Warnings {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct Warning {
     /// Kind of the warning: `no-leader`, `node-isolated`, `node-starting`, `node-lagging`, `node-down`,
-    /// `link-down`, `other-cluster`, `key-refused`,
+    /// `self-preservation`, `link-down`, `other-cluster`, `key-refused`,
     /// `member-expected`, `other-engine`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `disk-filling`, `history-full`, `two-voters`,
     /// `service-unhealthy` or `service-disabled`. Without the parameter `node` also `no-answer`, and for the cache
     /// `cache-silent`, `cache-down`, `cache-loading`, `cache-memory-low`, `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
@@ -49,7 +50,7 @@ pub struct Warning {
     /// Command that shows details, or that repairs the layout of the cluster.
     pub command: String,
     /// Further values of the text, for clients that render it in another language: `stores`, `addresses`, `slots`,
-    /// `primaries`, `of`, `shard`, `replicas`, `cache`, `zone`, `slot`, `key`, `peers`, `reason`.
+    /// `primaries`, `of`, `shard`, `replicas`, `cache`, `zone`, `slot`, `key`, `peers`, `reason`, `held_until`, `fallback_until`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub values: BTreeMap<String, String>,
 }
@@ -106,6 +107,26 @@ impl Warning {
             command: "trine service get SERVICE".to_owned(),
             values: BTreeMap::new(),
         }
+    }
+
+    /// Warning that instances are preserved because `node` is silent.
+    pub fn of_silence(node: String, silence: &naming::Silence, now_ms: u64) -> Self {
+        let end = |left: Duration| crate::rfc3339(now_ms + left.as_millis() as u64);
+        let span = |left: Duration| humantime::format_duration(Duration::from_secs(left.as_secs()));
+        let (hold, fallback) = (span(silence.hold_left), span(silence.fallback_left));
+        let is_held = !silence.hold_left.is_zero();
+        let text = if is_held {
+            format!(
+                "{node} is silent: its instances stay listed for another {hold}, and as a fallback for {fallback}"
+            )
+        } else {
+            format!(
+                "{node} is silent: for another {fallback}, its instances are listed where a service has no other"
+            )
+        };
+        let warning = Self::new("self-preservation", vec![node], text, MEMBERS)
+            .with("fallback_until", end(silence.fallback_left));
+        if is_held { warning.with("held_until", end(silence.hold_left)) } else { warning }
     }
 
     /// Warnings about the cluster, derived from the status of one node.

@@ -114,6 +114,11 @@ fn naming_refusal(refusal: &naming::Refusal) -> Problem {
         naming::Refusal::Busy { .. } => {
             Problem::limit("nothing was read", why, "try again in a moment")
         }
+        naming::Refusal::NotSilent => Problem::conflict(
+            "the node was not declared dead",
+            why,
+            "`trine cluster members` shows which nodes are down",
+        ),
         naming::Refusal::NoLink(_) => Problem::conflict(
             "nothing was compared",
             why,

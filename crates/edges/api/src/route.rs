@@ -14,16 +14,17 @@ use api_types::{
     Acquisition, Agreement, AnonymousClients, ApiToken, ApiTokenOptions, BeatResult, CacheBatch,
     CacheBatchResult, CacheExport, CacheKey, CacheKeys, CacheOwners, CachePlan, CacheShards,
     CacheSlots, CacheStatus, CacheSwitches, CacheValue, Cluster, Config, ConfigHistory,
-    ConfigListeners, ConfigPlan, ConfigRetention, ConfigSummary, Credentials, DeviceLogin,
-    DevicePoll, DeviceResult, Drain, DrainEvent, Explanation, Grant, GrayUpdate, GrayVersion,
-    History, HotKeys, ImportResult, Instance, InstanceUpdate, JoinTokenOptions, Leadership, List,
-    ListenerCounts, Load, Lock, Me, Namespace, NamespaceConsistency, NamespaceUpdate, NewApiToken,
-    NewJoinToken, OidcCode, OidcLogin, OkToStop, PasswordChange, PastChange, Perspectives,
-    PlannedChange, ProvidedInstances, PurgeResult, Rebalance, RebalanceResult, Redundancy,
-    Registration, RegistrationResult, Reload, Renewal, Repair, RetentionUpdate, Role, Rollout,
-    RolloutStart, Service, ServiceList, ServiceUpdate, ShardChange, ShardFailover, ShardLosses,
-    ShardPromotion, SlotMoveStart, Status, SubscriberCounts, Subscribers, Token, TokenKeyRotation,
-    TopicEvent, User, UserUpdate, Verification, Warnings, WriteResult,
+    ConfigListeners, ConfigPlan, ConfigRetention, ConfigSummary, Credentials, DeadNode,
+    DeviceLogin, DevicePoll, DeviceResult, Drain, DrainEvent, Explanation, Grant, GrayUpdate,
+    GrayVersion, History, HotKeys, ImportResult, Instance, InstanceUpdate, JoinTokenOptions,
+    Leadership, List, ListenerCounts, Load, Lock, Me, Namespace, NamespaceConsistency,
+    NamespaceUpdate, NewApiToken, NewJoinToken, OidcCode, OidcLogin, OkToStop, PasswordChange,
+    PastChange, Perspectives, PlannedChange, ProvidedInstances, PurgeResult, Rebalance,
+    RebalanceResult, Redundancy, Registration, RegistrationResult, Reload, Renewal, Repair,
+    RetentionUpdate, Role, Rollout, RolloutStart, Service, ServiceList, ServiceUpdate, ShardChange,
+    ShardFailover, ShardLosses, ShardPromotion, SlotMoveStart, Status, SubscriberCounts,
+    Subscribers, Token, TokenKeyRotation, TopicEvent, User, UserUpdate, Verification, Warnings,
+    WriteResult,
 };
 use description::{probe, route};
 use http::Method;
@@ -169,6 +170,10 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::DELETE, "/v1/cluster/join-token/{}", op::cluster::join_token::parse_revoke)
         .summary("Revoke a join token")
         .returns::<WriteResult>(),
+    route(Method::POST, "/v1/cluster/declare-dead", op::cluster::declare_dead::parse)
+        .summary("Stop preserving instances for a silent node that is known to be dead")
+        .body::<DeadNode>(r#"{"node": "n2"}"#)
+        .returns::<DeadNode>(),
     route(Method::PUT, "/v1/cluster/leader", op::cluster::leader_put::parse)
         .summary("Transfer the leadership to another node")
         .body::<Leadership>(r#"{"node": "n2"}"#)

@@ -35,6 +35,8 @@ pub struct Status {
     pub unreachable: Vec<NodeId>,
     /// For each other node, the time since its registry was last equal to the local one.
     pub lags: Vec<(NodeId, Duration)>,
+    /// The peers because of which the registry preserves instances.
+    pub silences: Vec<naming::Silence>,
     /// Round-trip time of messages to each other node, if it is known.
     pub round_trips: Vec<(NodeId, Duration)>,
     /// Number of missing log entries by node. The leader reports all members, other nodes only themselves.

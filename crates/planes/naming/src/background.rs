@@ -10,6 +10,7 @@ const JOBS: &[fn(&mut Naming)] = &[
     Naming::execute_expired_forwards,
     |it| it.ephemeral.check_beats(&mut it.context),
     |it| it.health_checks.start_due(&mut it.context, it.replicated.state()),
+    |it| it.ephemeral.remove_ended_fallbacks(&mut it.context),
     Naming::continue_switch,
     Naming::continue_rebuild,
     |it| it.views.continue_notifying(&mut it.context),

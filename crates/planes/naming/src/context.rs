@@ -1,9 +1,9 @@
 //! Shared by all parts of the registry: settings, time, the other nodes, and the outputs of the current step.
 
 use crate::{
-    Effect, InstanceAddress, InstanceList, Output, PeerMessage, ServiceKey, Settings, Switches,
-    ViewUpdate, metadata_pool::MetadataPool, nodes::Nodes, peers::PeerBody,
-    service_ref::ServiceRef, time::Time,
+    Effect, InstanceAddress, InstanceList, Output, PeerMessage, RegistrationKey, ServiceKey,
+    Settings, Switches, ViewUpdate, metadata_pool::MetadataPool, nodes::Nodes, peers::PeerBody,
+    preservation::absences::Absences, service_ref::ServiceRef, time::Time,
 };
 use base::{NodeId, Now};
 use journal::{Kind, Subject};
@@ -22,6 +22,7 @@ pub(crate) struct Context {
     pub(crate) switches: Switches,
     pub(crate) time: Time,
     pub(crate) nodes: Nodes,
+    pub(crate) absences: Absences,
     pub(crate) pool: MetadataPool,
     pub(crate) budget: WorkBudget,
     /// Services that changed since they were last published.
@@ -45,6 +46,7 @@ impl Context {
     pub(crate) fn new(settings: Settings, now: Now, node: NodeId) -> Self {
         Self {
             budget: WorkBudget::new(settings.work_per_wake),
+            absences: Absences::new(&settings),
             settings,
             switches: Switches::default(),
             time: Time::new(now),
@@ -58,6 +60,13 @@ impl Context {
     /// Marks a service for publishing, and returns its changes.
     pub(crate) fn changes_of(&mut self, service: ServiceRef) -> &mut ServiceChanges {
         self.changes.entry(service).or_default()
+    }
+
+    /// Marks the address of a registration for publishing, and its service for the warm-start snapshot.
+    pub(crate) fn registration_changed(&mut self, key: RegistrationKey) {
+        let changes = self.changes_of(key.service);
+        changes.addresses.push(key.address);
+        changes.registrations = true;
     }
 
     /// The next service to publish.

@@ -8,6 +8,7 @@ mod closed;
 mod connection;
 mod index;
 pub(crate) mod key;
+mod preserved;
 mod register;
 pub(crate) mod registration;
 mod shared_text;
@@ -15,8 +16,8 @@ mod shared_text;
 pub(crate) use beat::{beat_interval, default_beat_interval};
 
 use crate::{
-    ClientId, Instance, InstanceAddress, ServiceKey, Size, context::Context, peers::PeerBody,
-    service_ref::ServiceRef,
+    ClientId, Instance, InstanceAddress, ServiceKey, Size, content::PersistentContent,
+    context::Context, peers::PeerBody, preservation::fallbacks::Fallbacks, service_ref::ServiceRef,
 };
 use base::{ConnectionId, Duration, HybridClock, HybridTime, Instant, NodeId, Now};
 use closed::ClosedConnections;
@@ -41,6 +42,7 @@ pub(crate) struct Ephemeral {
     by_client: ClientIndex,
     connections: BTreeMap<ConnectionId, Connection>,
     closed: ClosedConnections,
+    fallbacks: Fallbacks,
     /// Times at which the beats of instances are checked, on the activity clock.
     beat_checks: BTreeSet<(Instant, RegistrationKey)>,
     /// The forwarded request that this node is executing for a peer.
@@ -64,6 +66,7 @@ impl Ephemeral {
             by_client: ClientIndex::default(),
             connections: BTreeMap::new(),
             closed: ClosedConnections::default(),
+            fallbacks: Fallbacks::default(),
             beat_checks: BTreeSet::new(),
             forwarded: None,
         }
@@ -86,7 +89,8 @@ impl Ephemeral {
 
     /// Time of the next `wake`.
     pub(crate) fn deadline(&self, context: &Context) -> Option<Instant> {
-        let unfinished = self.closed.has_unfinished().then(|| context.time.instant());
+        let is_busy = self.closed.has_unfinished() || self.fallbacks.is_reviewing();
+        let unfinished = is_busy.then(|| context.time.instant());
         let beats = self.beat_checks.first().map(|(at, _)| *at);
         let next = [beats, self.registrations.deadline(), self.closed.deadline()];
         let next = next.into_iter().flatten().min().map(|at| context.time.on_real_clock(at));
@@ -115,6 +119,10 @@ impl Ephemeral {
         while let Some(output) = self.registrations.poll() {
             let (key, change) = match output {
                 Output::Changed { key, change } => (key, change),
+                Output::Tombstone { key, version, former } => {
+                    self.deleted_during_silence(context, &key, version, former);
+                    continue;
+                }
                 Output::Send { to, message } => {
                     context.send(to, PeerBody::Registrations(message));
                     continue;
@@ -127,6 +135,7 @@ impl Ephemeral {
             if let Some(forwarded) = &mut self.forwarded {
                 forwarded.changed.push(key.clone());
             }
+            self.update_fallbacks(context, &key, change);
             self.update_index(&key);
             match change {
                 Change::Orphaned => {
@@ -141,9 +150,7 @@ impl Ephemeral {
                 Change::Written => superseded.extend(self.closed_superseded_by(&key)),
                 Change::Deleted | Change::Reclaimed | Change::Dropped => {}
             }
-            let changes = context.changes_of(key.service);
-            changes.addresses.push(key.address);
-            changes.registrations = true;
+            context.registration_changed(key);
         }
         for key in superseded {
             self.remove(context, key, Kind::Adopted);
@@ -272,13 +279,26 @@ impl Ephemeral {
         service: &ServiceRef,
         address: &Arc<InstanceAddress>,
     ) -> Option<&Entry<Registration>> {
-        shown(self.at_address(service, address)).map(|(_, entry)| entry)
+        let listed = shown(self.at_address(service, address));
+        listed.or_else(|| self.fallbacks.listed_at(service, address)).map(|(_, entry)| entry)
     }
 
     /// Listed instances of a service, as their clients registered them.
-    pub(crate) fn list(&self, service: &ServiceRef) -> Vec<Arc<Instance>> {
+    pub(crate) fn list(
+        &self,
+        persistent: PersistentContent<'_>,
+        service: &ServiceRef,
+    ) -> Vec<Arc<Instance>> {
+        let needed = self.clusters_in_need(persistent, service);
+        let fallbacks = self
+            .fallbacks
+            .of_service(service)
+            .filter(|(key, _)| needed.contains(&key.address.cluster_name));
+        let fallbacks = fallbacks.filter_map(|(key, _)| self.fallbacks.at(service, &key.address));
         let listed = self.shown_from(service, InstanceAddress::first()).filter_map(|(_, it)| it);
-        listed.map(|(_, entry)| entry.value.instance.clone()).collect()
+        let all: BTreeMap<_, _> =
+            fallbacks.chain(listed).map(|(key, entry)| (&key.address, entry)).collect();
+        all.into_values().map(|entry| entry.value.instance.clone()).collect()
     }
 
     /// The addresses with registrations in a service, from `first` on, each with the registration that is shown there.
@@ -331,7 +351,7 @@ impl Ephemeral {
 }
 
 /// Size of a registration, as it counts against the quota of its namespace.
-fn quota_bytes(service: &ServiceKey, instance: &Instance) -> u64 {
+pub(crate) fn quota_bytes(service: &ServiceKey, instance: &Instance) -> u64 {
     service.size() + instance.size()
 }
 

@@ -168,6 +168,8 @@ impl Naming {
             Request::Digest { service } => self.digest(&service).into(),
             Request::Verify { after } => self.verify(from, id, after.as_ref())?,
             Request::Repair { peer } => self.repair(peer)?.into(),
+            Request::Preserved { service, address } => self.preserved(&service, address).into(),
+            Request::DeclareDead { node } => self.declare_dead(node)?.into(),
             Request::Count => Reply::Counts(self.counts()).into(),
         })
     }

@@ -76,6 +76,7 @@ impl PeerMessage {
             | PeerBody::VerifyRequest(_)
             | PeerBody::VerifyReply(_)
             | PeerBody::ConnectionClosed(_)
+            | PeerBody::Absences(_)
             | PeerBody::RebuildViews => return None,
         };
         let digests = match &self.0 {

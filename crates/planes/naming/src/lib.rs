@@ -53,6 +53,8 @@
 //!   in time. A registration or deregistration at the same address ends the orphan for good. For an HTTP client, any
 //!   beat adopts it.
 //!
+//! While a peer is silent, the last two reasons are no evidence, and the module `preservation` postpones them.
+//!
 //! # Several nodes
 //!
 //! ```text
@@ -77,6 +79,7 @@
 //! health_check   checks of persistent instances                       reads `replicated`
 //! view           service lists, subscriptions, watches, pushes
 //! peers          forwarding, comparison, readiness, handoff           uses `ephemeral` and `view`
+//! preservation   silent peers, and the fallbacks for their instances  used by `ephemeral`
 //! background     shares the work budget among the parts
 //! warm_start     writes and restores the snapshot on disk             uses `ephemeral` and `view`
 //! ```
@@ -96,7 +99,7 @@
 //! described: a service that was created or edited by an operator is published until it is removed
 //! overrides: an override whose address shows no instance for `OVERRIDE_KEEP_TIME` is proposed for deletion, unless it is
 //!            lasting
-//! compared:  a view shows only records that Distro lists, and so compares with the peers
+//! compared:  apart from fallbacks, a view shows only records that Distro lists, and so compares with the peers
 //! version:   each view of a service has a greater version than all earlier ones, also after the service was removed
 //! order:     a view precedes the Reply to the request that caused it, and every Push of it (a service that is
 //!            not listed has an empty view, which is pushed to subscribers but not published); the last views after
@@ -145,6 +148,7 @@ mod metadata_pool;
 mod model;
 mod nodes;
 mod peers;
+mod preservation;
 mod providers;
 mod publish;
 mod rebuild;
@@ -184,6 +188,7 @@ pub use peers::{
     CATCH_UP_TIMEOUT, CatchUp, Comparison, Convergence, Difference, FORWARD_TIMEOUT, LEAVE_TIMEOUT,
     PeerMessage, VERIFY_TIMEOUT, VerifyReport,
 };
+pub use preservation::{Member, Presence, Preserved, Silence};
 pub use providers::Provider;
 pub use refusal::{ConnectionItem, LimitedText, Refusal};
 pub use registry::Naming;

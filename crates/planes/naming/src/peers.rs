@@ -10,7 +10,10 @@ pub use forwarding::FORWARD_TIMEOUT;
 pub use handoff::LEAVE_TIMEOUT;
 pub use verify::{Comparison, Difference, VERIFY_TIMEOUT, VerifyReport};
 
-use crate::{Naming, Registration, ephemeral::key::RegistrationKey, health_check::CheckKey};
+use crate::{
+    Naming, Registration, ephemeral::key::RegistrationKey, health_check::CheckKey,
+    preservation::absences::Absence,
+};
 use base::{ConnectionId, HybridTime, Instant, NodeId};
 use catch_up::CatchUpProgress;
 use distro::Input;
@@ -48,6 +51,8 @@ pub(crate) enum PeerBody {
     /// Requests that the receiver builds all its lists anew, as part of a repair. If lost, the operator's next comparison
     /// still shows the difference.
     RebuildViews,
+    /// The members that the sender cannot reach. It is repeated for as long as there are any.
+    Absences(Vec<Absence>),
 }
 
 impl PeerMessage {
@@ -56,6 +61,12 @@ impl PeerMessage {
         &mut self,
     ) -> Option<&mut distro::Message<RegistrationKey, Registration>> {
         if let PeerBody::Registrations(message) = &mut self.0 { Some(message) } else { None }
+    }
+
+    /// Protocol version that introduced the message.
+    #[must_use]
+    pub fn protocol(&self) -> u16 {
+        if let PeerBody::Absences(_) = self.0 { 4 } else { 1 }
     }
 
     /// Estimated size of a message whose encoding reads whole lists, and so must not happen within a step.
@@ -76,6 +87,7 @@ impl PeerMessage {
             | PeerBody::HandoffBatch(_)
             | PeerBody::HandoffAck
             | PeerBody::ConnectionClosed(_)
+            | PeerBody::Absences(_)
             | PeerBody::RebuildViews => false,
         }
     }
@@ -111,6 +123,7 @@ impl Peers {
 impl Naming {
     pub(crate) fn peer_up(&mut self, peer: NodeId) {
         self.context.nodes.linked.insert(peer);
+        self.context.absences.linked(self.context.time.instant(), peer);
         self.peers.forwarding.mark_responsive(peer);
         self.ephemeral.step(&mut self.context, Input::PeerUp { peer });
         self.health_checks.step(&mut self.context, Input::PeerUp { peer });
@@ -184,6 +197,9 @@ impl Naming {
                 self.ephemeral.closed_on_peer(&mut self.context, id);
             }
             PeerBody::RebuildViews => self.begin_rebuild(),
+            PeerBody::Absences(report) => {
+                self.context.absences.receive(self.context.time.instant(), &report);
+            }
         }
     }
 }

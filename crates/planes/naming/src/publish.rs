@@ -17,6 +17,7 @@ impl Naming {
             let persistent = PersistentContent::new(self.replicated.state(), &self.health_checks);
             self.ephemeral.restore_ended(&mut self.context, persistent, &key);
             let mut changes = self.context.take_changes(&key);
+            changes.addresses.extend(self.ephemeral.choose_fallbacks(persistent, &key));
             changes.addresses.sort_unstable();
             changes.addresses.dedup();
             let key = self.views.intern(self.context.time.now(), self.ephemeral.clock(), &key);
@@ -32,7 +33,9 @@ impl Naming {
         let state = self.replicated.state().get(service);
         let instance_override = state.and_then(|state| state.overrides.get(&**address));
         let can_expire = instance_override.is_some_and(|change| !change.is_lasting);
-        let is_unused = can_expire && self.instance_at(service, address).is_none();
+        let is_unused = can_expire
+            && self.instance_at(service, address).is_none()
+            && self.ephemeral.fallbacks().at(service, address).is_none();
         self.health_checks.review(&mut self.context, state, service, address);
         let now = self.context.time.instant();
         self.replicated.set_override_unused(now, service, address, is_unused);
@@ -69,7 +72,7 @@ impl Naming {
     /// ownership began last.
     pub(crate) fn instances(&self, service: &ServiceRef) -> Vec<Arc<Instance>> {
         let persistent = PersistentContent::new(self.replicated.state(), &self.health_checks);
-        persistent.list(service, self.ephemeral.list(service))
+        persistent.list(service, self.ephemeral.list(persistent, service))
     }
 
     /// Like `instance_at`, with metadata from the pool.

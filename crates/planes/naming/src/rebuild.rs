@@ -121,6 +121,7 @@ impl Naming {
         let registered = self.ephemeral.registrations().after(None);
         let mut keys: BTreeSet<ServiceRef> =
             registered.map(|(key, _)| key.service.clone()).collect();
+        keys.extend(self.ephemeral.fallbacks().services().cloned());
         keys.extend(state.services_after(None).map(|(key, _)| key.clone().into()));
         let services = keys.iter().filter_map(|key| {
             let metadata = state.get(key).and_then(|service| service.metadata.clone());

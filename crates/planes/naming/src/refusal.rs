@@ -73,6 +73,9 @@ pub enum Refusal {
         "there is no link to node {0}: see which members are alive, and that they reach each other"
     )]
     NoLink(NodeId),
+    /// A node cannot be declared dead, because it answers.
+    #[error("the node still answers")]
+    NotSilent,
     /// This node has no client with the requested name.
     #[error("there is no such client")]
     NoSuchClient,
@@ -201,6 +204,7 @@ impl Refusal {
             | Self::EphemeralService(_)
             | Self::NoSuchClient
             | Self::NoLink(_)
+            | Self::NotSilent
             | Self::NoSuchInstance
             | Self::HealthIsChecked { .. }
             | Self::OutOfRange { .. }

@@ -84,6 +84,8 @@ impl Naming {
             Input::PeerUp(peer) => self.peer_up(peer),
             Input::PeerServes(peer) => self.peer_serves(peer),
             Input::PeerDown(peer) => self.peer_down(peer),
+            Input::PeerEnded(peer) => self.context.absences.ended(peer),
+            Input::Members(members) => self.context.absences.set_members(now.instant, &members),
             Input::Peer { from, message } => self.receive(from, message),
             Input::NodeAlive { node, generation } => self.node_alive(node, generation),
             Input::NodeGone { node, last_seen } => self.node_gone(node, last_seen),
@@ -93,6 +95,7 @@ impl Naming {
             Input::Leave => self.leave(),
             Input::Wake => self.wake(),
         }
+        self.review_absences();
         self.publish_changed();
         self.review_catch_up();
     }
@@ -117,6 +120,7 @@ impl Naming {
             self.views.deadline(context),
             push,
             self.peers.deadline(),
+            context.absences.deadline(),
             self.warm_start.deadline(context),
             is_busy.then(|| context.time.instant()),
         ];
@@ -244,7 +248,7 @@ impl Naming {
         if !self.is_restoring() {
             self.ephemeral.clock().raise(high_water);
             self.health_checks.clock().raise(high_water);
-            self.warm_start.begin_restore(pieces);
+            self.warm_start.begin_restore(&mut self.context, pieces, high_water);
             self.warm_start.restore_piece(&mut self.context, &mut self.views, &mut self.ephemeral);
         }
     }

@@ -1,8 +1,8 @@
 //! Replies of the registry.
 
 use crate::{
-    ClientName, ClusterSettings, InstanceAddress, InstanceDigest, Outcome, Provider, Refusal,
-    ServiceDigest, ServiceKey, Subscriber, SubscribingClients, VerifyReport,
+    ClientName, ClusterSettings, InstanceAddress, InstanceDigest, Outcome, Preserved, Provider,
+    Refusal, ServiceDigest, ServiceKey, Subscriber, SubscribingClients, VerifyReport,
 };
 use base::{Limit, NodeId};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -21,6 +21,8 @@ pub enum Reply {
         /// Time until the next beat.
         interval: Duration,
     },
+    /// Reply to `Preserved`.
+    Preserved(Option<Preserved>),
     /// Reply to `Count`.
     Counts(Counts),
     /// Reply to `Subscribers`.
@@ -78,6 +80,7 @@ impl Reply {
             | Self::Outcome(Outcome::Done | Outcome::Edited(_) | Outcome::Unchanged)
             | Self::Beat { .. }
             | Self::Counts(_)
+            | Self::Preserved(_)
             | Self::Subscribers(_)
             | Self::Clusters(_)
             | Self::Clients { .. }

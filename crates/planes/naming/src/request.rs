@@ -226,6 +226,18 @@ pub enum Request {
         /// The peer to compare with.
         peer: NodeId,
     },
+    /// Returns whether this node preserves an instance because a peer is silent.
+    Preserved {
+        /// Service of the instance.
+        service: ServiceKey,
+        /// Address of the instance.
+        address: InstanceAddress,
+    },
+    /// Ends the silence of a node that is known to be dead, here and on the reachable peers. It needs no quorum.
+    DeclareDead {
+        /// The silent node.
+        node: NodeId,
+    },
     /// Returns the counters of this node.
     Count,
     /// Returns the subscribers of a service on this node, one entry per connection.
@@ -313,6 +325,8 @@ impl Request {
             | Self::Digest { .. }
             | Self::Verify { .. }
             | Self::Repair { .. }
+            | Self::Preserved { .. }
+            | Self::DeclareDead { .. }
             | Self::Count => true,
         }
     }

@@ -15,6 +15,10 @@ pub struct Settings {
     pub unhealthy_after: Duration,
     /// Time without a beat after which an instance is removed.
     pub removed_after: Duration,
+    /// Time for which instances stay listed in their last known state while a peer is silent. Zero turns self-preservation off.
+    pub hold_time: Duration,
+    /// Time after which a silent peer counts as gone; at least `hold_time`.
+    pub silence_limit: Duration,
     /// Delay between the first change of a service and its push. Changes in between share the push.
     pub push_delay: Duration,
     /// Maximum interval between two pushes of a service that changes constantly.
@@ -54,6 +58,8 @@ impl Default for Settings {
             beat_interval: Duration::from_secs(5),
             unhealthy_after: Duration::from_secs(15),
             removed_after: Duration::from_secs(30),
+            hold_time: Duration::from_secs(180),
+            silence_limit: Duration::from_secs(3600),
             push_delay: Duration::from_millis(20),
             push_window_max: Duration::from_millis(500),
             empty_service_kept: Duration::from_secs(60),

@@ -1,11 +1,11 @@
 //! Inputs and outputs of the registry.
 
 use crate::{
-    Check, ClusterNames, Command, Comparison, PeerMessage, Reply, Request, ServiceKey, ServiceView,
-    Switches, WarmStartPiece,
+    Check, ClusterNames, Command, Comparison, Member, PeerMessage, Reply, Request, ServiceKey,
+    ServiceView, Switches, WarmStartPiece,
 };
 use base::{ConnectionId, Deferred, HybridTime, Instant, NodeId, RequestId, Row};
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 /// An input of `Naming::step`.
 #[derive(Clone, Debug, PartialEq)]
@@ -55,6 +55,10 @@ pub enum Input {
     PeerUp(NodeId),
     /// The link to a peer is broken.
     PeerDown(NodeId),
+    /// A peer has closed its link and refused the next dial, so its process has ended.
+    PeerEnded(NodeId),
+    /// Replaces the other members of the cluster. Instances are preserved while one of them is silent.
+    Members(BTreeMap<NodeId, Member>),
     /// A peer has reported that it serves the registry. A starting node keeps waiting for the records of such a peer.
     PeerServes(NodeId),
     /// A message arrived on the link to a peer.

@@ -217,6 +217,9 @@ impl<K: Key, V: Clone> Distro<K, V> {
     /// Compares the versions that a peer listed with the local ones. Requests records that are newer on the peer, and
     /// queues those that are newer here.
     pub(crate) fn compare_versions(&mut self, from: NodeId, owner: NodeId, piece: Piece<K>) {
+        for (key, version) in &piece.versions {
+            self.confirm(key, *version);
+        }
         let pulls: Vec<K> = piece
             .versions
             .iter()

@@ -94,7 +94,8 @@
 //! caught up:  agreed with n  ⇒  this node knows every record of its earlier generations that n
 //!             listed when the link came up
 //! orphans:    state = Orphan → Hidden at last_seen + ORPHAN_LISTED_TIME,
-//!             in a storm at the latest at last_seen + STORM_LISTED_TIME_MAX
+//!             in a storm at the latest at last_seen + STORM_LISTED_TIME_MAX,
+//!             while a node is silent not before the end of the hold
 //!             → dropped at last_seen + ORPHAN_KEEP_TIME
 //! ```
 //!
@@ -107,6 +108,10 @@
 //! whose clients need longer to return can stay listed for longer (`with_orphan_listed_time`).
 //! So do all orphans of an owner while its clients return in large numbers ([`Storm`]). Each node
 //! sees the returns at all nodes in their deltas, so this needs no message.
+//!
+//! Silence of a node is no evidence that its clients have died. So while a node is silent, orphans are
+//! *held* for longer ([`Holds`]). When an owner returns, its hidden records are listed again only after a
+//! peer has confirmed them, because the owner may have deleted them meanwhile.
 //!
 //! When the client contacts a node, this node writes the record and becomes its owner (*adoption*).
 //! A client that returns with a different identity, such as a new connection, writes a record with
@@ -141,6 +146,7 @@ extern crate std;
 mod digest;
 mod exchange;
 mod forward;
+mod hold;
 mod key;
 mod merge;
 mod message;
@@ -158,6 +164,7 @@ mod version;
 
 pub use digest::{BUCKETS_COUNT, BucketSet, Summary};
 pub use exchange::EXCHANGE_TIMEOUT;
+pub use hold::Holds;
 pub use key::Key;
 pub use merge::HYBRID_TIME_MAX;
 pub use message::{Malformed, Message, OWNERS_PER_DIGEST, RECORDS_PER_DELTA, VERSIONS_PER_MESSAGE};
@@ -199,12 +206,14 @@ pub struct Distro<K, V> {
     owners: BTreeMap<NodeId, Owner>,
     /// Returns of orphans, by their former owner.
     storms: BTreeMap<NodeId, Storm>,
+    holds: Holds,
     sweeps: VecDeque<Sweep<K>>,
     owned_count: usize,
     /// Time for which an orphan with this value stays listed.
     orphan_listed_time: fn(&V) -> Duration,
     digests: Digests,
     peers: BTreeMap<NodeId, Peer<K>>,
+    started: Instant,
     stepped: Instant,
     outputs: VecDeque<Output<K, V>>,
 }
@@ -224,11 +233,13 @@ impl<K: Key, V: Clone> Distro<K, V> {
             orphans: BTreeSet::new(),
             owners: BTreeMap::new(),
             storms: BTreeMap::new(),
+            holds: Holds::default(),
             sweeps: VecDeque::new(),
             owned_count: 0,
             orphan_listed_time: |_| ORPHAN_LISTED_TIME,
             digests: Digests::default(),
             peers: BTreeMap::new(),
+            started: now.instant,
             stepped: now.instant,
             outputs: VecDeque::new(),
         }
@@ -272,6 +283,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
             Input::OwnerAlive { owner, generation } => {
                 self.owner_alive(now.instant, owner, generation)
             }
+            Input::Hold(holds) => self.set_holds(holds),
             Input::Wake => self.wake(now),
         }
         self.flush(now.instant);
@@ -471,6 +483,10 @@ impl<K: Key, V: Clone> Distro<K, V> {
 
     fn mark_deleted(&mut self, now: Now, key: K, version: Version) {
         self.tombstones.insert(now.instant, key.clone(), version);
+        if !self.holds.ends.is_empty() {
+            let former = self.entries.get(&key).cloned();
+            self.outputs.push_back(Output::Tombstone { key: key.clone(), version, former });
+        }
         if let Some(former) = self.entries.remove(&key) {
             self.untrack(KeyHash::of(&key), &former);
             self.count_return(&former, version);

@@ -15,17 +15,22 @@ pub const ORPHAN_LISTED_TIME: Duration = Duration::from_secs(15);
 pub const ORPHAN_KEEP_TIME: Duration = Duration::from_secs(600);
 
 /// A scan over all records that updates their `RecordState` after an owner went down, came back or
-/// restarted. Such events are rare, so there is no index by owner.
-#[derive(Debug)]
+/// restarted, or after the holds changed. Such events are rare, so there is no index by owner.
+#[derive(Debug, PartialEq)]
 pub(crate) struct Sweep<K> {
-    owner: NodeId,
+    /// `None` for the records of all owners.
+    owner: Option<NodeId>,
     /// Last key that was scanned.
     after: Option<K>,
 }
 
 impl<K> Sweep<K> {
     pub(crate) fn new(owner: NodeId) -> Self {
-        Self { owner, after: None }
+        Self { owner: Some(owner), after: None }
+    }
+
+    pub(crate) fn of_all() -> Self {
+        Self { owner: None, after: None }
     }
 }
 
@@ -41,14 +46,14 @@ impl<K: Key, V: Clone> Distro<K, V> {
         let finished = piece.len() < RECORDS_PER_WAKE;
         for (key, incarnation, state) in piece {
             sweep.after = Some(key.clone());
-            if incarnation.node != sweep.owner {
+            if sweep.owner.is_some_and(|owner| owner != incarnation.node) {
                 continue;
             }
             match (self.orphaned_since(now, incarnation), state) {
                 (Some(last_seen), RecordState::Living) => self.orphan(key, last_seen),
-                (None, RecordState::Orphan | RecordState::Hidden) => self.reclaim(key),
-                (Some(_), RecordState::Orphan | RecordState::Hidden)
-                | (None, RecordState::Living) => {}
+                (None, RecordState::Orphan) => self.reclaim(key),
+                (Some(_), RecordState::Orphan) => self.age_orphan(now, key),
+                (_, RecordState::Hidden) | (None, RecordState::Living) => {}
             }
         }
         if !finished {
@@ -77,20 +82,27 @@ impl<K: Key, V: Clone> Distro<K, V> {
         value: V,
         last_seen: Instant,
     ) {
-        let late = self.listed_until(version, &value, last_seen) <= now;
-        let (state, change) = if late {
+        // A peer may hold a record whose end this node has seen and forgotten. The hold must not bring it back.
+        let may_be_held = self.holds.ends.contains_key(&version.incarnation.node)
+            || self.entries.get(&key).is_some_and(Entry::listed);
+        let mut entry = Entry { version, value, last_seen, state: RecordState::Orphan };
+        let until = if may_be_held { self.listed_until(&entry) } else { self.expiry(&entry) };
+        let (state, change) = if until <= now {
             (RecordState::Hidden, Change::Hidden)
         } else {
             (RecordState::Orphan, Change::Orphaned)
         };
-        self.put(key.clone(), Entry { version, value, last_seen, state });
+        entry.state = state;
+        self.put(key.clone(), entry);
         self.watch_orphan(last_seen, key.clone());
         self.notify(key, change);
     }
 
     pub(crate) fn watch_orphan(&mut self, last_seen: Instant, key: K) {
         let Some(entry) = self.entries.get(&key) else { return };
-        self.orphans.insert((last_seen.after((self.orphan_listed_time)(&entry.value)), key));
+        let usual = last_seen.after((self.orphan_listed_time)(&entry.value));
+        // A deadline in the past would look like a pause of the node.
+        self.orphans.insert((usual.max(self.stepped), key));
     }
 
     /// Notes that a state was replaced by the version `newer`. An orphan gets a new incarnation when its client has returned: the
@@ -102,11 +114,27 @@ impl<K: Key, V: Clone> Distro<K, V> {
         }
     }
 
-    /// Time at which an orphan is hidden, unless more clients of its owner return.
-    fn listed_until(&self, version: Version, value: &V, last_seen: Instant) -> Instant {
-        let usual = last_seen.after((self.orphan_listed_time)(value));
-        let storm = self.storms.get(&version.incarnation.node);
-        storm.map_or(usual, |storm| usual.max(storm.keeps_until(last_seen)))
+    /// Time at which an orphan is hidden, unless more clients of its owner return or the holds change.
+    #[must_use]
+    pub fn listed_until(&self, orphan: &Entry<V>) -> Instant {
+        let held = self.holds.end_for(orphan.version.incarnation.node, orphan.last_seen);
+        self.expiry(orphan).max(held.unwrap_or_default())
+    }
+
+    /// Like `listed_until`, without a hold.
+    fn expiry(&self, orphan: &Entry<V>) -> Instant {
+        let usual = orphan.last_seen.after((self.orphan_listed_time)(&orphan.value));
+        let storm = self.storms.get(&orphan.version.incarnation.node);
+        storm.map_or(usual, |storm| usual.max(storm.keeps_until(orphan.last_seen)))
+    }
+
+    /// Notes that a peer lists this version. If the record is hidden here and its owner is back, it is listed again.
+    pub(crate) fn confirm(&mut self, key: &K, version: Version) {
+        if self.entries.get(key).is_some_and(|entry| entry.version == version && !entry.listed())
+            && self.orphaned_since(self.stepped, version.incarnation).is_none()
+        {
+            self.reclaim(key.clone());
+        }
     }
 
     fn orphan(&mut self, key: K, last_seen: Instant) {
@@ -138,13 +166,14 @@ impl<K: Key, V: Clone> Distro<K, V> {
 
     fn age_orphan(&mut self, now: Instant, key: K) {
         let Some(entry) = self.entries.get(&key) else { return };
-        let hide = self.listed_until(entry.version, &entry.value, entry.last_seen);
+        let hide = self.listed_until(entry);
         let drop = entry.last_seen.after(ORPHAN_KEEP_TIME);
         match entry.state {
             RecordState::Living => {}
             RecordState::Orphan if hide <= now => {
                 self.set_state(&key, RecordState::Hidden);
-                self.orphans.insert((drop, key.clone()));
+                // After a long hold, `drop` has passed. The caller must still find the record when it reads the change.
+                self.orphans.insert((drop.max(now.after(ORPHAN_LISTED_TIME)), key.clone()));
                 self.notify(key, Change::Hidden);
             }
             RecordState::Orphan => {

@@ -1,6 +1,6 @@
 //! Liveness of the owners, which decides whether their records are orphans.
 
-use crate::{Distro, Incarnation, Key, Version, orphan::Sweep};
+use crate::{Distro, Incarnation, Key, ORPHAN_LISTED_TIME, Version, orphan::Sweep};
 use base::{HybridTime, Instant, NodeId};
 
 /// Liveness of one owner, as known to this node.
@@ -46,7 +46,9 @@ impl<K: Key, V: Clone> Distro<K, V> {
     /// the owner is alive, `OwnerAlive` follows soon.
     pub(crate) fn orphaned_since(&self, now: Instant, incarnation: Incarnation) -> Option<Instant> {
         if incarnation.node == self.node {
-            return (!self.issued(incarnation)).then_some(now);
+            // A peer may have held the record for minutes. Its client has had all that time to return.
+            let since = now.min(self.started.after(ORPHAN_LISTED_TIME));
+            return (!self.issued(incarnation)).then_some(since);
         }
         match self.owners.get(&incarnation.node) {
             Some(Owner::Alive { generation, since }) => {

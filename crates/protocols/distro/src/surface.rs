@@ -1,6 +1,6 @@
 //! Inputs and outputs of the core.
 
-use crate::{Malformed, Message, Record};
+use crate::{Entry, Holds, Malformed, Message, Record, Version};
 use base::{HybridTime, Instant, NodeId};
 
 /// Event that the state machine handles in one step.
@@ -122,6 +122,8 @@ pub enum Input<K, V> {
         /// Start time of the owner's current generation, by its hybrid clock.
         generation: HybridTime,
     },
+    /// Replaces the silent nodes.
+    Hold(Holds),
     /// The deadline has passed.
     Wake,
 }
@@ -135,6 +137,15 @@ pub enum Output<K, V> {
         key: K,
         /// Kind of the change.
         change: Change,
+    },
+    /// A tombstone was stored while a node is silent. Unlike `Change::Deleted`, this also reports unknown records.
+    Tombstone {
+        /// Key of the record.
+        key: K,
+        /// Version of the deletion.
+        version: Version,
+        /// The deleted state, if this node had one.
+        former: Option<Entry<V>>,
     },
     /// Send a message to a peer, after all earlier ones.
     Send {

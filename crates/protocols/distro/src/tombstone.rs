@@ -5,7 +5,7 @@ use crate::Version;
 use alloc::collections::BTreeMap;
 use base::{Duration, Instant};
 
-/// Lifetime of a tombstone. A node that was disconnected for longer may bring the deleted record
+/// Usual lifetime of a tombstone. A node that was disconnected for longer may bring the deleted record
 /// back. If the record's owner is still running, the owner then deletes it again.
 pub const TOMBSTONE_KEEP_TIME: Duration = Duration::from_secs(600);
 
@@ -19,11 +19,17 @@ pub(crate) struct Tombstones<K> {
     /// Expiry times, oldest first. A key that was deleted repeatedly has several entries. This is a map by
     /// sequence number, because a `VecDeque` copies its entries when it grows.
     queue: BTreeMap<u64, (Instant, K)>,
+    keep_time: Duration,
 }
 
 impl<K: Ord + Clone> Tombstones<K> {
     pub(crate) fn new() -> Self {
-        Self { by_key: BTreeMap::new(), queue: BTreeMap::new() }
+        Self { by_key: BTreeMap::new(), queue: BTreeMap::new(), keep_time: TOMBSTONE_KEEP_TIME }
+    }
+
+    /// Extends the lifetime of later tombstones.
+    pub(crate) fn keep_at_least(&mut self, time: Duration) {
+        self.keep_time = self.keep_time.max(time);
     }
 
     pub(crate) fn version(&self, key: &K) -> Option<Version> {
@@ -31,7 +37,7 @@ impl<K: Ord + Clone> Tombstones<K> {
     }
 
     pub(crate) fn insert(&mut self, now: Instant, key: K, version: Version) {
-        let until = now.after(TOMBSTONE_KEEP_TIME);
+        let until = now.after(self.keep_time);
         self.by_key.insert(key.clone(), (version, until));
         let number = self.queue.last_key_value().map_or(0, |(last, _)| last + 1);
         self.queue.insert(number, (until, key));

@@ -23,6 +23,8 @@ pub struct Gauges {
     pub disk_full: bool,
     /// Whether so little disk space is left that an operator should act.
     pub disk_filling: bool,
+    /// The peers because of which the registry preserves instances.
+    pub silences: Vec<naming::Silence>,
     /// Number of proposed writes that still wait for their outcome.
     pub proposals_pending: usize,
     /// Numbers of services, instances, clients and subscriptions in the registry.
@@ -138,6 +140,7 @@ impl Host {
             applied: status.applied,
             disk_full: status.disk_full,
             disk_filling: status.disk_filling,
+            silences: status.silences.clone(),
             proposals_pending: status.proposals_pending,
             counts: status.counts,
             configs: self.views.configs_len(),

@@ -163,7 +163,7 @@ pub struct Node {
     now: Now,
     cause: Cause,
     planes: Planes,
-    /// The last view of the members that the shards have received.
+    /// The last view of the members that the other planes have received.
     shown_members: Option<Arc<membership::View>>,
     /// `None` until the state tables are restored and the node belongs to a cluster, because consensus replays the log
     /// onto these tables.
@@ -247,7 +247,7 @@ impl Node {
             Input::Restored => self.restored(),
             Input::PeerUp { address, peer } => self.peer_up(address, peer),
             Input::PeerDown(peer) => self.peer_down(peer),
-            Input::PeerEnded(peer) => self.step_consensus(consensus::Input::PeerEnded { peer }),
+            Input::PeerEnded(peer) => self.peer_ended(peer),
             Input::Peer { from, message } => self.peer_message(from, message),
             Input::PeerHealth { from, report } => self.peer_health(from, report),
             Input::PeerActivity { from, lane } => self.peer_activity(from, lane),

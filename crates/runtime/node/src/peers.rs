@@ -176,6 +176,11 @@ impl Node {
         }
     }
 
+    pub(crate) fn peer_ended(&mut self, peer: NodeId) {
+        self.step_consensus(consensus::Input::PeerEnded { peer });
+        self.step_naming(naming::Input::PeerEnded(peer));
+    }
+
     pub(crate) fn peer_activity(&mut self, node: NodeId, lane: Lane) {
         self.step_membership(membership::Input::Activity { node, lane });
     }

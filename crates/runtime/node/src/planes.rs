@@ -153,7 +153,7 @@ impl Node {
         let first = [::membership::Cluster::NUMBER, ::naming::Naming::NUMBER];
         let mut pumped = self.pump_plane::<::membership::Cluster>();
         if pumped {
-            self.pass_members_to_shards();
+            self.pass_members();
         }
         pumped |= self.pump_plane::<::naming::Naming>();
         each_plane!(P => if !first.contains(&P::NUMBER) {

@@ -13,11 +13,8 @@ impl PeerPayload {
     /// Protocol version that introduced the message.
     pub(crate) fn protocol(&self) -> u16 {
         match self {
-            Self::Consensus(_)
-            | Self::Naming(_)
-            | Self::Cluster(_)
-            | Self::Query(_)
-            | Self::Proposal(_) => 1,
+            Self::Consensus(_) | Self::Cluster(_) | Self::Query(_) | Self::Proposal(_) => 1,
+            Self::Naming(message) => message.protocol(),
             Self::Shards(_) => SHARDS_PROTOCOL,
         }
     }

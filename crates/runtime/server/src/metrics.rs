@@ -93,6 +93,7 @@ fn page(gauges: &Gauges, connection: &HttpConnection) -> String {
     write_tls(&mut page, &connection.shared);
     write_backups(&mut page, gauges);
     write_registry(&mut page, gauges);
+    write_preservation(&mut page, &gauges.silences);
     write_pushes(&mut page, gauges, host);
     write_config(&mut page, gauges);
     write_raft(&mut page, gauges, host);
@@ -202,6 +203,27 @@ fn write_backups(page: &mut Page, gauges: &Gauges) {
         "Unix time of the cluster's last recorded backup, or 0",
     )
     .set(gauges.last_backup_ms.unwrap_or(0) / 1000);
+}
+
+fn write_preservation(page: &mut Page, silences: &[naming::Silence]) {
+    let hold_left = silences.iter().map(|silence| silence.hold_left).max().unwrap_or_default();
+    let fallback_left =
+        silences.iter().map(|silence| silence.fallback_left).max().unwrap_or_default();
+    page.gauge(
+        "trine_preservation_silent_peers",
+        "Silent nodes because of which the registry preserves instances",
+    )
+    .set(silences.len());
+    page.gauge(
+        "trine_preservation_hold_seconds",
+        "Remaining time for which the instances of silent nodes stay in all lists",
+    )
+    .set(hold_left.as_secs_f64());
+    page.gauge(
+        "trine_preservation_fallback_seconds",
+        "Remaining time until all silent nodes count as dead",
+    )
+    .set(fallback_left.as_secs_f64());
 }
 
 fn write_registry(page: &mut Page, gauges: &Gauges) {

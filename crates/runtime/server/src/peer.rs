@@ -217,6 +217,18 @@ pub(crate) enum PeerError {
 }
 
 impl PeerError {
+    /// Whether the other machine has closed or reset the connection, as it does when the node's process ends.
+    fn is_close_by_peer(&self) -> bool {
+        use io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof};
+        match self {
+            Self::ClosedByPeer => true,
+            Self::Io { source, .. } => {
+                matches!(source.kind(), BrokenPipe | ConnectionReset | UnexpectedEof)
+            }
+            _ => false,
+        }
+    }
+
     /// Whether this node dialed itself, because its own address is among the seeds.
     fn is_own_address(&self) -> bool {
         matches!(self, Self::Refused(Refusal { kind: Some(LinkRefusal::Itself), .. }))

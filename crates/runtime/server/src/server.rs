@@ -241,7 +241,11 @@ fn host_settings(
         engine: settings.cluster.engine,
         election_timeout: settings.election_timeout,
         cluster,
-        naming: settings.limits.for_naming(),
+        naming: naming::Settings {
+            hold_time: settings.hold_time,
+            silence_limit: settings.silence_limit,
+            ..settings.limits.for_naming()
+        },
         limits: settings.limits.for_host(),
         counted_limits: metrics::COUNTED_LIMITS,
     }

@@ -13,6 +13,7 @@ pub(crate) mod limit_table;
 pub(crate) mod limits;
 pub(crate) mod live;
 mod nacos;
+mod preservation;
 mod row;
 pub(crate) mod shards;
 pub(crate) mod stores;
@@ -166,6 +167,10 @@ pub struct Settings {
     pub election_timeout: Duration,
     /// Time after the stop signal in which the node is unready, but serves as before.
     pub shutdown_delay: Duration,
+    /// See [`naming::Settings::hold_time`].
+    pub hold_time: Duration,
+    /// See [`naming::Settings::silence_limit`].
+    pub silence_limit: Duration,
     /// Maximum time from the end of `shutdown_delay` to the end of the process.
     pub stop_timeout: Duration,
     /// Format of log lines.
@@ -233,6 +238,7 @@ impl Settings {
             header: flags.forwarded_header(),
             reject_forwarded: false,
         };
+        let (hold_time, silence_limit) = preservation::times(&flags)?;
         Ok(Self {
             data,
             listen,
@@ -254,6 +260,8 @@ impl Settings {
             proxies,
             limits: Limits { password_chars_min, ..limit_table::resolve(&flags.limits)? },
             election_timeout: election_timeout(&flags.election_timeout())?,
+            hold_time,
+            silence_limit,
             shutdown_delay: time("shutdown-delay", &flags.shutdown_delay())?,
             stop_timeout: time("stop-timeout", &flags.stop_timeout())?,
             log_format: flags.log_format(),
@@ -308,6 +316,8 @@ impl Settings {
             proxies: Proxies::default(),
             limits,
             election_timeout: host::ELECTION_TIMEOUT,
+            hold_time: naming::Settings::default().hold_time,
+            silence_limit: naming::Settings::default().silence_limit,
             shutdown_delay: Duration::ZERO,
             stop_timeout: time("stop-timeout", &Flags::default().stop_timeout()).expect("valid"),
             log_format: LogFormat::default(),

@@ -12,8 +12,8 @@ use crate::{
     problem::{Exit, Failure},
 };
 use api_types::{
-    Cluster, JoinToken, JoinTokenOptions, Leadership, Member, NewJoinToken, PlannedMove, Rebalance,
-    RebalanceResult, Repair, ServiceDifference, Verification, WriteResult,
+    Cluster, DeadNode, JoinToken, JoinTokenOptions, Leadership, Member, NewJoinToken, PlannedMove,
+    Rebalance, RebalanceResult, Repair, ServiceDifference, Verification, WriteResult,
 };
 use clap::Subcommand;
 use http::Method;
@@ -88,6 +88,11 @@ pub(crate) enum Verb {
     },
     /// Replace the key that signs login tokens
     RotateTokenKey(token_key::Args),
+    /// Stop preserving instances for a silent node that you know to be dead. It stays a member; no quorum is needed
+    DeclareDead {
+        /// Name or id of the node, as shown by `trine cluster members`
+        node: String,
+    },
     /// Transfer the leadership to another voter
     TransferLeader {
         /// Name or id of the node, as shown by `trine cluster members`
@@ -160,6 +165,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::RotateTokenKey(args) => return token_key::run(client, format, &args).await,
         Verb::ScaleIn(args) => return scale_in::run(client, &args).await,
         Verb::Recover(args) => return recover::run(format, &args),
+        Verb::DeclareDead { node } => return declare_dead(client, format, node).await,
         Verb::TransferLeader { node } => {
             let call = Call::new(Method::PUT, &["v1", "cluster", "leader"]);
             let leader: Leadership = client.call(call.json(&Leadership { node })).await?;
@@ -168,6 +174,19 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
                 Format::Table => output::message(&format!("leader: {}", leader.node)),
             }
         }
+    }
+    Ok(())
+}
+
+async fn declare_dead(client: &Client, format: Format, node: String) -> Result<(), Failure> {
+    let call = Call::new(Method::POST, &["v1", "cluster", "declare-dead"]);
+    let dead: DeadNode = client.call(call.json(&DeadNode { node })).await?;
+    match format {
+        Format::Json => output::json(&dead),
+        Format::Table => output::message(&format!(
+            "{} counts as dead: instances expire as usual, unless another node is silent",
+            dead.node
+        )),
     }
     Ok(())
 }

@@ -119,7 +119,9 @@ fn listed(cause: &ListedCause) -> Option<Advice> {
         | ListedCause::StillListed { .. }
         | ListedCause::ListedUnexplained { .. }
         | ListedCause::Copied { .. } => None,
-        ListedCause::OwnerUnreachable { .. } => Some(Advice::CheckNodes),
+        ListedCause::OwnerUnreachable { .. }
+        | ListedCause::Preserved { .. }
+        | ListedCause::ListedAsFallback { .. } => Some(Advice::CheckNodes),
         ListedCause::BeatMissed { .. } | ListedCause::Unhealthy {} => Some(Advice::CheckBeats),
         ListedCause::CheckFailed { .. } => Some(Advice::CheckAnswers),
         ListedCause::Protected { .. } => None,
@@ -136,7 +138,9 @@ fn missing(cause: &MissingCause) -> Option<Advice> {
         | MissingCause::RemovalForgotten { .. } => Some(Advice::CheckApplication),
         MissingCause::RegistrationRefused { .. } => Some(Advice::CorrectRegistration),
         MissingCause::BeatLost { .. } => Some(Advice::CheckBeats),
-        MissingCause::OwnerDown { .. } | MissingCause::LinkCut { .. } => Some(Advice::CheckNodes),
+        MissingCause::OwnerDown { .. }
+        | MissingCause::KeptAsFallback { .. }
+        | MissingCause::LinkCut { .. } => Some(Advice::CheckNodes),
         MissingCause::NotReceived { .. } => Some(Advice::CompareNodes),
         MissingCause::OtherCluster { .. }
         | MissingCause::OtherGroup { .. }

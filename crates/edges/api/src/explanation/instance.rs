@@ -6,7 +6,7 @@ use api_types::{
 };
 use base::{Duration, NodeId};
 use journal::{Event, Kind, Subject};
-use naming::ORPHAN_LISTED_TIME;
+use naming::{ORPHAN_LISTED_TIME, Preserved};
 
 /// Current state of an instance, besides its events.
 #[derive(Debug, Default)]
@@ -15,6 +15,8 @@ pub(crate) struct InstanceFacts {
     pub(crate) listed: Option<Instance>,
     /// `ListedCause::Protected`, if the service has reached its protect threshold.
     pub(crate) protection: Option<ListedCause>,
+    /// Set if the node preserves the instance because a peer is silent.
+    pub(crate) preserved: Option<Preserved>,
     /// Other cluster name, group or namespace in which the same address is registered.
     pub(crate) elsewhere: Option<MissingCause>,
     /// Whether the node does not know the service of the instance.
@@ -36,11 +38,16 @@ pub(crate) fn explain_instance(
     let node = timeline.node_name();
     let (opening, mut causes) = match &facts.listed {
         Some(instance) => {
-            let causes = timeline.causes_of_listed(instance, facts.protection.as_ref());
+            let causes = timeline.causes_of_listed(instance, facts);
             (format!("{node} lists {name}"), causes.into_iter().map(Cause::Listed).collect())
         }
         None => (format!("{node} does not list {name}: "), timeline.causes_of_missing(facts)),
     };
+    if let (None, Some(Preserved::Fallback(left))) = (&facts.listed, facts.preserved) {
+        causes.push(Cause::Missing(MissingCause::KeptAsFallback {
+            until: timeline.time_after(left),
+        }));
+    }
     causes.extend(facts.callers.clone().map(Cause::Callers));
     Explanation { opening, exists: facts.listed.is_some(), causes }
 }
@@ -59,11 +66,7 @@ fn list_length(event: &Event) -> Option<u32> {
 }
 
 impl Timeline<'_> {
-    fn causes_of_listed(
-        &self,
-        instance: &Instance,
-        protection: Option<&ListedCause>,
-    ) -> Vec<ListedCause> {
+    fn causes_of_listed(&self, instance: &Instance, facts: &InstanceFacts) -> Vec<ListedCause> {
         let mut causes = vec![match (self.listed_since(), self.last(registers)) {
             (Some(first), Some(last)) => ListedCause::Listed {
                 since: self.time_of(first),
@@ -79,10 +82,18 @@ impl Timeline<'_> {
         }];
         let source = instance.metadata.get(COPIED_FROM);
         causes.extend(source.map(|source| ListedCause::Copied { source: source.to_string() }));
-        causes.extend(self.unreachable_owner());
+        causes.extend(match facts.preserved {
+            Some(Preserved::Held(left)) => {
+                Some(ListedCause::Preserved { until: self.time_after(left) })
+            }
+            Some(Preserved::Fallback(left)) => {
+                Some(ListedCause::ListedAsFallback { until: self.time_after(left) })
+            }
+            None => self.unreachable_owner(),
+        });
         if !instance.healthy {
             causes.push(self.cause_of_unhealthy(instance));
-            causes.extend(protection.cloned());
+            causes.extend(facts.protection.clone());
         }
         if !instance.enabled {
             causes.push(ListedCause::Disabled {});
@@ -91,6 +102,10 @@ impl Timeline<'_> {
             causes.push(ListedCause::WeightZero {});
         }
         causes
+    }
+
+    fn time_after(&self, left: Duration) -> Time {
+        Time { unix_ms: self.now_ms + left.as_millis() as u64 }
     }
 
     fn cause_of_unhealthy(&self, instance: &Instance) -> ListedCause {

@@ -44,6 +44,8 @@ impl English for ListedCause {
             Self::ListedUnexplained { gap } => {
                 format!("; its registration is unknown: {}", gap.text(now_ms))
             }
+Self::Preserved { until } => format!("it is preserved until {}, because its client may be connected to a silent node", String::from(*until)),
+Self::ListedAsFallback { until } => format!("it is a fallback until {}: its client may be connected to a silent node, and no other instance takes traffic", String::from(*until)),
             Self::OwnerUnreachable { at } => format!(
                 "its owner was unreachable at {}: it will be hidden unless its owner or its client returns",
                 at.text(now_ms)
@@ -75,6 +77,10 @@ impl English for ListedCause {
 impl English for MissingCause {
     fn text(&self, now_ms: u64) -> String {
         match self {
+            Self::KeptAsFallback { until } => format!(
+                "its client may be connected to a silent node; until {}, it is listed again if no other instance takes traffic",
+                String::from(*until)
+            ),
             Self::Deregistered { at, by } => {
                 format!("it was deregistered at {} by {}", at.text(now_ms), client(by))
             }

@@ -31,6 +31,8 @@ requests! {
     CountSubscribers { services: Vec<ServiceKey> } -> Vec<usize> { Reply::SubscriberCounts(counts) => counts }
     Providers { service: ServiceKey } -> Vec<Provider> { Reply::Providers(providers) => providers }
     Verify { after: Option<ServiceKey> } -> Box<VerifyReport> { Reply::VerifyReport(report) => report }
+    Preserved { service: ServiceKey, address: InstanceAddress } -> Option<naming::Preserved> { Reply::Preserved(it) => it }
+    DeclareDead { node: NodeId } -> () { Reply::Done => () }
     Repair { peer: NodeId } -> () { Reply::Done => () }
     RegisterBatch { client: ClientId, service: ServiceKey, instances: Vec<Instance> } -> () { Reply::Done => () }
     Unsubscribe { service: ServiceKey } -> () { Reply::Done => () }

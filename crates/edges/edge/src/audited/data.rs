@@ -90,6 +90,7 @@ pub(super) fn of_registry(request: &naming::Request) -> Option<Event> {
         R::DeregisterPersistent { service, ip, port } => {
             event("instance.deregister", service).with(format_args!("{ip}:{port}"))
         }
+        R::DeclareDead { node } => Event::new(Category::Cluster, "cluster.declare_dead", node),
         R::Switch(switch) => Event::new(Category::Cluster, "registry.switch", "cluster")
             .with(format_args!("{switch:?}")),
         R::Register { .. }
@@ -114,6 +115,7 @@ pub(super) fn of_registry(request: &naming::Request) -> Option<Event> {
         | R::Digest { .. }
         | R::Verify { .. }
         | R::Repair { .. }
+        | R::Preserved { .. }
         | R::Count
         | R::Subscribers { .. } => return None,
     })

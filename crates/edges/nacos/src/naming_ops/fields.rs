@@ -303,6 +303,7 @@ pub(crate) fn registry_error(refusal: &Refusal) -> ApiError {
         Refusal::Busy { .. } => (StatusCode::SERVICE_UNAVAILABLE, 503),
         Refusal::NotEphemeral
         | Refusal::NoLink(_)
+        | Refusal::NotSilent
         | Refusal::TooLong { .. }
         | Refusal::OutOfRange { .. }
         | Refusal::TooManyEdited { .. }
@@ -325,6 +326,7 @@ pub(crate) fn registry_error(refusal: &Refusal) -> ApiError {
         | Refusal::NoSuchClient
         | Refusal::NoSuchInstance
         | Refusal::NoLink(_)
+        | Refusal::NotSilent
         | Refusal::Busy { .. }
         | Refusal::TooManyPatterns { .. }
         | Refusal::PersistentService(_)

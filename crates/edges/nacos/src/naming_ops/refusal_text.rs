@@ -35,6 +35,7 @@ pub(super) fn refusal_text(refusal: &Refusal) -> String {
         | Refusal::NoSuchService(_)
         | Refusal::Busy { .. }
         | Refusal::NoLink(_)
+        | Refusal::NotSilent
         | Refusal::NoSuchClient
         | Refusal::SubscriptionsFull { .. }
         | Refusal::TooMany { .. } => refusal.to_string(),

@@ -58,7 +58,7 @@ fn check_awaited_messages(trace: &Trace) {
 #[test]
 fn caption_quotes_the_real_versions_of_a_conflict() {
     let trace = find_story("two-plus-one").expect("a story").play();
-    let caption = &trace.steps.last().expect("a step").say.en;
+    let caption = &trace.steps.iter().rev().nth(1).expect("the step that heals").say.en;
     for value in ["blue", "green"] {
         let version = trace.events.iter().find_map(|event| match &event.kind {
             EventKind::Record(it) if it.value.as_deref() == Some(value) => Some(it.version),

@@ -45,6 +45,8 @@ pub(crate) struct FaultPeriods {
     /// Times from a crash until the host starts.
     off: BTreeMap<usize, Vec<Span>>,
     pauses: BTreeMap<usize, Vec<Span>>,
+    /// Times at which a machine lost its power, so that it closed no connection.
+    power_losses: Vec<Instant>,
     cuts: BTreeMap<(usize, usize), Vec<Span>>,
     /// Times after a reset of a machine's link, with ZAB only. The other engines have no session that a reset could end.
     resynchronizations: BTreeMap<usize, Vec<Span>>,
@@ -71,7 +73,8 @@ impl FaultPeriods {
                         last.to = Some(*at);
                     }
                 }
-                Event::Down { machine, .. } => {
+                Event::Down { machine, data_kept } => {
+                    faults.power_losses.extend((!data_kept).then_some(*at));
                     faults.off.entry(*machine).or_default().push(Span { from: *at, to: None });
                     let spans = faults.outages.entry(*machine).or_default();
                     if spans.last().is_none_or(|last| last.to.is_some()) {
@@ -212,7 +215,7 @@ impl FaultPeriods {
     }
 
     /// Faults of two machines and of the network between them.
-    fn between(&self, a: usize, b: usize) -> Vec<Span> {
+    pub(crate) fn between(&self, a: usize, b: usize) -> Vec<Span> {
         let cuts = [(a, b), (b, a)].into_iter().filter_map(|pair| self.cuts.get(&pair)).flatten();
         self.of(a).chain(self.of(b)).chain(cuts.copied()).collect()
     }
@@ -250,6 +253,36 @@ impl FaultPeriods {
         let spans = self.outages.values().chain(self.pauses.values());
         let spans = spans.chain(self.cuts.values()).chain(self.unwritable.values());
         spans.flatten().copied().collect()
+    }
+
+    /// Times in which one machine may have been silent for another. The end of a process is no silence if all other machines
+    /// could see its connections close.
+    pub(crate) fn silences(&self) -> Vec<Span> {
+        if !self.is_cluster {
+            return Vec::new();
+        }
+        let mut silences: Vec<Span> = self
+            .pauses
+            .values()
+            .chain(self.cuts.values())
+            .chain(self.slow.values())
+            .flatten()
+            .copied()
+            .collect();
+        let outages: Vec<Span> = self.outages.values().flatten().copied().collect();
+        let faults = [&silences[..], &outages].concat();
+        silences.extend(outages.into_iter().filter(|outage| {
+            let since = instant_before(outage.from, CONVERGE_TIME);
+            let recent =
+                faults.iter().filter(|span| span.overlaps(since, outage.to.unwrap_or(outage.from)));
+            self.power_losses.contains(&outage.from) || recent.count() > 1
+        }));
+        silences
+    }
+
+    /// Whether no machine was down between these moments.
+    pub(crate) fn all_ran(&self, from: Instant, to: Instant) -> bool {
+        self.outages.values().all(|spans| none_during(spans, from, to))
     }
 
     /// Faults that may keep this machine from showing committed writes. Full disks of other machines do not count,

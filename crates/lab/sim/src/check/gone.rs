@@ -7,9 +7,12 @@ use crate::history::Instance;
 pub(crate) fn check(instances: &InstanceHistory) -> Findings {
     let mut findings = Findings::of("gone");
     for observed in &instances.lists {
+        let is_allowed = |events: &[_]| {
+            instances.may_contain(events, observed) || instances.may_be_preserved(events, observed)
+        };
         let mut ended = instances.ended_before(observed).peekable();
         if ended.peek().is_some() {
-            let are_all_allowed = ended.all(|events| instances.may_contain(events, observed));
+            let are_all_allowed = ended.all(is_allowed);
             findings.counts.require_unless(are_all_allowed);
         }
         for address in &observed.list.addresses {
@@ -17,7 +20,7 @@ pub(crate) fn check(instances: &InstanceHistory) -> Findings {
                 Instance { service: observed.list.service.clone(), address: address.clone() };
             let why = match instances.instances.get(&instance) {
                 None => "was never registered",
-                Some(events) if !instances.may_contain(events, observed) => "has ended",
+                Some(events) if !is_allowed(events) => "has ended",
                 Some(_) => continue,
             };
             findings.violations.push(format!(

@@ -10,6 +10,10 @@
 //!   on how the instance ended, and on restarts and pauses of the host.
 //! * A restarted machine may list an ended instance again as an orphan, if its warm-start snapshot is older than the
 //!   end. If no running node knew about the end, all other machines may list the instance again, too.
+//! * While a machine is silent, a list must contain the live instances of the other side for the hold time. The module
+//!   `preserved` says which ended ones it may contain.
+
+mod preserved;
 
 use super::{
     History,
@@ -33,7 +37,10 @@ const SILENCE_TIME: Duration = Duration::from_secs(28);
 const NO_BEATS_TIME: Duration = Duration::from_secs(34);
 /// Maximum time until a change reaches the lists of another node, if both are healthy.
 const SPREAD_TIME: Duration = Duration::from_secs(2);
-/// Minimum time that a node lists the records of an unreachable node.
+/// Minimum time that a node lists an instance of which it hears nothing while a peer is silent: the hold time, less one
+/// interval between heartbeats and a margin.
+const HOLD_TIME_MIN: Duration = Duration::from_secs(170);
+/// Minimum time that a node lists the records of a node that has ended.
 const UNREACHABLE_OWNER_TIME_MIN: Duration = Duration::from_secs(9);
 /// Maximum time that a node lists the records of an unreachable node: the lifetime of an orphan and one digest round.
 const UNREACHABLE_OWNER_TIME_MAX: Duration = Duration::from_secs(18);
@@ -87,6 +94,7 @@ struct Outage {
 }
 
 /// A service list that was received or scanned.
+#[derive(Clone)]
 pub(crate) struct ObservedList {
     /// Client that received the list; `None` for a scan, in which the simulator reads the lists directly.
     client: Option<usize>,
@@ -310,7 +318,8 @@ impl InstanceHistory {
         }
         // An HTTP client can move to the other side of a partition. Its instance then expires on this side.
         let has_moved_away = registered.last().is_some_and(|latest| {
-            let since = instant_before(observed.to, UNREACHABLE_OWNER_TIME_MIN);
+            let since =
+                instant_before(observed.to, self.kept_time_min(latest.requested, observed.to));
             self.faults.were_disconnected(observed.machine, latest.machine, since, observed.to)
                 && latest.machine != observed.machine
         });
@@ -342,7 +351,7 @@ impl InstanceHistory {
 
     /// Whether a list from one machine must contain a registration that was made at another machine. Both machines must
     /// have been healthy for long enough to replicate the registration. After a later fault, the registration is
-    /// required only for `UNREACHABLE_OWNER_TIME_MIN`.
+    /// required only for `kept_time_min`.
     fn is_surely_known(&self, registration: &Registration, observed: &ObservedList) -> bool {
         let Registration { machine, requested, confirmed } = *registration;
         let faults = self.faults.near(machine, observed.machine);
@@ -358,11 +367,15 @@ impl InstanceHistory {
                 && none_during(&faults, instant_before(known, CONVERGE_TIME), known)
                 && !outages(machine, requested, known)
                 && !outages(observed.machine, known, observed.to)
-                && faults
-                    .iter()
-                    .filter(|span| span.from > known)
-                    .all(|span| observed.to < span.from.after(UNREACHABLE_OWNER_TIME_MIN))
+                && faults.iter().filter(|span| span.from > known).all(|span| {
+                    observed.to < span.from.after(self.kept_time_min(known, observed.to))
+                })
         })
+    }
+
+    /// Minimum time that a list keeps a live instance after a fault between these moments.
+    fn kept_time_min(&self, from: Instant, to: Instant) -> Duration {
+        if self.faults.all_ran(from, to) { HOLD_TIME_MIN } else { UNREACHABLE_OWNER_TIME_MIN }
     }
 
     pub(crate) fn may_contain(&self, events: &[InstanceEvent], observed: &ObservedList) -> bool {

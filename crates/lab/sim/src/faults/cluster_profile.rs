@@ -83,6 +83,13 @@ impl Drill {
     pub const READS: Self =
         Self { readers: 8, ..Self::of("reads", &["slow", "stall", "partition", "one-way-cut"], 8) };
 
+    /// One partition between the machines outlasts the registry's hold time, while clients come, go and die.
+    pub const SILENCE: Self = Self {
+        from_secs: 20,
+        phase_secs: 270,
+        calm_secs: 40,
+        ..Self::of("silence", &["client-ends"], 1)
+    };
     /// Disks and links keep working badly, or only in part.
     pub const GRAY: Self = Self { phase_secs: 45, ..Self::of("gray", &GRAY_KINDS, 4) };
 
@@ -99,7 +106,7 @@ impl Drill {
         }
     }
 
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::CRASHES,
         Self::PARTITIONS,
         Self::LOST_FSYNCS,
@@ -108,6 +115,7 @@ impl Drill {
         Self::LOCKS,
         Self::READS,
         Self::GRAY,
+        Self::SILENCE,
         Self::BOOTSTRAP,
     ];
 
@@ -187,8 +195,20 @@ impl ClusterProfile {
         let (faults, readers) = (Vec::new(), drill.readers);
         let mut profile = Self { machines, base, starts, faults, kinds, bad_disk, readers };
         let from = Duration::from_secs(drill.from_secs);
+        if drill.name == Drill::SILENCE.name {
+            profile.add_lasting_partition(Instant::START.after(from), rng);
+        }
         profile.add_faults(rng, drill.faults, (from, drill.phase() - Duration::from_secs(5)));
         profile
+    }
+
+    /// Adds a partition that lasts until the faults end, and clients whose instances live long enough to be missed.
+    fn add_lasting_partition(&mut self, at: Instant, rng: &mut Rng) {
+        self.faults.push((at, PlannedFault::Network(NetworkFault::Split(self.sides(rng)))));
+        for workload in &mut self.base.naming {
+            workload.pause = Duration::from_secs(2 + rng.below(10));
+        }
+        self.base.naming.extend_from_within(..);
     }
 
     /// Adds one kind of disk damage. Lost fsyncs may lose acknowledged data. The cluster tolerates this on one node, as

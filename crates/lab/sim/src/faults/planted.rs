@@ -62,6 +62,10 @@ pub enum PlantedBug {
     IndexAheadOfViews,
     /// `node`: the node serves clients before it has received the registrations that its peers know.
     ReadyBeforeSync,
+    /// `naming`: a silent node counts as dead.
+    SilenceTakenForDeath,
+    /// `naming`: the instances of a silent node stay in all lists after the hold time.
+    HoldNeverEnds,
     /// `node`: the view of a config is replaced after the reply and the notifications that depend on it.
     ConfigViewLate,
     /// `config`: the condition of a publish (CAS) is checked when it is requested, not when it is applied.
@@ -101,7 +105,7 @@ pub enum PlantedBug {
 }
 
 impl PlantedBug {
-    pub const ALL: [(&str, Self); 43] = [
+    pub const ALL: [(&str, Self); 45] = [
         ("log-write-acked-early", Self::LogWriteAckedEarly),
         ("fsync-error-ignored", Self::FsyncErrorIgnored),
         ("row-checksum-ignored", Self::RowChecksumIgnored),
@@ -126,6 +130,8 @@ impl PlantedBug {
         ("staleness-from-end-of-round", Self::StalenessFromEndOfRound),
         ("read-budget-ignored", Self::ReadBudgetIgnored),
         ("index-ahead-of-views", Self::IndexAheadOfViews),
+        ("silence-taken-for-death", Self::SilenceTakenForDeath),
+        ("hold-never-ends", Self::HoldNeverEnds),
         ("ready-before-sync", Self::ReadyBeforeSync),
         ("config-view-late", Self::ConfigViewLate),
         ("cas-checked-early", Self::CasCheckedEarly),

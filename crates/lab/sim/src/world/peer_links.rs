@@ -242,7 +242,9 @@ impl World {
                 }
                 self.remove_link(link, true);
             }
-            PeerLinkEvent::Closed { link, why } => self.break_link(link, why),
+            PeerLinkEvent::Closed { link, why } => {
+                self.end_link(link, why, Host::link_closed_by_peer)
+            }
             PeerLinkEvent::PortClosed { link } => {
                 self.end_link(link, "connection refused", Host::link_port_closed)
             }

@@ -55,6 +55,13 @@ impl WorldSettings {
         let mut settings = host_settings();
         settings.naming.work_per_wake = self.work_per_wake;
         settings.limits.config.work_per_wake = self.work_per_wake;
+        match self.planted {
+            Some(PlantedBug::SilenceTakenForDeath) => settings.naming.hold_time = Duration::ZERO,
+            Some(PlantedBug::HoldNeverEnds) => {
+                settings.naming.hold_time = settings.naming.silence_limit
+            }
+            Some(_) | None => {}
+        }
         Settings { engine: Some(self.engine), auth: self.login, cluster, ..settings }
     }
 }

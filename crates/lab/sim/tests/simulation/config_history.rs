@@ -22,6 +22,8 @@ fn history_fits_the_smallest_disk_with_a_warning() {
     world.run(secs(2));
     for version in 10..32 {
         call(&mut world, other, Method::PUT, CONFIG, &version.to_string().repeat(30_000));
+        // The simulated log holds only eight such writes, so its checkpoints need time.
+        world.run(secs(1));
     }
     let history = call(&mut world, small, Method::GET, HISTORY, "");
     assert_eq!(history["changes"].as_array().map(Vec::len), Some(18));

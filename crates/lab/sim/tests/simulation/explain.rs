@@ -87,9 +87,9 @@ impl Cluster {
     }
 
     /// Switches a machine off permanently.
-    fn power_off(&mut self, machine: usize) {
+    fn kill(&mut self, machine: usize) {
         self.world.stay_down(machine);
-        self.fault(machine, Fault::PowerLoss(Survivors::All));
+        self.world.plan_on(machine, self.world.now(), Fault::Kill);
     }
 
     /// Ids of the causes, and the sentence after the name of the instance.
@@ -197,7 +197,7 @@ const CASES: &[Case] = &[
     Case {
         plant: |cluster| {
             cluster.connect(1);
-            cluster.power_off(1);
+            cluster.kill(1);
             cluster.run(10);
         },
         ids: "owner-unreachable listed-unexplained",
@@ -207,7 +207,7 @@ const CASES: &[Case] = &[
     Case {
         plant: |cluster| {
             cluster.connect(1);
-            cluster.power_off(1);
+            cluster.kill(1);
             cluster.run(40);
         },
         ids: "owner-down",
@@ -218,10 +218,12 @@ const CASES: &[Case] = &[
         plant: |cluster| {
             cluster.connect(1);
             cluster.world.split(&[&[0], &[1, 2]]);
-            cluster.run(40);
+            cluster.connect(0);
+            cluster.run(200);
         },
-        ids: "link-cut",
-        sentence: ": m0 has no link to m1 and m2, so it was hidden at TIME.",
+        ids: "link-cut kept-as-fallback",
+        sentence: ": m0 has no link to m1 and m2, so it was hidden at TIME. Its client may be connected to a silent node; \
+                   until ID it is listed again if no other instance takes traffic.",
     },
     Case {
         plant: |cluster| cluster.register("&namespaceId=team"),
@@ -344,7 +346,9 @@ fn past_link_cut_is_explained_after_it_healed() {
     let names = cluster.names();
     cluster.connect(1);
     cluster.world.split(&[&[0], &[1, 2]]);
-    cluster.run(40);
+    // After the hold time, the instance is hidden only if its service has another one.
+    cluster.connect(0);
+    cluster.run(200);
     let agreement = cluster.request(0, Method::GET, "/v1/cluster/agreement");
     let agreement: Value = serde_json::from_str(&agreement).expect("JSON");
     let during = format!("at={}", agreement["until"].as_str().expect("a time"));

@@ -29,7 +29,12 @@ fn three(engine: Engine) -> (World, [usize; 3]) {
 
 fn publish(world: &mut World, machine: usize, content: &str) {
     let reply = world.publish(machine, "key", content, secs(5)).expect("a reply");
-    assert_eq!(reply.status, 200, "{reply:?}");
+    assert_eq!(
+        reply.status,
+        200,
+        "{reply:?}\n{}",
+        sim::timeline(world.history(), false).join("\n")
+    );
 }
 
 fn get(world: &mut World, machine: usize, path: &str) -> String {

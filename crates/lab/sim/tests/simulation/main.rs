@@ -28,6 +28,7 @@ mod operations;
 mod outdated_permissions;
 mod planted_bugs;
 mod planted_peers;
+mod preservation;
 mod regressions;
 mod replacement;
 mod rollouts;

@@ -4,7 +4,9 @@ use crate::common::assert_found;
 use sim::{PlantedBug, RunSettings};
 
 /// Bugs that need several nodes. `planted_peers.rs` tests them.
-const CLUSTER_BUGS: [&str; 26] = [
+const CLUSTER_BUGS: [&str; 28] = [
+    "silence-taken-for-death",
+    "hold-never-ends",
     "staleness-from-heartbeat",
     "staleness-from-end-of-round",
     "read-budget-ignored",

@@ -31,6 +31,8 @@ bugs! {
     peer_deletions_ignored: "peer-deletions-ignored" by "gone" in NO_FAULTS;
     newer_records_overwritten: "newer-records-overwritten" by "gone" in PARTITIONS;
     unlisted_records_deleted: "unlisted-records-deleted" by "living" in PARTITIONS;
+    silence_taken_for_death: "silence-taken-for-death" by "living" in SILENCE;
+    hold_never_ends: "hold-never-ends" by "gone" in SILENCE;
     pushes_empty: "pushes-empty" by "empty-push" in NO_FAULTS;
     lock_renewals_ignored: "lock-renewals-ignored" by "locks" in LOCKS;
     tokens_per_node: "tokens-per-node" by "locks" in LOCKS;

@@ -83,8 +83,8 @@ fn distro_2_plus_1() {
     assert_eq!(count(&mut world, 1), 4);
     assert_eq!(count(&mut world, 2), 4);
     world.run(secs(26));
-    assert_eq!(count(&mut world, 1), 3, "instances of the other side expire");
-    assert_eq!(count(&mut world, 2), 2);
+    assert_eq!(count(&mut world, 1), 4, "instances of the other side are preserved");
+    assert_eq!(count(&mut world, 2), 4);
     world.heal_network();
     world.run(secs(10));
     for machine in 0..3 {

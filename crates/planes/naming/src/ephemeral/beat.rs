@@ -5,9 +5,11 @@
 //! the life of a known instance, whichever node owns it. It neither registers an unknown instance nor makes this node
 //! the owner, because that would override later requests of the client. A live client with an unknown instance is asked
 //! to register; if it ignores the reply, a later full beat registers the instance.
+//!
+//! While a peer is silent, missing beats may be arriving there. The instance then keeps its state for the hold time.
 
 use super::{Ephemeral, key::RegistrationKey};
-use crate::{ClientId, Instance, context::Context};
+use crate::{ClientId, Instance, Registration, context::Context};
 use base::{Duration, Instant};
 use distro::{Input, RecordState};
 use journal::Kind;
@@ -39,6 +41,30 @@ fn check_beats(
         BeatCheck::Wait(unhealthy.min(removed))
     } else {
         BeatCheck::Wait(removed)
+    }
+}
+
+/// Postpones an expiry while a peer is silent, and afterwards until the next beats have had time to arrive.
+fn with_hold(
+    context: &Context,
+    usual: BeatCheck,
+    instance: &Instance,
+    last_seen: Instant,
+) -> BeatCheck {
+    let grace = beat_interval(context, instance).saturating_mul(2);
+    if matches!(usual, BeatCheck::Wait(_))
+        || !context.absences.was_preserving(context.time.instant(), grace)
+    {
+        return usual;
+    }
+    let now = context.time.activity().instant;
+    let hold_end = last_seen.after(context.settings.hold_time);
+    if now < hold_end {
+        // The silence can end before the hold does.
+        BeatCheck::Wait(hold_end.min(now.after(context.settings.beat_interval)))
+    } else {
+        // It becomes a fallback, which must still be healthy.
+        BeatCheck::Remove
     }
 }
 
@@ -80,7 +106,7 @@ impl Ephemeral {
         let is_old = !is_owned && context.time.is_unsettled() && self.forwarded.is_none();
         if is_old || (is_owned && instance.healthy) {
             // The check that is already scheduled will see this beat.
-            self.step(context, Input::Activity { key });
+            self.keep_alive(context, key);
             return Some(interval);
         }
         if let Some(kind) = kind {
@@ -95,6 +121,38 @@ impl Ephemeral {
         self.remove_orphans(context, &key, &Kind::Adopted);
         self.watch_beats(context, key);
         Some(interval)
+    }
+
+    /// Records a sign of life of a client whose registration is unchanged.
+    pub(super) fn keep_alive(&mut self, context: &mut Context, key: RegistrationKey) {
+        let input = match self.due_for_renewal(context, &key) {
+            Some(value) => self.requested(key, Some(value)),
+            None => Input::Activity { key },
+        };
+        self.step(context, input);
+    }
+
+    /// The registration of an HTTP client, if it needs a new incarnation.
+    ///
+    /// During a partition, both sides can own the record, and a side that gets no beats deletes it after the hold time. That
+    /// deletion must lose when the partition heals. So the side that gets beats keeps its incarnation younger.
+    fn due_for_renewal(
+        &mut self,
+        context: &Context,
+        key: &RegistrationKey,
+    ) -> Option<Registration> {
+        let interval = context.settings.hold_time / 3;
+        let mut silences = context.absences.all_silences(context.time.instant());
+        let may_be_shared = silences.any(|silence| silence.age >= interval)
+            && matches!(*key.client, ClientId::Address { .. });
+        if !may_be_shared || context.time.is_unsettled() {
+            return None;
+        }
+        let now_ms = self.clock().tick(context.time.now()).unix_ms();
+        let entry = self.registrations.get(key)?;
+        let age =
+            Duration::from_millis(now_ms.saturating_sub(entry.version.incarnation.at.unix_ms()));
+        (age >= interval).then(|| entry.value.clone())
     }
 
     /// Starts to check the beats of an instance. Instances of connections never expire.
@@ -135,7 +193,8 @@ impl Ephemeral {
             .unwrap_or(context.settings.unhealthy_after);
         let removed_after = duration_in(instance, "preserved.ip.delete.timeout")
             .unwrap_or(context.settings.removed_after);
-        match check_beats(now, last_seen, instance.healthy, unhealthy_after, removed_after) {
+        let usual = check_beats(now, last_seen, instance.healthy, unhealthy_after, removed_after);
+        match with_hold(context, usual, instance, last_seen) {
             BeatCheck::Wait(at) => {
                 self.beat_checks.insert((at, key));
             }

@@ -55,6 +55,10 @@ impl ClientIndex {
         former.is_some() != new.is_some()
     }
 
+    pub(super) fn is_listed(&self, key: &RegistrationKey) -> bool {
+        self.keys.get(&key.clone().into()).is_some_and(|counted| counted.is_listed)
+    }
+
     fn first_of_http_client(&self, client: &Arc<ClientId>) -> Option<Counted> {
         let ClientId::Address { .. } = **client else { return None };
         let (key, counted) =

@@ -130,6 +130,7 @@ impl Ephemeral {
         // A client has a new id after it reconnects. If it deregisters without having registered again, the orphan
         // under its old id must be removed, too.
         self.remove_orphans(context, key, &Kind::Deregistered);
+        self.revoke_fallbacks(context, key);
     }
 
     /// Registers one instance, independent of the client's other registrations.
@@ -154,7 +155,7 @@ impl Ephemeral {
         };
         if former.is_some_and(|entry| is_owned && !is_covered && *entry.value.instance == instance)
         {
-            self.step(context, Input::Activity { key: key.clone() });
+            self.keep_alive(context, key.clone());
         } else {
             context.instance_event(kind, &key.service, &key.address);
             let is_slow = self.is_slow(&key.client);
@@ -177,7 +178,7 @@ impl Ephemeral {
         self.watch_beats(context, key);
     }
 
-    /// Deletes registrations of other clients at the same address if they are orphans or their connections are closed.
+    /// Deletes registrations of other clients at the same address if their owners are absent or their connections are closed.
     /// The deletion is final, so an orphan cannot reappear after a later deregistration.
     pub(super) fn remove_orphans(
         &mut self,
@@ -189,8 +190,9 @@ impl Ephemeral {
         let orphans: Vec<RegistrationKey> = self
             .at_address(&key.service, &key.address)
             .filter(|(other, entry)| {
-                let is_orphan =
-                    entry.state != RecordState::Living || self.is_closed_here(other, entry);
+                let is_orphan = entry.state != RecordState::Living
+                    || self.is_closed_here(other, entry)
+                    || context.absences.is_unreachable(entry.version.incarnation.node);
                 is_orphan && other.client != key.client
             })
             .map(|(other, _)| other.clone())

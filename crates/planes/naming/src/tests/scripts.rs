@@ -554,6 +554,7 @@ fn show_reply(reply: Reply) -> String {
         Reply::Outcome(outcome) => unreachable!("{outcome:?}: the node reports outcomes"),
         Reply::Beat { known: true, interval } => format!("beat again in {interval:?}"),
         Reply::Beat { known: false, .. } => "unknown: register again".into(),
+        Reply::Preserved(preserved) => format!("{preserved:?}"),
         Reply::Counts(counts) => format!("{counts:?}"),
         Reply::Subscribers(subscribers) => {
             format!("subscribers {:?}", subscribers.iter().map(|s| &*s.address).collect::<Vec<_>>())

@@ -1,11 +1,13 @@
 //! Format of one piece of the warm-start snapshot.
 
 use crate::{
-    ClientId, Instance, Registration, ServiceKey, ephemeral::key::RegistrationKey,
+    ClientId, Instance, Registration, ServiceKey,
+    ephemeral::{Ephemeral, KeyedEntry, key::RegistrationKey},
+    preservation::absences::Absence,
     service_ref::ServiceRef,
 };
 use base::HybridTime;
-use distro::{Distro, Version};
+use distro::Version;
 use plane::WorkBudget;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::sync::Arc;
@@ -13,6 +15,7 @@ use std::sync::Arc;
 const MAGIC: &[u8; 4] = b"TRH3";
 /// Start of a piece whose registrations lack `is_slow`.
 const MAGIC_2: &[u8; 4] = b"TRH2";
+const MAGIC_ANNEX: &[u8; 4] = b"TRP1";
 const HEADER_BYTES: usize = MAGIC.len() + 8;
 const LENGTH_BYTES: usize = 4;
 
@@ -35,12 +38,12 @@ impl StoredRegistration<ClientId, Instance> {
     }
 }
 
-/// A piece that is being written.
-pub(super) struct PieceBuilder {
-    bytes: Vec<u8>,
-    /// Number of visited registrations. A service without any counts as one.
-    len: usize,
-    len_max: usize,
+/// The absent peers at one moment.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct StoredAbsences {
+    /// Wall clock, in milliseconds since 1970.
+    pub(super) at_ms: u64,
+    pub(super) absences: Vec<Absence>,
 }
 
 /// Position of registrations within a piece.
@@ -52,83 +55,117 @@ pub(super) struct Section {
     pub(super) until: usize,
 }
 
-impl PieceBuilder {
-    pub(super) fn new(high_water: HybridTime, len_max: usize) -> Self {
-        let mut bytes = MAGIC.to_vec();
-        bytes.resize(HEADER_BYTES, 0);
-        let mut piece = Self { bytes, len: 0, len_max };
-        piece.put(&high_water);
-        piece
+/// The bytes of a piece or an annex that is being written.
+struct Encoder(Vec<u8>);
+
+impl Encoder {
+    fn new(magic: &[u8; 4], high_water: HybridTime) -> Self {
+        let mut encoder = Self(magic.to_vec());
+        encoder.0.resize(HEADER_BYTES, 0);
+        encoder.put(&high_water);
+        encoder
     }
 
     fn put(&mut self, value: &impl Serialize) {
-        let bytes = std::mem::take(&mut self.bytes);
-        self.bytes = postcard::to_extend(value, bytes).expect("a Vec takes any number of bytes");
+        let bytes = std::mem::take(&mut self.0);
+        self.0 = postcard::to_extend(value, bytes).expect("a Vec takes any number of bytes");
+    }
+
+    fn put_section(&mut self, service: &ServiceRef, begins: bool, records: &[KeyedEntry<'_>]) {
+        self.put(service);
+        self.put(&begins);
+        let length_at = self.0.len();
+        self.0.extend([0; LENGTH_BYTES]);
+        let content_at = self.0.len();
+        for (key, entry) in records {
+            let (client, version) = (&*key.client, entry.version);
+            let (instance, is_slow) = (&*entry.value.instance, entry.value.is_slow);
+            self.put(&StoredRegistration { client, version, instance, is_slow });
+        }
+        let length =
+            u32::try_from(self.0.len() - content_at).expect("a piece has few registrations");
+        self.0[length_at..content_at].copy_from_slice(&length.to_le_bytes());
+    }
+
+    fn finish(mut self) -> Vec<u8> {
+        let sum = checksum(&self.0[HEADER_BYTES..]);
+        self.0[MAGIC.len()..HEADER_BYTES].copy_from_slice(&sum.to_le_bytes());
+        self.0
+    }
+}
+
+/// A piece that is being written.
+pub(super) struct PieceBuilder {
+    piece: Encoder,
+    annex: Option<Encoder>,
+    /// Number of visited registrations. A service without any counts as one.
+    len: usize,
+    len_max: usize,
+}
+
+impl PieceBuilder {
+    pub(super) fn new(high_water: HybridTime, stored: &StoredAbsences, len_max: usize) -> Self {
+        let annex = (!stored.absences.is_empty()).then(|| {
+            let mut annex = Encoder::new(MAGIC_ANNEX, high_water);
+            annex.put(stored);
+            annex
+        });
+        Self { piece: Encoder::new(MAGIC, high_water), annex, len: 0, len_max }
     }
 
     pub(super) fn size(&self) -> usize {
-        self.bytes.len()
-    }
-
-    pub(super) fn has_services(&self) -> bool {
-        self.len > 0
+        self.piece.0.len() + self.annex.as_ref().map_or(0, |annex| annex.0.len())
     }
 
     pub(super) fn is_full(&self) -> bool {
         self.len >= self.len_max
     }
 
-    /// Appends a section with the listed registrations of a service, starting after the key `rest` if it is given.
-    /// If the piece is full and more registrations follow, returns the key to pass as `rest` for the next piece.
-    /// With `only_listed`, a service without listed registrations is left out.
+    /// Appends the listed registrations and the fallbacks of a service, starting after the key `rest` if it is given.
+    /// If the piece is full and more follow, returns the key to pass as `rest` for the next piece.
+    /// With `only_listed`, a service without any is left out.
     pub(super) fn write_service(
         &mut self,
-        registrations: &Distro<RegistrationKey, Registration>,
+        ephemeral: &Ephemeral,
         service: &ServiceRef,
         rest: Option<RegistrationKey>,
         only_listed: bool,
     ) -> Option<RegistrationKey> {
-        let (begins, start) = (rest.is_none(), self.bytes.len());
         assert!(!self.is_full(), "the service would be stored as empty");
-        self.put(service);
-        self.put(&begins);
-        let length_at = self.bytes.len();
-        self.bytes.extend([0; LENGTH_BYTES]);
-        let content_at = self.bytes.len();
-        let first = rest.unwrap_or_else(|| RegistrationKey::first_of(service.clone()));
-        let mut last = None;
-        let mut in_service =
-            registrations.after(Some(&first)).take_while(|(key, _)| key.is_of(service));
-        while !self.is_full()
-            && let Some((key, entry)) = in_service.next()
+        let begins = rest.is_none();
+        let after = rest.unwrap_or_else(|| RegistrationKey::first_of(service.clone()));
+        let room = self.len_max - self.len;
+        let is_new = |(key, _): &KeyedEntry<'_>| **key != after;
+        let mut records: Vec<_> =
+            ephemeral.in_service_from(after.clone()).filter(is_new).take(room + 1).collect();
+        let mut fallbacks: Vec<_> = ephemeral
+            .fallbacks()
+            .in_service_from(after.clone())
+            .filter(is_new)
+            .take(room + 1)
+            .collect();
+        self.len += records.len().max(fallbacks.len()).clamp(1, room);
+        let overflowing = [&records, &fallbacks].into_iter().filter(|all| all.len() > room);
+        let last = overflowing.map(|all| all[room - 1].0).min();
+        let fits = |key| last.is_none_or(|last| key <= last);
+        records.retain(|(key, entry)| fits(*key) && entry.listed());
+        fallbacks.retain(|(key, _)| fits(*key));
+        let is_empty = begins && last.is_none() && records.is_empty() && fallbacks.is_empty();
+        if !(only_listed && is_empty) {
+            self.piece.put_section(service, begins, &records);
+        }
+        if let Some(annex) = &mut self.annex
+            && !fallbacks.is_empty()
         {
-            self.len += 1;
-            last = Some(key);
-            if entry.listed() {
-                let (client, version) = (&*key.client, entry.version);
-                let (instance, is_slow) = (&*entry.value.instance, entry.value.is_slow);
-                self.put(&StoredRegistration { client, version, instance, is_slow });
-            }
+            annex.put_section(service, false, &fallbacks);
         }
-        if last.is_none() {
-            self.len += 1;
-        }
-        let rest = last.filter(|_| self.is_full() && in_service.next().is_some()).cloned();
-        if only_listed && begins && rest.is_none() && self.bytes.len() == content_at {
-            self.bytes.truncate(start);
-            return None;
-        }
-        let length = u32::try_from(self.bytes.len() - content_at);
-        let length = length.expect("a piece has few registrations");
-        self.bytes[length_at..content_at].copy_from_slice(&length.to_le_bytes());
-        rest
+        last.cloned()
     }
 
-    pub(super) fn finish(mut self, budget: &mut WorkBudget) -> Vec<u8> {
+    /// Returns the piece and its annex.
+    pub(super) fn finish(self, budget: &mut WorkBudget) -> (Vec<u8>, Option<Vec<u8>>) {
         budget.spend(self.len);
-        let sum = checksum(&self.bytes[HEADER_BYTES..]);
-        self.bytes[MAGIC.len()..HEADER_BYTES].copy_from_slice(&sum.to_le_bytes());
-        self.bytes
+        (self.piece.finish(), self.annex.map(Encoder::finish))
     }
 }
 
@@ -136,6 +173,10 @@ impl Section {
     /// Whether all registrations were read.
     pub(super) fn is_empty(&self) -> bool {
         self.from >= self.until
+    }
+
+    pub(super) fn has_fallbacks(&self, pieces: &[Vec<u8>]) -> bool {
+        pieces[self.piece].starts_with(MAGIC_ANNEX)
     }
 
     /// Reads the next registration. Returns `None` at the end.
@@ -156,8 +197,20 @@ pub(super) fn sections(
     piece: usize,
     bytes: &[u8],
 ) -> impl Iterator<Item = (ServiceKey, bool, Section)> {
-    let mut at = open(bytes).map(|(_, at)| at);
+    let mut at = match open_annex(bytes) {
+        Some((_, at)) => Some(at),
+        None => open(bytes).map(|(_, at)| at),
+    };
     std::iter::from_fn(move || section(piece, bytes, at.as_mut()?))
+}
+
+/// Returns the absences of an annex, and the position of its first section; `None` for any other piece.
+pub(super) fn open_annex(bytes: &[u8]) -> Option<(StoredAbsences, usize)> {
+    if !bytes.starts_with(MAGIC_ANNEX) {
+        return None;
+    }
+    let (_, mut at) = open(bytes)?;
+    Some((read(bytes, &mut at)?, at))
 }
 
 /// Reads the section at this position and moves to the next one.
@@ -198,7 +251,8 @@ fn checksum(bytes: &[u8]) -> u64 {
 fn open(bytes: &[u8]) -> Option<(HybridTime, usize)> {
     let (magic, rest) = bytes.split_first_chunk::<4>()?;
     let (sum, body) = rest.split_first_chunk::<8>()?;
-    if ![MAGIC, MAGIC_2].contains(&magic) || u64::from_le_bytes(*sum) != checksum(body) {
+    if ![MAGIC, MAGIC_2, MAGIC_ANNEX].contains(&magic) || u64::from_le_bytes(*sum) != checksum(body)
+    {
         return None;
     }
     let (high_water, rest) = postcard::take_from_bytes(body).ok()?;

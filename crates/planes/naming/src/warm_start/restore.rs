@@ -2,7 +2,7 @@
 
 use super::{
     WarmStart,
-    piece::{Section, sections},
+    piece::{Section, StoredAbsences, open_annex, sections},
 };
 use crate::{
     InstanceAddress, ServiceKey,
@@ -11,6 +11,7 @@ use crate::{
     service_ref::ServiceRef,
     view::Views,
 };
+use base::{Duration, HybridTime};
 use distro::{Input, Record};
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -53,7 +54,19 @@ impl WarmStart {
         self.restore.is_some()
     }
 
-    pub(crate) fn begin_restore(&mut self, pieces: Vec<Vec<u8>>) {
+    pub(crate) fn begin_restore(
+        &mut self,
+        context: &mut Context,
+        pieces: Vec<Vec<u8>>,
+        high_water: HybridTime,
+    ) {
+        let stored = match pieces.last().and_then(|piece| open_annex(piece)) {
+            Some((stored, _)) => stored,
+            None => StoredAbsences { at_ms: high_water.unix_ms(), absences: Vec::new() },
+        };
+        let now = context.time.now();
+        let elapsed = Duration::from_millis(now.unix_ms.saturating_sub(stored.at_ms));
+        context.absences.restore(now.instant, &stored.absences, elapsed);
         self.restore = Some(Restore::new(pieces));
     }
 
@@ -88,7 +101,14 @@ impl WarmStart {
             let mut key = RegistrationKey { service: service.clone(), address, client };
             ephemeral.share_key(context, &mut key, None);
             instance.ip = key.address.ip.clone();
-            ephemeral.step(context, Input::Restore(Record { key, version, value: Some(value) }));
+            if section.has_fallbacks(&restore.pieces) {
+                ephemeral.restore_fallback(context, &key, version, value);
+                // Publishing removes the service again if the fallback was not kept.
+                context.changes_of(key.service);
+            } else {
+                ephemeral
+                    .step(context, Input::Restore(Record { key, version, value: Some(value) }));
+            }
         }
         self.restore = Some(restore);
     }

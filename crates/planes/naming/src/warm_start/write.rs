@@ -1,6 +1,9 @@
 //! Writes the snapshot, one piece at a time.
 
-use super::{WarmStart, WarmStartPiece, piece::PieceBuilder};
+use super::{
+    WarmStart, WarmStartPiece,
+    piece::{PieceBuilder, StoredAbsences},
+};
 use crate::{
     Effect,
     context::Context,
@@ -14,11 +17,16 @@ use std::collections::VecDeque;
 
 /// Minimum total size in bytes of the pieces with changes. Below it, no new snapshot is started.
 const CHANGES_BYTES_MIN: usize = 1 << 20;
+/// A snapshot that is older than the silence limit is not preserved, so its age must be known more precisely than that.
+const REFRESHES_PER_SILENCE_LIMIT: u32 = 12;
 
 /// Schedule and progress of writing.
 #[derive(Debug)]
 pub(super) struct SnapshotWriter {
     due: Option<Instant>,
+    /// Time at which a cluster node writes a piece even without changes. After a restart, it shows how long the node was down.
+    refresh_due: Option<Instant>,
+    are_absences_outdated: bool,
     /// Services that have changed since they were last written to the snapshot, without duplicates.
     changed: VecDeque<ServiceRef>,
     /// A service is in `changed` if its `snapshot_round` has this value. So increasing the round marks all services as
@@ -58,6 +66,8 @@ impl Default for SnapshotWriter {
     fn default() -> Self {
         Self {
             due: None,
+            refresh_due: None,
+            are_absences_outdated: false,
             changed: VecDeque::new(),
             round: 1,
             progress: None,
@@ -80,9 +90,13 @@ impl SnapshotWriter {
         WriteProgress::Changes { left: self.changed.len(), rest: None }
     }
 
+    fn has_changes(&self) -> bool {
+        self.are_absences_outdated || !self.changed.is_empty()
+    }
+
     /// Schedules a write of the changed services, unless there are none or a write is already scheduled or running.
     fn schedule(&mut self, context: &Context) {
-        if self.progress.is_none() && self.due.is_none() && !self.changed.is_empty() {
+        if self.progress.is_none() && self.due.is_none() && self.has_changes() {
             // A stopping node writes each change at once.
             let is_leaving = context.nodes.is_leaving;
             let interval =
@@ -113,12 +127,10 @@ impl SnapshotWriter {
                 break;
             };
             let rest = progress.rest.take();
-            progress.rest = piece.write_service(ephemeral.registrations(), &key, rest, true);
+            progress.rest = piece.write_service(ephemeral, &key, rest, true);
             progress.after = Some(key);
         }
-        let bytes = piece.finish(&mut context.budget);
-        progress.bytes += bytes.len();
-        context.effect(Effect::WarmStart(WarmStartPiece { begins, bytes, completes }));
+        progress.bytes += emit(context, piece, begins, completes);
         if completes {
             (self.full_bytes, self.changes_bytes) = (Some(progress.bytes), 0);
         }
@@ -147,16 +159,26 @@ impl SnapshotWriter {
                     key
                 }
             };
-            rest = piece.write_service(ephemeral.registrations(), &key, rest, false);
+            rest = piece.write_service(ephemeral, &key, rest, false);
         }
-        if piece.has_services() {
-            let bytes = piece.finish(&mut context.budget);
-            self.changes_bytes += bytes.len();
-            let piece = WarmStartPiece { begins: false, bytes, completes: false };
-            context.effect(Effect::WarmStart(piece));
-        }
+        self.changes_bytes += emit(context, piece, false, false);
         (left > 0 || rest.is_some()).then_some(WriteProgress::Changes { left, rest })
     }
+}
+
+/// Hands a piece and its annex to the disk. Returns their size.
+fn emit(context: &mut Context, piece: PieceBuilder, begins: bool, completes: bool) -> usize {
+    let size = piece.size();
+    let (bytes, annex) = piece.finish(&mut context.budget);
+    context.effect(Effect::WarmStart(WarmStartPiece { begins, bytes, completes }));
+    if let Some(bytes) = annex {
+        context.effect(Effect::WarmStart(WarmStartPiece {
+            begins: false,
+            bytes,
+            completes: false,
+        }));
+    }
+    size
 }
 
 impl WarmStart {
@@ -165,7 +187,7 @@ impl WarmStart {
         if self.restore.is_some() || self.writer.progress.is_some() {
             return Some(context.time.instant());
         }
-        self.writer.due
+        self.writer.due.or(self.writer.refresh_due)
     }
 
     /// Time at which the next changes are written.
@@ -188,6 +210,11 @@ impl WarmStart {
         }
     }
 
+    pub(crate) fn mark_absences_outdated(&mut self, context: &Context) {
+        self.writer.are_absences_outdated = true;
+        self.writer.schedule(context);
+    }
+
     /// Makes a planned write due now.
     pub(crate) fn write_soon(&mut self, now: Instant) {
         self.writer.due = self.writer.due.map(|_| now);
@@ -197,7 +224,7 @@ impl WarmStart {
     /// because a partial snapshot must not replace the old one.
     pub(crate) fn is_written(&self) -> bool {
         let writer = &self.writer;
-        self.restore.is_some() || (writer.progress.is_none() && writer.changed.is_empty())
+        self.restore.is_some() || (writer.progress.is_none() && !writer.has_changes())
     }
 
     /// Starts or continues to write the snapshot, one piece at a time. Waits for the end of a restore, because a
@@ -213,12 +240,22 @@ impl WarmStart {
             return;
         }
         let writer = &mut self.writer;
-        if writer.due.is_some_and(|due| due <= context.time.instant()) {
+        if writer.progress.is_none()
+            && writer.due.or(writer.refresh_due).is_some_and(|due| due <= context.time.instant())
+        {
             writer.due = None;
             writer.progress = Some(writer.begin());
         }
         let Some(progress) = writer.progress.take() else { return };
-        let piece = PieceBuilder::new(high_water, context.budget.left());
+        let now = context.time.now();
+        let refresh_interval = (context.settings.silence_limit / REFRESHES_PER_SILENCE_LIMIT)
+            .max(context.settings.warm_start_interval);
+        writer.refresh_due =
+            context.absences.has_peers().then(|| now.instant.after(refresh_interval));
+        writer.are_absences_outdated = false;
+        let stored =
+            StoredAbsences { at_ms: now.unix_ms, absences: context.absences.report(now.instant) };
+        let piece = PieceBuilder::new(high_water, &stored, context.budget.left());
         writer.progress = match progress {
             WriteProgress::All(progress) => {
                 writer.write_all(context, views, ephemeral, piece, progress)

@@ -54,6 +54,8 @@ pub(crate) enum Input {
     Redial { link: LinkId },
     /// The link was lost, or the attempt failed.
     Closed { link: LinkId, why: String },
+    /// Like `Closed`, if the other machine has closed or reset the connection.
+    ClosedByPeer { link: LinkId, why: String },
     /// The attempt failed, because nothing listens at the address.
     PortClosed { link: LinkId, why: String },
     /// Close the link from this side.
@@ -83,7 +85,7 @@ pub(crate) enum Output {
         link: LinkId,
         node: NodeId,
     },
-    /// The link to this node was just lost, and now its port is closed.
+    /// This node has just closed its link, and now its port is closed.
     Ended(NodeId),
     /// This node or the other one refused the link.
     Refused {
@@ -101,7 +103,8 @@ struct Target {
     failures: u32,
     /// Reason for the last failure.
     why: Option<String>,
-    /// The node to which this address last had a link, and the time of its loss.
+    /// The node that last closed a link at this address, and the time. A timeout does not count: a firewall causes one, too,
+    /// and then refuses the next dial.
     lost: Option<(NodeId, Instant)>,
 }
 
@@ -198,6 +201,7 @@ impl Dialer {
                 self.gone(now, link, String::new(), Retry::AtOnce);
             }
             Input::Closed { link, why } => self.gone(now, link, why, Retry::AfterBackoff),
+            Input::ClosedByPeer { link, why } => self.closed_by_peer(now, link, why),
             Input::PortClosed { link, why } => self.port_closed(now, link, why),
             Input::HangUp { link, why } => self.hang_up(now, link, why),
             Input::Wake => {}
@@ -289,6 +293,13 @@ impl Dialer {
         if let State::Dialing(link) = target.state {
             self.hang_up(now, link, "it has a new IP address");
         }
+    }
+
+    fn closed_by_peer(&mut self, now: Instant, link: LinkId, why: String) {
+        if let Some((node, address)) = self.node_of(link).zip(self.address_of(link).cloned()) {
+            self.target(&address).lost = Some((node, now));
+        }
+        self.gone(now, link, why, Retry::AfterBackoff);
     }
 
     fn port_closed(&mut self, now: Instant, link: LinkId, why: String) {
@@ -393,7 +404,6 @@ impl Dialer {
         let mut lost = None;
         if let State::Up(up) = &target.state {
             lost = Some(up.peer.node);
-            target.lost = Some((up.peer.node, now));
             if now.since(up.since) >= STAYED_UP {
                 target.failures = 0;
             }

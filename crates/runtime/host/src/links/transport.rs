@@ -119,6 +119,13 @@ impl Host {
         self.run(now, &[]);
     }
 
+    /// Like [`Self::link_closed`], if the other machine has closed or reset the connection.
+    pub fn link_closed_by_peer(&self, now: Now, link: LinkId, reason: String) {
+        let input = dialer::Input::ClosedByPeer { link, why: reason };
+        self.with_links(|links| links.dial(now, input));
+        self.run(now, &[]);
+    }
+
     /// Reports that dialing failed because the other machine has answered that nothing listens at the port (`ECONNREFUSED`).
     pub fn link_port_closed(&self, now: Now, link: LinkId, reason: String) {
         let input = dialer::Input::PortClosed { link, why: reason };

@@ -4,6 +4,7 @@ use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
 use crate::{DiskJob, Halt, HaltKind, LeaveStep, Node, PeerPayload};
 use base::{LogIndex, MemberChange};
 use membership::{Cluster, Command, Effect, Input, Reply};
+use std::sync::Arc;
 
 impl Plane for Cluster {
     type Effect = Effect;
@@ -73,6 +74,15 @@ impl Plane for Cluster {
 }
 
 impl Node {
+    /// Passes the members to the planes that follow them, if they have changed.
+    pub(super) fn pass_members(&mut self) {
+        let view = self.planes.membership.view().clone();
+        if self.shown_members.replace(view.clone()).is_none_or(|it| !Arc::ptr_eq(&it, &view)) {
+            self.pass_members_to_registry(&view);
+            self.pass_members_to_shards(&view);
+        }
+    }
+
     /// Proposes a membership change. No reply is needed: the cluster plane observes the members and tries again.
     fn change_members(&mut self, changes: Vec<MemberChange>) {
         let id = self.proposals.next_id();

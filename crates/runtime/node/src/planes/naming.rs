@@ -4,7 +4,8 @@ use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
 use crate::{Computed, DiskJob, LeaveStep, Node, PeerPayload};
 use base::LogIndex;
 use edge::Notification;
-use naming::{Command, Effect, Input, Naming, Reply};
+use membership::{Role, State};
+use naming::{Command, Effect, Input, Member, Naming, Presence, Reply};
 
 impl Plane for Naming {
     type Effect = Effect;
@@ -62,5 +63,24 @@ impl Plane for Naming {
             Effect::Compare(it) => node.compute(it.map(Computed::Comparison)),
             Effect::Left => node.left(LeaveStep::Registry),
         }
+    }
+}
+
+impl Node {
+    pub(super) fn pass_members_to_registry(&mut self, view: &membership::View) {
+        let members = || view.members.iter().filter(|member| member.role != Role::None);
+        // Before consensus has started, an empty list does not mean that the members were removed.
+        if members().next().is_none() {
+            return;
+        }
+        let others = members().filter(|member| !member.is_self).map(|member| {
+            let presence = match member.state {
+                State::Alive => Presence::Alive,
+                State::Suspect | State::Down => Presence::Unreachable,
+                State::Left => Presence::Left,
+            };
+            (member.node, Member { generation: member.generation, presence })
+        });
+        self.step_naming(Input::Members(others.collect()));
     }
 }

@@ -9,7 +9,7 @@ use shards::{
     Cause, Command, Effect, EndedMove, Input, Member, Members, Reply, ShardId, Shards, StoreName,
     Succession,
 };
-use std::{collections::BTreeMap, mem, sync::Arc};
+use std::{collections::BTreeMap, mem};
 
 const _: () = assert!(shards::ANNOUNCEMENT_BYTES_MAX <= membership::ANNOUNCEMENT_BYTES_MAX);
 
@@ -96,14 +96,10 @@ impl Node {
         self.cause = input;
     }
 
-    pub(super) fn pass_members_to_shards(&mut self) {
-        let view = self.planes.membership.view().clone();
-        if self.shown_members.replace(view.clone()).is_some_and(|it| Arc::ptr_eq(&it, &view)) {
-            return;
-        }
+    pub(super) fn pass_members_to_shards(&mut self, view: &membership::View) {
         let mut members = Members {
             removed: view.removed.clone(),
-            successors: successors(&view),
+            successors: successors(view),
             ..Members::default()
         };
         for member in view.members.iter().filter(|it| it.is_self || it.role != Role::None) {

@@ -118,6 +118,9 @@ impl Drop for LinkGuard<'_> {
             {
                 self.peers.host.link_port_closed(now, self.link, error.to_string());
             }
+            _ if error.is_close_by_peer() => {
+                self.peers.host.link_closed_by_peer(now, self.link, error.to_string());
+            }
             _ => self.peers.host.link_closed(now, self.link, error.to_string()),
         }
     }

@@ -68,6 +68,8 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "admin_password_file" admin_password: FirstStart;
     "limits, min_password_length" limits: Restart;
     "election_timeout" election_timeout: Restart;
+    "preserve.hold_time" hold_time: Restart;
+    "preserve.silence_limit" silence_limit: Restart;
     "shutdown_delay" shutdown_delay: Restart;
     "stop_timeout" stop_timeout: Restart;
     "log.format" log_format: Restart;

@@ -4,8 +4,8 @@ use super::{Flags, table::ROWS};
 use serde::de::DeserializeOwned;
 
 /// Sections of the file. A setting belongs to the section that its name begins with.
-pub(super) const SECTIONS: [&str; 8] =
-    ["listen", "cache", "dns", "tls", "ldap", "oidc", "log", "limits"];
+pub(super) const SECTIONS: [&str; 9] =
+    ["preserve", "listen", "cache", "dns", "tls", "ldap", "oidc", "log", "limits"];
 
 /// Mode of the cache that a setting needs to have an effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -228,6 +228,11 @@ settings! {
     #[arg(value_delimiter = ';')]
     oidc_roles: Vec<String>, flag "ROLE=GROUP";
 
+    /// While another node is silent, keep instances listed for this time; 0s turns self-preservation off
+    preserve_hold_time: String = "3m", flag "TIME";
+    /// Treat a node as dead after it has been silent for this time; until then, its instances are a fallback
+    preserve_silence_limit: String = "1h", flag "TIME";
+
     /// After a stop signal, fail /readyz but keep serving for this time; the stop timeout begins afterwards
     shutdown_delay: String = "0s", flag "TIME";
     // Container platforms kill a process after 30 s.

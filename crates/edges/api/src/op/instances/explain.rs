@@ -23,7 +23,7 @@ use edge::{
     Disagreement, NodeResponse,
     ask::{self, Gathered},
 };
-use naming::{ServiceKey, ServiceView};
+use naming::{InstanceAddress, Preserved, ServiceKey, ServiceView};
 use std::{collections::BTreeMap, sync::Arc};
 
 /// Maximum number of same-named services that are searched for a missing instance.
@@ -133,7 +133,26 @@ impl ExplainInstance {
         }
     }
 
-    fn explain(&self, cx: &Context<'_>, callers: Option<CallerCause>) -> Next {
+    /// Asks whether the instance is preserved, if a member is absent now. Then responds.
+    fn explain(self, cx: &Context<'_>, callers: Option<CallerCause>) -> Next {
+        let cluster = cx.views.cluster();
+        let mut members = cluster.iter().flat_map(|view| &view.members);
+        if self.at_ms.is_some() || members.all(|member| member.state != membership::State::Down) {
+            return self.respond(cx, callers, None);
+        }
+        let InstanceKey { service, ip, port, cluster: cluster_name } = self.instance.clone();
+        let address = InstanceAddress { ip, port, cluster_name };
+        Step::ask(ask::naming::Preserved { service, address }, move |cx, preserved| {
+            self.respond(cx, callers, preserved)
+        })
+    }
+
+    fn respond(
+        &self,
+        cx: &Context<'_>,
+        callers: Option<CallerCause>,
+        preserved: Option<Preserved>,
+    ) -> Next {
         let this = cx.facts.connection.node;
         let timeline = self.events.timeline(cx);
         // With `node=`, the other nodes were not asked for the instance.
@@ -152,6 +171,7 @@ impl ExplainInstance {
                 .collect(),
             cut_off_from: self.cut_off_from.clone(),
             callers,
+            preserved,
         };
         let name = format!("{} of {}", self.instance.address(), self.instance.service);
         let explanation = explain_instance(&timeline, &name, &facts);

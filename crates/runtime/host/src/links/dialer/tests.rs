@@ -67,7 +67,8 @@ impl Talk {
                 Input::SeenAt { address: address(at), ip: ip.parse().expect("an IP") }
             }
             ["redial", _] => Input::Redial { link: link() },
-            ["close", _] => Input::Closed { link: link(), why: "closed".to_owned() },
+            ["time-out", _] => Input::Closed { link: link(), why: "timeout".to_owned() },
+            ["close", _] => Input::ClosedByPeer { link: link(), why: "closed".to_owned() },
             ["port-closed", _] => Input::PortClosed { link: link(), why: "refused".to_owned() },
             ["hangup", _] => Input::HangUp { link: link(), why: "full" },
             ["at", seconds] => {
@@ -276,6 +277,7 @@ fn failing_name_alternates_with_the_last_seen_ip() {
 fn closed_port_is_reported_only_just_after_a_lost_link() {
     let lost = "open 1 2 1 b:1\nclose 1\nat 0.1";
     for (script, reports) in [
+        ("open 1 2 1 b:1\ntime-out 1\nat 0.1\nport-closed 2".to_owned(), 0),
         ("port-closed 1".to_owned(), 0),
         (format!("{lost}\nclose 2"), 0),
         (format!("{lost}\nport-closed 2"), 1),

@@ -1,0 +1,68 @@
+//! The price of self-preservation: an ended instance may stay listed if a silence hides its end.
+//!
+//! It is excused only if it could still be listed when the silence began, and its end was not plain to see from the machine
+//! that lists it. After the hold time, it is excused only as a fallback: in a list without a live instance of that machine.
+
+use super::{
+    CONVERGE_TIME, Change, InstanceEvent, InstanceHistory, ObservedList, SILENCE_TIME, Span,
+    instant_before, none_during,
+};
+use crate::history::InstanceEnd;
+use base::Duration;
+
+/// The hold time, and the time to notice a silence.
+const HOLD_TIME_MAX: Duration = Duration::from_secs(190);
+/// Time from the end of a silence until instances expire again: synchronizing, two heartbeats, and the next check of them.
+const RELEASE_TIME: Duration = Duration::from_secs(CONVERGE_TIME.as_secs() + 15);
+
+impl InstanceHistory {
+    pub(crate) fn may_be_preserved(
+        &self,
+        events: &[InstanceEvent],
+        observed: &ObservedList,
+    ) -> bool {
+        let events = &events[..events.partition_point(|event| event.at <= observed.to)];
+        let is_end = |event: &&InstanceEvent| matches!(event.change, Change::Ended(_));
+        let Some(end) = events.iter().rfind(is_end) else { return false };
+        let silences = self.unbroken_silences(observed);
+        let Some((newest, oldest)) = silences.first().zip(silences.last()) else { return false };
+        let at_start = ObservedList { from: oldest.from, ..observed.clone() };
+        if !self.may_contain(events, &at_start) || self.was_end_seen(events, end, observed) {
+            return false;
+        }
+        let is_held = observed.from < newest.from.max(end.at).after(HOLD_TIME_MAX);
+        is_held || self.required_in(observed).next().is_none()
+    }
+
+    /// The silences that lead up to this list without a break in the preservation, newest first.
+    fn unbroken_silences(&self, observed: &ObservedList) -> Vec<Span> {
+        let mut silences = self.faults.silences();
+        silences.retain(|span| span.from <= observed.to);
+        silences.sort_by_key(|span| std::cmp::Reverse((span.to.is_none(), span.to)));
+        let mut since = observed.from;
+        let mut unbroken = Vec::new();
+        for span in silences {
+            if span.to.is_none_or(|end| end.after(RELEASE_TIME) >= since) {
+                since = since.min(span.from);
+                unbroken.push(span);
+            }
+        }
+        unbroken.sort_by_key(|span| std::cmp::Reverse(span.from));
+        unbroken
+    }
+
+    /// Whether the listing machine had evidence: the instance ended by more than missing heartbeats, and only machines that it
+    /// could hear had served the client.
+    fn was_end_seen(
+        &self,
+        events: &[InstanceEvent],
+        end: &InstanceEvent,
+        observed: &ObservedList,
+    ) -> bool {
+        let since = instant_before(end.at, SILENCE_TIME);
+        let is_heard = |event: &InstanceEvent| {
+            none_during(&self.faults.between(event.machine, observed.machine), since, observed.to)
+        };
+        end.change != Change::Ended(InstanceEnd::NoBeats) && events.iter().all(is_heard)
+    }
+}

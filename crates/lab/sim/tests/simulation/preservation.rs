@@ -1,0 +1,262 @@
+//! Self-preservation: the lists during and after a partition, with the default hold time and silence limit.
+
+mod apps;
+
+use crate::three_nodes::{call, secs};
+use apps::Apps;
+use http::Method;
+use sim::{Fault, PlantedBug};
+use storage::Survivors;
+
+const POWER_LOSS: Fault = Fault::PowerLoss(Survivors::None);
+const TWO_PLUS_ONE: &[&[usize]] = &[&[0, 1], &[2]];
+const PARTITIONS: [&[&[usize]]; 3] = [TWO_PLUS_ONE, &[&[0, 1, 3], &[2, 4]], &[&[0], &[1], &[2]]];
+
+/// Runs a scenario with each partition. It must fail without self-preservation.
+fn assert_needs_preservation(scenario: fn(&mut Apps, &[&[usize]]) -> bool) {
+    for seed in testkit::seeds([1]) {
+        for sides in PARTITIONS {
+            let passes =
+                |planted| scenario(&mut Apps::new(seed, sides.concat().len(), planted), sides);
+            assert!(!passes(Some(PlantedBug::SilenceTakenForDeath)), "{sides:?}");
+            assert!(passes(None), "{sides:?}");
+        }
+    }
+}
+
+/// Whether a condition holds beyond the hold time, and while the partition heals.
+fn outlasts_partition(apps: &mut Apps, condition: impl Fn(&mut Apps) -> bool) -> bool {
+    let during = apps.holds_for(240, &condition);
+    apps.world.heal_network();
+    during && apps.holds_for(60, &condition)
+}
+
+fn all_list(count: usize) -> impl Fn(&mut Apps) -> bool {
+    move |apps| apps.counts().iter().all(|listed| *listed == count)
+}
+
+#[test]
+fn subscriber_keeps_the_provider_of_the_other_side() {
+    assert_needs_preservation(|apps, sides| {
+        let subscriber = apps.world.add_manual_client(vec![0], &["orders"]);
+        apps.world.subscribe(subscriber, "orders");
+        apps.connect(2);
+        apps.world.split(sides);
+        outlasts_partition(apps, |apps| apps.world.received_list(subscriber, "orders").len() == 1)
+            && sim::violations(apps.world.history()).is_empty()
+    });
+}
+
+#[test]
+fn heartbeats_to_random_nodes_keep_instances_everywhere() {
+    assert_needs_preservation(|apps, sides| {
+        apps.start_beating(12, &[0, 1, 2]);
+        apps.world.split(sides);
+        outlasts_partition(apps, all_list(12))
+    });
+}
+
+#[test]
+fn side_without_heartbeats_keeps_healthy_instances() {
+    assert_needs_preservation(|apps, sides| {
+        apps.start_beating(12, &[0, 1]);
+        apps.world.split(sides);
+        apps.holds_for(170, all_list(12))
+            && outlasts_partition(apps, |apps| {
+                apps.counts()[..2] == [12; 2] && !apps.counts().contains(&0)
+            })
+            && all_list(12)(apps)
+    });
+}
+
+#[test]
+fn node_that_restarts_in_a_partition_keeps_its_lists() {
+    assert_needs_preservation(|apps, sides| {
+        apps.connect(0);
+        apps.world.split(sides);
+        // Once during the hold time, and once after it.
+        (0..2).all(|_| {
+            apps.restart(2);
+            apps.holds_for(200, all_list(1))
+        }) && outlasts_partition(apps, all_list(1))
+    });
+}
+
+/// The side that has lost the heartbeats was the last to adopt the instance, and then lets it expire.
+#[test]
+fn expiry_on_the_other_side_loses_after_healing() {
+    let mut apps = Apps::new(1, 3, None);
+    apps.connect(0);
+    apps.start_beating(6, &[0]);
+    apps.world.split(TWO_PLUS_ONE);
+    apps.pass(20);
+    for port in 1..=6 {
+        apps.http(2, Method::PUT, "instance/beat", port);
+    }
+    assert!(outlasts_partition(&mut apps, |apps| apps.counts()[..2] == [7; 2]));
+    assert_eq!(apps.counts(), [7; 3]);
+}
+
+#[test]
+fn fallback_is_listed_only_without_another_instance() {
+    let mut apps = Apps::new(1, 3, None);
+    let near = apps.connect(0);
+    apps.connect(2);
+    apps.world.split(TWO_PLUS_ONE);
+    assert!(apps.keeps(178, &[2; 3]));
+    apps.pass(12);
+    assert_eq!(apps.counts(), [1; 3]);
+    apps.world.deregister(near);
+    assert!(apps.keeps(5, &[1; 3]));
+    assert_eq!(apps.healthy(1), apps.healthy(2));
+    apps.world.register(near, "orders");
+    assert!(apps.keeps(5, &[1; 3]));
+    assert_ne!(apps.healthy(1), apps.healthy(2));
+}
+
+/// The partitions end during the hold time, after it, and after the tombstones have expired.
+#[test]
+fn deploy_during_a_partition_brings_no_instance_back() {
+    for (seed, seconds) in testkit::seeds(0..3).map(|it| (it, [30, 200, 700][it as usize % 3])) {
+        let mut apps = Apps::new(seed, 3, None);
+        let old_clients = [0, 2].map(|machine| (machine, apps.connect(machine)));
+        apps.start_beating(4, &[0, 1, 2]);
+        let old = apps.healthy(0);
+        apps.world.split(TWO_PLUS_ONE);
+        for (machine, client) in old_clients {
+            apps.connect(machine);
+            apps.world.deregister(client);
+        }
+        for port in std::mem::take(&mut apps.beating).into_keys() {
+            apps.http(usize::from(port % 2) * 2, Method::DELETE, "instance", port);
+        }
+        apps.pass(1);
+        assert_eq!(apps.counts(), [4; 3], "each side sees its own half of the changes at once");
+        apps.pass(seconds);
+        let before = [0, 1, 2].map(|machine| apps.healthy(machine));
+        apps.world.heal_network();
+        assert!(apps.holds_for(40, |apps| {
+            (0..3).all(|it| (&apps.healthy(it) & &old).is_subset(&before[it]))
+        }));
+        assert_eq!(apps.counts(), [2; 3]);
+    }
+}
+
+#[test]
+fn instances_of_an_ended_node_expire_as_usual() {
+    for fault in [Fault::Kill, Fault::Stop] {
+        let mut apps = Apps::new(1, 3, None);
+        apps.connect(2);
+        apps.stop(2, fault);
+        apps.pass(15);
+        assert_eq!(apps.counts(), [0; 2], "{fault:?}");
+        // A restarted node does not take the ended one for silent.
+        apps.restart(1);
+        apps.start_beating(6, &[0, 1]);
+        apps.pass(20);
+        apps.beating.clear();
+        apps.pass(16);
+        assert_eq!(apps.counts(), [0; 2], "{fault:?}");
+    }
+}
+
+#[test]
+fn restarts_do_not_renew_the_silence_of_a_dead_host() {
+    let mut apps = Apps::new(1, 3, None);
+    apps.connect(2);
+    apps.stop(2, POWER_LOSS);
+    let almost_over = apps.world.now().after(secs(3580));
+    for machine in [0, 1, 0, 1] {
+        apps.world.run(secs(800));
+        apps.restart(machine);
+        assert!(apps.keeps(30, &[1; 2]));
+    }
+    apps.world.run(almost_over.since(apps.world.now()));
+    assert_eq!(apps.counts(), [1; 2]);
+    apps.pass(30);
+    assert_eq!(apps.counts(), [0; 2]);
+}
+
+#[test]
+fn snapshot_is_preserved_only_within_the_silence_limit() {
+    for (idle_s, down_s, count) in [(3700, 60, 1), (60, 3700, 0)] {
+        let mut apps = Apps::new(1, 3, None);
+        apps.connect(0);
+        apps.world.run(secs(idle_s));
+        apps.stop(2, Fault::Kill);
+        apps.world.run(secs(down_s));
+        apps.world.split(TWO_PLUS_ONE);
+        apps.world.power_on(2);
+        apps.pass(30);
+        assert_eq!(apps.counts(), [1, 1, count]);
+    }
+}
+
+fn text_of(apps: &mut Apps, method: Method, path: &str, body: &str) -> String {
+    call(&mut apps.world, 0, method, path, body).to_string()
+}
+
+#[test]
+fn operator_sees_and_ends_preservation_without_a_quorum() {
+    let mut apps = Apps::new(1, 5, None);
+    apps.connect(2);
+    let address = apps.healthy(0).pop_first().expect("listed");
+    let explain = format!("/v1/services/orders/instances/{address}/explain");
+    let node = format!(r#"{{"node": "{}"}}"#, apps.world.host(2).expect("it runs").id());
+    let early =
+        apps.world.request_json(0, Method::POST, "/v1/cluster/declare-dead", &node, secs(5));
+    assert_eq!(early.expect("a reply").status, 409);
+    apps.stop(2, POWER_LOSS);
+    apps.stop(3, Fault::Kill);
+    apps.stop(4, Fault::Kill);
+    for (seconds, cause, warning) in
+        [(20, "preserved", "held_until"), (180, "listed-as-fallback", "fallback_until")]
+    {
+        apps.pass(seconds);
+        assert!(text_of(&mut apps, Method::GET, &explain, "").contains(cause));
+        assert!(text_of(&mut apps, Method::GET, "/v1/warnings", "").contains(warning));
+    }
+    text_of(&mut apps, Method::POST, "/v1/cluster/declare-dead", &node);
+    assert!(apps.keeps(5, &[0; 2]));
+    assert!(!text_of(&mut apps, Method::GET, "/v1/warnings", "").contains("self-preservation"));
+}
+
+/// The times lie within the hold time, after it, and after Distro has dropped the record.
+#[test]
+fn removal_or_reuse_of_an_address_ends_its_preservation() {
+    for seconds in [20, 200, 700] {
+        let mut apps = Apps::new(1, 3, None);
+        apps.connect(2);
+        apps.connect(2);
+        let addresses = Vec::from_iter(apps.healthy(0));
+        apps.stop(2, POWER_LOSS);
+        apps.world.run(secs(seconds));
+        text_of(
+            &mut apps,
+            Method::DELETE,
+            &format!("/v1/services/orders/instances/{}", addresses[0]),
+            "",
+        );
+        assert!(apps.keeps(5, &[1; 2]));
+        let (ip, port) = addresses[1].split_once(':').expect("an address");
+        let successor = format!("/nacos/v1/ns/instance?serviceName=other&ip={ip}&port={port}");
+        for method in [Method::POST, Method::DELETE] {
+            apps.world.request(0, method, &successor, secs(5));
+            apps.pass(90);
+        }
+        assert_eq!(apps.counts(), [0; 2], "after {seconds} s");
+    }
+}
+
+#[test]
+fn override_outlasts_the_silence_of_its_instance() {
+    let mut apps = Apps::new(1, 3, None);
+    apps.connect(2);
+    let path =
+        format!("/v1/services/orders/instances/{}", apps.healthy(0).first().expect("listed"));
+    text_of(&mut apps, Method::PATCH, &path, r#"{"enabled": false}"#);
+    apps.connect(0);
+    apps.world.split(TWO_PLUS_ONE);
+    apps.pass(100);
+    assert!(outlasts_partition(&mut apps, all_list(1)));
+}

@@ -1,0 +1,112 @@
+//! Providers of the service `orders`, and the lists that their callers get.
+
+use crate::three_nodes::{call, secs};
+use base::{Duration, Rng};
+use http::Method;
+use sim::{Fault, PlantedBug, World, WorldSettings, seeded};
+use std::collections::{BTreeMap, BTreeSet};
+
+const LOOK_INTERVAL: Duration = Duration::from_millis(250);
+const LOOKS_PER_BEAT: u64 = 20;
+
+pub struct Apps {
+    pub world: World,
+    /// The port of each HTTP provider, with the machines among which it picks one for each heartbeat.
+    pub beating: BTreeMap<u16, Vec<usize>>,
+    machines: usize,
+    looks: u64,
+    rng: Rng,
+}
+
+impl Apps {
+    pub fn new(seed: u64, machines: usize, planted: Option<PlantedBug>) -> Self {
+        let settings = WorldSettings { planted, ..WorldSettings::default() };
+        let mut world = World::cluster(seeded(seed), machines, settings, false);
+        assert!(world.run_until(secs(30), World::is_ready));
+        world.run(secs(15));
+        Self { world, beating: BTreeMap::new(), machines, looks: 0, rng: seeded(seed) }
+    }
+
+    /// Starts a provider with a gRPC connection. Returns the number of its client.
+    pub fn connect(&mut self, machine: usize) -> usize {
+        let client = self.world.add_manual_client(vec![machine], &["orders"]);
+        self.world.register(client, "orders");
+        self.pass(8);
+        client
+    }
+
+    /// Starts providers that send HTTP heartbeats, at the ports from 1 on.
+    pub fn start_beating(&mut self, count: u16, machines: &[usize]) {
+        for port in 1..=count {
+            self.http(machines[0], Method::POST, "instance", port);
+            self.beating.insert(port, machines.to_vec());
+        }
+        self.pass(8);
+    }
+
+    pub fn http(&mut self, machine: usize, method: Method, path: &str, port: u16) {
+        let path = format!("/nacos/v1/ns/{path}?serviceName=orders&ip=10.9.0.1&port={port}");
+        self.world.request(machine, method, &path, secs(5));
+    }
+
+    /// The addresses that a caller at this machine may use.
+    pub fn healthy(&mut self, machine: usize) -> BTreeSet<String> {
+        let path = "/nacos/v1/ns/instance/list?serviceName=orders&healthyOnly=true";
+        let list = call(&mut self.world, machine, Method::GET, path, "");
+        let hosts = list["hosts"].as_array().expect("a list").iter();
+        hosts
+            .map(|host| format!("{}:{}", host["ip"].as_str().expect("text"), host["port"]))
+            .collect()
+    }
+
+    /// The number of healthy instances at each running machine.
+    pub fn counts(&mut self) -> Vec<usize> {
+        let running: Vec<usize> = (0..self.machines).filter(|it| self.world.serves(*it)).collect();
+        running.into_iter().map(|machine| self.healthy(machine).len()).collect()
+    }
+
+    pub fn pass(&mut self, seconds: u64) {
+        self.holds_for(seconds, |_| true);
+    }
+
+    /// Lets time pass, and returns whether a condition has held all the time.
+    pub fn holds_for(
+        &mut self,
+        seconds: u64,
+        mut condition: impl FnMut(&mut Self) -> bool,
+    ) -> bool {
+        let end = self.world.now().after(secs(seconds));
+        while self.world.now() < end {
+            self.world.run(LOOK_INTERVAL);
+            self.looks += 1;
+            if self.looks.is_multiple_of(LOOKS_PER_BEAT) {
+                for (port, machines) in self.beating.clone() {
+                    let machine = machines[self.rng.below(machines.len() as u64) as usize];
+                    self.http(machine, Method::PUT, "instance/beat", port);
+                }
+            }
+            assert_eq!(self.world.violations(), [""; 0]);
+            if !condition(self) {
+                println!("{}: {:?}", self.world.now(), self.counts());
+                return false;
+            }
+        }
+        true
+    }
+
+    pub fn keeps(&mut self, seconds: u64, counts: &[usize]) -> bool {
+        self.holds_for(seconds, |apps| apps.counts() == counts)
+    }
+
+    pub fn stop(&mut self, machine: usize, fault: Fault) {
+        self.world.stay_down(machine);
+        self.world.plan_on(machine, self.world.now(), fault);
+        self.pass(3);
+    }
+
+    pub fn restart(&mut self, machine: usize) {
+        self.stop(machine, Fault::Kill);
+        self.world.power_on(machine);
+        assert!(!self.holds_for(30, |apps| !apps.world.serves(machine)), "it serves again");
+    }
+}

@@ -1,0 +1,341 @@
+//! Classifies the peers that this node cannot reach. It needs no quorum.
+//!
+//! ```text
+//! present ──unreachable──► silent ──alive──► returning ──synchronized──► present
+//!    │                        │ silence limit, or an operator
+//!    └──left, or ended────► gone ──alive──► present
+//! ```
+//!
+//! A returning peer still counts as silent, because its instances have not arrived yet. Nodes report absences to each other
+//! and store them in the warm-start snapshot, so a restart neither renews a silence nor forgets that a peer has ended.
+
+use crate::Settings;
+use base::{Duration, HybridTime, Instant, NodeId};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// Interval of reports and reviews while a peer is absent.
+const REVIEW_INTERVAL: Duration = distro::DIGEST_PERIOD;
+/// Longest wait for matching digests. Without a direct link they never match, but a third node relays the records.
+const RETURN_TIME_MAX: Duration = Duration::from_secs(30);
+/// Time within which all nodes notice a silence. A shorter silence preserves nothing yet.
+const DETECTION_TIME: Duration = Duration::from_secs(10);
+
+/// State of another member, according to gossip.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Presence {
+    /// It answers this node or another one.
+    Alive,
+    /// It is suspected or down.
+    Unreachable,
+    /// It has announced its shutdown.
+    Left,
+}
+
+/// Another member of the cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Member {
+    /// Its newest known run.
+    pub generation: Option<HybridTime>,
+    /// State of that run.
+    pub presence: Presence,
+}
+
+/// A silent peer, for operators.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Silence {
+    /// The silent peer.
+    pub node: NodeId,
+    /// Time since the silence began.
+    pub age: Duration,
+    /// Remaining time for which its instances stay in all lists.
+    pub hold_left: Duration,
+    /// Remaining time until it counts as gone.
+    pub fallback_left: Duration,
+}
+
+/// An absent peer, in a message or in the warm-start snapshot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Absence {
+    node: NodeId,
+    generation: Option<HybridTime>,
+    kind: AbsenceKind,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+enum AbsenceKind {
+    Silent { age_ms: u64, is_witnessed: bool },
+    Gone,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum State {
+    /// `has_ended` is set if its process has ended, and gossip has not noticed yet.
+    Present {
+        has_ended: bool,
+    },
+    Silent(SilentState),
+    Gone,
+    /// Counts as gone, but only because this node was down for too long. That is no evidence, so it is not reported.
+    Unknown,
+}
+
+const PRESENT: State = State::Present { has_ended: false };
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct SilentState {
+    /// Start of the silence plus the silence limit. The start itself can lie before the start of this node's clock.
+    gone_at: Instant,
+    /// Whether a node saw the silence begin. If not, it is counted from the start of a node, and may be older.
+    is_witnessed: bool,
+    returned_at: Option<Instant>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Peer {
+    generation: Option<HybridTime>,
+    state: State,
+}
+
+/// The state of each other member. All times are on the monotonic clock.
+#[derive(Debug, Default)]
+pub(crate) struct Absences {
+    hold_time: Duration,
+    limit: Duration,
+    peers: BTreeMap<NodeId, Peer>,
+    /// `peers` at the last `take_change`.
+    taken: BTreeMap<NodeId, Peer>,
+    /// Whether this node was down for longer than the limit, and has not learned the members since.
+    is_outdated: bool,
+    last_silent_at: Option<Instant>,
+    next_review: Instant,
+}
+
+impl Absences {
+    pub(crate) fn new(settings: &Settings) -> Self {
+        let hold_time = settings.hold_time;
+        let limit = if hold_time.is_zero() { hold_time } else { settings.silence_limit };
+        Self { hold_time, limit, ..Self::default() }
+    }
+
+    /// Restores the absences of an earlier run. `elapsed` is the time since they were stored.
+    pub(crate) fn restore(&mut self, now: Instant, stored: &[Absence], elapsed: Duration) {
+        self.is_outdated = elapsed >= self.limit;
+        if self.is_outdated {
+            return;
+        }
+        for Absence { node, generation, kind } in stored.iter().copied() {
+            self.peers.insert(node, Peer { generation, state: self.state_of(now, kind, elapsed) });
+        }
+    }
+
+    /// Replaces the other members. A node that is missing has been removed.
+    pub(crate) fn set_members(&mut self, now: Instant, members: &BTreeMap<NodeId, Member>) {
+        let next = |(node, member): (&NodeId, &Member)| {
+            let known = self.peers.get(node).copied();
+            let generation = member.generation.max(known.and_then(|peer| peer.generation));
+            (*node, Peer { generation, state: self.next_state(now, known, *member) })
+        };
+        self.peers = members.iter().map(next).collect();
+        self.is_outdated = false;
+    }
+
+    fn next_state(&self, now: Instant, known: Option<Peer>, member: Member) -> State {
+        let known_run = known.and_then(|peer| peer.generation);
+        let has_restarted = known_run.is_some() && member.generation > known_run;
+        match (member.presence, known.map(|peer| peer.state)) {
+            (Presence::Left, _) => State::Gone,
+            (Presence::Alive, Some(State::Silent(silent))) => State::Silent(SilentState {
+                returned_at: silent.returned_at.or(Some(now)),
+                ..silent
+            }),
+            (Presence::Alive, Some(present @ State::Present { .. })) if !has_restarted => present,
+            (Presence::Alive, _) => PRESENT,
+            (Presence::Unreachable, None) if self.is_outdated => State::Unknown,
+            (Presence::Unreachable, None) => self.silent(now, Duration::ZERO, false),
+            (Presence::Unreachable, _) if has_restarted => self.silent(now, Duration::ZERO, false),
+            (Presence::Unreachable, Some(State::Unknown)) => State::Unknown,
+            (Presence::Unreachable, Some(PRESENT)) => self.silent(now, Duration::ZERO, true),
+            (Presence::Unreachable, Some(State::Silent(silent))) => {
+                State::Silent(SilentState { returned_at: None, ..silent })
+            }
+            (Presence::Unreachable, Some(State::Present { .. } | State::Gone)) => State::Gone,
+        }
+    }
+
+    fn silent(&self, now: Instant, age: Duration, is_witnessed: bool) -> State {
+        if age >= self.limit {
+            return State::Gone;
+        }
+        let gone_at = now.after(self.limit - age);
+        State::Silent(SilentState { gone_at, is_witnessed, returned_at: None })
+    }
+
+    fn state_of(&self, now: Instant, kind: AbsenceKind, elapsed: Duration) -> State {
+        match kind {
+            AbsenceKind::Silent { age_ms, is_witnessed } => {
+                self.silent(now, Duration::from_millis(age_ms) + elapsed, is_witnessed)
+            }
+            AbsenceKind::Gone => State::Gone,
+        }
+    }
+
+    /// Notes that a peer has closed its link and refused the next dial.
+    pub(crate) fn ended(&mut self, node: NodeId) {
+        let Some(peer) = self.peers.get_mut(&node) else { return };
+        peer.state = match peer.state {
+            State::Silent(SilentState { returned_at: None, .. }) | State::Gone | State::Unknown => {
+                State::Gone
+            }
+            State::Silent(_) | State::Present { .. } => State::Present { has_ended: true },
+        };
+    }
+
+    /// Notes a new link, which refutes an earlier [`Self::ended`]. The peer gets a report at once.
+    pub(crate) fn linked(&mut self, now: Instant, node: NodeId) {
+        if let Some(Peer { state: State::Present { has_ended }, .. }) = self.peers.get_mut(&node) {
+            *has_ended = false;
+        }
+        self.next_review = now;
+    }
+
+    /// Returns `false`, and changes nothing, if the node is alive or no member.
+    pub(crate) fn declare_dead(&mut self, node: NodeId) -> bool {
+        let Some(peer) = self.peers.get_mut(&node) else { return false };
+        if let State::Silent(SilentState { returned_at: None, .. }) | State::Unknown = peer.state {
+            peer.state = State::Gone;
+        }
+        peer.state == State::Gone
+    }
+
+    /// Adopts a peer's better knowledge about nodes that are silent here.
+    pub(crate) fn receive(&mut self, now: Instant, report: &[Absence]) {
+        for Absence { node, generation, kind } in report.iter().copied() {
+            let state = self.state_of(now, kind, Duration::ZERO);
+            if let Some(peer) = self.peers.get_mut(&node)
+                && generation >= peer.generation
+                && is_better(state, peer.state)
+            {
+                *peer = Peer { generation, state };
+            }
+        }
+    }
+
+    /// Ends the silences that are over. `agreed_at` gives the time at which the digests of a peer last matched.
+    pub(crate) fn review(&mut self, now: Instant, agreed_at: impl Fn(NodeId) -> Option<Instant>) {
+        for (node, peer) in &mut self.peers {
+            let State::Silent(silent) = peer.state else { continue };
+            self.last_silent_at = Some(now);
+            match silent.returned_at {
+                Some(at) if agreed_at(*node) >= Some(at) || now.since(at) >= RETURN_TIME_MAX => {
+                    peer.state = PRESENT;
+                }
+                None if silent.gone_at <= now => peer.state = State::Gone,
+                Some(_) | None => {}
+            }
+        }
+    }
+
+    /// Whether anything has changed since the last call. A change makes a report due.
+    pub(crate) fn take_change(&mut self, now: Instant) -> bool {
+        if self.taken == self.peers {
+            return false;
+        }
+        self.taken.clone_from(&self.peers);
+        self.next_review = now;
+        true
+    }
+
+    /// The report for the peers, if one is due.
+    pub(crate) fn take_report(&mut self, now: Instant) -> Option<Vec<Absence>> {
+        if self.deadline()? > now {
+            return None;
+        }
+        self.next_review = now.after(REVIEW_INTERVAL);
+        Some(self.report(now)).filter(|report| !report.is_empty())
+    }
+
+    /// The absent peers. It is empty if preservation is off, because this node then takes silence for an end.
+    pub(crate) fn report(&self, now: Instant) -> Vec<Absence> {
+        let absence = |(node, peer): (&NodeId, &Peer)| {
+            let kind = match peer.state {
+                State::Silent(silent) if silent.returned_at.is_none() => {
+                    let age_ms = self.silence(now, *node, silent).age.as_millis() as u64;
+                    AbsenceKind::Silent { age_ms, is_witnessed: silent.is_witnessed }
+                }
+                State::Gone if !self.limit.is_zero() => AbsenceKind::Gone,
+                State::Gone | State::Unknown | State::Silent(_) | State::Present { .. } => {
+                    return None;
+                }
+            };
+            Some(Absence { node: *node, generation: peer.generation, kind })
+        };
+        self.peers.iter().filter_map(absence).collect()
+    }
+
+    pub(crate) fn deadline(&self) -> Option<Instant> {
+        let is_absent = |peer: &Peer| !matches!(peer.state, State::Present { .. });
+        self.peers.values().any(is_absent).then_some(self.next_review)
+    }
+
+    pub(crate) fn has_peers(&self) -> bool {
+        !self.peers.is_empty()
+    }
+
+    pub(crate) fn is_silent(&self, node: NodeId) -> bool {
+        self.peers.get(&node).is_some_and(|peer| matches!(peer.state, State::Silent(_)))
+    }
+
+    /// Whether the node is silent, and has not returned yet.
+    pub(crate) fn is_unreachable(&self, node: NodeId) -> bool {
+        let state = self.peers.get(&node).map(|peer| peer.state);
+        matches!(state, Some(State::Silent(SilentState { returned_at: None, .. })))
+    }
+
+    /// Whether any peer is silent.
+    pub(crate) fn is_preserving(&self) -> bool {
+        self.peers.values().any(|peer| matches!(peer.state, State::Silent(_)))
+    }
+
+    /// Whether any peer is silent, or was within this time.
+    pub(crate) fn was_preserving(&self, now: Instant, within: Duration) -> bool {
+        self.is_preserving() || self.last_silent_at.is_some_and(|at| now.since(at) < within)
+    }
+
+    /// All silent peers.
+    pub(crate) fn all_silences(&self, now: Instant) -> impl Iterator<Item = Silence> {
+        self.peers.iter().filter_map(move |(node, peer)| match peer.state {
+            State::Silent(silent) => Some(self.silence(now, *node, silent)),
+            State::Present { .. } | State::Gone | State::Unknown => None,
+        })
+    }
+
+    /// The silences that are long enough to concern an operator.
+    pub(crate) fn silences(&self, now: Instant) -> Vec<Silence> {
+        self.all_silences(now).filter(|silence| silence.age >= DETECTION_TIME).collect()
+    }
+
+    fn silence(&self, now: Instant, node: NodeId, silent: SilentState) -> Silence {
+        let fallback_left = silent.gone_at.since(now);
+        let age = self.limit.saturating_sub(fallback_left);
+        Silence { node, age, hold_left: self.hold_time.saturating_sub(age), fallback_left }
+    }
+}
+
+/// Whether a reported state is better evidence than this node's own.
+fn is_better(reported: State, own: State) -> bool {
+    let own = match own {
+        State::Unknown => return true,
+        State::Silent(own) if own.returned_at.is_none() => own,
+        State::Silent(_) | State::Present { .. } | State::Gone => return false,
+    };
+    let State::Silent(reported) = reported else { return true };
+    match (reported.is_witnessed, own.is_witnessed) {
+        (true, false) => true,
+        (false, true) => false,
+        // The peer has heard the node later. Without the margin, the delays of the reports would add up.
+        (true, true) => reported.gone_at > own.gone_at.after(DETECTION_TIME),
+        // The peer has been waiting for longer.
+        (false, false) => reported.gone_at.after(DETECTION_TIME) < own.gone_at,
+    }
+}

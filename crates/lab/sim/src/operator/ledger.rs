@@ -121,6 +121,13 @@ impl Operator {
                 && operator.ledger.last_token > token
                 && operator.world.is_cache_written_since(since)
         })?;
+        // The last gray failure may still keep a node behind, although a majority accepts writes.
+        self.wait("all nodes confirm their reads", |Self { world, members, .. }| {
+            members.iter().all(|machine| {
+                let reply = world.read_config(*machine, "any", REPLY_TIMEOUT);
+                reply.is_some_and(|reply| !reply.stale)
+            })
+        })?;
         for &machine in &self.members {
             self.ledger.check_configs(&mut self.world, machine)?;
         }

@@ -37,6 +37,8 @@ pub(crate) enum Watch {
         /// Revision that was sent last. `None` before the first event. `Some(None)` if the last
         /// event reported that the config does not exist.
         sent: Option<Option<u64>>,
+        /// Whether the client continues an earlier stream, from which it may have a newer version than this node.
+        is_resumed: bool,
     },
     Namespaces {
         /// Whether the list may have changed since the last event.
@@ -154,11 +156,16 @@ impl Watch {
                 let service = api_types::Service::of(&view, clusters);
                 Some(output.count(ids.encode(ServerEvent::new("service", &service), view.version)))
             }
-            Self::Config { key, changed, sent } => {
+            Self::Config { key, changed, sent, is_resumed } => {
                 if !std::mem::take(changed) {
                     return None;
                 }
+                let is_caught_up = views.is_caught_up();
                 let entry = views.config(key);
+                if !is_caught_up && (*is_resumed || entry.is_none()) {
+                    *changed = true;
+                    return None;
+                }
                 let revision = entry.as_ref().map(|entry| entry.revision.0);
                 if *sent == Some(revision) {
                     return None;

@@ -17,6 +17,7 @@ mod settings;
 mod status;
 mod tap;
 mod trace;
+mod watches;
 
 pub use host_io::CLOSED_PORT;
 pub use network::Endpoint;
@@ -26,6 +27,7 @@ pub use settings::{WorldSettings, host_settings, seeded};
 pub use status::NodeStatus;
 pub use tap::{Tapped, TappedMessage};
 pub use trace::Trace;
+pub use watches::OpenWatch;
 
 pub(crate) use host_io::machine_address;
 pub(crate) use network::Channel;

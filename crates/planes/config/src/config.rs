@@ -76,6 +76,8 @@ pub struct Config {
     pub(crate) rollouts: BTreeMap<ConfigKey, Arc<Rollout>>,
     pub(crate) driver: Driver,
     pub(crate) restoring: bool,
+    /// False between `Input::CatchingUp` and `Input::CaughtUp`.
+    pub(crate) is_caught_up: bool,
     pub(crate) listeners: Listeners,
     pub(crate) outbox: Outbox<ConfigKey, Listener>,
     pub(crate) budget: WorkBudget,
@@ -127,6 +129,7 @@ impl Config {
             rollouts: BTreeMap::new(),
             driver: Driver::default(),
             restoring: false,
+            is_caught_up: true,
             listeners: Listeners::default(),
             outbox: Outbox::default(),
             budget: WorkBudget::new(settings.work_per_wake),
@@ -155,6 +158,8 @@ impl Config {
             Input::Restore(piece) => self.restore(piece),
             Input::Reset => self.reset(),
             Input::Restored => self.finish_restore(),
+            Input::CatchingUp => self.is_caught_up = false,
+            Input::CaughtUp => self.finish_catch_up(),
             Input::Loaded { id, rows } => self.loaded(id, rows),
             Input::Leads(is_leader) => self.set_leader(now, is_leader),
             Input::Applied => self.update_step_timers(now),
@@ -321,7 +326,7 @@ impl Config {
     }
 
     /// Registers a listener. The reply lists the keys whose current md5 differs from the md5 that the client sent.
-    /// Notifications are sent only for changes that happen after this call.
+    /// Notifications are sent only for changes that happen after this call, and for differences that cannot be reported yet.
     fn listen(
         &mut self,
         listener: (ConnectionId, u64),
@@ -332,7 +337,11 @@ impl Config {
         let mut differing = Vec::new();
         for (key, held) in items {
             check::key(&key)?;
-            let md5 = self.visible_md5(&key, &audience);
+            let md5 = if crate::may_report_change(self.is_caught_up, &held) {
+                self.visible_md5(&key, &audience)
+            } else {
+                Arc::clone(&held)
+            };
             let differs = md5 != held;
             if current.insert(key.clone(), (held, md5)).is_none() && differs {
                 differing.push(key);

@@ -78,7 +78,7 @@
 //! * Only `HistoryCommand::Trim` drops rows by age (`history/versions.rs`). The leader proposes it by the time that the
 //!   members agree on, so one wrong clock deletes nothing.
 //! * Unless a restore is in progress, `published_grays = grays`, and every listener has been notified of the md5 of the
-//!   version that its client sees, or waits in the outbox (`notify.rs`).
+//!   version that its client sees, or waits in the outbox (`notify.rs`), or waits for the node to catch up.
 //!
 //! # Restore
 //!
@@ -87,6 +87,11 @@
 //! stay readable until `Restored`, because applications fall back to their defaults if a config disappears even briefly.
 //! The restored gray versions are also published only at `Restored`, so that their clients never see the formal version in
 //! between.
+//!
+//! # Catching up
+//!
+//! A restarted node may have older contents than its clients, and passes through further old ones while it applies the log. So
+//! it notifies no listener between `CatchingUp` and `CaughtUp`, and then all whose content differs. See [`may_report_change`].
 //!
 //! # Left out
 //!
@@ -135,6 +140,7 @@ pub use model::{
     Audience, Author, ConfigKey, Details, Entry, Gray, GrayName, GrayRule, Grays, HistoryRow,
     Operation, Pattern,
 };
+pub use notify::may_report_change;
 pub use past::{PastVersion, StampedPastVersion};
 pub use patch::{DetailsPatch, GrayPatch, Patch};
 pub use request::{Command, KeyListener, Outcome, Refusal, Reply, Request};

@@ -141,6 +141,17 @@ impl Listeners {
         BTreeSet::from_iter(changed)
     }
 
+    /// All keys that have a listener.
+    pub fn keys(&self) -> Vec<Arc<ConfigKey>> {
+        self.by_key.keys().cloned().collect()
+    }
+
+    /// The listeners of a key that hold another md5 than they should have.
+    pub fn holding_other_md5(&self, key: &ConfigKey) -> BTreeSet<Listener> {
+        let differing = self.to(key).filter(|(_, listened)| listened.held_md5 != listened.md5);
+        differing.map(|(listener, _)| listener).collect()
+    }
+
     pub fn get(&self, listener: Listener, key: &ConfigKey) -> Option<&ListenedKey> {
         self.by_listener.get(&listener)?.get(key)
     }

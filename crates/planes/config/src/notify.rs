@@ -5,9 +5,32 @@
 
 use crate::{Config, ConfigKey, Effect, Output, config::subject};
 
+/// Whether a node may report that its version of a config differs from the one that a listener holds.
+///
+/// Md5s have no order, so a node that may be behind cannot tell which version is newer. It reports only to clients without any
+/// content, because they need one to start.
+#[must_use]
+pub fn may_report_change(is_caught_up: bool, held_md5: &str) -> bool {
+    is_caught_up || held_md5.is_empty()
+}
+
 impl Config {
+    /// Sends the notifications that were withheld while the node was catching up.
+    pub(crate) fn finish_catch_up(&mut self) {
+        self.is_caught_up = true;
+        for key in self.listeners.keys() {
+            // These listeners may have fetched any of the versions that the node has passed through.
+            let uncertain = self.listeners.holding_other_md5(&key);
+            self.outbox.push(&key, uncertain);
+            self.notify(&key);
+        }
+    }
+
     /// Notifies each listener of `key` for which the md5 of the visible version (gray or formal) has changed.
     pub(crate) fn notify(&mut self, key: &ConfigKey) {
+        if !self.is_caught_up {
+            return;
+        }
         let formal = self.formal_md5(key);
         let gray_of = self.published_grays.get(key).map(|grays| grays.selector());
         let changed = self.listeners.update_md5s(key, move |audience| {

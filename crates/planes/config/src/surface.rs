@@ -31,6 +31,11 @@ pub enum Input {
     /// The restore is complete. The plane removes the views of old entries that the new state lacks, and notifies their
     /// listeners. The first `apply` after a restore implies this input.
     Restored,
+    /// The node has started, so its state may be older than the contents that clients have. Notifications of listeners wait
+    /// until `CaughtUp`.
+    CatchingUp,
+    /// The node has applied everything that was committed before its start.
+    CaughtUp,
     /// Answer to an `Effect::Load`.
     Loaded {
         /// Id of the `Load`.

@@ -81,6 +81,7 @@ pub(crate) fn step(engine: &mut dyn Protocol, now: Now, input: Input) {
                 .refuse_message(from, MessageFault::Invalid("its sender has the id of this node"));
         }
         Input::Message { from, message } => receive(engine, from, message),
+        Input::PersistCommit => replica.writes.flush(),
         Input::Persisted(id) => {
             let write = replica.writes.persisted(id);
             engine.persisted(write);

@@ -37,6 +37,8 @@ pub enum Input {
         /// The decoded message.
         message: Message,
     },
+    /// Write the commit index now, if it has changed. Otherwise it is only written together with the next change of the log.
+    PersistCommit,
     /// This write is durable.
     Persisted(WriteId),
     /// The state tables are durable, so the log can be compacted.

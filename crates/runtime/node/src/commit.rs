@@ -214,6 +214,7 @@ impl Node {
     fn advanced(&mut self, index: LogIndex) {
         assert!(index >= self.applied, "the log went back from {} to {index}", self.applied);
         self.applied = index;
+        self.schedule_commit_index();
         self.notify_planes(NodeEvent::Applied(index));
         self.step_reads(reads::Input::Applied(index));
         self.initialize();
@@ -273,7 +274,7 @@ impl Node {
     }
 }
 
-/// A restarted node does not know that its last entries are committed, and applies them only when a leader says so. A node that
+/// After a crash, a node may not know that its last entries are committed, and applies them only when a leader says so. A node that
 /// is cut off would then forget that a right was revoked, that a namespace has a floor, or that a secret was purged.
 /// These rare commands get a checkpoint.
 fn must_survive_restart(command: &Command) -> bool {

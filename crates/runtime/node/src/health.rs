@@ -15,11 +15,13 @@
 
 mod assess;
 mod monitor;
+mod rejections;
 mod startup;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use monitor::Monitor;
+pub(crate) use rejections::Rejections;
 
 use crate::{Node, Notice, Output, Phase, ViewUpdate};
 use base::{HybridTime, Instant, LogIndex, NodeId};
@@ -70,6 +72,7 @@ impl Node {
     }
 
     pub(crate) fn peer_health(&mut self, from: NodeId, report: HealthReport) {
+        self.rejections.record_authenticated_peer();
         if report.serves_registry && !self.serves {
             self.planes.naming.step(self.now, naming::Input::PeerServes(from));
         }

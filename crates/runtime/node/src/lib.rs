@@ -58,7 +58,8 @@
 //!
 //! Config reads wait until the node has caught up. If there is no leader for 2 s, they are answered
 //! from the local state and marked stale. In that case [`ReadStatus::caught_up`] is `false`, which
-//! tells the edges that a config missing here may exist on other nodes.
+//! tells the edges that a config missing here may exist on other nodes. Listeners are not notified
+//! until the node has caught up, because they may have newer contents.
 //!
 //! # Invariants
 //!
@@ -76,6 +77,7 @@ mod backup;
 mod clock_watch;
 mod command;
 mod commit;
+mod commit_index;
 mod computation;
 mod disk_job;
 mod disk_latency;
@@ -150,6 +152,12 @@ enum LeaveStep {
     Registry,
     /// The other members know that this node leaves.
     Cluster,
+    /// The commit index is durable, or its write has timed out.
+    CommitIndex,
+}
+
+impl LeaveStep {
+    const ALL: [Self; 3] = [Self::Registry, Self::Cluster, Self::CommitIndex];
 }
 
 /// One node, as a state machine with `step`, `poll` and `deadline`.
@@ -160,6 +168,7 @@ pub struct Node {
     serves: bool,
     disk_latency: disk_latency::DiskLatency,
     health: health::Monitor,
+    rejections: health::Rejections,
     now: Now,
     cause: Cause,
     planes: Planes,
@@ -189,6 +198,7 @@ pub struct Node {
     /// Set while the tables are read again after a snapshot.
     reloading: Option<commit::Reload>,
     backlog: backlog::Backlog,
+    commit_index: commit_index::CommitIndexTimers,
     /// Requests that wait for replies of other nodes.
     queries: queries::Queries,
     agreements: agreement::Agreements,
@@ -251,9 +261,7 @@ impl Node {
             Input::Peer { from, message } => self.peer_message(from, message),
             Input::PeerHealth { from, report } => self.peer_health(from, report),
             Input::PeerActivity { from, lane } => self.peer_activity(from, lane),
-            Input::PeerRefused { address, why } => {
-                self.step_membership(membership::Input::PeerRefused { address, why });
-            }
+            Input::PeerRefused { address, why } => self.peer_refused(address, why),
             Input::MemberExpected { by } => {
                 self.step_membership(membership::Input::MemberExpected { by });
             }
@@ -306,6 +314,7 @@ impl Node {
     fn persisted(&mut self, id: consensus::WriteId) {
         self.disk_latency.write_finished(id, self.now.instant);
         self.step_consensus(consensus::Input::Persisted(id));
+        self.review_commit_index();
     }
 
     /// Next output, in order. Inputs since the last call are batched: many proposals become one `Persist`.
@@ -328,6 +337,7 @@ impl Node {
             self.queries.deadline(),
             self.reads.deadline(),
             self.health_deadline(),
+            self.commit_index.deadline(),
         ];
         let mut first = own.into_iter().flatten().min();
         each_plane!(P => first = first.into_iter().chain(P::of(self).deadline()).min());
@@ -358,12 +368,11 @@ impl Node {
         self.health.set_stopping();
         self.planes.naming.step(self.now, naming::Input::Leave);
         self.step_shards(shards::Input::Leave);
+        self.persist_commit_index_to_leave();
     }
 
     fn left(&mut self, done: LeaveStep) {
-        if self.left.insert(done)
-            && self.left.len() == [LeaveStep::Registry, LeaveStep::Cluster].len()
-        {
+        if self.left.insert(done) && self.left.len() == LeaveStep::ALL.len() {
             self.outputs.push_back(Output::Left);
         }
     }
@@ -408,6 +417,7 @@ impl Node {
         each_plane!(P => P::of_mut(self).step(now, P::WAKE));
         self.report_disk_health();
         self.step_consensus(consensus::Input::Wake);
+        self.review_commit_index();
         self.initialize();
         self.step_reads(reads::Input::Wake);
         self.expire_queries();

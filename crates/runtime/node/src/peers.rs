@@ -18,7 +18,7 @@ use crate::{
 };
 use base::{Duration, HybridTime, Lane, NodeId};
 use journal::{Cause, Kind, Subject};
-use membership::{Address, Introduction};
+use membership::{Address, Introduction, LinkRefusal};
 
 /// Version of the encoding. It is the first byte of every message.
 const VERSION: u8 = 4;
@@ -158,11 +158,19 @@ impl Node {
     pub(crate) fn peer_up(&mut self, address: Address, peer: Introduction) {
         let node = peer.node;
         self.peers.insert(node);
+        self.rejections.record_authenticated_peer();
         self.health.report_now();
         self.step_membership(membership::Input::PeerUp { address, peer });
         self.planes.naming.step(self.now, naming::Input::PeerUp(node));
         self.step_proposals(proposals::Input::PeerUp(node));
         self.step_shards(shards::Input::PeerUp(node));
+    }
+
+    pub(crate) fn peer_refused(&mut self, address: Address, why: LinkRefusal) {
+        if why == LinkRefusal::UnknownKey {
+            self.rejections.record(self.now.instant, address.clone());
+        }
+        self.step_membership(membership::Input::PeerRefused { address, why });
     }
 
     pub(crate) fn peer_down(&mut self, peer: NodeId) {
@@ -182,6 +190,7 @@ impl Node {
     }
 
     pub(crate) fn peer_activity(&mut self, node: NodeId, lane: Lane) {
+        self.rejections.record_authenticated_peer();
         self.step_membership(membership::Input::Activity { node, lane });
     }
 

@@ -204,11 +204,17 @@ impl Node {
             applied: self.published_index(),
             confirmed: self.reads.confirmed(),
         };
+        let has_just_caught_up = read_status.caught_up && !self.read_status.caught_up;
         if read_status != self.read_status {
             self.read_status = read_status;
             self.step_proposals(proposals::Input::SoleVoter(read_status.sole_voter));
             self.step_reads(reads::Input::SoleVoter(read_status.sole_voter));
             self.outputs.push_back(Output::Publish(ViewUpdate::ReadStatus(read_status)));
+        }
+        // The status is published first, because the edges read it when they handle the notifications.
+        if has_just_caught_up {
+            self.step_config(config::Input::CaughtUp);
+            self.pump_planes();
         }
     }
 

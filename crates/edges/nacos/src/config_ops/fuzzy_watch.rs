@@ -63,6 +63,10 @@ pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiErro
     let Pattern { namespace, group, data_id } = pattern.clone();
     let names = Resource::Config { namespace, group, data_id };
     Ok(Operation::new(Guard::read(names, Consistency::Linearizable), move |context| match watch {
+        // A node that may be behind would report newer configs as removed. The client keeps its names, and tries again.
+        Some(known) if !known.names.is_empty() && !context.views.is_caught_up() => {
+            Err(ApiError::starting())
+        }
         Some(known) => start(text.into(), pattern, known),
         None => cancel(context, &text),
     }))

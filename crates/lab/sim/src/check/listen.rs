@@ -150,7 +150,12 @@ impl Listeners {
                             self.notified.insert((client, key), (at, md5));
                         }
                     } else {
-                        let first_md5 = renewed.unwrap_or_else(|| md5.clone());
+                        let first_md5 = if *stale {
+                            // A node that is behind cannot know whether this copy is the newest.
+                            String::new()
+                        } else {
+                            renewed.unwrap_or_else(|| md5.clone())
+                        };
                         let listener = Listener {
                             client,
                             machine,

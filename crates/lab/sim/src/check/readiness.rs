@@ -1,7 +1,8 @@
 //! `/readyz` tells the truth, and fails open:
 //!
 //! 1. A node does not stay ready while it makes no progress and can reach a serving peer.
-//! 2. Some node is ready whenever a node with data has been running for a while.
+//! 2. Some node is ready whenever a node with data has been running for a while. The exception is a node that has never been
+//!    ready and has authenticated no peer, for as long as a majority of the members keep rejecting its secret.
 //!
 //! Unlike the other checkers, this one watches every world while it runs, so it also covers hand-written scenarios.
 
@@ -16,6 +17,8 @@ const STUCK_MAX: Duration = Duration::from_secs(15);
 const FAIL_OPEN_MAX: Duration = Duration::from_secs(10);
 /// The same for a node that has not been ready since its start. It waits a minute for the rest of its cluster.
 const FIRST_READY_MAX: Duration = Duration::from_secs(70);
+/// Longest time for which a rejection excuses a node: 15 s, and a margin until the node has reviewed its health.
+const REJECTION_AGE_MAX: Duration = Duration::from_secs(17);
 
 /// A running node at one moment.
 #[derive(Clone, Debug)]
@@ -29,6 +32,8 @@ pub(crate) struct NodeSample {
     pub(crate) has_data: bool,
     /// Whether it knows a leader, and has a working disk.
     pub(crate) follows_log: bool,
+    /// Number of members of its cluster, including itself.
+    pub(crate) members: usize,
     pub(crate) applied: u64,
     /// Machines to which it has dialed a working link.
     pub(crate) reaches: Vec<usize>,
@@ -74,6 +79,9 @@ type Run = (usize, u64);
 pub(crate) struct ReadinessChecker {
     next_sample: Instant,
     were_ready: BTreeSet<Run>,
+    have_authenticated: BTreeSet<Run>,
+    /// For each dialer, the last time at which each machine has rejected its secret.
+    rejections: BTreeMap<Run, BTreeMap<usize, Instant>>,
     /// The suspicions of the last sample, each with the time of its beginning.
     suspicions: BTreeMap<(Run, Suspicion), Instant>,
 }
@@ -81,6 +89,14 @@ pub(crate) struct ReadinessChecker {
 impl ReadinessChecker {
     pub(crate) fn is_due(&self, now: Instant) -> bool {
         self.next_sample <= now
+    }
+
+    pub(crate) fn record_rejection(&mut self, now: Instant, dialer: Run, by: usize) {
+        self.rejections.entry(dialer).or_default().insert(by, now);
+    }
+
+    pub(crate) fn record_authenticated(&mut self, run: Run) {
+        self.have_authenticated.insert(run);
     }
 
     /// Takes the state of all running nodes, and returns the new violations.
@@ -95,7 +111,9 @@ impl ReadinessChecker {
             }
             let Some(suspicion) = self.suspect(node, nodes) else { continue };
             let since = earlier.get(&(run, suspicion)).copied().unwrap_or(now);
-            if now.since(since) > suspicion.time_max() {
+            let is_excused = suspicion == Suspicion::NoneReady { was_ready: false }
+                && self.is_secret_rejected(now, node);
+            if now.since(since) > suspicion.time_max() && !is_excused {
                 let what = suspicion.describe(node.machine);
                 violations.push(format!(
                     "readiness: {} to {}: {what}",
@@ -107,6 +125,13 @@ impl ReadinessChecker {
             }
         }
         violations
+    }
+
+    fn is_secret_rejected(&self, now: Instant, node: &NodeSample) -> bool {
+        let run = (node.machine, node.run);
+        let Some(times) = self.rejections.get(&run) else { return false };
+        let rejecting = times.values().filter(|at| now.since(**at) <= REJECTION_AGE_MAX).count();
+        rejecting > node.members / 2 && !self.have_authenticated.contains(&run)
     }
 
     fn suspect(&self, node: &NodeSample, all: &[NodeSample]) -> Option<Suspicion> {
@@ -132,6 +157,7 @@ mod tests {
             is_ready,
             has_data: true,
             follows_log: true,
+            members: 3,
             applied,
             reaches,
         }
@@ -148,6 +174,35 @@ mod tests {
         assert_eq!(first_violation(|_| vec![node(0, true, 1), node(1, true, 2)]), Some(16));
         assert_eq!(first_violation(|s| vec![node(0, true, s), node(1, true, 200)]), None);
         assert_eq!(first_violation(|s| vec![node(0, s < 15, 1), node(1, true, 2)]), None);
+    }
+
+    /// The second of the first violation by a lone unready node, which these machines reject until the second 80.
+    fn first_violation_if_rejected(mut checker: ReadinessChecker, by: &[usize]) -> Option<u64> {
+        for second in 0..100 {
+            for machine in by {
+                checker.record_rejection(at(second.min(80)), (0, 1), *machine);
+            }
+            if !checker.observe(at(second), &[node(0, false, 1)]).is_empty() {
+                return Some(second);
+            }
+        }
+        None
+    }
+
+    #[test]
+    fn only_lasting_rejections_by_a_majority_excuse() {
+        assert_eq!(first_violation_if_rejected(ReadinessChecker::default(), &[1, 2]), Some(98));
+        assert_eq!(first_violation_if_rejected(ReadinessChecker::default(), &[1]), Some(71));
+    }
+
+    #[test]
+    fn rejections_excuse_no_node_that_was_linked_or_ready() {
+        let mut linked = ReadinessChecker::default();
+        linked.record_authenticated((0, 1));
+        assert_eq!(first_violation_if_rejected(linked, &[1, 2]), Some(71));
+        let mut ready = ReadinessChecker::default();
+        ready.observe(at(0), &[node(0, true, 1)]);
+        assert_eq!(first_violation_if_rejected(ready, &[1, 2]), Some(11));
     }
 
     #[test]

@@ -328,9 +328,8 @@ impl World {
         secrets: &[Secret],
         introduction: &Introduction,
     ) {
-        if !self.peer_links.contains_key(&link) {
-            return;
-        }
+        let Some(peer) = self.peer_links.get(&link) else { return };
+        let dialer = (peer.from, peer.from_generation);
         let running = self.machines[machine].host().filter(|host| host.halted().is_none()).cloned();
         let Some(host) = running else {
             if self.settings.refusals && self.machines[machine].kernel_runs {
@@ -340,7 +339,9 @@ impl World {
         };
         let now = self.machines[machine].now(self.now);
         if !host.peer_keys(now, key).iter().any(|known| secrets.contains(known)) {
-            return self.report_closed(link, "wrong key");
+            self.readiness.record_rejection(self.now, dialer, machine);
+            let why = LinkRefusal::UnknownKey;
+            return self.reply_to_dialer(link, PeerLinkEvent::Refused { link, why });
         }
         let Some(me) = host.introduction() else {
             return self.report_closed(link, "not ready to accept");
@@ -382,6 +383,8 @@ impl World {
         let Some((host, dial)) = self.dialer_of(link) else { return };
         let peer = self.peer_links.get_mut(&link).expect("it has a dialer");
         peer.up = true;
+        self.readiness.record_authenticated((peer.from, peer.from_generation));
+        self.readiness.record_authenticated((peer.to, peer.to_generation));
         let (from, to) = (peer.from, peer.to);
         self.trace.line(self.now, format_args!("m{from} is linked to m{to}"));
         host.link_opened(self.machines[from].now(self.now), dial, introduction, secret);

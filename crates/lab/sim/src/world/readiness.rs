@@ -41,6 +41,7 @@ impl World {
             is_ready: self.reports_ready(machine),
             has_data: probe.ready,
             follows_log: probe.leader.is_some() && has_working_disk,
+            members: probe.cluster.as_ref().map_or(1, |view| view.members.len()),
             applied: probe.applied.0,
             reaches: linked.filter(is_reachable).collect(),
         })

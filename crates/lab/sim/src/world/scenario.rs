@@ -179,6 +179,11 @@ impl World {
         self.machines[machine].clear_cluster_settings();
     }
 
+    /// Gives a machine another cluster secret. Takes effect at its next start.
+    pub fn set_cluster_secret(&mut self, machine: usize, secret: membership::Secret) {
+        self.machines[machine].cluster_settings().secret = Some(secret);
+    }
+
     /// Kills the process of a machine and gives the machine an empty disk.
     pub fn replace_disk(&mut self, machine: usize) {
         self.kill_process(machine);

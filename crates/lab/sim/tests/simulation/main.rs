@@ -20,6 +20,7 @@ mod config_history;
 mod crash_sweep;
 mod disk_workers;
 mod explain;
+mod full_restart;
 mod gray_failures;
 mod last_copy;
 mod linearizable;

@@ -3,7 +3,7 @@
 use crate::auto::{layout, seconds};
 use aof::Directory;
 use shards::{Acks, Policy, Request};
-use sim::{CacheLayout, Disk, Gate, Operator, ProcedureResult};
+use sim::{CacheLayout, Disk, Fault, Gate, Operator, ProcedureResult};
 use store::Persist;
 
 /// A cache with so much data that a full sync takes longer than a restart.
@@ -188,14 +188,45 @@ fn secret_rotation_loses_nothing() -> ProcedureResult {
     operator.audit()
 }
 
-/// The node is isolated by its new secret, and reports ready after a minute, like any isolated node.
+/// The other nodes reject the new secret. The first node stays unready, so the rolling restart goes no further.
 #[test]
-fn secret_rotation_without_first_round_isolates_the_node() -> ProcedureResult {
+fn secret_rotation_without_first_round_stalls() -> ProcedureResult {
     let mut operator = Operator::install(11, large_cache(Acks::Primary), 3)?;
     let secret = membership::Secret::new(&[8; 32])?;
     let finding = operator.switch_cluster_secret(&secret, Gate::Ready).unwrap_err();
-    assert!(finding.starts_with("instances: n1 is ready with"), "{finding}");
+    assert!(finding.contains("still waiting until n1 is ready"), "{finding}");
     assert!(!operator.is_ok_to_stop(&[1]));
+    let world = &mut operator.world;
+    assert!(world.reports_ready(1) && world.reports_ready(2));
+
+    // Without further rejections, the node is merely isolated. Once it is ready, it stays ready.
+    world.split(&[&[0], &[1, 2]]);
+    assert!(world.run_until(seconds(17), |world| world.reports_ready(0)));
+    world.heal_network();
+    assert!(!world.run_until(seconds(20), |world| !world.reports_ready(0)));
+    Ok(())
+}
+
+/// The readiness checker accepts that no node is ready, but only while a majority rejects each node.
+#[test]
+fn nodes_with_three_secrets_stay_unready() -> ProcedureResult {
+    let mut world = crate::three_nodes::cluster(1, sim::WorldSettings::default());
+    world.run(seconds(5));
+    for machine in 0..3 {
+        world.set_cluster_secret(machine, membership::Secret::new(&[machine as u8; 32])?);
+        world.plan_on(machine, world.now(), Fault::Kill);
+    }
+    world.run(seconds(90));
+    for machine in 0..3 {
+        let reply = world.request(machine, http::Method::GET, "/readyz?verbose", seconds(1));
+        assert!(reply.ok_or("no reply")?.text.contains("most members reject the cluster secret"));
+        assert!(!world.reports_ready(machine));
+    }
+    world.stay_down(2);
+    world.plan_on(2, world.now(), Fault::Kill);
+    world.run(seconds(20));
+    assert!(world.reports_ready(0) && world.reports_ready(1));
+    assert_eq!(world.violations(), [] as [String; 0]);
     Ok(())
 }
 

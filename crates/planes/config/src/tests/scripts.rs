@@ -16,6 +16,7 @@
 //!   `stop CONN KEY`, `show CONN KEY`
 //! * `leader yes|no`, `instances unknown|ADDRESS…`: answers the pending observations; `!` marks an unhealthy instance
 //! * `restore`: restores the state from all rows; `snapshot KEY…`: does the same, but keeps only the entries of these keys
+//! * `catching-up`, `caught-up`: the inputs of these names
 //! * `quota BYTES`, `listeners-max COUNT`: change the settings
 //!
 //! The transcript shows an md5 as `md5(CONTENT)`.
@@ -178,6 +179,8 @@ impl Subject for Conversation {
                 }];
                 self.ask(from, Request::RecordPast { versions });
             }
+            ["catching-up"] => self.config.step(self.now, Input::CatchingUp),
+            ["caught-up"] => self.config.step(self.now, Input::CaughtUp),
             ["commit"] => self.commit(),
             ["listen", who, ref items @ ..] => {
                 let item = |item: &&str| {
@@ -559,6 +562,7 @@ testkit::scripts! {
         impossible_rollout_is_refused
         answer_about_former_rollout_is_ignored
         received_content_counts_as_held
+        listeners_are_notified_only_after_catch_up
         past_versions_are_recorded_before_first_publish
     }
 }

@@ -74,6 +74,12 @@ pub(super) fn assess(evidence: Evidence) -> Health {
 fn open_startup_checks(evidence: &Evidence) -> Option<Vec<HealthCheck>> {
     let startup = evidence.startup.as_ref()?;
     let mut checks = startup.checks();
+    if startup.is_secret_rejected {
+        let problem =
+            "most members reject the cluster secret of this node: restart it with their secret";
+        checks.insert(0, check("secret", "accepted", Some(problem)));
+        return Some(checks);
+    }
     let is_complete = checks.iter().all(|check| check.passed) && evidence.without_leader.is_none();
     if is_complete || startup.serves_registry && is_wait_futile(evidence, startup) {
         return None;

@@ -16,6 +16,8 @@ pub(super) struct Startup {
     pub(super) is_member: bool,
     /// Reason why the node belongs to no cluster, once it has read its disk.
     pub(super) obstacle: Option<&'static str>,
+    /// Whether most members reject its cluster secret, and it has authenticated no peer.
+    pub(super) is_secret_rejected: bool,
     /// Whether it has the replicated state of some moment, and has synchronized the registry with the peers that it reaches.
     pub(super) serves_registry: bool,
     /// Whether it still lacks the instances of serving peers. A node that was isolated at first serves without them.
@@ -33,19 +35,20 @@ impl Startup {
     pub(super) fn of(node: &Node) -> Self {
         let view = node.planes.membership.view();
         let voters = || view.members.iter().filter(|member| member.role == Role::Voter);
-        let is_linked = voters().all(|voter| voter.is_linked || !voter.state.is_present());
         // Until a replacement is complete, the lost node still counts towards the quorum.
         let is_replacing = node.planes.membership.is_removing_voter()
             || node.consensus.as_ref().is_some_and(|engine| engine.members().is_joint());
         Self {
             is_member: node.consensus.is_some(),
             obstacle: (node.phase == Phase::Forming).then(|| obstacle(view)),
+            is_secret_rejected: node.rejections.is_secret_rejected(node.now.instant, view),
             serves_registry: node.serves,
             awaits_registry: awaits_registry(node),
             has_log: node.phase == Phase::Ready,
             has_vote: voters().any(|voter| voter.is_self) && !is_replacing
                 || node.planes.membership.voters_elsewhere() >= VOTERS_MAX,
-            has_links: is_linked || node.now.instant.since(node.started) >= LINKS_WAIT_MAX,
+            has_links: is_linked_to_running_voters(view)
+                || node.now.instant.since(node.started) >= LINKS_WAIT_MAX,
             has_stores: !node.planes.shards.is_starting(),
         }
     }
@@ -68,6 +71,14 @@ impl Startup {
             check("cache", "waits for no store", unless(self.has_stores, cache)),
         ]
     }
+}
+
+fn is_linked_to_running_voters(view: &View) -> bool {
+    // Until the first gossip arrives, all other members are listed as down, which proves nothing.
+    let has_gossip =
+        view.members.iter().any(|member| !member.is_self && member.generation.is_some());
+    let mut voters = view.members.iter().filter(|member| member.role == Role::Voter);
+    voters.all(|voter| voter.is_linked || has_gossip && !voter.state.is_present())
 }
 
 /// Whether peers serve the registry, and that of this node has matched none of them.

@@ -17,6 +17,7 @@ impl Scene {
         let startup = Startup {
             is_member: true,
             obstacle: None,
+            is_secret_rejected: false,
             serves_registry: true,
             awaits_registry: false,
             has_log: true,
@@ -160,5 +161,17 @@ fn start_without_log_ends_only_if_waiting_is_futile() {
             scene.peer = peer;
         });
         assert_eq!(found, format!("0s starting 503{expected}"), "{peer:?}");
+    }
+}
+
+#[test]
+fn rejected_secret_holds_back_only_a_starting_node() {
+    for (rejected, ready_at) in [(0..80, 80), (70..100, 60)] {
+        let found = changes(|second, scene| {
+            scene.node.startup.is_secret_rejected = rejected.contains(&second);
+            scene.node.leader = None;
+            scene.peer = None;
+        });
+        assert_eq!(found, format!("0s starting 503, {ready_at}s no-quorum 200"));
     }
 }

@@ -10,7 +10,9 @@ impl Plane for Config {
     type Effect = Effect;
 
     fn create(start: &PlaneStart<'_>) -> Self {
-        Self::new(start.settings.config)
+        let mut config = Self::new(start.settings.config);
+        config.step(start.now, Input::CatchingUp);
+        config
     }
 
     fn command_protocol(command: &Command) -> u16 {

@@ -220,14 +220,17 @@ pub(super) async fn authenticate(
     purpose: Purpose,
     step: &mut Step,
 ) -> Result<Stream, PeerError> {
-    let mut error = PeerError::UnknownKey;
+    let mut error = None;
     for key in peers.keys(key_name) {
         match authenticate_with(peers, target, key_name, &key, purpose, step).await {
-            Err(PeerError::KeyRefused) => error = PeerError::KeyRefused,
+            // The result is a rejection only if all keys were rejected.
+            Err(PeerError::KeyRefused) => error = error.or(Some(PeerError::KeyRefused)),
+            // A proxy may turn the close after a rejection into a reset, so the next key is still worth a try.
+            Err(broken @ PeerError::Io { step: Step::Proof, .. }) => error = Some(broken),
             result => return result,
         }
     }
-    Err(error)
+    Err(error.unwrap_or(PeerError::UnknownKey))
 }
 
 async fn authenticate_with(

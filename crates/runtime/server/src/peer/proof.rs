@@ -47,9 +47,11 @@ pub(super) async fn dial<S: AsyncRead + AsyncWrite + Unpin>(
     let transcript = Transcript { dialer, acceptor };
     let proof = transcript.proof(key, binding, Role::Dialer).finalize().into_bytes();
     send(stream, &proof, Step::Proof).await?;
-    // An acceptor that rejects the proof closes the connection without a reply.
+    // An acceptor that rejects the proof closes the connection without a reply. A reset or another error is no rejection.
     let theirs: [u8; PROOF_BYTES] = match receive(stream, Step::Proof).await {
-        Err(PeerError::Io { .. }) => return Err(PeerError::KeyRefused),
+        Err(PeerError::Io { source, .. }) if source.kind() == std::io::ErrorKind::UnexpectedEof => {
+            return Err(PeerError::KeyRefused);
+        }
         received => received?,
     };
     transcript.verify(key, binding, Role::Acceptor, &theirs)

@@ -108,6 +108,23 @@ async fn dialer_with_wrong_secret_gets_no_proof() {
 }
 
 #[tokio::test]
+async fn broken_connection_at_the_proof_is_no_rejection() {
+    let ((mut near, near_binding), (mut far, _)) = channel().await;
+    let acceptor = async {
+        let mut hello = [0; HELLO_BYTES];
+        far.read_exact(&mut hello).await.expect("a hello");
+        let theirs = Hello::decode(&hello, Role::Dialer).expect("a dialer's");
+        let ours = Hello { role: Role::Acceptor, nonce: [9; NONCE_BYTES], ..theirs };
+        far.write_all(&ours.encode()).await.expect("room");
+        far.flush().await.expect("room");
+        far.read_exact(&mut [0; 32]).await.expect("a proof");
+        far.get_mut().0.write_all(b"not a TLS record").await.expect("room");
+    };
+    let (dialed, ()) = soon(async { join!(dial(&mut near, near_binding, SECRET), acceptor) }).await;
+    assert!(matches!(dialed, Err(PeerError::Io { step: Step::Proof, .. })), "{dialed:?}");
+}
+
+#[tokio::test]
 async fn acceptor_without_secret_is_refused() {
     let ((mut near, near_binding), (mut far, far_binding)) = channel().await;
     // The impostor does not know the secret. It skips the verification and sends the dialer's proof back.

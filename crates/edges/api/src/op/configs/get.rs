@@ -15,6 +15,9 @@ use config::ConfigKey;
 use edge::{CallId, Unavailable, ask};
 use std::sync::Arc;
 
+/// Differs from the md5 of every config, and from the empty md5 of a missing one.
+const UNKNOWN_MD5: &str = "unknown";
+
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let data_id = request.segment(0).to_owned();
     let params = &mut request.params;
@@ -27,9 +30,10 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         return Err(cannot_be_watched());
     }
     let call = request.call;
+    let is_resumed = request.headers.contains_key("last-event-id");
     let plan = Plan::new(right, move |cx| match at_ms {
         Some(at_ms) => super::at::get(cx, key, at_ms),
-        None if watch => listen(cx, key, call),
+        None if watch => listen(cx, key, call, is_resumed),
         None => get(cx, &key),
     });
     Ok(plan.with_consistency(consistency))
@@ -50,12 +54,17 @@ fn get(cx: &Context<'_>, key: &ConfigKey) -> Next {
     Ok(Step::Done(Done::RespondCounted(response)))
 }
 
-fn listen(cx: &Context<'_>, key: ConfigKey, call: CallId) -> Next {
-    // Listens with the current md5, so that only later changes cause a notification.
-    let md5 = cx.views.config(&key).map_or_else(|| "".into(), |entry| Arc::clone(&entry.md5));
+fn listen(cx: &Context<'_>, key: ConfigKey, call: CallId, is_resumed: bool) -> Next {
+    let md5 = if cx.views.is_caught_up() {
+        // Listens with the current md5, so that only later changes cause a notification.
+        cx.views.config(&key).map_or_else(|| "".into(), |entry| Arc::clone(&entry.md5))
+    } else {
+        // The first event may be withheld, so the watch needs a notification when the node has caught up.
+        UNKNOWN_MD5.into()
+    };
     let (items, audience) = (vec![(key.clone(), md5)], config::Audience::default());
     // Changes before the answer need no notification, because the first event is made from the newest view.
-    Step::ask(ask::config::Listen { listener: call.0, items, audience }, |_, _| {
-        stream(Watch::Config { key, changed: true, sent: None })
+    Step::ask(ask::config::Listen { listener: call.0, items, audience }, move |_, _| {
+        stream(Watch::Config { key, changed: true, sent: None, is_resumed })
     })
 }

@@ -83,7 +83,8 @@ impl Topic {
                 let (namespace, group) = (names::namespace(namespace)?, names::group(group)?);
                 let key = ConfigKey { namespace, group, data_id: names::data_id(data_id)? };
                 let resource = config_resource(&key);
-                let watch = Watch::Config { key, changed: true, sent: None };
+                let watch =
+                    Watch::Config { key, changed: true, sent: None, is_resumed: after.is_some() };
                 (Some(resource), State::Published(watch))
             }
             Some(_) => return Err(unknown_topic(name)),

@@ -343,6 +343,9 @@ export interface components {
             services: number;
             subscriptions: number;
         };
+        DeadNode: {
+            node: string;
+        };
         DeviceLogin: {
             device_code: string;
             expires_in_s: number;
@@ -555,6 +558,16 @@ export interface components {
                 at: string;
             };
         } | {
+            id: "preserved";
+            values: {
+                until: string;
+            };
+        } | {
+            id: "listed-as-fallback";
+            values: {
+                until: string;
+            };
+        } | {
             id: "beat-missed";
             values: {
                 since: string;
@@ -701,6 +714,11 @@ export interface components {
             subscriptions?: number;
         };
         MissingCause: {
+            id: "kept-as-fallback";
+            values: {
+                until: string;
+            };
+        } | {
             id: "deregistered";
             values: {
                 at: string;
@@ -1372,6 +1390,7 @@ export type ConfigRetention = components['schemas']['ConfigRetention'];
 export type ConfigSummary = components['schemas']['ConfigSummary'];
 export type ConfigSummaryList = components['schemas']['ConfigSummaryList'];
 export type Counts = components['schemas']['Counts'];
+export type DeadNode = components['schemas']['DeadNode'];
 export type DeviceLogin = components['schemas']['DeviceLogin'];
 export type DeviceResult = components['schemas']['DeviceResult'];
 export type Disk = components['schemas']['Disk'];

@@ -231,6 +231,7 @@ impl Conversation {
                 let part = |count| format!(r#"{{"counts":[{count}],"silent":[]}}"#);
                 responses(&[(1, &part(2)), (2, &part(3))], &[])
             }
+            "unpreserved" => edge::Reply::Naming(naming::Reply::Preserved(None)),
             "own counts" => edge::Reply::Naming(naming::Reply::SubscriberCounts(vec![2])),
             "provided" => {
                 let (one, two) = (fake::provided(1, "n2"), fake::provided(2, "n2"));

@@ -86,8 +86,8 @@ mod tests {
                 .to_vec()
         };
         let empty = |s| vec![listed(s, &[])];
-        assert_eq!(found(&[registered(1), cut(), moved(), empty(21)]), 0);
-        assert_eq!(found(&[registered(1), cut(), moved(), empty(12)]), 1);
+        assert_eq!(found(&[registered(1), cut(), moved(), empty(181)]), 0);
+        assert_eq!(found(&[registered(1), cut(), moved(), empty(160)]), 1);
         assert_eq!(found(&[registered(1), cut(), empty(21)]), 1);
         assert_eq!(found(&[registered(1), moved(), empty(21)]), 1);
     }

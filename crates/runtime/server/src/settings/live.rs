@@ -154,6 +154,8 @@ mod tests {
         other.limits.calls_max += 1;
         other.election_timeout += Duration::from_secs(1);
         other.shutdown_delay += Duration::from_secs(1);
+        other.hold_time += Duration::from_secs(1);
+        other.silence_limit += Duration::from_secs(1);
         other.stop_timeout += Duration::from_secs(1);
         other.cluster.name = Some("other".into());
         other.log_format = LogFormat::Json;

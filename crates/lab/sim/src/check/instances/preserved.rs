@@ -1,19 +1,19 @@
 //! The price of self-preservation: an ended instance may stay listed if a silence hides its end.
 //!
 //! It is excused only if it could still be listed when the silence began, and its end was not plain to see from the machine
-//! that lists it. After the hold time, it is excused only as a fallback: in a list without a live instance of that machine.
+//! that lists it. After the hold time, it is excused only as a fallback: in a list without a required instance.
 
 use super::{
-    CONVERGE_TIME, Change, InstanceEvent, InstanceHistory, ObservedList, SILENCE_TIME, Span,
-    instant_before, none_during,
+    CONVERGE_TIME, Change, InstanceEvent, InstanceHistory, ObservedList, SILENCE_TIME, SPREAD_TIME,
+    Span, instant_before, none_during,
 };
 use crate::history::InstanceEnd;
 use base::Duration;
 
 /// The hold time, and the time to notice a silence.
 const HOLD_TIME_MAX: Duration = Duration::from_secs(190);
-/// Time from the end of a silence until instances expire again: synchronizing, two heartbeats, and the next check of them.
-const RELEASE_TIME: Duration = Duration::from_secs(CONVERGE_TIME.as_secs() + 15);
+/// Time from the end of the preservation until an instance without heartbeats expires: two heartbeats, and the next check.
+const BEATS_GRACE: Duration = Duration::from_secs(15);
 
 impl InstanceHistory {
     pub(crate) fn may_be_preserved(
@@ -24,10 +24,14 @@ impl InstanceHistory {
         let events = &events[..events.partition_point(|event| event.at <= observed.to)];
         let is_end = |event: &&InstanceEvent| matches!(event.change, Change::Ended(_));
         let Some(end) = events.iter().rfind(is_end) else { return false };
-        let silences = self.unbroken_silences(observed);
+        let lacks_beats = end.change == Change::Ended(InstanceEnd::NoBeats);
+        let release_time = if lacks_beats { CONVERGE_TIME + BEATS_GRACE } else { CONVERGE_TIME };
+        let silences = self.unbroken_silences(observed, release_time);
         let Some((newest, oldest)) = silences.first().zip(silences.last()) else { return false };
         let at_start = ObservedList { from: oldest.from, ..observed.clone() };
-        if !self.may_contain(events, &at_start) || self.was_end_seen(events, end, observed) {
+        if !self.may_contain(events, &at_start)
+            || !lacks_beats && self.was_end_seen(events, end, observed)
+        {
             return false;
         }
         let is_held = observed.from < newest.from.max(end.at).after(HOLD_TIME_MAX);
@@ -35,14 +39,14 @@ impl InstanceHistory {
     }
 
     /// The silences that lead up to this list without a break in the preservation, newest first.
-    fn unbroken_silences(&self, observed: &ObservedList) -> Vec<Span> {
+    fn unbroken_silences(&self, observed: &ObservedList, release_time: Duration) -> Vec<Span> {
         let mut silences = self.faults.silences();
         silences.retain(|span| span.from <= observed.to);
         silences.sort_by_key(|span| std::cmp::Reverse((span.to.is_none(), span.to)));
         let mut since = observed.from;
         let mut unbroken = Vec::new();
         for span in silences {
-            if span.to.is_none_or(|end| end.after(RELEASE_TIME) >= since) {
+            if span.to.is_none_or(|end| end.after(release_time) >= since) {
                 since = since.min(span.from);
                 unbroken.push(span);
             }
@@ -51,18 +55,29 @@ impl InstanceHistory {
         unbroken
     }
 
-    /// Whether the listing machine had evidence: the instance ended by more than missing heartbeats, and only machines that it
-    /// could hear had served the client.
+    /// Whether the listing machine had evidence: it could hear the machines of the last registration and of the end, or it
+    /// can hear a machine that could.
     fn was_end_seen(
         &self,
         events: &[InstanceEvent],
         end: &InstanceEvent,
         observed: &ObservedList,
     ) -> bool {
-        let since = instant_before(end.at, SILENCE_TIME);
-        let is_heard = |event: &InstanceEvent| {
-            none_during(&self.faults.between(event.machine, observed.machine), since, observed.to)
-        };
-        end.change != Change::Ended(InstanceEnd::NoBeats) && events.iter().all(is_heard)
+        let since = instant_before(end.at, SPREAD_TIME);
+        let noticed = end.at.after(if end.change == Change::Ended(InstanceEnd::Silent) {
+            SILENCE_TIME
+        } else {
+            SPREAD_TIME
+        });
+        let registered = events.iter().rfind(|event| event.change == Change::Registered);
+        let since_registered =
+            events.iter().filter(|event| registered.is_none_or(|it| event.at >= it.at));
+        since_registered.map(|event| event.machine).all(|machine| {
+            let is_heard =
+                none_during(&self.faults.between(machine, observed.machine), since, observed.to);
+            let has_spread = none_during(&self.faults.around(machine), since, noticed)
+                && self.faults.any_node_remembers((end.at, noticed), observed.from);
+            is_heard || has_spread
+        })
     }
 }

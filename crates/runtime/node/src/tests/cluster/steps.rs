@@ -136,6 +136,14 @@ impl Subject for Cluster {
                 let id = self.named(name);
                 self.kill(id);
             }
+            // Unlike `kill`, it leaves a machine that refuses connections.
+            ["end-process", name] => {
+                let id = self.named(name);
+                self.kill(id);
+                for peer in Vec::from_iter(self.awake().map(|(peer, _)| *peer)) {
+                    self.step(peer, Input::PeerEnded(id));
+                }
+            }
             ["hang", name] => {
                 let id = self.named(name);
                 self.hung.insert(id);

@@ -164,6 +164,8 @@ impl Naming {
 
     pub(crate) fn receive(&mut self, from: NodeId, PeerMessage(body): PeerMessage) {
         self.note_exchange(from);
+        self.context.absences.heard(self.context.time.instant(), from);
+        self.review_absences();
         match body {
             PeerBody::Registrations(mut message) => {
                 if let distro::Message::DeltaAck { .. } = message {

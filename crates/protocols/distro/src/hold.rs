@@ -1,9 +1,12 @@
 //! Self-preservation: while a node is silent, orphans stay listed for longer. Their clients may still be connected to that
 //! node, or may have moved there.
 
-use crate::{Distro, Key, orphan::Sweep};
+use crate::{Distro, Key, Record, RecordState, orphan::Sweep};
 use alloc::collections::BTreeMap;
 use base::{Duration, Instant, NodeId};
+
+/// Time after the last silence in which deletions from the other side may still arrive.
+const HEALING_TIME: Duration = Duration::from_secs(30);
 
 /// The silent nodes, and for how long orphans are held because of them. The default holds nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -26,9 +29,29 @@ impl Holds {
 }
 
 impl<K: Key, V: Clone> Distro<K, V> {
+    /// Whether this deletion only says that the other side of a partition has not heard a client which this side serves.
+    ///
+    /// Both sides can own the record of a client without a connection. Its expiry on one side must not remove it on the other.
+    pub(crate) fn is_foreign_expiry(&self, record: &Record<K, V>) -> bool {
+        let is_healing = !self.holds.ends.is_empty() || self.stepped < self.healing_until;
+        // A deletion that a client has requested begins a new incarnation.
+        let is_expiry = record.value.is_none()
+            && record.version.seq > 1
+            && record.key.connected_node().is_none();
+        is_healing
+            && is_expiry
+            && self.entries.get(&record.key).is_some_and(|entry| {
+                entry.state == RecordState::Living
+                    && entry.version.incarnation.node != record.version.incarnation.node
+            })
+    }
+
     pub(crate) fn set_holds(&mut self, holds: Holds) {
         // A held copy must meet its tombstone when the partition heals.
         self.tombstones.keep_at_least(holds.time.saturating_mul(2));
+        if !self.holds.ends.is_empty() {
+            self.healing_until = self.stepped.after(HEALING_TIME);
+        }
         self.holds = holds;
         if !self.orphans.is_empty() && self.sweeps.back() != Some(&Sweep::of_all()) {
             self.sweeps.push_back(Sweep::of_all());

@@ -207,6 +207,8 @@ pub struct Distro<K, V> {
     /// Returns of orphans, by their former owner.
     storms: BTreeMap<NodeId, Storm>,
     holds: Holds,
+    /// Shortly after the end of the last silence.
+    healing_until: Instant,
     sweeps: VecDeque<Sweep<K>>,
     owned_count: usize,
     /// Time for which an orphan with this value stays listed.
@@ -234,6 +236,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
             owners: BTreeMap::new(),
             storms: BTreeMap::new(),
             holds: Holds::default(),
+            healing_until: Instant::START,
             sweeps: VecDeque::new(),
             owned_count: 0,
             orphan_listed_time: |_| ORPHAN_LISTED_TIME,

@@ -75,6 +75,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
     fn is_refused(&self, record: &Record<K, V>) -> bool {
         let is_connected = record.key.connected_node() == Some(self.node);
         self.issued(record.version.incarnation)
+            || self.is_foreign_expiry(record)
             || is_connected && self.entries.get(&record.key).is_some_and(|entry| self.owns(entry))
     }
 
@@ -92,8 +93,13 @@ impl<K: Key, V: Clone> Distro<K, V> {
             Some(entry) if !self.owns(entry) => return,
             Some(_) | None => self.issue(now, Some(received)),
         };
-        match self.entries.get(&key).map(|entry| entry.value.clone()) {
-            Some(value) => self.write(now, key, version, value),
+        match self.entries.get(&key).cloned() {
+            // `last_seen` stays, because this is no sign of life of the client.
+            Some(entry) => {
+                self.put(key.clone(), Entry { version, ..entry });
+                self.broadcast(&key);
+                self.notify(key, Change::Written);
+            }
             None => {
                 self.mark_deleted(now, key.clone(), version);
                 self.broadcast(&key);

@@ -5,7 +5,6 @@ use base::Duration;
 use http::{Method, StatusCode};
 use serde_json::Value;
 use sim::{Fault, World, WorldSettings, seeded};
-use storage::Survivors;
 
 /// Path of the instance that most cases explain.
 const INSTANCE: &str = "/v1/services/orders/instances/10.9.0.1:80";

@@ -82,6 +82,19 @@ fn node_that_restarts_in_a_partition_keeps_its_lists() {
     });
 }
 
+/// The records of the other side arrive one owner at a time, and the first ones must not displace the fallbacks.
+#[test]
+fn fallbacks_stay_listed_until_the_sides_have_synchronized() {
+    for seed in testkit::seeds(0..3) {
+        let mut apps = Apps::new(seed, 3, None);
+        apps.start_beating(12, &[0, 1]);
+        apps.world.split(TWO_PLUS_ONE);
+        apps.pass(200);
+        apps.world.heal_network();
+        assert!(apps.keeps(40, &[12; 3]));
+    }
+}
+
 /// The side that has lost the heartbeats was the last to adopt the instance, and then lets it expire.
 #[test]
 fn expiry_on_the_other_side_loses_after_healing() {
@@ -95,6 +108,33 @@ fn expiry_on_the_other_side_loses_after_healing() {
     }
     assert!(outlasts_partition(&mut apps, |apps| apps.counts()[..2] == [7; 2]));
     assert_eq!(apps.counts(), [7; 3]);
+}
+
+#[test]
+fn update_wins_against_heartbeats_on_the_other_side() {
+    let mut apps = Apps::new(1, 3, None);
+    apps.start_beating(2, &[2]);
+    apps.world.split(TWO_PLUS_ONE);
+    apps.pass(20);
+    let disable = "/nacos/v1/ns/instance?serviceName=orders&ip=10.9.0.1&port=1&enabled=false";
+    apps.world.request(0, Method::POST, disable, secs(5));
+    apps.pass(120);
+    apps.world.heal_network();
+    apps.pass(20);
+    assert_eq!(apps.counts(), [1; 3]);
+}
+
+/// The node has seen the others stop, but cannot know that they are still down.
+#[test]
+fn last_node_of_a_full_stop_preserves_after_its_start() {
+    let mut apps = Apps::new(1, 3, None);
+    apps.start_beating(6, &[0]);
+    apps.world.run(secs(2));
+    (0..3).for_each(|machine| apps.stop(machine, Fault::Stop));
+    apps.world.split(TWO_PLUS_ONE);
+    (0..3).for_each(|machine| apps.world.power_on(machine));
+    apps.pass(10);
+    assert!(apps.holds_for(100, |apps| !apps.healthy(2).is_empty()));
 }
 
 #[test]

@@ -9,7 +9,7 @@
 //! While a peer is silent, missing beats may be arriving there. The instance then keeps its state for the hold time.
 
 use super::{Ephemeral, key::RegistrationKey};
-use crate::{ClientId, Instance, Registration, context::Context};
+use crate::{ClientId, Instance, context::Context};
 use base::{Duration, Instant};
 use distro::{Input, RecordState};
 use journal::Kind;
@@ -63,8 +63,7 @@ fn with_hold(
         // The silence can end before the hold does.
         BeatCheck::Wait(hold_end.min(now.after(context.settings.beat_interval)))
     } else {
-        // It becomes a fallback, which must still be healthy.
-        BeatCheck::Remove
+        usual
     }
 }
 
@@ -106,7 +105,7 @@ impl Ephemeral {
         let is_old = !is_owned && context.time.is_unsettled() && self.forwarded.is_none();
         if is_old || (is_owned && instance.healthy) {
             // The check that is already scheduled will see this beat.
-            self.keep_alive(context, key);
+            self.step(context, Input::Activity { key });
             return Some(interval);
         }
         if let Some(kind) = kind {
@@ -121,38 +120,6 @@ impl Ephemeral {
         self.remove_orphans(context, &key, &Kind::Adopted);
         self.watch_beats(context, key);
         Some(interval)
-    }
-
-    /// Records a sign of life of a client whose registration is unchanged.
-    pub(super) fn keep_alive(&mut self, context: &mut Context, key: RegistrationKey) {
-        let input = match self.due_for_renewal(context, &key) {
-            Some(value) => self.requested(key, Some(value)),
-            None => Input::Activity { key },
-        };
-        self.step(context, input);
-    }
-
-    /// The registration of an HTTP client, if it needs a new incarnation.
-    ///
-    /// During a partition, both sides can own the record, and a side that gets no beats deletes it after the hold time. That
-    /// deletion must lose when the partition heals. So the side that gets beats keeps its incarnation younger.
-    fn due_for_renewal(
-        &mut self,
-        context: &Context,
-        key: &RegistrationKey,
-    ) -> Option<Registration> {
-        let interval = context.settings.hold_time / 3;
-        let mut silences = context.absences.all_silences(context.time.instant());
-        let may_be_shared = silences.any(|silence| silence.age >= interval)
-            && matches!(*key.client, ClientId::Address { .. });
-        if !may_be_shared || context.time.is_unsettled() {
-            return None;
-        }
-        let now_ms = self.clock().tick(context.time.now()).unix_ms();
-        let entry = self.registrations.get(key)?;
-        let age =
-            Duration::from_millis(now_ms.saturating_sub(entry.version.incarnation.at.unix_ms()));
-        (age >= interval).then(|| entry.value.clone())
     }
 
     /// Starts to check the beats of an instance. Instances of connections never expire.

@@ -108,7 +108,7 @@ impl Ephemeral {
         self.fallbacks.list_only(service, &needed)
     }
 
-    /// The cluster names of a service that have fallbacks, and no other instance that takes traffic.
+    /// The cluster names of a service whose fallbacks must be listed, usually because no other instance takes traffic.
     pub(super) fn clusters_in_need(
         &self,
         persistent: PersistentContent<'_>,
@@ -130,6 +130,7 @@ impl Ephemeral {
                 }
             }
         }
+        names.extend(self.fallbacks.pinned_names(service));
         names
     }
 

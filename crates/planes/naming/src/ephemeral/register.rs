@@ -155,7 +155,7 @@ impl Ephemeral {
         };
         if former.is_some_and(|entry| is_owned && !is_covered && *entry.value.instance == instance)
         {
-            self.keep_alive(context, key.clone());
+            self.step(context, Input::Activity { key: key.clone() });
         } else {
             context.instance_event(kind, &key.service, &key.address);
             let is_slow = self.is_slow(&key.client);

@@ -7,7 +7,10 @@
 //! ```
 //!
 //! A returning peer still counts as silent, because its instances have not arrived yet. Nodes report absences to each other
-//! and store them in the warm-start snapshot, so a restart neither renews a silence nor forgets that a peer has ended.
+//! and store them in the warm-start snapshot, so a restart does not renew a silence.
+
+#[cfg(test)]
+mod tests;
 
 use crate::Settings;
 use base::{Duration, HybridTime, Instant, NodeId};
@@ -65,7 +68,20 @@ pub(crate) struct Absence {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum AbsenceKind {
     Silent { age_ms: u64, is_witnessed: bool },
-    Gone,
+    Gone(Reason),
+}
+
+/// The reason why a peer counts as gone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+enum Reason {
+    /// It has announced its shutdown, or its process has ended.
+    Ended,
+    /// An operator has declared it dead.
+    Declared,
+    /// It was silent up to the limit. Another node may have heard it since.
+    TimedOut,
+    /// This node was down for longer than the limit. That says nothing about the peer, so it is not reported.
+    Outdated,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,9 +91,7 @@ enum State {
         has_ended: bool,
     },
     Silent(SilentState),
-    Gone,
-    /// Counts as gone, but only because this node was down for too long. That is no evidence, so it is not reported.
-    Unknown,
+    Gone(Reason),
 }
 
 const PRESENT: State = State::Present { has_ended: false };
@@ -88,7 +102,10 @@ struct SilentState {
     gone_at: Instant,
     /// Whether a node saw the silence begin. If not, it is counted from the start of a node, and may be older.
     is_witnessed: bool,
+    /// Time at which gossip reported it alive again.
     returned_at: Option<Instant>,
+    /// Whether its messages arrive again, which can be before gossip notices.
+    is_heard: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -125,7 +142,12 @@ impl Absences {
             return;
         }
         for Absence { node, generation, kind } in stored.iter().copied() {
-            self.peers.insert(node, Peer { generation, state: self.state_of(now, kind, elapsed) });
+            let state = match kind {
+                // It may have started again while this node was down. If not, a reachable peer says so.
+                AbsenceKind::Gone(Reason::Ended) => self.silent(now, Duration::ZERO, false),
+                kind => self.state_of(now, kind, elapsed),
+            };
+            self.peers.insert(node, Peer { generation, state });
         }
     }
 
@@ -144,31 +166,30 @@ impl Absences {
         let known_run = known.and_then(|peer| peer.generation);
         let has_restarted = known_run.is_some() && member.generation > known_run;
         match (member.presence, known.map(|peer| peer.state)) {
-            (Presence::Left, _) => State::Gone,
+            (Presence::Left, _) => State::Gone(Reason::Ended),
             (Presence::Alive, Some(State::Silent(silent))) => State::Silent(SilentState {
                 returned_at: silent.returned_at.or(Some(now)),
                 ..silent
             }),
             (Presence::Alive, Some(present @ State::Present { .. })) if !has_restarted => present,
             (Presence::Alive, _) => PRESENT,
-            (Presence::Unreachable, None) if self.is_outdated => State::Unknown,
+            (Presence::Unreachable, None) if self.is_outdated => State::Gone(Reason::Outdated),
             (Presence::Unreachable, None) => self.silent(now, Duration::ZERO, false),
             (Presence::Unreachable, _) if has_restarted => self.silent(now, Duration::ZERO, false),
-            (Presence::Unreachable, Some(State::Unknown)) => State::Unknown,
-            (Presence::Unreachable, Some(PRESENT)) => self.silent(now, Duration::ZERO, true),
-            (Presence::Unreachable, Some(State::Silent(silent))) => {
-                State::Silent(SilentState { returned_at: None, ..silent })
-            }
-            (Presence::Unreachable, Some(State::Present { .. } | State::Gone)) => State::Gone,
+            (Presence::Unreachable, Some(state)) => match state {
+                State::Present { has_ended: true } => State::Gone(Reason::Ended),
+                State::Gone(_) | State::Silent(SilentState { returned_at: None, .. }) => state,
+                PRESENT | State::Silent(_) => self.silent(now, Duration::ZERO, true),
+            },
         }
     }
 
     fn silent(&self, now: Instant, age: Duration, is_witnessed: bool) -> State {
         if age >= self.limit {
-            return State::Gone;
+            return State::Gone(Reason::TimedOut);
         }
         let gone_at = now.after(self.limit - age);
-        State::Silent(SilentState { gone_at, is_witnessed, returned_at: None })
+        State::Silent(SilentState { gone_at, is_witnessed, returned_at: None, is_heard: false })
     }
 
     fn state_of(&self, now: Instant, kind: AbsenceKind, elapsed: Duration) -> State {
@@ -176,7 +197,7 @@ impl Absences {
             AbsenceKind::Silent { age_ms, is_witnessed } => {
                 self.silent(now, Duration::from_millis(age_ms) + elapsed, is_witnessed)
             }
-            AbsenceKind::Gone => State::Gone,
+            AbsenceKind::Gone(reason) => State::Gone(reason),
         }
     }
 
@@ -184,8 +205,8 @@ impl Absences {
     pub(crate) fn ended(&mut self, node: NodeId) {
         let Some(peer) = self.peers.get_mut(&node) else { return };
         peer.state = match peer.state {
-            State::Silent(SilentState { returned_at: None, .. }) | State::Gone | State::Unknown => {
-                State::Gone
+            State::Silent(SilentState { returned_at: None, .. }) | State::Gone(_) => {
+                State::Gone(Reason::Ended)
             }
             State::Silent(_) | State::Present { .. } => State::Present { has_ended: true },
         };
@@ -199,13 +220,20 @@ impl Absences {
         self.next_review = now;
     }
 
+    /// Notes a message of a peer. At the start of a silence, it may only have been delayed.
+    pub(crate) fn heard(&mut self, now: Instant, node: NodeId) {
+        if let Some(Peer { state: State::Silent(silent), .. }) = self.peers.get_mut(&node) {
+            silent.is_heard |= silent.gone_at.since(now) + DETECTION_TIME <= self.limit;
+        }
+    }
+
     /// Returns `false`, and changes nothing, if the node is alive or no member.
     pub(crate) fn declare_dead(&mut self, node: NodeId) -> bool {
         let Some(peer) = self.peers.get_mut(&node) else { return false };
-        if let State::Silent(SilentState { returned_at: None, .. }) | State::Unknown = peer.state {
-            peer.state = State::Gone;
+        if let State::Silent(SilentState { returned_at: None, .. }) | State::Gone(_) = peer.state {
+            peer.state = State::Gone(Reason::Declared);
         }
-        peer.state == State::Gone
+        matches!(peer.state, State::Gone(_))
     }
 
     /// Adopts a peer's better knowledge about nodes that are silent here.
@@ -230,7 +258,7 @@ impl Absences {
                 Some(at) if agreed_at(*node) >= Some(at) || now.since(at) >= RETURN_TIME_MAX => {
                     peer.state = PRESENT;
                 }
-                None if silent.gone_at <= now => peer.state = State::Gone,
+                None if silent.gone_at <= now => peer.state = State::Gone(Reason::TimedOut),
                 Some(_) | None => {}
             }
         }
@@ -263,8 +291,10 @@ impl Absences {
                     let age_ms = self.silence(now, *node, silent).age.as_millis() as u64;
                     AbsenceKind::Silent { age_ms, is_witnessed: silent.is_witnessed }
                 }
-                State::Gone if !self.limit.is_zero() => AbsenceKind::Gone,
-                State::Gone | State::Unknown | State::Silent(_) | State::Present { .. } => {
+                State::Gone(reason) if reason != Reason::Outdated && !self.limit.is_zero() => {
+                    AbsenceKind::Gone(reason)
+                }
+                State::Gone(_) | State::Silent(_) | State::Present { .. } => {
                     return None;
                 }
             };
@@ -297,6 +327,11 @@ impl Absences {
         self.peers.values().any(|peer| matches!(peer.state, State::Silent(_)))
     }
 
+    /// Whether the records of a silent peer are arriving, so that this node has only a part of them.
+    pub(crate) fn is_healing(&self) -> bool {
+        self.peers.values().any(|peer| matches!(peer.state, State::Silent(it) if it.is_heard || it.returned_at.is_some()))
+    }
+
     /// Whether any peer is silent, or was within this time.
     pub(crate) fn was_preserving(&self, now: Instant, within: Duration) -> bool {
         self.is_preserving() || self.last_silent_at.is_some_and(|at| now.since(at) < within)
@@ -306,7 +341,7 @@ impl Absences {
     pub(crate) fn all_silences(&self, now: Instant) -> impl Iterator<Item = Silence> {
         self.peers.iter().filter_map(move |(node, peer)| match peer.state {
             State::Silent(silent) => Some(self.silence(now, *node, silent)),
-            State::Present { .. } | State::Gone | State::Unknown => None,
+            State::Present { .. } | State::Gone(_) => None,
         })
     }
 
@@ -325,11 +360,13 @@ impl Absences {
 /// Whether a reported state is better evidence than this node's own.
 fn is_better(reported: State, own: State) -> bool {
     let own = match own {
-        State::Unknown => return true,
+        State::Gone(Reason::Outdated) => return true,
         State::Silent(own) if own.returned_at.is_none() => own,
-        State::Silent(_) | State::Present { .. } | State::Gone => return false,
+        State::Silent(_) | State::Present { .. } | State::Gone(_) => return false,
     };
-    let State::Silent(reported) = reported else { return true };
+    let State::Silent(reported) = reported else {
+        return reported != State::Gone(Reason::TimedOut) || !own.is_witnessed;
+    };
     match (reported.is_witnessed, own.is_witnessed) {
         (true, false) => true,
         (false, true) => false,

@@ -54,6 +54,9 @@ pub(crate) struct Fallbacks {
     /// The newest registration at each endpoint since preservation began. A new process may have got the address of a
     /// dead one, and must not receive its calls.
     successors: BTreeMap<Endpoint, (Incarnation, Arc<ClientId>)>,
+    /// While a partition heals, listed fallbacks stay listed. The first records of the other side would otherwise displace
+    /// the live instances whose records are still on their way.
+    is_healing: bool,
     /// The next key to check while ended fallbacks are being removed.
     review_from: Option<RegistrationKey>,
 }
@@ -137,7 +140,13 @@ impl Fallbacks {
     }
 
     /// Begins to remove the fallbacks whose silence has ended.
-    pub(crate) fn begin_review(&mut self, context: &Context) {
+    pub(crate) fn begin_review(&mut self, context: &mut Context) {
+        if self.is_healing && !context.absences.is_healing() {
+            for service in self.groups.keys() {
+                context.changes_of(service.clone());
+            }
+        }
+        self.is_healing = context.absences.is_healing();
         self.review_from = self.records.keys().next().cloned();
         if !context.absences.is_preserving() {
             self.successors.clear();
@@ -172,6 +181,12 @@ impl Fallbacks {
     /// The cluster names of a service that have fallbacks.
     pub(crate) fn cluster_names(&self, service: &ServiceRef) -> BTreeSet<Arc<str>> {
         self.groups.get(service).into_iter().flat_map(BTreeMap::keys).cloned().collect()
+    }
+
+    /// The cluster names of a service whose fallbacks must stay listed, whichever other instances there are.
+    pub(crate) fn pinned_names(&self, service: &ServiceRef) -> impl Iterator<Item = Arc<str>> {
+        let groups = self.groups.get(service).into_iter().flatten();
+        groups.filter(|(_, group)| self.is_healing && group.is_listed).map(|(name, _)| name.clone())
     }
 
     /// Lists the fallbacks of exactly these cluster names of a service. Returns the addresses that may have changed.

@@ -1,0 +1,52 @@
+use super::*;
+
+const PEER: NodeId = NodeId(2);
+
+fn at(seconds: u64) -> Instant {
+    Instant::START.after(Duration::from_secs(seconds))
+}
+
+/// The absences of a node that has seen the peer in these states, each from the given second on.
+fn seen(states: &[(u64, Presence)]) -> Absences {
+    let mut absences = Absences::new(&Settings::default());
+    for &(second, presence) in states {
+        let member = Member { generation: Some(HybridTime(1)), presence };
+        absences.set_members(at(second), &[(PEER, member)].into());
+    }
+    absences
+}
+
+fn silent_since(second: u64) -> Absences {
+    seen(&[(0, Presence::Alive), (second, Presence::Unreachable)])
+}
+
+fn age(absences: &Absences, second: u64) -> Option<u64> {
+    absences.all_silences(at(second)).next().map(|silence| silence.age.as_secs())
+}
+
+#[test]
+fn timeout_of_another_node_ends_only_an_unwitnessed_silence() {
+    let mut other = silent_since(1);
+    other.review(at(4000), |_| None);
+    let started = seen(&[(3990, Presence::Unreachable)]);
+    for (mut absences, expected) in [(silent_since(3990), Some(10)), (started, None)] {
+        absences.receive(at(4000), &other.report(at(4000)));
+        assert_eq!(age(&absences, 4000), expected);
+    }
+}
+
+#[test]
+fn new_node_adopts_the_age_of_a_silence() {
+    let mut witness = silent_since(100);
+    let mut started = seen(&[(500, Presence::Unreachable)]);
+    witness.receive(at(501), &started.report(at(501)));
+    started.receive(at(501), &witness.report(at(501)));
+    assert_eq!([age(&witness, 501), age(&started, 501)], [Some(401); 2]);
+}
+
+#[test]
+fn brief_return_begins_a_new_silence() {
+    let absences =
+        seen(&[(0, Presence::Unreachable), (300, Presence::Alive), (301, Presence::Unreachable)]);
+    assert_eq!(age(&absences, 310), Some(9));
+}

@@ -19,6 +19,7 @@ const FILES: &[&str] = &[
 const TREES: &[&str] = &[
     "CHANGELOG.md",
     "SECURITY.md",
+    "tests/applications/README.md",
     "tests/conformance/README.md",
     "crates/edges/nacos/apis.txt",
     "crates/lab/lab/comparison.json",

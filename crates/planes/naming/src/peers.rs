@@ -164,7 +164,7 @@ impl Naming {
 
     pub(crate) fn receive(&mut self, from: NodeId, PeerMessage(body): PeerMessage) {
         self.note_exchange(from);
-        self.context.absences.heard(self.context.time.instant(), from);
+        self.context.absences.record_activity(self.context.time.instant(), from);
         self.review_absences();
         match body {
             PeerBody::Registrations(mut message) => {

@@ -250,8 +250,8 @@ fn comparison_of_five_nodes_has_the_known_outcomes() {
         ("dies", "auto", &[&late], false),
         ("split", "auto", &[&late, &leased], true),
         ("link", "auto", &[&always, &never], false),
-        // Only some seeds lose writes here, and none of the recorded ones does.
-        ("star", "auto", &[&leased, &never], false),
+        // Only some seeds lose writes here, so the median in the manual shows none.
+        ("star", "auto", &[&leased, &never], true),
         ("none", "linearizable", &[&always, &always], false),
         ("dies", "linearizable", &[&late], false),
         ("split", "linearizable", &[&late, &never], false),

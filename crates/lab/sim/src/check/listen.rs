@@ -56,6 +56,8 @@ struct Listeners {
     /// Clients that were notified and have not read the key since: time of the notification, and
     /// md5 of the copy at that time.
     notified: BTreeMap<(usize, String), (Instant, String)>,
+    /// The md5 of a copy that a listen reply has reported as changed. The node keeps that listener, and may notify it later.
+    differing: BTreeMap<(usize, String), String>,
     pauses: Vec<(Instant, Duration)>,
     violations: Vec<String>,
     faults: FaultPeriods,
@@ -142,8 +144,10 @@ impl Listeners {
                 for (key, md5) in copies {
                     let renewed =
                         self.open.get(&(client, key.clone())).map(|it| it.first_md5.clone());
+                    let renewed = renewed.or(self.differing.remove(&(client, key.clone())));
                     self.close(at, |listener| listener.client == client && listener.key == key);
                     if changed.contains(&key) {
+                        self.differing.insert((client, key.clone()), md5.clone());
                         if *stale {
                             self.notified.remove(&(client, key));
                         } else {

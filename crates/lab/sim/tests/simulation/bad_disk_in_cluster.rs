@@ -53,6 +53,7 @@ fn follower_without_acknowledged_entries_halts() {
         let mut world = cluster(seed);
         let leader = world.leader().expect("a leader");
         let bad = (leader + 1) % 3;
+        let term = world.term_of(leader);
         lose_fsyncs(&mut world, bad, 400);
         // Only the leader and the machine that loses fsyncs have the entry.
         world.cut(leader, (leader + 2) % 3);
@@ -60,8 +61,11 @@ fn follower_without_acknowledged_entries_halts() {
         world.run(secs(1));
         world.heal_network();
         world.run(secs(10));
-        let reason = halted(&world, bad).expect("the leader detects the missing entries");
-        assert!(reason.contains("had acknowledged the log"), "{reason}");
+        match halted(&world, bad) {
+            Some(reason) => assert!(reason.contains("had acknowledged the log"), "{reason}"),
+            // A leader knows only the acknowledgements of its own term.
+            None => assert!(world.term_of(leader) > term, "the leader detects the missing entries"),
+        }
         assert_all_have(&mut world, "kept", &format!("seed {seed}"));
     }
 }

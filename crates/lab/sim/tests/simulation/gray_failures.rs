@@ -196,6 +196,8 @@ fn transfer_snapshot(engine: Engine, megabytes: u64, bytes_per_s: u64) {
     for from in [leader, other] {
         world.inject_network(NetworkFault::Bandwidth(from, away, bytes_per_s));
     }
+    // The leader may have handed over when the node stopped.
+    let leader = world.leader().expect("a leader");
     let term = world.term_of(leader);
     world.power_on(away);
     world.run(secs(megabytes * 1_000_000 / bytes_per_s + 25));

@@ -121,7 +121,7 @@ pub(crate) struct Absences {
     limit: Duration,
     peers: BTreeMap<NodeId, Peer>,
     /// `peers` at the last `take_change`.
-    taken: BTreeMap<NodeId, Peer>,
+    previous: BTreeMap<NodeId, Peer>,
     /// Whether this node was down for longer than the limit, and has not learned the members since.
     is_outdated: bool,
     last_silent_at: Option<Instant>,
@@ -221,7 +221,7 @@ impl Absences {
     }
 
     /// Notes a message of a peer. At the start of a silence, it may only have been delayed.
-    pub(crate) fn heard(&mut self, now: Instant, node: NodeId) {
+    pub(crate) fn record_activity(&mut self, now: Instant, node: NodeId) {
         if let Some(Peer { state: State::Silent(silent), .. }) = self.peers.get_mut(&node) {
             silent.is_heard |= silent.gone_at.since(now) + DETECTION_TIME <= self.limit;
         }
@@ -266,10 +266,10 @@ impl Absences {
 
     /// Whether anything has changed since the last call. A change makes a report due.
     pub(crate) fn take_change(&mut self, now: Instant) -> bool {
-        if self.taken == self.peers {
+        if self.previous == self.peers {
             return false;
         }
-        self.taken.clone_from(&self.peers);
+        self.previous.clone_from(&self.peers);
         self.next_review = now;
         true
     }

@@ -81,7 +81,7 @@ fn disk_full_at_any_write_keeps_acknowledged_data() {
         let (mut disk, _) = Disk::open(Location::Simulated(sim.clone())).unwrap();
         let mut acknowledged = 0;
         for index in 1..=40 {
-            if index == u64::from(at) + 1 {
+            if index == at + 1 {
                 sim.fill_with_reserve();
             }
             let bytes = "z".repeat(3000 * (at % 3) as usize);

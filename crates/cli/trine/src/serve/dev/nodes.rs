@@ -216,7 +216,7 @@ impl Machine {
         bound.disk = self.disk.clone();
         bound.dialer = self.dialer.clone();
         bound.lab = Some(routes.clone());
-        self.server = Some(bound.start().await?);
+        self.server = Some(Box::pin(bound.start()).await?);
         Ok(())
     }
 

@@ -55,7 +55,7 @@ export class Cluster {
     const founders = Array.from({ length: NODES }, (_, node) => ['--join', address(node)]).flat()
     const files = ['--cluster-secret-file', this.#path('secret'), '--admin-password-file', this.#path('password')]
     const cache = node === 0 || mode === 'auto' ? ['--cache-cluster', mode] : []
-    const lines = this.#run(node, [BINARY, 'server', '--name', `n${node + 1}`, '--memory', '--expect', `${NODES}`, ...founders, ...files, ...cache])
+    const lines = this.#run(node, [BINARY, 'server', '--name', `n${node + 1}`, '--memory', '--preserve-hold-time', '30s', '--expect', `${NODES}`, ...founders, ...files, ...cache])
     await new Promise<void>((resolve, reject) => {
       lines.on('line', (line) => line.trim().startsWith('ready') && resolve())
       lines.on('close', () => reject(new Error(`${BINARY} did not start`)))

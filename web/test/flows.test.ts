@@ -299,6 +299,8 @@ test('another node answers on request', async () => {
 test('node that is cut off is reported and explained, also later', async () => {
   const { page } = tab
   await cluster.runApplication(2, { group: 'TRADE', name: 'refunds', address: '10.0.0.3:80' })
+  // Without a second instance, the first would stay listed as a fallback.
+  await cluster.runApplication(0, { group: 'TRADE', name: 'refunds', address: '10.0.0.4:80' })
   // Another node may have answered before, also the one to cut off.
   await page.reload()
   await go('/')
@@ -315,7 +317,9 @@ test('node that is cut off is reported and explained, also later', async () => {
     return `${name} after ${Date.now() - began} ms`
   })
   console.log(`a cut is shown by ${(await Promise.all(shown)).join(', ')}`)
+  await page.getByText(/Its instances are preserved until \w/).first().waitFor()
   await go('/explain/instance/TRADE/refunds/10.0.0.3:80')
+  await page.getByText(/It is preserved until \w/).first().waitFor()
   await page.getByRole('heading', { name: /does not list 10.0.0.3:80/ }).waitFor()
   const seenAt = Date.now()
   // The ribbon chooses whole seconds.

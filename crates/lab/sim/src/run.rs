@@ -257,6 +257,9 @@ fn run_phases(
     };
     let pauses_end = world.history().iter().filter_map(pause_end).max();
     world.run(calm + pauses_end.map_or(Duration::ZERO, |end| end.since(world.now())));
+    if pauses_end.is_some() {
+        world.repeat_persistent_requests();
+    }
     let recovered = world.run_until(LIVENESS_LIMIT, |world| world.unrecovered().is_none());
     let stuck = if recovered { None } else { world.unrecovered() };
     world.scan_without_orphans();
@@ -291,6 +294,20 @@ impl World {
         for index in 0..self.clients.len() {
             if self.clients[index].alive {
                 self.with_client(index, Client::faults_ended);
+            }
+        }
+    }
+
+    /// A paused node executes a request when it resumes, even if its client has given up and sent the opposite one elsewhere.
+    /// The checker `persistent` allows exactly that, and has judged the lists until now. This restores the wanted state.
+    fn repeat_persistent_requests(&mut self) {
+        for index in 0..self.clients.len() {
+            if self.clients[index].alive {
+                self.with_client(index, |client, now| {
+                    if let Client::Beat(client) = client {
+                        client.repeat_persistent(now);
+                    }
+                });
             }
         }
     }

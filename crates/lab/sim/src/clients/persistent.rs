@@ -92,6 +92,11 @@ impl BeatClient {
     /// because they refer to the lost state.
     pub(crate) fn disk_restored(&mut self, now: Instant) {
         self.in_flight.retain(|_, (_, op)| !matches!(op, Op::Persistent { .. }));
+        self.repeat_persistent(now);
+    }
+
+    /// Sends the last request for each persistent instance again.
+    pub(crate) fn repeat_persistent(&mut self, now: Instant) {
         for desired in self.persistent_states.values_mut() {
             desired.next_request = Some(now);
         }

@@ -16,8 +16,12 @@ mod shared_text;
 pub(crate) use beat::{beat_interval, default_beat_interval};
 
 use crate::{
-    ClientId, Instance, InstanceAddress, ServiceKey, Size, content::PersistentContent,
-    context::Context, peers::PeerBody, preservation::fallbacks::Fallbacks, service_ref::ServiceRef,
+    ClientId, Instance, InstanceAddress, ServiceKey, Size,
+    content::PersistentContent,
+    context::Context,
+    peers::PeerBody,
+    preservation::{deletions::Deletions, fallbacks::Fallbacks},
+    service_ref::ServiceRef,
 };
 use base::{ConnectionId, Duration, HybridClock, HybridTime, Instant, NodeId, Now};
 use closed::ClosedConnections;
@@ -43,6 +47,7 @@ pub(crate) struct Ephemeral {
     connections: BTreeMap<ConnectionId, Connection>,
     closed: ClosedConnections,
     fallbacks: Fallbacks,
+    deletions: Deletions,
     /// Times at which the beats of instances are checked, on the activity clock.
     beat_checks: BTreeSet<(Instant, RegistrationKey)>,
     /// The forwarded request that this node is executing for a peer.
@@ -67,6 +72,7 @@ impl Ephemeral {
             connections: BTreeMap::new(),
             closed: ClosedConnections::default(),
             fallbacks: Fallbacks::default(),
+            deletions: Deletions::default(),
             beat_checks: BTreeSet::new(),
             forwarded: None,
         }

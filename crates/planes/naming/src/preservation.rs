@@ -15,6 +15,7 @@
 //! Evidence ends both stages at once: a deregistration, a closed connection, or a new registration of the address.
 
 pub(crate) mod absences;
+pub(crate) mod deletions;
 pub(crate) mod fallbacks;
 
 pub use absences::{Member, Presence, Silence};

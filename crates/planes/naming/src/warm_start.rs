@@ -10,8 +10,8 @@
 //! size of the service, not of the registry. When the pieces with changes exceed the size of the full list, a new
 //! snapshot is started. The old one stays on disk until the new one is complete.
 //!
-//! While a peer is absent, each piece is followed by an *annex*: a piece that begins with `TRP1`, has the absences before
-//! its sections, and contains the fallbacks of the same services. Release 0.1.0-rc.1 skips it as unreadable.
+//! While a peer is absent, each piece is followed by an *annex*: a piece that begins with `TRP1`, has the absences and recent
+//! deletions before its sections, and contains the fallbacks of the same services. Release 0.1.0-rc.1 skips it as unreadable.
 //!
 //! The registry changes while the snapshot is written, so the snapshot is not consistent across services. This is
 //! sufficient, because peers and clients correct it after a restart.

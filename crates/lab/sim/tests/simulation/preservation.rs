@@ -300,3 +300,23 @@ fn override_outlasts_the_silence_of_its_instance() {
     apps.pass(100);
     assert!(outlasts_partition(&mut apps, all_list(1)));
 }
+
+#[test]
+fn deregistration_survives_restarts_of_its_side() {
+    let mut apps = Apps::new(1, 3, None);
+    apps.start_beating(6, &[0]);
+    apps.world.split(&[&[0], &[1, 2]]);
+    apps.pass(20);
+    for port in 2..=6 {
+        apps.beating.remove(&port);
+        apps.http(0, Method::DELETE, "instance", port);
+    }
+    for _ in 0..2 {
+        apps.pass(12);
+        apps.restart(0);
+    }
+    assert_eq!(apps.counts(), [1, 6, 6]);
+    apps.world.heal_network();
+    assert!(apps.holds_for(20, |apps| apps.healthy(0).len() == 1));
+    assert_eq!(apps.counts(), [1; 3]);
+}

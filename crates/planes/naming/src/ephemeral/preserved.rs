@@ -2,10 +2,13 @@
 
 use super::{Ephemeral, beat::beat_interval, key::RegistrationKey, shown};
 use crate::{
-    ClientId, InstanceAddress, Preserved, Registration, content::PersistentContent,
-    context::Context, preservation::fallbacks::Fallbacks, service_ref::ServiceRef,
+    ClientId, InstanceAddress, Preserved, Registration,
+    content::PersistentContent,
+    context::Context,
+    preservation::{deletions::Deletions, fallbacks::Fallbacks},
+    service_ref::ServiceRef,
 };
-use distro::{Change, Entry, Holds, Input, RecordState, Version};
+use distro::{Change, Entry, Holds, Input, Record, RecordState, Version};
 use journal::Kind;
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -14,11 +17,19 @@ impl Ephemeral {
         &self.fallbacks
     }
 
+    pub(crate) fn deletions(&self) -> &Deletions {
+        &self.deletions
+    }
+
     pub(crate) fn absences_changed(&mut self, context: &mut Context) {
         let now = context.time.activity().instant;
         let silences = context.absences.all_silences(context.time.instant());
         let ends = silences.map(|silence| (silence.node, now.after(silence.hold_left))).collect();
-        self.step(context, Input::Hold(Holds { time: context.settings.hold_time, ends }));
+        let holds = Holds { time: context.settings.hold_time, ends };
+        if holds.ends.is_empty() {
+            self.deletions.clear();
+        }
+        self.step(context, Input::Hold(holds));
         self.fallbacks.begin_review(context);
     }
 
@@ -64,6 +75,7 @@ impl Ephemeral {
         // A deletion that an HTTP client has requested begins a new incarnation, see `Self::requested`.
         let is_expiry = matches!(*key.client, ClientId::Address { .. }) && deletion.seq > 1;
         if !is_expiry {
+            self.deletions.push((key.clone(), deletion));
             self.fallbacks.remove(context, key);
         } else if let Some(former) = former.filter(|it| it.listed() && it.value.instance.healthy) {
             self.fallbacks.insert(context, key, Entry { state: RecordState::Hidden, ..former });
@@ -83,6 +95,17 @@ impl Ephemeral {
             let entry = Entry { version, value, last_seen, state: RecordState::Hidden };
             self.fallbacks.insert(context, key, entry);
         }
+    }
+
+    /// Restores a tombstone from the warm-start snapshot.
+    pub(crate) fn restore_deletion(
+        &mut self,
+        context: &mut Context,
+        key: RegistrationKey,
+        version: Version,
+    ) {
+        self.deletions.push((key.clone(), version));
+        self.step(context, Input::Restore(Record { key, version, value: None }));
     }
 
     /// Deletes the fallbacks at a deregistered address. The tombstones remove them from the reachable peers, too.

@@ -3,7 +3,7 @@
 use crate::{
     ClientId, Instance, Registration, ServiceKey,
     ephemeral::{Ephemeral, KeyedEntry, key::RegistrationKey},
-    preservation::absences::Absence,
+    preservation::{absences::Absence, deletions::Deletion},
     service_ref::ServiceRef,
 };
 use base::HybridTime;
@@ -44,6 +44,8 @@ pub(super) struct StoredAbsences {
     /// Wall clock, in milliseconds since 1970.
     pub(super) at_ms: u64,
     pub(super) absences: Vec<Absence>,
+    /// The deletions that the earlier annexes of this snapshot lack.
+    pub(super) deletions: Vec<Deletion>,
 }
 
 /// Position of registrations within a piece.
@@ -273,6 +275,19 @@ mod tests {
     use testkit::{Format, samples};
 
     type Stored = StoredRegistration<ClientId, Instance>;
+
+    #[test]
+    fn annex_keeps_its_encoding() {
+        let format: Format<StoredAbsences> = Format {
+            name: "warm-start-annex",
+            version_at: MAGIC_ANNEX.len() - 1,
+            encode: |stored| postcard::to_extend(stored, MAGIC_ANNEX.to_vec()).expect("plain data"),
+            decode: |bytes| {
+                read(bytes, &mut MAGIC_ANNEX.len()).ok_or_else(|| "unreadable".to_owned())
+            },
+        };
+        format.check(env!("CARGO_MANIFEST_DIR"), &samples());
+    }
 
     #[test]
     fn registrations_keep_their_encoding() {

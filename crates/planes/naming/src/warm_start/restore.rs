@@ -8,6 +8,7 @@ use crate::{
     InstanceAddress, ServiceKey,
     context::Context,
     ephemeral::{Ephemeral, key::RegistrationKey},
+    preservation::deletions::Deletion,
     service_ref::ServiceRef,
     view::Views,
 };
@@ -22,6 +23,7 @@ use std::{
 #[derive(Debug)]
 pub(super) struct Restore {
     pieces: Vec<Vec<u8>>,
+    deletions: VecDeque<Deletion>,
     /// Positions of the newest sections of each service.
     services: BTreeMap<ServiceKey, Vec<Section>>,
     /// The service that is being restored, and its remaining sections.
@@ -44,7 +46,9 @@ impl Restore {
             }
         }
         services.retain(|_, sections| !sections.is_empty());
-        Self { pieces, services, service: None }
+        let annexes = pieces.iter().filter_map(|piece| open_annex(piece));
+        let deletions = annexes.flat_map(|(stored, _)| stored.deletions).collect();
+        Self { pieces, deletions, services, service: None }
     }
 }
 
@@ -62,7 +66,11 @@ impl WarmStart {
     ) {
         let stored = match pieces.last().and_then(|piece| open_annex(piece)) {
             Some((stored, _)) => stored,
-            None => StoredAbsences { at_ms: high_water.unix_ms(), absences: Vec::new() },
+            None => StoredAbsences {
+                at_ms: high_water.unix_ms(),
+                absences: Vec::new(),
+                deletions: Vec::new(),
+            },
         };
         let now = context.time.now();
         let elapsed = Duration::from_millis(now.unix_ms.saturating_sub(stored.at_ms));
@@ -80,6 +88,10 @@ impl WarmStart {
         let Some(mut restore) = self.restore.take() else { return };
         while context.budget.has_room() {
             context.budget.spend(1);
+            if let Some((key, version)) = restore.deletions.pop_front() {
+                ephemeral.restore_deletion(context, key, version);
+                continue;
+            }
             let Some((service, sections)) = &mut restore.service else {
                 let Some((key, sections)) = restore.services.pop_first() else { return };
                 let key = views.intern(context.time.now(), ephemeral.clock(), &key);

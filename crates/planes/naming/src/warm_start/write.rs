@@ -17,6 +17,8 @@ use std::collections::VecDeque;
 
 /// Minimum total size in bytes of the pieces with changes. Below it, no new snapshot is started.
 const CHANGES_BYTES_MIN: usize = 1 << 20;
+/// Maximum number of deletions in one annex.
+const DELETIONS_PER_PIECE: usize = 2048;
 /// A snapshot that is older than the silence limit is not preserved, so its age must be known more precisely than that.
 const REFRESHES_PER_SILENCE_LIMIT: u32 = 12;
 
@@ -27,6 +29,8 @@ pub(super) struct SnapshotWriter {
     /// Time at which a cluster node writes a piece even without changes. After a restart, it shows how long the node was down.
     refresh_due: Option<Instant>,
     are_absences_outdated: bool,
+    /// Number of the first deletion that the snapshot lacks.
+    next_deletion: usize,
     /// Services that have changed since they were last written to the snapshot, without duplicates.
     changed: VecDeque<ServiceRef>,
     /// A service is in `changed` if its `snapshot_round` has this value. So increasing the round marks all services as
@@ -68,6 +72,7 @@ impl Default for SnapshotWriter {
             due: None,
             refresh_due: None,
             are_absences_outdated: false,
+            next_deletion: 0,
             changed: VecDeque::new(),
             round: 1,
             progress: None,
@@ -85,6 +90,7 @@ impl SnapshotWriter {
             // The full list includes all changes.
             self.changed.clear();
             self.round += 1;
+            self.next_deletion = 0;
             return WriteProgress::All(FullWrite::default());
         }
         WriteProgress::Changes { left: self.changed.len(), rest: None }
@@ -252,9 +258,16 @@ impl WarmStart {
             .max(context.settings.warm_start_interval);
         writer.refresh_due =
             context.absences.has_peers().then(|| now.instant.after(refresh_interval));
-        writer.are_absences_outdated = false;
-        let stored =
-            StoredAbsences { at_ms: now.unix_ms, absences: context.absences.report(now.instant) };
+        let mut deletions = Vec::new();
+        for (number, deletion) in
+            ephemeral.deletions().since(writer.next_deletion).take(DELETIONS_PER_PIECE)
+        {
+            deletions.push(deletion.clone());
+            writer.next_deletion = number + 1;
+        }
+        writer.are_absences_outdated = deletions.len() == DELETIONS_PER_PIECE;
+        let absences = context.absences.report(now.instant);
+        let stored = StoredAbsences { at_ms: now.unix_ms, absences, deletions };
         let piece = PieceBuilder::new(high_water, &stored, context.budget.left());
         writer.progress = match progress {
             WriteProgress::All(progress) => {

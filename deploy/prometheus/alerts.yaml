@@ -225,7 +225,7 @@ groups:
           severity: critical
         annotations:
           summary: The cache of {{ $labels.instance }} cannot write to its disk
-          description: Commands that change keys are refused until it can. The log names the reason.
+          description: The disk has failed, or has no room left for the cache, so writes are refused.
           command: trine cache info
           runbook: docs/operate/runbooks/disk-full.md
 

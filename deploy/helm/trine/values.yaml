@@ -53,7 +53,8 @@ cache:
   replicas: null
   # By default `primary`. With `replica`, a write is acknowledged only when the replicas have it.
   acks: null
-  # For all stores of a node together. Keep it below half of the memory limit, and of the storage.
+  # For all stores of a node together. Keep it below half of the memory limit. `storage.size` needs three times as much, plus
+  # 768Mi for the node.
   maxMemory: 384MiB
 
 storage:

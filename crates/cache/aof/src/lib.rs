@@ -38,6 +38,13 @@ pub use lost_and_found::SetAside;
 pub use recovery::{Progress, Recovery};
 pub use writer::LogWriter;
 
+use std::{
+    ffi::OsStr,
+    fs::File,
+    io::{BufRead, BufReader},
+    path::{Path, PathBuf},
+};
+
 /// File with the keys of the last `BGSAVE`.
 pub const DUMP: &str = "dump.rdb";
 /// Single append-only file of Redis before version 7.
@@ -47,8 +54,25 @@ const MANIFEST: &str = "appendonlydir/appendonly.aof.manifest";
 
 /// Whether the directory of a store has files from which [`Recovery`] would load keys.
 #[must_use]
-pub fn has_files(directory: &std::path::Path) -> bool {
+pub fn has_files(directory: &Path) -> bool {
     [MANIFEST, OLD_LOG, DUMP].iter().any(|name| directory.join(name).exists())
+}
+
+/// Whether the directory of a store has a snapshot, or a log with any command. A file that cannot be read counts, too.
+#[must_use]
+pub fn has_writes(directory: &Path) -> bool {
+    let has_commands = |path: PathBuf| {
+        let Ok(file) = File::open(path) else { return true };
+        BufReader::new(file).split(b'\n').any(|line| !line.is_ok_and(|line| line.starts_with(b"#")))
+    };
+    let has_content = |path: PathBuf| match path.extension().and_then(OsStr::to_str) {
+        Some("rdb") => true,
+        Some("aof") => has_commands(path),
+        _ => false,
+    };
+    let listed = directory.join("appendonlydir").read_dir().into_iter().flatten().flatten();
+    [OLD_LOG, DUMP].iter().any(|name| directory.join(name).exists())
+        || listed.map(|entry| entry.path()).any(has_content)
 }
 
 /// Returns the path of a file in the append-only directory.

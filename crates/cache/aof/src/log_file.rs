@@ -27,8 +27,15 @@ pub(crate) struct FileReader {
     /// Salt of the checksums, from the first line. `None` if the file has no such line, as in a log
     /// that Redis created.
     salt: Option<u32>,
-    /// The mark that describes the keys so far.
-    pub mark: Option<String>,
+    pub marks: Marks,
+}
+
+/// The marks that describe the keys so far.
+#[derive(Default)]
+pub(crate) struct Marks {
+    /// The first one since the last command.
+    pub first: Option<String>,
+    pub last: Option<String>,
 }
 
 enum Part {
@@ -49,12 +56,8 @@ pub(crate) enum Step {
 }
 
 impl FileReader {
-    /// `mark` is the one at the end of the file before.
-    pub fn open(
-        directory: &dyn Directory,
-        path: &str,
-        mark: Option<String>,
-    ) -> Result<Self, Error> {
+    /// `marks` are those at the end of the file before.
+    pub fn open(directory: &dyn Directory, path: &str, marks: Marks) -> Result<Self, Error> {
         let (file, length) = directory.open(path).map_err(Error::io(path))?;
         Ok(Self {
             path: path.to_owned(),
@@ -65,7 +68,7 @@ impl FileReader {
             part: Part::Start,
             log: LogReader::default(),
             salt: None,
-            mark,
+            marks,
         })
     }
 
@@ -161,7 +164,10 @@ impl FileReader {
             return self.reject("a block ends within a command");
         }
         if !data.is_empty() {
-            self.mark = mark;
+            if applied > 0 || self.marks.first.is_none() {
+                self.marks.first.clone_from(&mark);
+            }
+            self.marks.last = mark;
         }
         self.log.skip((data.len() - applied) as u64);
         self.consume(end);
@@ -196,7 +202,7 @@ impl FileReader {
         let failed = |source| Error::Command { file: file.clone(), offset, source };
         let read = result.map_err(failed)?;
         if read > 0 {
-            self.mark = None;
+            self.marks = Marks::default();
             self.consume(read);
             return Ok(Step::More);
         }

@@ -19,6 +19,8 @@ const LOG_SUFFIX: &str = ".incr.aof";
 const BYTES_MAX: u64 = 1 << 20;
 /// Start of the first line. The CRC-32 of all other lines follows.
 const CHECKSUM_LINE: &str = "# crc32 ";
+/// Start of the line with [`Manifest::note`].
+const NOTE_LINE: &str = "# note ";
 
 /// Files with the keys of a store, in the order in which they must be read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,6 +29,8 @@ pub(crate) struct Manifest {
     pub base: Option<Entry>,
     /// Logs since that moment.
     pub logs: Vec<Entry>,
+    /// See [`crate::LogWriter::set_note`]. Like the lengths, it counts only below a checksum.
+    pub note: Option<String>,
 }
 
 /// A file, and its number among the files of its type.
@@ -55,6 +59,9 @@ impl Entry {
 
 impl fmt::Display for Manifest {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(note) = &self.note {
+            writeln!(formatter, "{NOTE_LINE}{note}")?;
+        }
         for (entry, kind) in
             self.base.iter().map(|base| (base, 'b')).chain(self.logs.iter().map(|log| (log, 'i')))
         {
@@ -88,7 +95,7 @@ impl Manifest {
             return damaged("it does not match the checksum in its first line");
         }
         let manifest = Self::parse(&text)?;
-        if manifest == Self::default() {
+        if manifest.base.is_none() && manifest.logs.is_empty() {
             return damaged("it lists no file");
         }
         if !has_checksum && let Some(name) = manifest.find_omitted(directory)? {
@@ -120,6 +127,11 @@ impl Manifest {
             let line_number = number + 1;
             let refuse =
                 |reason| Error::Manifest { file: MANIFEST.to_owned(), line: line_number, reason };
+            if let Some(note) = line.strip_prefix(NOTE_LINE)
+                && text.starts_with(CHECKSUM_LINE)
+            {
+                manifest.note = Some(note.to_owned());
+            }
             if line.starts_with('#') {
                 continue;
             }

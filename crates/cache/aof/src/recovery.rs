@@ -2,7 +2,7 @@
 
 use crate::{
     DUMP, Directory, Error, LogWriter, OLD_LOG, listed,
-    log_file::{FileReader, Step},
+    log_file::{FileReader, Marks, Step},
     manifest::{Entry, Manifest, files_with_content},
     watermark::Watermark,
 };
@@ -10,6 +10,7 @@ use keyspace::Keyspace;
 use std::{
     collections::VecDeque,
     io::{self, Read},
+    mem,
     sync::Arc,
 };
 
@@ -29,7 +30,7 @@ pub struct Recovery {
     total: u64,
     /// Bytes that were cut from the end of the last log.
     cut: u64,
-    mark: Option<String>,
+    marks: Marks,
     /// Path and length of the last log.
     last_log: Option<(String, u64)>,
 }
@@ -94,7 +95,7 @@ impl Recovery {
             done: 0,
             total,
             cut: 0,
-            mark: None,
+            marks: Marks::default(),
             last_log: None,
         })
     }
@@ -108,13 +109,14 @@ impl Recovery {
     pub fn step(&mut self, keyspace: &mut Keyspace) -> Result<bool, Error> {
         let Some(reader) = &mut self.current else {
             let Some(path) = self.paths.pop_front() else { return Ok(false) };
-            self.current = Some(FileReader::open(&*self.directory, &path, self.mark.take())?);
+            self.current =
+                Some(FileReader::open(&*self.directory, &path, mem::take(&mut self.marks))?);
             return Ok(true);
         };
         let Step::End { intact } = reader.step(keyspace)? else { return Ok(true) };
         let (path, length) = (reader.path().to_owned(), reader.length());
         let salt = reader.salt();
-        self.mark = reader.mark.take();
+        self.marks = mem::take(&mut reader.marks);
         self.current = None;
         self.done += length;
         let is_base = self.imported.is_some()
@@ -187,7 +189,19 @@ impl Recovery {
     /// The text that describes the restored keys, see [`LogWriter::append_marked`].
     #[must_use]
     pub fn mark(&self) -> Option<&str> {
-        self.mark.as_deref()
+        self.marks.last.as_deref()
+    }
+
+    /// The earliest mark that describes the restored keys. No command follows it.
+    #[must_use]
+    pub fn mark_of_last_write(&self) -> Option<&str> {
+        self.marks.first.as_deref()
+    }
+
+    /// The text of the last [`LogWriter::set_note`].
+    #[must_use]
+    pub fn note(&self) -> Option<&str> {
+        self.manifest.note.as_deref()
     }
 
     /// Begins to write the log, after all keys are restored. `salt` must be random.

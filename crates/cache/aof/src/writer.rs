@@ -153,6 +153,16 @@ impl LogWriter {
         self.append(&commands)
     }
 
+    /// Keeps a line of text in the manifest. [`crate::Recovery::note`] returns it, unless an operator has repaired the files, or
+    /// another program has continued them.
+    ///
+    /// # Errors
+    /// If the disk is full or fails.
+    pub fn set_note(&mut self, note: String) -> Result<(), Error> {
+        self.manifest.note = Some(note);
+        if self.is_listed { self.manifest.store(&*self.directory) } else { Ok(()) }
+    }
+
     /// Waits until the log is durable.
     ///
     /// # Errors

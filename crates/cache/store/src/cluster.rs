@@ -13,6 +13,7 @@ pub(crate) mod last_copy;
 mod lease;
 mod linearizable;
 mod load;
+pub(crate) mod loaded;
 mod member;
 mod move_request;
 mod moves;

@@ -90,8 +90,10 @@ impl StoreHost {
     /// the [`DiskWorker`].
     pub fn restart(&mut self, now: Now, mut rng: Rng) {
         let store = self.store.successor(now, rng.fork(), facts(&self.setup, &mut rng));
+        let space = self.store.state.persistence.space;
         let role = store.state.role.assigned().clone();
         *self = Self::around(store, rng, self.setup.clone());
+        self.store.state.persistence.space = space;
         // The present role is newer than that of the settings.
         if self.setup.cluster.is_none() {
             self.store.state.assign_role(role);
@@ -198,6 +200,7 @@ impl StoreHost {
             Input::Published(publications, _room) => store.deliver_publications(&publications),
             Input::Migrated(result) => store.end_migration(result),
             Input::Disk(report) => self.files.take_report(store, report),
+            Input::DiskSpace(space) => store.state.persistence.space = space,
             Input::Encoded(encoding) => self.full_syncs.add(encoding, &mut self.outputs),
             Input::TurnTook(cpu) => {
                 let longest = &mut store.state.timing.longest_turn;

@@ -16,6 +16,7 @@ mod auditing;
 mod cluster;
 mod commands;
 mod config_file;
+mod disk_space;
 mod error_counts;
 mod host;
 mod idle;
@@ -52,6 +53,7 @@ pub use cluster::{
 };
 pub use commands::command_table;
 pub use config_file::{CONFIG_FILE, check_config};
+pub use disk_space::DiskSpace;
 pub use host::{
     DiskJob, DiskOutput, DiskReport, DiskWorker, Encoding, Input, Notice, Output, Part, Persist,
     Reply, Save, Settings, Setup, Source, StoreHost, StoreProbe, StoreStatus, ToNode,

@@ -1,7 +1,7 @@
 //! State of a store's files, for commands such as `SAVE` and `INFO`. The module `host` reads and writes the files.
 //! Here, "the log" is the store's append-only file (AOF), not the Raft log.
 
-use crate::state::StoreState;
+use crate::{DiskSpace, state::StoreState};
 use aof::{Progress, Recovery};
 use base::Instant;
 use edge::CacheDisk;
@@ -81,6 +81,9 @@ pub(crate) struct Persistence {
     /// Policy for syncing changes to disk, as a value of Redis's setting `appendfsync`. `None` if the keys are only in memory.
     pub sync: Option<&'static str>,
     pub status: FilesStatus,
+    pub space: DiskSpace,
+    /// Whether growing writes are rejected. It does not change during a script or a transaction.
+    pub lacks_space: bool,
     /// Progress of loading the keys. `None` if the store is not loading.
     pub loading: Option<Loading>,
     pub requests: VecDeque<SaveRequest>,
@@ -109,7 +112,15 @@ impl Persistence {
 
     /// Whether some commands are refused, because the store is loading or cannot write to disk.
     pub fn refuses_commands(&self) -> bool {
-        self.loading.is_some() || self.status.error.is_some()
+        self.loading.is_some() || self.status.error.is_some() || self.lacks_space
+    }
+
+    /// Refuses growth that would leave no room to rewrite the files.
+    pub fn check_space(&self) -> Result<(), CommandError> {
+        if self.lacks_space {
+            return Err("OOM command not allowed when the disk has no room to rewrite the AOF: delete keys, or enlarge the disk".into());
+        }
+        Ok(())
     }
 
     /// Summarizes the state of the store's files for operators.
@@ -118,6 +129,7 @@ impl Persistence {
             None => CacheDisk::Off,
             Some(_) if self.loading.is_some() => CacheDisk::Loading,
             Some(_) if self.status.error.is_some() => CacheDisk::Failing,
+            Some(_) if self.lacks_space => CacheDisk::Full,
             Some(_) => CacheDisk::Ok,
         }
     }
@@ -135,7 +147,8 @@ impl Persistence {
             || command.is_write
             || command.name == "ping"
             || command.runs_script() && !command.name.ends_with("_ro");
-        if !is_refused {
+        // `FLUSHALL` is the way out of a full disk. Its reply waits for the new files.
+        if !is_refused || command.name == "flushall" {
             return Ok(());
         }
         Err(CommandError::Other(format!("MISCONF Errors writing to the AOF file: {error}").into()))

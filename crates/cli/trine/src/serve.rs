@@ -122,15 +122,14 @@ pub fn dev(dev: Dev) -> ExitCode {
         Err(why) => return fail(INVALID_SETTINGS, "the settings are invalid", &why),
     };
     let _ = logs::start(settings.log_format, settings.log_level.unwrap_or(LogLevel::Warn));
+    warn_of_variables(&server::misspelled_variables(environment().keys()));
     run(dev::serve(nodes, dev.demo))
 }
 
 pub fn server(server: Server) -> ExitCode {
     server::raise_open_files_limit();
     let flags = without_login_token(server.flags);
-    let variables: BTreeMap<String, String> = std::env::vars_os()
-        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
-        .collect();
+    let variables = environment();
     let resolved = Settings::resolve_with_nacos(flags.clone(), server.file.as_deref(), &variables);
     let (settings, unused) = match resolved {
         Ok(resolved) => resolved,
@@ -138,14 +137,16 @@ pub fn server(server: Server) -> ExitCode {
             return fail(INVALID_SETTINGS, "the settings are invalid", &error.to_string());
         }
     };
+    let misspelled = server::misspelled_variables(variables.keys());
     if server.check {
-        return run(check::run(&settings, &unused));
+        return run(check::run(&settings, &unused, misspelled));
     }
     let default_level = LogLevel::Info;
     let set_level = logs::start(settings.log_format, settings.log_level.unwrap_or(default_level));
     let set_log_level = Box::new(move |level: Option<LogLevel>| {
         set_level(level.unwrap_or(default_level));
     });
+    warn_of_variables(&misspelled);
     if !unused.is_empty() {
         tracing::info!(names = unused.join(" "), "settings of Nacos without effect");
     }
@@ -154,6 +155,18 @@ pub fn server(server: Server) -> ExitCode {
     match epoch.as_ref().map_or(Ok(false), JoinEpoch::prepare) {
         Ok(has_risen) => run(serve(settings, source, epoch.filter(|_| has_risen))),
         Err(error) => fail(NOT_STARTED, "the data directory cannot be used", &error.to_string()),
+    }
+}
+
+fn environment() -> BTreeMap<String, String> {
+    std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
+        .collect()
+}
+
+fn warn_of_variables(problems: &[String]) {
+    for problem in problems {
+        tracing::warn!(problem, "unknown setting");
     }
 }
 

@@ -17,7 +17,7 @@ pub struct CacheStatus {
     pub memory_bytes_max: u64,
     /// Eviction policy, named as in Redis. If the stores have different policies, all of them, separated by commas.
     pub eviction: String,
-    /// State of persistence: `off`, `loading` after a start, `ok`, or `failing` while writes to the
+    /// State of persistence: `off`, `loading` after a start, `ok`, `full` while no data can be added, or `failing` while writes to the
     /// disk fail.
     pub disk: String,
     /// Size of the cache's files on disk.

@@ -56,6 +56,11 @@ impl Warning {
                 "cache-disk-failing",
                 "cannot write to its disk, and refuses writes",
             ),
+            (
+                CacheDisk::Full,
+                "cache-disk-failing",
+                "has used up its disk space, and refuses writes that add data: delete keys, or enlarge the disk",
+            ),
             (CacheDisk::Loading, "cache-loading", "still loads its keys, and refuses commands"),
         ] {
             if disk == state.name() {

@@ -6,7 +6,8 @@ use super::{
 };
 use base::NodeId;
 use shards::{
-    Acks, Action, HOT_KEY_BYTES_MAX, HotSlot, Loss, Policy, Shard, ShardId, Step, StoreName, View,
+    Acks, Action, HOT_KEY_BYTES_MAX, HotSlot, Loss, LossState, Policy, Shard, ShardId, Step,
+    StoreName, View,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,7 +27,9 @@ impl Warning {
         shows_keys: bool,
     ) -> Vec<Self> {
         let layout = Layout { me, view, cluster, shows_keys };
-        let mut found: Vec<Self> = view.map.open_losses().map(Self::of_loss).collect();
+        let mut found: Vec<Self> =
+            view.map.open_losses().map(|loss| layout.of_loss(loss)).collect();
+        found.extend(view.damaged.iter().map(|(store, reason)| layout.of_damage(*store, reason)));
         for (id, shard) in &view.map.shards {
             found.extend(match ShardState::of(view, *id, shard) {
                 _ if layout.is_being_set_up(*id, shard) => None,
@@ -47,15 +50,6 @@ impl Warning {
             found.extend(layout.check_voters());
         }
         found
-    }
-
-    fn of_loss(&Loss { shard, unix_ms, .. }: &Loss) -> Self {
-        let time = crate::rfc3339(unix_ms);
-        let text = format!(
-            "shard {shard} may have lost acknowledged writes at {time}. A store that returns with them keeps them in its `lost+found`"
-        );
-        let command = format!("trine cache acknowledge-loss {shard}");
-        Self::new("data-loss", Vec::new(), text, &command).with("shard", shard).with("time", time)
     }
 
     /// Warns if a step of the planner says that a shard cannot give its slots away.
@@ -85,6 +79,39 @@ impl Layout<'_> {
     fn of_stores(&self, kind: &str, stores: &[StoreName], text: String, command: &str) -> Warning {
         let nodes = self.node_names(stores.iter().map(|store| &store.node));
         Warning::new(kind, nodes, text, command).with("stores", self.store_names(stores))
+    }
+
+    fn of_loss(&self, loss: &Loss) -> Warning {
+        let shard = loss.shard;
+        let time = crate::rfc3339(loss.unix_ms);
+        let detail = match &loss.state {
+            LossState::Unverified(skipped) => format!(
+                "It went on without {}. This warning ends by itself if they return with no further writes",
+                self.store_names(&Vec::from_iter(skipped.stores.iter().copied()))
+            ),
+            LossState::Confirmed(store) => format!(
+                "{} has returned with further writes, and moves them to its `lost+found` before it synchronizes",
+                self.store_names(&[*store])
+            ),
+            LossState::Open | LossState::Acknowledged => {
+                "A store that returns with them keeps them in its `lost+found`".to_owned()
+            }
+        };
+        let text = format!("shard {shard} may have lost acknowledged writes at {time}. {detail}");
+        let command = format!("trine cache acknowledge-loss {shard}");
+        Warning::new("data-loss", Vec::new(), text, &command)
+            .with("shard", shard)
+            .with("time", time)
+    }
+
+    fn of_damage(&self, number: u8, reason: &str) -> Warning {
+        let store = [StoreName { node: self.me, number }];
+        let text = format!(
+            "store {} has not started, and leaves its files as they are: {reason}",
+            self.store_names(&store)
+        );
+        self.of_stores("store-damaged", &store, text, &format!("trine cache restart {number}"))
+            .with("reason", reason)
     }
 
     /// The members with stores of a cache. A node that is down may be known only from the map.

@@ -31,7 +31,7 @@ pub struct Warnings {
 pub struct Warning {
     /// Kind of the warning: `no-leader`, `node-isolated`, `node-starting`, `node-lagging`, `node-down`,
     /// `self-preservation`, `link-down`, `other-cluster`, `key-refused`,
-    /// `member-expected`, `other-engine`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `disk-filling`, `history-full`, `two-voters`,
+    /// `member-expected`, `other-engine`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `disk-filling`, `history-full`, `two-voters`, `store-damaged`,
     /// `service-unhealthy` or `service-disabled`. Without the parameter `node` also `no-answer`, and for the cache
     /// `cache-silent`, `cache-down`, `cache-loading`, `cache-memory-low`, `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
     /// `lease-missing`, `replica-link-down`, `cache-on-one-node`, `primaries-on-one-node` and `replica-missing`. For the

@@ -151,7 +151,7 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Show how each node sees the others")
         .returns::<Perspectives>(),
     route(Method::GET, "/v1/cluster/ok-to-stop", op::cluster::ok_to_stop::parse)
-        .summary("Check whether stopping some nodes would cost the quorum or the last copy of a shard")
+        .summary("Check whether the other nodes can serve all that is served now")
         .query("nodes=n1")
         .returns::<OkToStop>(),
     route(Method::GET, "/v1/cluster/redundancy", op::cluster::ok_to_stop::parse_redundancy)

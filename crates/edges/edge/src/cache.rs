@@ -117,6 +117,8 @@ pub enum CacheDisk {
     Loading,
     /// Changes are written.
     Ok,
+    /// The disk has only room for a rewrite, so commands that add data are refused.
+    Full,
     /// Changes cannot be written, so commands that change keys are refused.
     Failing,
 }
@@ -129,6 +131,7 @@ impl CacheDisk {
             Self::Off => "off",
             Self::Loading => "loading",
             Self::Ok => "ok",
+            Self::Full => "full",
             Self::Failing => "failing",
         }
     }

@@ -228,6 +228,11 @@ impl Context<'_> {
         allowed.map_err(|_| ApiError::no_right())
     }
 
+    /// False if the client may know newer configs than this node, which is catching up or reaches no quorum.
+    pub(crate) fn is_current(&self) -> bool {
+        self.views.is_caught_up() && !self.call.is_unconfirmed()
+    }
+
     pub(crate) fn quota_owner(&self) -> QuotaOwner {
         QuotaOwner::new(&self.call.principal, &self.address().into())
     }

@@ -10,6 +10,7 @@
 mod auto;
 mod bus;
 mod clients;
+mod damage;
 mod directory;
 mod disk;
 mod faults;
@@ -19,6 +20,7 @@ mod links;
 mod process;
 mod turn;
 
+pub use damage::LogDamage;
 pub use directory::{DirectoryFault, SimDirectory};
 pub use laws::{key_slot, load_keys};
 

@@ -114,8 +114,8 @@ mod timeline;
 mod world;
 
 pub use cache::{
-    CacheLayout, CacheTotals, DirectoryFault, NODE_TIMEOUT, SimDirectory, Suspension, key_slot,
-    load_keys,
+    CacheLayout, CacheTotals, DirectoryFault, LogDamage, NODE_TIMEOUT, SimDirectory, Suspension,
+    key_slot, load_keys,
 };
 pub use check::{Counts, Coverage, Findings, check, violations};
 pub use clients::{
@@ -127,7 +127,7 @@ pub use history::{
     ClientEvent, ConfigOp, Event, Instance, InstanceEnd, LockEvent, Outcome, PersistentStep,
     ServiceList,
 };
-pub use operator::{Disk, Gate, Operator, ProcedureResult};
+pub use operator::{Disk, Gate, Operator, ProcedureResult, Rollout};
 pub use run::{Report, RunSettings, run, run_cluster};
 pub use timeline::timeline;
 pub use world::{

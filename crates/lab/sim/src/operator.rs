@@ -4,14 +4,16 @@
 //! takes each step at the first moment that the manual allows. Meanwhile, clients write configs and cache keys, take locks
 //! and keep instances registered.
 //!
-//! `procedures.rs` and `rotations.rs` have the steps of the manual, `trouble.rs` the gray failures between them, and `ledger.rs` the checks.
+//! `procedures.rs`, `rotations.rs` and `settings.rs` have the steps of the manual, `trouble.rs` the gray failures between them, and `ledger.rs` the checks.
 
 mod ledger;
 mod procedures;
 mod rotations;
+mod settings;
 mod trouble;
 
 pub use procedures::{Disk, Gate};
+pub use settings::Rollout;
 
 use crate::{CacheLayout, World};
 use base::{Duration, Instant};

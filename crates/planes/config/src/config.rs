@@ -78,6 +78,7 @@ pub struct Config {
     pub(crate) restoring: bool,
     /// False between `Input::CatchingUp` and `Input::CaughtUp`.
     pub(crate) is_caught_up: bool,
+    pub(crate) withheld: crate::notify::Withheld,
     pub(crate) listeners: Listeners,
     pub(crate) outbox: Outbox<ConfigKey, Listener>,
     pub(crate) budget: WorkBudget,
@@ -130,6 +131,7 @@ impl Config {
             driver: Driver::default(),
             restoring: false,
             is_caught_up: true,
+            withheld: crate::notify::Withheld::default(),
             listeners: Listeners::default(),
             outbox: Outbox::default(),
             budget: WorkBudget::new(settings.work_per_wake),
@@ -160,6 +162,8 @@ impl Config {
             Input::Restored => self.finish_restore(),
             Input::CatchingUp => self.is_caught_up = false,
             Input::CaughtUp => self.finish_catch_up(),
+            Input::Unconfirmed => self.withheld.begin(),
+            Input::Confirmed => self.notify_withheld(),
             Input::Loaded { id, rows } => self.loaded(id, rows),
             Input::Leads(is_leader) => self.set_leader(now, is_leader),
             Input::Applied => self.update_step_timers(now),
@@ -337,11 +341,7 @@ impl Config {
         let mut differing = Vec::new();
         for (key, held) in items {
             check::key(&key)?;
-            let md5 = if crate::may_report_change(self.is_caught_up, &held) {
-                self.visible_md5(&key, &audience)
-            } else {
-                Arc::clone(&held)
-            };
+            let md5 = self.reportable_md5(&key, &held, &audience);
             let differs = md5 != held;
             if current.insert(key.clone(), (held, md5)).is_none() && differs {
                 differing.push(key);

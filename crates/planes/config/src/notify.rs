@@ -3,18 +3,68 @@
 //! A change decides at once which listeners it affects. Delivery costs much more than that, so it uses the work budget, and
 //! `Input::Wake` continues it.
 
-use crate::{Config, ConfigKey, Effect, Output, config::subject};
+use crate::{Audience, Config, ConfigKey, Effect, Output, config::subject};
+use std::{collections::BTreeSet, sync::Arc};
+
+/// Maximum number of configs whose differences wait for a quorum. Further ones are reported at once, marked as stale.
+const WITHHELD_MAX: usize = 65_536;
+
+/// The configs for which a listener has brought another md5 since `Input::Unconfirmed`. `None` while the state is confirmed.
+#[derive(Debug, Default)]
+pub(crate) struct Withheld(Option<BTreeSet<ConfigKey>>);
+
+impl Withheld {
+    pub(crate) fn begin(&mut self) {
+        self.0.get_or_insert_default();
+    }
+
+    /// Returns false if the difference must be reported now.
+    fn add(&mut self, key: &ConfigKey) -> bool {
+        let Some(keys) = &mut self.0 else { return false };
+        if keys.len() < WITHHELD_MAX {
+            keys.insert(key.clone());
+        }
+        keys.contains(key)
+    }
+}
 
 /// Whether a node may report that its version of a config differs from the one that a listener holds.
 ///
 /// Md5s have no order, so a node that may be behind cannot tell which version is newer. It reports only to clients without any
 /// content, because they need one to start.
 #[must_use]
-pub fn may_report_change(is_caught_up: bool, held_md5: &str) -> bool {
-    is_caught_up || held_md5.is_empty()
+pub fn may_report_change(is_current: bool, held_md5: &str) -> bool {
+    is_current || held_md5.is_empty()
 }
 
 impl Config {
+    /// The md5 that a new listener should have. It is the one that it holds, if that may be newer than this node's.
+    pub(crate) fn reportable_md5(
+        &mut self,
+        key: &ConfigKey,
+        held: &Arc<str>,
+        audience: &Audience,
+    ) -> Arc<str> {
+        let visible = self.visible_md5(key, audience);
+        if visible == *held || held.is_empty() {
+            return visible;
+        }
+        let is_withheld = !self.is_caught_up || self.withheld.add(key);
+        if is_withheld { Arc::clone(held) } else { visible }
+    }
+
+    /// True between `Input::Unconfirmed` and `Input::Confirmed`.
+    #[must_use]
+    pub fn is_unconfirmed(&self) -> bool {
+        self.withheld.0.is_some()
+    }
+
+    pub(crate) fn notify_withheld(&mut self) {
+        for key in self.withheld.0.take().unwrap_or_default() {
+            self.notify(&key);
+        }
+    }
+
     /// Sends the notifications that were withheld while the node was catching up.
     pub(crate) fn finish_catch_up(&mut self) {
         self.is_caught_up = true;

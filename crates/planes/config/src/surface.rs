@@ -36,6 +36,10 @@ pub enum Input {
     CatchingUp,
     /// The node has applied everything that was committed before its start.
     CaughtUp,
+    /// No quorum has confirmed a read, so a new listener may have newer configs than this node.
+    Unconfirmed,
+    /// A quorum has confirmed this node's state.
+    Confirmed,
     /// Answer to an `Effect::Load`.
     Loaded {
         /// Id of the `Load`.

@@ -14,6 +14,11 @@
 use crate::{Cluster, Command, Output};
 
 impl Cluster {
+    pub(crate) fn accept_cache_settings(&mut self) {
+        self.membership.has_accepted_cache_settings = true;
+        self.reconcile_cache();
+    }
+
     pub(crate) fn yield_cache(&mut self) {
         self.membership.yields_cache = true;
         if self.settings.cache && self.replicated.with_stores.contains(&self.me.node) {
@@ -36,16 +41,18 @@ impl Cluster {
         if self.membership.leader.is_none() || !self.membership.is_member(me) {
             return None;
         }
-        let is_only_cache = self.replicated.with_stores.iter().all(|node| *node == me);
+        let with_stores = &self.replicated.with_stores;
+        let is_only_cache = with_stores.iter().all(|node| *node == me);
+        let runs = self.settings.stores;
         match self.replicated.cache {
+            None if self.settings.cache && with_stores.is_empty() => Some(Command::ClaimCache(me)),
+            _ if !self.membership.has_accepted_cache_settings => None,
             None if self.settings.cache && is_only_cache => Some(Command::ClaimCache(me)),
             None if self.settings.cache && !self.membership.yields_cache => None,
+            // The record precedes the release, so that no other node claims the cache in between.
+            _ if with_stores.contains(&me) != runs => Some(Command::RunStores { node: me, runs }),
             Some(owner) if owner == me && !self.settings.cache => Some(Command::ReleaseCache(me)),
-            Some(_) | None => {
-                let runs = self.settings.stores;
-                let is_recorded = self.replicated.with_stores.contains(&me) == runs;
-                (!is_recorded).then_some(Command::RunStores { node: me, runs })
-            }
+            Some(_) | None => None,
         }
     }
 }

@@ -189,6 +189,7 @@ impl Cluster {
             Input::Reset => self.replicated = ReplicatedState::default(),
             Input::ServingPeers(peers) => self.membership.serving = peers,
             Input::YieldCache => self.yield_cache(),
+            Input::CacheSettingsAccepted => self.accept_cache_settings(),
             Input::DiskDegraded(why) => self.hand_over(why),
             Input::Announce(bytes) => self.announce(bytes),
             Input::Leave => self.leave(),

@@ -3,6 +3,7 @@
 use crate::{Address, ClusterId, Error, Formation, Founder, Secret};
 use base::{Engine, NodeId};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// Format version, the first byte of the record.
 const VERSION: u8 = 3;
@@ -27,6 +28,10 @@ pub struct Identity {
     /// Consensus engine of the cluster. It can change only while the formation is `Fresh`.
     #[serde(skip)]
     pub engine: Engine,
+    /// Newest protocol version that each other member read when it was last seen. If there are any, they follow the record,
+    /// where older releases ignore them.
+    #[serde(skip)]
+    pub protocols: BTreeMap<NodeId, u16>,
 }
 
 impl Identity {
@@ -34,7 +39,14 @@ impl Identity {
     #[must_use]
     pub fn fresh(node: NodeId) -> Self {
         let (formation, engine) = (Formation::Fresh, Engine::default());
-        Self { node, formation, secret: None, peers: Vec::new(), engine }
+        Self {
+            node,
+            formation,
+            secret: None,
+            peers: Vec::new(),
+            engine,
+            protocols: BTreeMap::new(),
+        }
     }
 
     /// Applies the engine of the settings, if they name one. A node without a cluster takes this engine or the default.
@@ -73,10 +85,13 @@ impl Identity {
 
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        let bytes = match self.engine {
+        let mut bytes = match self.engine {
             Engine::Raft => postcard::to_extend(self, vec![VERSION_RAFT]),
             engine => postcard::to_extend(&(engine, self), vec![VERSION]),
         };
+        if !self.protocols.is_empty() {
+            bytes = bytes.and_then(|bytes| postcard::to_extend(&self.protocols, bytes));
+        }
         bytes.expect("an identity is plain data and memory does not refuse it")
     }
 
@@ -90,11 +105,8 @@ impl Identity {
             Some((&version @ (VERSION | VERSION_RAFT), rest))
                 if rest.len() <= IDENTITY_BYTES_MAX =>
             {
-                let read: postcard::Result<Self> = match version {
-                    VERSION_RAFT => postcard::from_bytes(rest),
-                    _ => postcard::from_bytes(rest).map(|(engine, read)| Self { engine, ..read }),
-                };
-                let read = read.map_err(|why| Error::malformed(what, why))?;
+                let read = Self::decode_fields(version, rest)
+                    .map_err(|why| Error::malformed(what, why))?;
                 match read.formation.fault() {
                     Some(why) => Err(Error::malformed(what, why)),
                     None => Ok(read),
@@ -109,6 +121,16 @@ impl Identity {
             Some((&found, _)) => Err(Error::Version { what, found, known: VERSION }),
             None => Err(Error::malformed(what, "it is empty")),
         }
+    }
+
+    fn decode_fields(version: u8, bytes: &[u8]) -> postcard::Result<Self> {
+        let (engine, bytes) = match version {
+            VERSION_RAFT => (Engine::Raft, bytes),
+            _ => postcard::take_from_bytes(bytes)?,
+        };
+        let (identity, rest) = postcard::take_from_bytes(bytes)?;
+        let protocols = if rest.is_empty() { BTreeMap::new() } else { postcard::from_bytes(rest)? };
+        Ok(Self { engine, protocols, ..identity })
     }
 
     /// Converts a record of a build without clustering: its node becomes a single-node cluster.

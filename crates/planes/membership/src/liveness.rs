@@ -148,7 +148,9 @@ impl Cluster {
                 }
             }
         }
+        self.remember_protocols();
         self.remember_peers();
+        self.persist();
     }
 
     fn node_is_alive(&mut self, node: NodeId, generation: HybridTime) {
@@ -224,7 +226,7 @@ impl Cluster {
                 .is_some_and(|member| member.state.is_present())
     }
 
-    /// Persists the addresses of the other members for the next start. Those that have left count, too, because they return,
+    /// Notes the addresses of the other members for the next start. Those that have left count, too, because they return,
     /// and `View::is_misdirected` must know them then.
     fn remember_peers(&mut self) {
         let members = self.gossip.iter().flat_map(Gossip::members);
@@ -236,9 +238,8 @@ impl Cluster {
         peers.sort();
         peers.dedup();
         peers.truncate(crate::links::LINKS_MAX);
-        if !peers.is_empty() && peers != self.wanted.peers {
+        if !peers.is_empty() {
             self.wanted.peers = peers;
-            self.persist();
         }
     }
 }

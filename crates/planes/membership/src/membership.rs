@@ -39,6 +39,8 @@ pub(crate) struct Membership {
     pub(crate) serving: BTreeSet<NodeId>,
     /// See [`crate::Input::YieldCache`].
     pub(crate) yields_cache: bool,
+    /// See [`crate::Input::CacheSettingsAccepted`].
+    pub(crate) has_accepted_cache_settings: bool,
     /// Pending join requests: time of arrival and applied index.
     joins: BTreeMap<NodeId, (Instant, LogIndex)>,
     /// Deadline of the membership change in progress.

@@ -17,7 +17,7 @@
 //! * Data that older versions can express keeps its old encoding. So new formats appear only after a new command, and
 //!   until then the members can return to the old version.
 //!
-//! A member that is down counts with its last known version. A member whose version is unknown counts with the oldest
+//! A member that is down counts with its last known version, which survives a restart. A member whose version is unknown counts with the oldest
 //! supported version.
 
 use crate::{Cluster, Introduction, LinkRefusal, Protocols, View};
@@ -47,7 +47,24 @@ impl Cluster {
         }
         let linked = self.links.up.get(&node).map(|linked| linked.peer.protocols);
         let published = || Some(self.gossip.as_ref()?.member(node)?.record.description.protocols);
-        linked.or_else(published).map_or(self.me.protocols.min, |protocols| protocols.max)
+        let stored = || self.identity.protocols.get(&node).copied();
+        linked
+            .or_else(published)
+            .map(|protocols| protocols.max)
+            .or_else(stored)
+            .unwrap_or(self.me.protocols.min)
+    }
+
+    /// Notes the versions of the other members for the next start, when some of them may stay down.
+    pub(crate) fn remember_protocols(&mut self) {
+        self.wanted.protocols.retain(|node, _| self.membership.is_member(*node));
+        for member in self.gossip.iter().flat_map(gossip::Gossip::members) {
+            if member.node() != self.me.node && !self.is_removed(member.node()) {
+                self.wanted
+                    .protocols
+                    .insert(member.node(), member.record.description.protocols.max);
+            }
+        }
     }
 
     /// Records the protocol version of a command that is being applied. Returns the changed rows.

@@ -65,6 +65,8 @@ pub enum Input {
     ServingPeers(BTreeSet<NodeId>),
     /// This node is not the last primary of a replicated `single` cache, so another node may claim the cache.
     YieldCache,
+    /// The node has caught up, and its cache settings hide no keys. It may now record them in the log.
+    CacheSettingsAccepted,
     /// The disk is full or slow, so a serving peer should lead. The text is the reason, for operators.
     DiskDegraded(&'static str),
     /// Put these bytes of another plane into the gossip record of this node: at most [`crate::ANNOUNCEMENT_BYTES_MAX`].

@@ -1,8 +1,9 @@
 //! The entries that change the map. An entry that does not fit the map any more changes nothing.
 
 use crate::{
-    Acks, Cause, Decision, Goals, Lineage, Loss, Map, Move, MoveReport, Obstacle, Policy, Position,
-    Primary, Ranges, SHARDS_MAX, Shard, ShardId, StoreName, Veto, Voters,
+    Acks, Cause, Decision, Epoch, Finding, Goals, Lineage, Loss, LossState, Map, Move, MoveReport,
+    Obstacle, Policy, Position, Primary, Ranges, SHARDS_MAX, Shard, ShardId, Skipped, StoreName,
+    Veto, Voters,
 };
 use base::{LogIndex, NodeId};
 use serde::{Deserialize, Serialize};
@@ -109,6 +110,15 @@ pub enum Command {
     },
     /// Records that the log continues without the majority that these nodes formed. See [`Shard::lost_nodes`].
     Recover(BTreeSet<NodeId>),
+    /// Records what a returning store has of the writes that a promotion may have lost.
+    VerifyLoss {
+        /// The epoch that the promotion began.
+        epoch: Epoch,
+        /// The store that has returned.
+        store: StoreName,
+        /// How its keys compare.
+        finding: Finding,
+    },
 }
 
 /// A shard of a new cache.
@@ -135,6 +145,8 @@ pub enum ShardChange {
     Freeze(Position),
     /// Sets [`Shard::is_linearizable`]. Every write beyond this position has waited for the disks.
     Linearize(Position),
+    /// Like `Promote`, and records a [`LossState::Unverified`].
+    PromoteSkipping(Primary, Skipped),
 }
 
 /// Why an entry leaves the map unchanged.
@@ -200,6 +212,9 @@ impl Map {
             Command::EndSwitch { id, decision } => self.end_switch(index, id, decision)?,
             Command::Recover(_) if self.shards.is_empty() => return Err(Rejection::Invalid),
             Command::Recover(lost) => self.recover(index, &lost),
+            Command::VerifyLoss { epoch, store, finding } => {
+                self.verify_loss(epoch, store, finding)?
+            }
             Command::AcknowledgeLoss { shard, seen } => {
                 let was_open = self.acknowledge_losses(shard, seen);
                 if !was_open {
@@ -279,6 +294,7 @@ impl Map {
         let present = self.shards.get(&id).ok_or(Rejection::Outdated)?;
         check_version(present.version, expected)?;
         let mut shard = Shard { version: index, ..Shard::clone(present) };
+        let mut loss = None;
         match change {
             ShardChange::Place(stores) => {
                 shard.in_sync.retain(|store| stores.contains(store));
@@ -305,23 +321,26 @@ impl Map {
                 shard.floor = shard.floor.max(Some(position));
                 shard.is_linearizable = true;
             }
-            ShardChange::Promote(primary) => shard.promote(index, primary)?,
+            ShardChange::Promote(primary) => {
+                shard.promote(index, primary)?;
+                loss = (primary.cause == Cause::Loss).then_some(LossState::Open);
+            }
+            ShardChange::PromoteSkipping(primary, skipped) => {
+                shard.promote(index, primary)?;
+                loss = Some(LossState::Unverified(skipped));
+            }
         }
         let promoted = shard.primary.filter(|_| shard.epoch == index);
         let lineage = shard.lineage;
         self.put(id, shard)?;
-        if let Some(Primary { cause: Cause::Loss, position: kept, unix_ms, .. }) = promoted {
-            self.record_loss(Loss {
-                shard: id,
-                lineage,
-                epoch: index,
-                kept,
-                unix_ms,
-                is_acknowledged: false,
-            });
+        let Some(primary) = promoted else { return Ok(()) };
+        self.keep_writes_of(primary);
+        if let Some(state) = loss {
+            let Primary { position: kept, unix_ms, .. } = primary;
+            self.record_loss(Loss { shard: id, lineage, epoch: index, kept, unix_ms, state });
         }
         // A new source would serve the slots during the pause, and a new target may lack what its predecessor has imported.
-        if let Some((primary, (open, _))) = promoted.zip(self.moves.of(id)) {
+        if let Some((open, _)) = self.moves.of(id) {
             self.moves.end(open, (index, primary.unix_ms), Some(Obstacle::Promotion));
         }
         Ok(())

@@ -5,7 +5,7 @@
 mod decision;
 
 use crate::{
-    Epoch, KeyState, Members, Primary, Run, SILENCE, Shard, ShardChange, StoreName,
+    Acks, Cause, Epoch, KeyState, Members, Primary, Run, SILENCE, Shard, ShardChange, StoreName,
     primary::PROPOSE_AGAIN,
 };
 use base::{Duration, Instant, LogIndex, Now};
@@ -14,6 +14,8 @@ use std::collections::BTreeMap;
 
 /// Time for the stores to answer.
 const ANSWER_TIME: Duration = Duration::from_millis(200);
+/// Time after which a shard stops waiting for silent stores, if its guarantee allows that.
+const SKIP_AFTER: Duration = Duration::from_secs(30);
 
 #[derive(Debug)]
 pub(crate) struct Election {
@@ -21,7 +23,10 @@ pub(crate) struct Election {
     version: LogIndex,
     /// Epoch of the primary that it replaces.
     pub(crate) epoch: Epoch,
+    /// Time at which the shard got this version.
     since: Instant,
+    /// Time at which this node found the primary failed.
+    began: Instant,
     /// Whether an operator has allowed the loss of acknowledged writes.
     pub(crate) accepts_loss: bool,
     round: Option<Round>,
@@ -52,6 +57,7 @@ impl Election {
             version: shard.version,
             epoch: shard.epoch,
             since: now,
+            began: now,
             accepts_loss: false,
             round: None,
             awaited: Vec::new(),
@@ -62,7 +68,11 @@ impl Election {
     /// Starts over if the shard has changed. The operator's consent remains, because it is about the failed primary.
     pub(crate) fn follow(&mut self, now: Instant, shard: &Shard) {
         if shard.version != self.version {
-            *self = Self { accepts_loss: self.accepts_loss, ..Self::new(now, shard) };
+            *self = Self {
+                accepts_loss: self.accepts_loss,
+                began: self.began,
+                ..Self::new(now, shard)
+            };
         }
     }
 
@@ -86,6 +96,7 @@ impl Election {
         &mut self,
         now: Now,
         shard: &Shard,
+        acks: Acks,
         members: &Members,
         holders: &[StoreName],
     ) -> Option<ShardChange> {
@@ -103,6 +114,8 @@ impl Election {
         let is_early = now.instant.since(self.since) < SILENCE && !self.accepts_loss;
         let ballot = Ballot {
             shard,
+            acks,
+            may_skip: !members.has_outdated && now.instant.since(self.began) >= SKIP_AFTER,
             members,
             candidates: candidates(shard, &round.answers),
             awaited: &self.awaited,
@@ -111,12 +124,23 @@ impl Election {
         };
         let decision = ballot.decide();
         self.is_undecided = shard.is_linearizable && matches!(decision, Decision::Wait);
+        let primary = |Candidate { store, run, position, .. }, cause| Primary {
+            store,
+            run,
+            position,
+            cause,
+            unix_ms: now.unix_ms,
+        };
         let change = match decision {
             Decision::Wait => return None,
             Decision::List(list) => ShardChange::SetInSync(list),
-            Decision::Promote(Candidate { store, run, position, .. }, cause) => {
+            Decision::Promote(best, cause) => {
                 self.awaited.clear();
-                ShardChange::Promote(Primary { store, run, position, cause, unix_ms: now.unix_ms })
+                ShardChange::Promote(primary(best, cause))
+            }
+            Decision::Skip(best, skipped) => {
+                self.awaited.clear();
+                ShardChange::PromoteSkipping(primary(best, Cause::Failover), skipped)
             }
         };
         round.is_decided = true;

@@ -135,7 +135,9 @@ impl Shards {
                 .iter()
                 .map(|(id, since)| (*id, now.since(*since)))
                 .collect(),
-            is_complete: is_complete && !self.map.voters.current.is_empty(),
+            is_complete: is_complete
+                && !self.map.voters.current.is_empty()
+                && !self.members.has_standalone_cache,
             statistics: &self.statistics,
             unix_ms: self.now.unix_ms,
         })

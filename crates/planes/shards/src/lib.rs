@@ -15,7 +15,7 @@
 //! | `stores.rs` | every node with stores | the [`Order`] for each of them |
 //! | `redundancy.rs` | every node with stores | which copies are complete, and when a start has ended |
 //! | `rejoin.rs` | a node with a new id | which shards get the keys that it has brought |
-//! | `loss.rs` | every node | which losses an operator has yet to acknowledge |
+//! | `loss.rs` | every node | whether a promotion has lost writes, and what an operator has yet to acknowledge |
 //! | `switch.rs` | the consensus leader | when a cache passes from the cluster bus to the map, or back |
 //! | `statistics.rs` | voters | which shards are too full or too busy |
 //! | `planner.rs`, `placement.rs` | the consensus leader | where stores and slots should be. No failover depends on it |
@@ -77,7 +77,7 @@ mod voter;
 pub use announcement::{ANNOUNCEMENT_BYTES_MAX, NodeStores, STORES_MAX, StoreSet};
 pub use command::{Command, NewShard, ShardChange};
 pub use lease::LEASE;
-pub use loss::Loss;
+pub use loss::{Finding, Loss, LossState, Skipped};
 pub use map::{
     Acks, Balance, Cause, Epoch, Goals, Lineage, Map, Policy, Position, Primary, Ranges, Run,
     SHARDS_MAX, SLOTS, Shard, ShardId, StoreName, Voters,

@@ -74,7 +74,7 @@ pub enum Obstacle {
     #[error("the memory of the target is full")]
     Memory,
     /// The target cannot write its files.
-    #[error("the disk of the target has failed")]
+    #[error("the disk of the target has failed or is full")]
     Disk,
     /// Too many effects have waited behind the snapshot.
     #[error("clients have written faster than the keys were copied")]

@@ -72,6 +72,8 @@ pub enum KeyState {
     Restarted(Position),
     /// It has written the stream in this run, or has caught up with it.
     Running(Position),
+    /// Like `Restarted`, but it synced each write of this epoch before acknowledging it, and has found no damage.
+    Durable(Position),
 }
 
 impl KeyState {
@@ -80,7 +82,9 @@ impl KeyState {
     pub fn position(self) -> Option<Position> {
         match self {
             Self::Loading | Self::Empty => None,
-            Self::Restarted(position) | Self::Running(position) => Some(position),
+            Self::Restarted(position) | Self::Running(position) | Self::Durable(position) => {
+                Some(position)
+            }
         }
     }
 }
@@ -108,6 +112,8 @@ pub struct Report {
     pub order: u64,
     /// Where its keys come from.
     pub key_state: KeyState,
+    /// None of its writes lies beyond this position. Heartbeats can move the position in `key_state` further.
+    pub last_write: Option<Position>,
     /// The state of its files.
     pub disk: DiskState,
     /// If it leads: no write beyond this position has been acknowledged.

@@ -184,7 +184,8 @@ impl Shards {
             let holders = self.possible_holders(shard);
             let election = self.elections.get_mut(&id).expect("listed");
             election.follow(now.instant, shard);
-            let change = election.decide(now, shard, &self.members, &holders);
+            let change =
+                election.decide(now, shard, map.policy(shard).acks, &self.members, &holders);
             if let Some(round) = election.ask(now.instant, || self.rng.next_u64()) {
                 for store in &shard.stores {
                     self.send(store.node, Body::Ask { shard: id, round, store: store.number });

@@ -106,9 +106,8 @@ impl Cluster<'_> {
         for (id, node, stores) in self.nodes_of(cache) {
             let is_free =
                 |it: &StoreName| !self.is_draining(*it) && self.map.shard_of(*it).is_none();
-            // No spare can have the keys of a cache that does not exist yet.
-            let is_offered =
-                node.is_up && !(node.withholds_spares && self.map.caches.contains_key(cache));
+            // Before the first cache exists, no spare can belong to one.
+            let is_offered = node.is_up && (!node.withholds_spares || self.map.caches.is_empty());
             let free = stores
                 .names(id)
                 .filter(|it| is_offered && is_free(it) && !node.unfit.contains(it.number));
@@ -148,7 +147,9 @@ impl Cluster<'_> {
     /// Whether a store can never return.
     fn is_abolished(&self, shard: &Shard, store: StoreName) -> bool {
         let has_it = |it: &NodeStores| it.cache == shard.cache && it.port(store.number).is_some();
-        let lacks_it = |node: &Node<'_>| node.is_up && !node.stores.is_some_and(has_it);
+        let lacks_it = |node: &Node<'_>| {
+            node.is_up && !node.withholds_spares && !node.stores.is_some_and(has_it)
+        };
         self.removed.contains(&store.node) || self.nodes.get(&store.node).is_some_and(lacks_it)
     }
 

@@ -2,7 +2,7 @@
 //!
 //! Kubernetes stops the next node as soon as this one is ready, so each answer here needs positive evidence.
 
-use crate::{Action, DiskState, Effect, KeyState, Reason, ShardId, Shards, Step, StoreName};
+use crate::{Action, DiskState, Effect, KeyState, Reason, SLOTS, ShardId, Shards, Step, StoreName};
 use base::Duration;
 use std::collections::BTreeSet;
 
@@ -22,7 +22,7 @@ impl Shards {
         if self.has_yielded_cache || !self.is_caught_up || self.settings.stores.is_some() {
             return;
         }
-        let single = self.map.shards.values().filter(|shard| self.map.policy(shard).is_single);
+        let single = self.map.shards.values().filter(|shard| shard.slots_len() == SLOTS.into());
         if single.filter_map(|shard| shard.primary).all(|primary| primary.store.node != self.me) {
             self.has_yielded_cache = true;
             self.effect(Effect::YieldCache);

@@ -10,10 +10,10 @@ use crate::{
 use base::NodeId;
 
 impl Shards {
-    /// Whether the planner must leave the spares of this node alone.
+    /// Whether the planner must not act on the stores that this node announces. Until it has caught up, it may still refuse its settings.
     pub(crate) fn withholds_spares(&self) -> bool {
         if !self.is_caught_up {
-            return self.settings.stores.is_some();
+            return self.settings.stores.is_some() || !self.local_shards.is_empty();
         }
         let is_loading = |spare: StoreName| {
             let report = self.report_of(spare.number);

@@ -98,6 +98,8 @@ pub struct Shards {
     pub(crate) voter: Voter,
     /// The stores of this node that have reported, by number.
     pub(crate) stores: BTreeMap<u8, LocalStore>,
+    /// See [`View::damaged`].
+    damaged: BTreeMap<u8, Arc<str>>,
     pub(crate) elections: BTreeMap<ShardId, Election>,
     /// The shards without a replica that is in sync, and since when this node has seen them so.
     pub(crate) unreplicated: BTreeMap<ShardId, Instant>,
@@ -148,6 +150,7 @@ impl Shards {
             announced: Announcement::default(),
             voter: Voter::new(now.instant),
             stores: BTreeMap::new(),
+            damaged: BTreeMap::new(),
             elections: BTreeMap::new(),
             unreplicated: BTreeMap::new(),
             statistics: Statistics::default(),
@@ -191,6 +194,7 @@ impl Shards {
             Input::Peer(from, message) => self.receive(from, message),
             Input::PeerUp(node) => return self.forget_publications(node),
             Input::Report(store, report) => self.take_report(store, report),
+            Input::Damage(store, reason) => self.set_damage(store, reason),
             Input::Load(store, load) => self.report_load(store, load),
             Input::Succession(store, it) => return self.note_succession(store, it),
             Input::Publish(store, publications) => return self.publish(store, publications),
@@ -266,6 +270,7 @@ impl Shards {
             reported.filter_map(|(id, it)| Some((*id, it.hot_slot.clone()?))).collect();
         view.is_starting = self.is_starting();
         view.copies = self.complete_copies();
+        view.damaged.clone_from(&self.damaged);
         view
     }
 
@@ -334,6 +339,14 @@ impl Shards {
             .filter_map(promotion)
             .chain(ended.cloned().map(Notice::Moved))
             .collect()
+    }
+
+    fn set_damage(&mut self, store: u8, reason: Option<Arc<str>>) {
+        match reason {
+            Some(reason) => self.damaged.insert(store, reason),
+            None => self.damaged.remove(&store),
+        };
+        self.view_is_old = true;
     }
 
     fn set_members(&mut self, members: Members) {

@@ -120,7 +120,16 @@ impl Shards {
         {
             leadership.observe(now, &self.view, shard, leading, &report);
         }
-        let Report { run, key_state, order: obeyed, .. } = report;
+        let is_waiting =
+            self.is_caught_up && answered.is_some_and(|order| order.duty == Duty::Wait);
+        let finding = self.map.next_finding(name, &report).filter(|_| is_waiting);
+        let Report { run, order: obeyed, .. } = report;
+        let key_state = match report.key_state {
+            KeyState::Durable(position) if self.members.has_outdated => {
+                KeyState::Restarted(position)
+            }
+            key_state => key_state,
+        };
         store.report = report;
         store.reported = now;
         store.silence = Duration::ZERO;
@@ -129,6 +138,9 @@ impl Shards {
         let (answered, open): (BTreeMap<_, _>, _) =
             questions.partition(|(_, (.., order))| *order <= obeyed);
         store.questions = open;
+        if let Some(command) = finding {
+            self.propose(command);
+        }
         for (node, (shard, round, _)) in answered {
             self.send(node, Body::Answer { shard, round, store: number, run, key_state });
         }
@@ -235,6 +247,8 @@ impl Shards {
             if let Some(leading) = leadership.terms(&map, shard, self.leader.is_some()) {
                 return Duty::Lead(leading);
             }
+        } else if map.awaits_finding(name, &store.report) {
+            return Duty::Wait;
         }
         store.replica_duty(name, shard)
     }

@@ -33,6 +33,8 @@ pub enum Input {
     PeerUp(NodeId),
     /// A report of the store with this number.
     Report(u8, Report),
+    /// The reason why the store with this number cannot use its files, or `None` when it tries again.
+    Damage(u8, Option<Arc<str>>),
     /// The load of the store with this number, which is a primary.
     Load(u8, Load),
     /// The store with this number, which is a primary, has learned this.
@@ -71,6 +73,10 @@ pub struct Members {
     pub removed: BTreeSet<NodeId>,
     /// For nodes that have returned with a new id: that id, by the former one.
     pub successors: BTreeMap<NodeId, NodeId>,
+    /// Whether a member may run a release that cannot read [`crate::ShardChange::PromoteSkipping`].
+    pub has_outdated: bool,
+    /// Whether a member owns a `single` cache without replicas. No other cache is created beside it.
+    pub has_standalone_cache: bool,
 }
 
 /// One member, by gossip.
@@ -90,7 +96,7 @@ pub type Output = plane::Output<Command, Reply, Arc<View>, Effect>;
 /// Output that only this plane has.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
-    /// This node runs no stores of this mode, and did not run the last primary of a `single` cache. Sent once.
+    /// This node runs no stores of this mode, and did not run the last primary of a cache with one shard. Sent once.
     YieldCache,
     /// Send a message to another node.
     Peer(NodeId, Message),

@@ -26,6 +26,8 @@ pub struct View {
     pub is_starting: bool,
     /// The shards of which this node has a complete copy: in sync, and on a working disk.
     pub copies: BTreeSet<ShardId>,
+    /// The stores of this node that cannot use their files, in any mode, each with the reason.
+    pub damaged: BTreeMap<u8, Arc<str>>,
 }
 
 /// A node with stores.

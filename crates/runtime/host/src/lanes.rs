@@ -158,6 +158,7 @@ fn lane(input: &Input) -> Lane {
         | Input::StoreReport(..)
         | Input::StoreLoad(..)
         | Input::StoreSuccession(..)
+        | Input::StoreDamage(..)
         | Input::Wake => Lane::Vital,
         Input::PeerUp { .. }
         | Input::PeerDown(_)

@@ -105,7 +105,7 @@ pub use links::{
     URGENT_BYTES_MAX, message_in_frame,
 };
 pub use naming::{Check, Checker};
-pub use node::{Halt, HaltKind, MemberNotice, Notice, consensus::ELECTION_TIMEOUT};
+pub use node::{Halt, HaltKind, MemberNotice, Notice, consensus::ELECTION_TIMEOUT, disk_headroom};
 pub use password_reset::PasswordReset;
 pub use probe::Probe;
 pub use reload::ReloadRequests;

@@ -67,6 +67,8 @@ pub struct ClusterSettings {
     pub stores: bool,
     /// Its stores in the mode `auto`.
     pub shards: Option<shards::NodeStores>,
+    /// Whether the files of its stores contain any write, whatever the mode is now.
+    pub has_cache_writes: bool,
 }
 
 impl ClusterSettings {
@@ -89,6 +91,7 @@ impl ClusterSettings {
             cache: false,
             stores: false,
             shards: None,
+            has_cache_writes: false,
         }
     }
 }
@@ -261,6 +264,7 @@ fn make_node(
     cluster.check()?;
     let settings = node::Settings {
         cluster,
+        has_cache_writes: settings.cluster.has_cache_writes,
         election_timeout: settings.election_timeout,
         journal_bytes_max: settings.limits.journal_bytes_max,
         log_bytes_max: settings.limits.log_bytes_max,

@@ -90,6 +90,13 @@ impl Host {
         self.run(now, &[]);
     }
 
+    /// Tells the node why the store with this number cannot use its files, or with `None` that it tries again.
+    pub fn report_store_damage(&self, now: Now, store: u8, reason: Option<Arc<str>>) {
+        let queued = lock(&self.lanes).push(Input::StoreDamage(store, reason));
+        assert!(queued.is_ok(), "the reports of stores are never rejected");
+        self.run(now, &[]);
+    }
+
     /// The caches of the mode `auto`, as this node sees them.
     #[must_use]
     pub fn shards(&self) -> Arc<shards::View> {

@@ -265,6 +265,10 @@ impl Node {
                 self.outputs.push_back(Output::NeedSecrets);
             }
             Initialization::Done => {
+                if let Err(halt) = self.check_cache_settings() {
+                    return self.halt(halt);
+                }
+                self.step_membership(membership::Input::CacheSettingsAccepted);
                 self.phase = Phase::Ready;
                 self.file(Kind::Ready, Subject::Node);
                 self.step_reads(reads::Input::CaughtUp);

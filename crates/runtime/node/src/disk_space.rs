@@ -7,8 +7,14 @@ use crate::Node;
 /// A quarter of a disk is kept free, but no more than this. It takes the writes that are already accepted, and the deletes.
 const HEADROOM_BYTES_MAX: u64 = 256 << 20;
 
+/// Free space on a disk of this size below which configs stop growing.
+#[must_use]
+pub fn disk_headroom(capacity_bytes: u64) -> u64 {
+    (capacity_bytes / 4).min(HEADROOM_BYTES_MAX)
+}
+
 pub(crate) fn is_low(free_bytes: u64, capacity_bytes: u64) -> bool {
-    free_bytes < (capacity_bytes / 4).min(HEADROOM_BYTES_MAX)
+    free_bytes < disk_headroom(capacity_bytes)
 }
 
 /// Whether less than twice the headroom is left. Replicas fill up together, so a warning at [`is_low`] would come too late.

@@ -74,6 +74,7 @@ mod auditing;
 mod authorization;
 mod backlog;
 mod backup;
+mod cache_settings;
 mod clock_watch;
 mod command;
 mod commit;
@@ -103,6 +104,7 @@ pub use backup::{BackupCheck, BackupCounts, is_backed_up, token_key_row};
 pub use computation::Computed;
 pub use consensus;
 pub use disk_job::DiskJob;
+pub use disk_space::disk_headroom;
 pub use health::HealthReport;
 pub use inspect::{Inspection, published_changes};
 pub use large_entries::{LargeEntry, PublishedContent};
@@ -172,6 +174,7 @@ pub struct Node {
     now: Now,
     cause: Cause,
     planes: Planes,
+    cache_settings: cache_settings::CacheSettings,
     /// The last view of the members that the other planes have received.
     shown_members: Option<Arc<membership::View>>,
     /// `None` until the state tables are restored and the node belongs to a cluster, because consensus replays the log
@@ -292,6 +295,7 @@ impl Node {
             Input::Secrets(initial) => self.secrets(initial),
             Input::StoreReport(store, it) => self.step_shards(shards::Input::Report(store, *it)),
             Input::StoreLoad(store, it) => self.step_shards(shards::Input::Load(store, *it)),
+            Input::StoreDamage(at, it) => self.step_shards(shards::Input::Damage(at, it)),
             Input::StoreSuccession(at, it) => self.step_shards(shards::Input::Succession(at, it)),
             Input::Published(store, it) => self.step_shards(shards::Input::Publish(store, it)),
             Input::DiskFull(full) => self.set_disk_full(full),
@@ -462,6 +466,9 @@ impl Node {
                     self.step_consensus(consensus::Input::ReadIndex { id })
                 }
                 reads::Output::Fresh { waiter, staleness, unconfirmed, level } => {
+                    if unconfirmed.is_some() {
+                        self.step_config(config::Input::Unconfirmed);
+                    }
                     let (applied, served_by) = (self.published_index(), self.id);
                     let freshness = Freshness { level, staleness, applied, served_by, unconfirmed };
                     self.finish_read(waiter, Reply::Fresh(freshness));

@@ -22,6 +22,7 @@ impl Default for OfflineState {
             config: config::Settings::default(),
             access: access::Settings::default(),
             shards: shards::Settings::default(),
+            has_cache_writes: false,
         };
         let node = Node::new(settings, Now::START, Rng::from_seed([0; 32]), Recovered::default());
         Self { node }

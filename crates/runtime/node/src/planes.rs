@@ -12,7 +12,7 @@ mod membership;
 mod naming;
 mod shards;
 
-pub(crate) use self::shards::PROTOCOL as SHARDS_PROTOCOL;
+pub(crate) use self::shards::{PROTOCOL as SHARDS_PROTOCOL, SKIPPING_PROTOCOL};
 pub(crate) use list::{Command, Planes, each_plane};
 pub use list::{RestoredPiece, ViewUpdate};
 

@@ -5,7 +5,7 @@
 
 use crate::{
     Node, PeerPayload,
-    planes::{Command, SHARDS_PROTOCOL},
+    planes::{Command, SHARDS_PROTOCOL, SKIPPING_PROTOCOL},
 };
 use edge::Unavailable;
 
@@ -15,6 +15,7 @@ impl PeerPayload {
         match self {
             Self::Consensus(_) | Self::Cluster(_) | Self::Query(_) | Self::Proposal(_) => 1,
             Self::Naming(message) => message.protocol(),
+            Self::Shards(message) if message.reports_durable_keys() => SKIPPING_PROTOCOL,
             Self::Shards(_) => SHARDS_PROTOCOL,
         }
     }

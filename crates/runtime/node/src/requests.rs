@@ -205,6 +205,8 @@ impl Node {
             confirmed: self.reads.confirmed(),
         };
         let has_just_caught_up = read_status.caught_up && !self.read_status.caught_up;
+        let is_confirmed = read_status.confirmed != self.read_status.confirmed
+            || read_status.sole_voter && !self.read_status.sole_voter;
         if read_status != self.read_status {
             self.read_status = read_status;
             self.step_proposals(proposals::Input::SoleVoter(read_status.sole_voter));
@@ -214,6 +216,10 @@ impl Node {
         // The status is published first, because the edges read it when they handle the notifications.
         if has_just_caught_up {
             self.step_config(config::Input::CaughtUp);
+            self.pump_planes();
+        }
+        if is_confirmed && self.planes.config.is_unconfirmed() {
+            self.step_config(config::Input::Confirmed);
             self.pump_planes();
         }
     }

@@ -4,6 +4,7 @@
 use crate::{
     Halt, InitialSecrets, Node, Output, Phase, ReadStatus, RestoredPiece,
     backlog::Backlog,
+    cache_settings::CacheSettings,
     disk_latency::DiskLatency,
     health::{Monitor, Rejections},
     planes::{Command, NodeEvent, PlaneStart, Planes},
@@ -47,6 +48,8 @@ pub struct Settings {
     pub config: config::Settings,
     pub access: access::Settings,
     pub shards: shards::Settings,
+    /// Whether the files of this node's stores contain any write.
+    pub has_cache_writes: bool,
 }
 
 /// State that an earlier run left on disk.
@@ -118,6 +121,7 @@ impl Node {
             now,
             cause: Cause::Start,
             planes: Planes::new(&start),
+            cache_settings: CacheSettings::of(&settings),
             shown_members: None,
             consensus: None,
             unstarted: Some(ConsensusStart { settings: consensus, log: recovered.log }),

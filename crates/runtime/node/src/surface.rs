@@ -164,6 +164,8 @@ pub enum Input {
     StoreLoad(u8, Box<shards::Load>),
     /// The store with this number has learned this about the writes of its predecessor.
     StoreSuccession(u8, shards::Succession),
+    /// See [`shards::Input::Damage`].
+    StoreDamage(u8, Option<Arc<str>>),
     /// Whether the disk is too full for writes.
     DiskFull(bool),
     /// Size of the file system that holds the data directory, in bytes.

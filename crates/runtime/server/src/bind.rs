@@ -261,6 +261,12 @@ impl BoundServer {
                 && shards.is_none(),
             stores: self.settings.cache.cluster == CacheCluster::Manual || shards.is_some(),
             shards,
+            has_cache_writes: self
+                .settings
+                .data
+                .as_deref()
+                .and_then(crate::settings::stores::last_written)
+                .is_some(),
         })
     }
 

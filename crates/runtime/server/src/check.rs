@@ -7,6 +7,7 @@ use crate::{
     nacos_console::NacosConsole,
     open_files,
     peer::Tls,
+    resp::disk_space,
     tls::{Identity, acceptor::ClientTls},
 };
 use rustls::{client::verify_server_name, pki_types::ServerName, server::ParsedCertificate};
@@ -34,6 +35,7 @@ pub async fn check(settings: &Settings) -> Result<Vec<String>, StartError> {
     Providers::load(&settings.identity)?;
     let mut warnings = uncovered_addresses(settings).await?;
     warnings.extend(open_files::shortage(&settings.limits));
+    warnings.extend(disk_space::shortage(settings));
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     for expired in certificates.iter().filter(|files| files.certificate_end() <= now) {
         warnings.push(format!("the certificate in {} has expired: replace it", expired.setting()));

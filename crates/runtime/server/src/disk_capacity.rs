@@ -14,9 +14,9 @@ const INTERVAL: Duration = Duration::from_secs(5);
 const INTERVAL_SCARCE: Duration = Duration::from_millis(100);
 const SCARCE_BYTES: u64 = 2 << 30;
 
-struct Space {
-    capacity_bytes: u64,
-    available_bytes: u64,
+pub(crate) struct Space {
+    pub(crate) capacity_bytes: u64,
+    pub(crate) available_bytes: u64,
 }
 
 /// Reports until the node stops.
@@ -49,7 +49,7 @@ pub(crate) async fn run(
 }
 
 /// `None` if the file system reports no size.
-fn measure(directory: &Path) -> Option<Space> {
+pub(crate) fn measure(directory: &Path) -> Option<Space> {
     let statistics = rustix::fs::statvfs(directory).ok()?;
     let capacity_bytes = statistics.f_blocks.saturating_mul(statistics.f_frsize);
     let available_bytes = statistics.f_bavail.saturating_mul(statistics.f_frsize);

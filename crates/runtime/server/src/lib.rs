@@ -75,4 +75,5 @@ pub use settings::{
     limit_table::LimitFlags,
     limits::Limits,
     shards::{CacheAcks, CacheBalance, ShardSettings},
+    variables::misspelled_variables,
 };

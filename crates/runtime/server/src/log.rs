@@ -39,6 +39,9 @@ pub(crate) fn log_environment(settings: &Settings, mode_before: Option<u32>) {
     if let Some(data) = &settings.data {
         log_permissions(data, mode_before);
     }
+    if let Some(problem) = crate::resp::disk_space::shortage(settings) {
+        tracing::warn!(problem, "the disk is too small for the cache");
+    }
     if let Some(problem) = open_files::shortage(&settings.limits) {
         tracing::warn!(problem, "the limit of open files is low");
     }

@@ -10,6 +10,7 @@ mod accounts;
 mod bus;
 mod connection;
 mod disk;
+pub(crate) mod disk_space;
 mod metrics;
 mod migrations;
 mod node_mail;

@@ -18,6 +18,7 @@ mod row;
 pub(crate) mod shards;
 pub(crate) mod stores;
 mod table;
+pub(crate) mod variables;
 
 use self::cache::{CacheMemory, CacheSettings};
 use crate::{ClusterSettings, IdentitySettings, Limits, Origin, Plaintext, Proxies, TlsSettings};
@@ -223,6 +224,9 @@ impl Settings {
         let (listen, zone) = (Listen::resolve(&flags)?, dns::zone(&flags)?);
         let (tls, tls_plaintext) = tls_settings(&flags)?;
         let data = (flags.memory != Some(true)).then(|| flags.data());
+        if let (None, Some(unused)) = (&data, &flags.data) {
+            stores::check_unused_directory(unused)?;
+        }
         let is_restart = data.as_deref().is_some_and(is_used);
         let cluster = cluster::resolve(&flags, is_restart)?;
         let cache = CacheSettings::resolve(&flags, data.as_deref(), &cluster)?;

@@ -10,8 +10,8 @@
 //! * A lease takes effect after the map of the same order, and only while the store leads its epoch.
 
 use super::{
-    Authority, ClusterView, lease::LeaseWait, load::Measured, move_request::MoveRequest,
-    moves::Transfer, switch::Switcher, topology::Topology,
+    Authority, ClusterView, lease::LeaseWait, load::Measured, loaded::LoadedKeys,
+    move_request::MoveRequest, moves::Transfer, switch::Switcher, topology::Topology,
 };
 use crate::{
     Store, ToNode,
@@ -89,6 +89,7 @@ pub(crate) struct ShardMember {
     /// Upper bound of the acknowledged writes of the shard, while the store leads.
     acknowledged: Option<Position>,
     is_loaded: bool,
+    pub loaded_keys: Option<LoadedKeys>,
     /// Whether it has written a stream in this run, or has caught up with one.
     has_run: bool,
     /// Whether the slot map lets this store serve reads as a replica.
@@ -122,6 +123,7 @@ impl ShardMember {
             leading: None,
             acknowledged: None,
             is_loaded: false,
+            loaded_keys: None,
             has_run: false,
             has_keys: false,
             awaits_successor: false,
@@ -539,10 +541,14 @@ impl Store {
     fn report(&self, is_final: bool, delay: Duration, disk: DiskState) -> Option<Report> {
         let shard = self.state.shard()?;
         let replication = &self.state.replication;
-        let key_state = match self.state.position() {
+        let position = self.state.position();
+        let unchanged = shard.loaded_keys.filter(|keys| Some(keys.position()) == position);
+        let key_state = match position {
             _ if !shard.is_loaded => KeyState::Loading,
             Some(position) if shard.has_run => KeyState::Running(position),
-            Some(position) => KeyState::Restarted(position),
+            Some(position) => {
+                unchanged.map_or(KeyState::Restarted(position), LoadedKeys::key_state)
+            }
             None => KeyState::Empty,
         };
         let is_online = replication.link.as_ref().is_some_and(|link| link.is_online());
@@ -550,6 +556,7 @@ impl Store {
             run: shard.run,
             order: shard.order,
             key_state,
+            last_write: unchanged.map(LoadedKeys::last_write).or(key_state.position()),
             disk,
             acknowledged: shard.acknowledged.filter(|_| shard.leading.is_some()),
             is_on_duty: shard.leading.is_some() || is_online,

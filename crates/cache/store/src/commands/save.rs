@@ -24,6 +24,7 @@ fn save(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     if context.state.persistence.is_saving(SaveRequest::Dump) {
         return Err("ERR Background save already in progress".into());
     }
+    context.state.persistence.check_space()?;
     context.state.persistence.requests.push_back(SaveRequest::Dump);
     context.state.persistence.waiting.push(context.session.caller.client);
     context.session.waits = Some(Waits::Save);
@@ -39,6 +40,7 @@ fn save_in_background(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     if context.state.persistence.is_saving(SaveRequest::Dump) {
         return Err("ERR Background save already in progress".into());
     }
+    context.state.persistence.check_space()?;
     context.state.persistence.requests.push_back(SaveRequest::Dump);
     context.reply.status("Background saving started");
     Ok(())

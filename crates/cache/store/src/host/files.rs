@@ -9,7 +9,8 @@ use super::{
 };
 use crate::{
     Store,
-    cluster::{Mark, last_copy},
+    cluster::{Mark, last_copy, loaded::LoadedKeys},
+    disk_space::DiskUse,
     persistence::SaveRequest,
     replication::{LogProgress, LogStage},
 };
@@ -94,6 +95,8 @@ impl Files {
         let read_bytes = recovery.progress().total;
         let cut_bytes = recovery.cut_bytes();
         let mark = recovery.mark().and_then(Mark::parse);
+        let loaded_keys = LoadedKeys::of(&recovery);
+        let position = loaded_keys.map(LoadedKeys::position);
         // A store that has crashed right after sealing its bus has not consented, and returns to the bus.
         let needs_mark = store.state.shard().is_some() && store.state.switcher().is_none();
         if mark.is_none() && needs_mark && !store.state.keyspace.is_empty() {
@@ -103,10 +106,13 @@ impl Files {
         let has_keys = !store.state.keyspace.is_empty();
         // An error here, such as a full disk, is not fatal: the store serves the keys that it has read, and refuses writes.
         let writer = recovery.finish(setup.rng.next_u64() as u32);
-        store.state.choose_authority(mark.and_then(|mark| mark.0));
+        store.state.choose_authority(position);
         store.end_loading();
-        store.state.begin_at(mark.and_then(|mark| mark.0));
+        store.state.begin_at(position);
         store.state.replication.database = mark.map(|mark| mark.1).unwrap_or_default();
+        if let Some(shard) = store.state.shard_mut() {
+            shard.loaded_keys = loaded_keys;
+        }
         store.state.advance_role();
         let keys = store.state.keyspace.len() as u64;
         outputs.push_back(Output::Notice(Notice::Loaded { keys, read_bytes, cut_bytes }));
@@ -114,10 +120,10 @@ impl Files {
         let mut log = Log {
             is_always,
             mark: mark.filter(|_| store.state.shard().is_some()),
-            stored: mark.and_then(|mark| mark.0).filter(|_| has_keys),
+            stored: position.filter(|_| has_keys),
             ..Log::default()
         };
-        let worker = DiskWorker::new(setup, writer);
+        let worker = DiskWorker::new(setup, writer, position);
         log.take_report(store, worker.report(store.state.now.instant));
         outputs.push_back(Output::StartDisk(Box::new(worker)));
         *self = Self::Open(log);
@@ -209,7 +215,11 @@ impl Files {
             log.is_linearizable || if log.has_failed { log.has_changed } else { waits_for_fsync };
         let holds_replies = must_be_durable && log.confirms_changes && log.durable < log.end;
         let awaited = if holds_replies { log.end } else { 0 };
-        Durability { awaited, durable: log.durable, has_failed: log.has_failed }
+        Durability {
+            awaited,
+            durable: log.durable,
+            has_failed: log.has_failed && log.awaited_bases.is_none(),
+        }
     }
 
     /// Time of the next turn that continues loading, or retries after a disk error.
@@ -250,6 +260,10 @@ pub(super) struct Log {
     has_failed: bool,
     retry_at: Instant,
     wants_base: bool,
+    /// Memory of the keys when the last base began, if that was in this run.
+    base_memory: Option<u64>,
+    /// After `FLUSHALL` on a failed disk, replies wait until this many attempts to write a base have ended.
+    awaited_bases: Option<u64>,
     /// Whether the files must be replaced, but that has not begun. The worker gets no changes meanwhile.
     awaits_replacement: bool,
     /// Whether a `Job::Replace` is in progress. No change becomes durable until it ends, so `UNSYNCED_MAX` does not apply.
@@ -272,6 +286,7 @@ impl Log {
         self.durable = durable;
         self.has_failed = status.error.is_some();
         self.wants_base |= wants_base;
+        self.awaited_bases.take_if(|count| !self.has_failed || status.base.ended >= *count);
         self.unsynced.retain(|(end, _)| *end > durable && !self.has_failed);
         status.pending_bytes = self.end - self.written;
         status.delays = self.delays;
@@ -298,6 +313,12 @@ impl Log {
         let is_again = self.is_stalled;
         self.has_changed =
             changes != mem::replace(&mut self.changes, changes) || is_again && self.has_changed;
+        if self.has_failed && !bytes.is_empty() && store.state.keyspace.is_empty() {
+            // Empty files may fit where the keys did not. An attempt that is running still has the keys.
+            let running = u64::from(store.state.persistence.started(SaveRequest::Base).is_some());
+            self.awaited_bases = Some(store.state.persistence.status.base.ended + running + 1);
+            self.has_changed = true;
+        }
         let was_replica = mem::replace(&mut self.is_replica, is_replica);
         self.confirms_changes = !(is_replica && was_replica) || is_again && self.confirms_changes;
         let mark = store.state.mark();
@@ -346,11 +367,11 @@ impl Log {
             }
             return;
         }
-        let must_retry = self.has_failed && now >= self.retry_at;
+        let must_retry = self.has_failed && (now >= self.retry_at || self.awaited_bases.is_some());
         if must_retry {
             self.retry_at = now.after(RETRY_INTERVAL);
         }
-        if (mem::take(&mut self.wants_base) || must_retry) && !store.is_saving(SaveRequest::Base) {
+        if (self.plan_space(store, now) || must_retry) && !store.is_saving(SaveRequest::Base) {
             self.save(store, SaveRequest::Base, outputs);
         }
         while let Some(request) = store.take_save_request() {
@@ -358,7 +379,29 @@ impl Log {
         }
     }
 
+    /// Decides whether growing writes are accepted, and returns whether a rewrite is due.
+    fn plan_space(&mut self, store: &mut Store, now: Instant) -> bool {
+        let keys = store.state.keyspace.heap_size() as u64;
+        let persistence = &mut store.state.persistence;
+        let logs = persistence.status.log_bytes + self.end - self.written;
+        let deleted =
+            self.base_memory.unwrap_or(persistence.status.base_bytes).saturating_sub(keys);
+        let used =
+            DiskUse { files: persistence.status.base_bytes + logs, keys, changes: logs + deleted };
+        let space = persistence.space;
+        persistence.lacks_space = space.is_exhausted(used);
+        let may_retry = !persistence.status.base.has_failed || now >= self.retry_at;
+        let is_early = !self.has_failed && may_retry && space.needs_rewrite(used);
+        if is_early {
+            self.retry_at = now.after(RETRY_INTERVAL);
+        }
+        (mem::take(&mut self.wants_base) || is_early) && space.fits_rewrite(used)
+    }
+
     fn save(&mut self, store: &mut Store, request: SaveRequest, outputs: &mut Outputs) {
+        if request == SaveRequest::Base {
+            self.base_memory = Some(store.state.keyspace.heap_size() as u64);
+        }
         if self.has_failed && request == SaveRequest::Base {
             return self.replace(store, outputs);
         }
@@ -367,6 +410,7 @@ impl Log {
 
     fn replace(&mut self, store: &mut Store, outputs: &mut Outputs) {
         self.is_replacing = true;
+        self.base_memory = Some(store.state.keyspace.heap_size() as u64);
         self.unsynced.clear();
         // A retry after a disk error can write the same keys again. Then nothing is overwritten.
         let overwritten = self.stored.filter(|_| self.has_other_keys);

@@ -145,6 +145,8 @@ pub enum Input<'a> {
     Migrated(MigrationResult),
     /// Progress of the [`DiskWorker`].
     Disk(DiskReport),
+    /// The space for the files has changed.
+    DiskSpace(crate::DiskSpace),
     /// Answers [`Output::Encode`].
     Encoded(Box<Encoding>),
     /// CPU time of a turn. `INFO` shows the longest.

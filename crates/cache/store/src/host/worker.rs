@@ -2,13 +2,14 @@
 
 use super::{Notice, Persist};
 use crate::{
-    cluster::Mark,
+    cluster::{Mark, loaded::durable_note},
     persistence::{FilesStatus, SaveRequest, SaveStatus},
     replication::LogStage,
 };
 use aof::{BaseWriter, Directory, Error, LogWriter, SetAside};
 use base::{Duration, Instant, Now, Rng};
 use keyspace::SnapshotWriter;
+use shards::Position;
 use std::{collections::VecDeque, io, sync::Arc};
 
 /// With [`Persist::Everysec`], the worker starts an fsync this long after the first unsynced write. The rest of the second is
@@ -131,12 +132,18 @@ pub struct DiskWorker {
     next_base: Instant,
     /// Number of the latest attempt to write a base. Results of earlier attempts are ignored, because their log has failed.
     last_base: u64,
+    /// The last position in the files.
+    position: Option<Position>,
     last_copy: Option<Box<str>>,
     outputs: VecDeque<DiskOutput>,
 }
 
 impl DiskWorker {
-    pub(super) fn new(setup: WorkerSetup, writer: Result<LogWriter, Error>) -> Self {
+    pub(super) fn new(
+        setup: WorkerSetup,
+        writer: Result<LogWriter, Error>,
+        position: Option<Position>,
+    ) -> Self {
         let mut worker = Self {
             setup,
             writer: None,
@@ -148,6 +155,7 @@ impl DiskWorker {
             base_started: None,
             next_base: Instant::START,
             last_base: 0,
+            position,
             last_copy: None,
             outputs: VecDeque::new(),
         };
@@ -286,6 +294,14 @@ impl DiskWorker {
             None => writer.append(&log)?,
         }
         self.written_at.get_or_insert(now.instant);
+        if let Some(Mark(Some(position), _)) = mark {
+            let former = self.position.replace(position);
+            let begins_epoch = former
+                .is_none_or(|it| (it.lineage, it.epoch) != (position.lineage, position.epoch));
+            if begins_epoch && self.setup.persist == Persist::Always {
+                writer.set_note(durable_note(position))?;
+            }
+        }
         Ok(())
     }
 

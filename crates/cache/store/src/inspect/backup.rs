@@ -244,6 +244,9 @@ impl Store {
 
     /// Like a single command, a batch needs room when it begins, and can then exceed the memory limit.
     fn run_batch(&mut self, commands: &[u8]) -> Result<(), String> {
+        if self.state.persistence.lacks_space {
+            return Err("its disk is full".to_owned());
+        }
         let keyspace = &mut self.state.keyspace;
         let result = match keyspace.check_memory() {
             Ok(()) => LogReader::default().apply(keyspace, commands).map_err(|it| it.to_string()),

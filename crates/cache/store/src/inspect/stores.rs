@@ -78,6 +78,10 @@ impl Store {
             state.keyspace.is_loading.then_some(WriteObstacle::Loading),
             link.map(|link| WriteObstacle::Replica(format!("{}:{}", link.host, link.port))),
             state.persistence.status.error.as_ref().map(|it| WriteObstacle::Disk(it.to_string())),
+            state
+                .persistence
+                .lacks_space
+                .then(|| WriteObstacle::Disk("it has no room for more keys".to_owned())),
             state.keyspace.is_out_of_memory().then_some(WriteObstacle::Memory {
                 bytes_max: status.memory_bytes_max,
                 eviction: status.eviction,

@@ -143,6 +143,9 @@ fn admit(
     // After that, the script must be able to finish, or its changes would be half done.
     if command.is_write && !running.has_written {
         state.replication.check_replicas_min(state.keyspace.now().instant)?;
+        if command.denies_oom {
+            state.persistence.check_space()?;
+        }
     }
     session.caller.ignores_memory_limit = running.has_written || running.ignores_memory_limit;
     running.has_written |= command.is_write;

@@ -45,7 +45,7 @@ pub(crate) enum Verb {
         #[arg(long)]
         accept_loss: bool,
     },
-    /// Check that stopping some nodes would cost neither the quorum nor the last in-sync copy of a cache shard
+    /// Check that the other nodes can serve all that is served now, before you stop some nodes
     OkToStop(ok_to_stop::Args),
     /// Drain and remove the highest-numbered nodes, before a StatefulSet is scaled in
     ScaleIn(scale_in::Args),

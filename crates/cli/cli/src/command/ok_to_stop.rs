@@ -18,17 +18,34 @@ pub(crate) struct Args {
     /// Repeat the check until it succeeds
     #[arg(long)]
     wait: bool,
+    /// Accept a pause that no waiting can avoid, because the cluster has too few nodes or replicas
+    #[arg(long)]
+    accept_pause: bool,
 }
 
 pub(crate) async fn run(client: &Client, args: &Args) -> Result<(), Failure> {
     let nodes = args.nodes.join(",");
-    let call = Call::get(&["v1", "cluster", "ok-to-stop"]).with("nodes", Some(&nodes));
+    let call = Call::get(&["v1", "cluster", "ok-to-stop"])
+        .with("nodes", Some(&nodes))
+        .with("accept_pause", args.accept_pause.then_some("true"));
     let mut shown = String::new();
     loop {
         let failure = match client.call::<OkToStop>(call.clone()).await {
             Ok(answer) if answer.ok => {
+                for pause in &answer.pauses {
+                    output::message(&format!("accepted: {pause}"));
+                }
                 output::result(&answer, &format!("ok to stop {nodes}"));
                 return Ok(());
+            }
+            Ok(answer) if !answer.pauses.is_empty() && !args.accept_pause => {
+                return Err(Failure::new(
+                    Exit::Conflict,
+                    "conflict",
+                    format!("this cluster can never stop {nodes} without a pause"),
+                    answer.reasons.join("; "),
+                    "add nodes or replicas, or accept the pause with `--accept-pause`",
+                ));
             }
             Ok(answer) => Failure::new(
                 Exit::Conflict,

@@ -4,14 +4,19 @@ use super::{INVALID_SETTINGS, IS_JSON, fail, with_advice};
 use server::Settings;
 use std::{io::Write, process::ExitCode, sync::atomic::Ordering};
 
-/// `unused` names the given Nacos settings that have no effect.
-pub(super) async fn run(settings: &Settings, unused: &[String]) -> ExitCode {
+/// `unused` names the given Nacos settings that have no effect. `misspelled` has the warnings about variables.
+pub(super) async fn run(
+    settings: &Settings,
+    unused: &[String],
+    misspelled: Vec<String>,
+) -> ExitCode {
     let mut warnings = match server::check(settings).await {
         Ok(warnings) => warnings,
         Err(error) => {
             return fail(INVALID_SETTINGS, "the settings are invalid", &with_advice(&error));
         }
     };
+    warnings.extend(misspelled);
     if !unused.is_empty() {
         warnings.push(format!("these Nacos settings have no effect: {}", unused.join(", ")));
     }

@@ -64,7 +64,7 @@ pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiErro
     let names = Resource::Config { namespace, group, data_id };
     Ok(Operation::new(Guard::read(names, Consistency::Linearizable), move |context| match watch {
         // A node that may be behind would report newer configs as removed. The client keeps its names, and tries again.
-        Some(known) if !known.names.is_empty() && !context.views.is_caught_up() => {
+        Some(known) if !known.names.is_empty() && !context.is_current() => {
             Err(ApiError::starting())
         }
         Some(known) => start(text.into(), pattern, known),

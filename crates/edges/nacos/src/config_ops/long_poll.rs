@@ -147,9 +147,9 @@ impl LongPoll {
 
     fn changed_keys(&self, context: &Context<'_>) -> Vec<ConfigKey> {
         let audience = context.audience();
-        let is_caught_up = context.views.is_caught_up();
+        let is_current = context.is_current();
         let is_changed = |item: &&Item| {
-            if !config::may_report_change(is_caught_up, &item.md5) {
+            if !config::may_report_change(is_current, &item.md5) {
                 return false;
             }
             let current = Version::visible(context.views, &item.key, &audience);

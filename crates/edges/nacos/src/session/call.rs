@@ -172,6 +172,11 @@ impl CallState {
         self.is_write() && !self.guard.right().is_for_registry()
     }
 
+    /// Whether a read has asked for a quorum in vain.
+    pub(crate) fn is_unconfirmed(&self) -> bool {
+        self.freshness.is_some_and(|fresh| fresh.unconfirmed.is_some())
+    }
+
     /// Whether a read used a weaker consistency level than the default level of its operation.
     pub(super) fn is_staler_than_default(&self) -> bool {
         self.freshness.is_some_and(|fresh| Some(fresh.level) < self.default_consistency)

@@ -1,7 +1,7 @@
 //! The mode `auto`: the mail between a node and its stores, and the checks of leases and successions.
 
 use super::{
-    SimDirectory,
+    LogDamage, SimDirectory,
     clients::KEYS,
     laws::{Content, is_same_shard, key_slot},
     links::{End, Port},
@@ -223,7 +223,10 @@ impl World {
         let Some(shard) = self.shard_of(store) else { return };
         let primary = shard.primary.filter(|_| shard.epoch == epoch);
         let awaits_replicas = self.cache.layout.auto.is_some_and(|it| it.acks == Acks::Replica);
+        // Only the first promotion rests on the damaged files.
+        let is_truncated = self.cache.stores[store].damage.take() == Some(LogDamage::Truncated);
         let since = match primary.map(|primary| primary.cause) {
+            Some(Cause::Failover) if is_truncated => None,
             Some(Cause::Handover) => Some(Instant::START),
             Some(Cause::Failover) if shard.is_linearizable => Some(Instant::START),
             Some(Cause::Failover) if awaits_replicas => Some(self.cache.laws.started[&store]),
@@ -259,6 +262,7 @@ impl World {
     /// Deletes the files of a store that does not run.
     pub fn wipe_store(&mut self, store: usize) {
         self.cache.stores[store].directory = SimDirectory::new(self.rng.fork());
+        self.cache.stores[store].damage = None;
         self.cache.laws.forget_files(store);
     }
 
@@ -279,7 +283,8 @@ impl World {
     }
 
     /// Number of acknowledged writes that no running primary has.
-    pub(crate) fn lost_cache_writes(&self) -> usize {
+    #[must_use]
+    pub fn lost_cache_writes(&self) -> usize {
         let contents: Vec<Content> = (0..self.cache.stores.len())
             .filter(|store| self.shard_primary(*store) == Some(*store))
             .filter_map(|store| self.cache.stores[store].process.as_ref())

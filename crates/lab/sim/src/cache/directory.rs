@@ -30,6 +30,7 @@ struct State {
     generation: u64,
     has_crashed: bool,
     is_full: bool,
+    capacity: Option<usize>,
 }
 
 #[derive(Clone, Default)]
@@ -60,6 +61,7 @@ impl SimDirectory {
             generation: 0,
             has_crashed: false,
             is_full: false,
+            capacity: None,
         })))
     }
 
@@ -83,6 +85,16 @@ impl SimDirectory {
 
     pub(crate) fn set_full(&self, is_full: bool) {
         self.lock().is_full = is_full;
+    }
+
+    /// Makes writes fail that would take the files beyond this many bytes.
+    pub fn set_capacity(&self, bytes: usize) {
+        self.lock().capacity = Some(bytes);
+    }
+
+    /// Size of all files in bytes.
+    pub fn size(&self) -> usize {
+        self.lock().size()
     }
 
     pub fn has_crashed(&self) -> bool {
@@ -164,6 +176,10 @@ impl State {
         let change = (name.to_owned(), file);
         apply(&mut self.names, change.clone());
         self.unsynced.push(change);
+    }
+
+    fn size(&self) -> usize {
+        self.names.values().map(|file| self.files[*file].bytes.len()).sum()
     }
 
     fn find(&self, path: &str) -> io::Result<usize> {
@@ -272,7 +288,7 @@ struct SimFile {
 impl LogFile for SimFile {
     fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
         let mut state = self.directory.lock();
-        if state.is_full {
+        if state.is_full || state.capacity.is_some_and(|max| state.size() + bytes.len() > max) {
             return Err(ErrorKind::StorageFull.into());
         }
         let result = state.change(self.generation);

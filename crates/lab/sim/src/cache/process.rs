@@ -1,7 +1,8 @@
 //! Life of a store: its start, its events, and its end.
 
 use super::{
-    BUS_PORT_OFFSET, CacheEvent, CacheLayout, NODE_TIMEOUT, SimDirectory, Suspension, links::Packet,
+    BUS_PORT_OFFSET, CacheEvent, CacheLayout, LogDamage, NODE_TIMEOUT, SimDirectory, Suspension,
+    links::Packet,
 };
 use crate::world::{QueuedEvent, World};
 use base::{Duration, Instant, Now, Rng};
@@ -29,6 +30,8 @@ const RESUME_TIME_MAX: Duration = Duration::from_millis(1);
 pub(super) struct SimStore {
     pub machine: usize,
     pub directory: SimDirectory,
+    /// Damage that a test has done to the files.
+    pub damage: Option<LogDamage>,
     /// Content of the nodes file at the latest fsync. `nodes_cached` is the newest content.
     pub nodes: String,
     pub nodes_cached: String,
@@ -110,6 +113,7 @@ impl SimStore {
         Self {
             machine,
             directory,
+            damage: None,
             nodes,
             nodes_cached,
             generation: 0,

@@ -189,9 +189,7 @@ impl World {
                 self.cache.laws.end_process(store);
                 self.start_store(store);
             }
-            Output::Failed(error) => {
-                self.check_law(Err(format!("store {store} cannot read its files: {error}")))
-            }
+            Output::Failed(error) => self.refuse_files(store, &error),
             Output::Answer(..) | Output::Migrate(_) => unreachable!("nobody has asked for it"),
         }
         Some(())

@@ -7,6 +7,9 @@ use host::Survivor;
 use http::Method;
 use storage::{Location, Survivors};
 
+/// Time in which the clients write all keys. It is too short for a spare to replace a replica.
+const INTERRUPTION_MAX: Duration = Duration::from_secs(8);
+
 /// The data directory with which a node starts again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Disk {
@@ -21,7 +24,7 @@ pub enum Disk {
 pub enum Gate {
     /// The node before it is ready. Kubernetes waits for nothing else.
     Ready,
-    /// `trine cluster ok-to-stop` agrees.
+    /// `trine cluster ok-to-stop --accept-pause` agrees.
     OkToStop,
 }
 
@@ -31,7 +34,7 @@ impl Operator {
         for machine in self.members.clone() {
             if gate == Gate::OkToStop {
                 let goal = format!("{} may stop", node_name(machine));
-                self.wait(&goal, |operator| operator.is_ok_to_stop(&[machine]))?;
+                self.wait(&goal, |operator| operator.ask_to_stop(&[machine], true))?;
             }
             self.world.stop_in_order(machine);
             self.start(machine, disk);
@@ -42,10 +45,29 @@ impl Operator {
         Ok(())
     }
 
+    /// Stops a node if `trine cluster ok-to-stop` agrees now, and returns whether it did. All keys must then stay writable.
+    pub fn stop_if_ok(&mut self, machine: usize) -> ProcedureResult<bool> {
+        if !self.is_ok_to_stop(&[machine]) {
+            return Ok(false);
+        }
+        self.world.stop_in_order(machine);
+        let since = self.world.now;
+        if self.world.run_until(INTERRUPTION_MAX, |world| world.is_cache_written_since(since)) {
+            Ok(true)
+        } else {
+            Err(format!("ok-to-stop: some keys cannot be written without {}", node_name(machine)))
+        }
+    }
+
     /// `trine cluster ok-to-stop`.
     pub fn is_ok_to_stop(&mut self, machines: &[usize]) -> bool {
+        self.ask_to_stop(machines, false)
+    }
+
+    fn ask_to_stop(&mut self, machines: &[usize], accept_pause: bool) -> bool {
         let names: Vec<String> = machines.iter().copied().map(node_name).collect();
-        let path = format!("/v1/cluster/ok-to-stop?nodes={}", names.join(","));
+        let path =
+            format!("/v1/cluster/ok-to-stop?nodes={}&accept_pause={accept_pause}", names.join(","));
         self.call(Method::GET, &path, "").is_some_and(|answer| answer["ok"] == true)
     }
 

@@ -272,7 +272,9 @@ impl World {
             !failed && self.may_be_damaged(machine) && !reason.contains("broken invariant");
         let abandoned = reason.contains("lost its data") && self.has_lost_founder(machine);
         let removed = self.machines[machine].removal_expected && reason.contains("removed");
+        let refused = self.machines[machine].refusal_expected && reason.contains("cache settings");
         if !(failed
+            || refused
             || damage_found
             || abandoned
             || removed

@@ -17,6 +17,8 @@ pub(crate) struct Machine {
     pub(crate) halt_expected: bool,
     /// Whether the host may halt, because an operator removes it from the cluster.
     pub(crate) removal_expected: bool,
+    /// Whether the host may refuse to start, because an operator has changed its cache settings.
+    pub(crate) refusal_expected: bool,
     /// Copy of the disk from before the damage.
     pub(crate) backup: Option<Backup>,
     /// Whether the disk of this cluster member lost fsyncs or was damaged. Such a disk has no backup, because the other
@@ -78,6 +80,7 @@ impl Machine {
         Self {
             halt_expected: false,
             removal_expected: false,
+            refusal_expected: false,
             backup: None,
             disk_suspect: false,
             syncs_lost_since: None,
@@ -138,6 +141,7 @@ impl Machine {
     /// Gives the node stores in the mode `auto`. Takes effect at the next start.
     pub(crate) fn set_stores(&mut self, stores: shards::NodeStores) {
         self.settings.cluster.shards = Some(stores);
+        self.settings.cluster.stores = true;
     }
 
     pub(crate) fn jump_clock(&mut self, by_ms: i64) {

@@ -103,6 +103,7 @@ pub(super) fn cluster_settings(machine: usize, machines: usize) -> host::Cluster
         cache: false,
         stores: false,
         shards: None,
+        has_cache_writes: false,
     }
 }
 

@@ -53,7 +53,7 @@ fn view(epoch: LogIndex, run: Run) -> View {
             epoch,
             kept,
             unix_ms: 0,
-            is_acknowledged: false,
+            state: shards::LossState::Open,
         });
     }
     let stores = NodeStores {

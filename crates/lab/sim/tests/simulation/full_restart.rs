@@ -163,6 +163,18 @@ fn long_poll_reports_changes_only_to_new_clients() {
 }
 
 #[test]
+fn partitioned_node_takes_no_listener_back() {
+    let mut outage = Outage::new();
+    start(&mut outage.world, outage.behind);
+    outage.world.run(secs(5));
+    outage.world.split(&[&[outage.behind], &outage.others]);
+    let newest = publish(&mut outage.world, outage.others[0], "newest");
+    for is_held in [false, true] {
+        assert!(!outage.poll(&newest, is_held));
+    }
+}
+
+#[test]
 fn long_poll_of_outdated_client_ends_after_catch_up() {
     let mut outage = Outage::new();
     outage.run_only_the_node_behind();

@@ -9,7 +9,7 @@ use shards::{Acks, Cause, Policy, Request};
 use sim::{CacheLayout, Fault, World};
 use store::Persist;
 
-fn one_shard(acks: Acks, replicas: u8) -> CacheLayout {
+pub fn one_shard(acks: Acks, replicas: u8) -> CacheLayout {
     let auto = Some(Policy { acks, replicas, ..Policy::default() });
     CacheLayout {
         stores_per_machine: 1,
@@ -32,7 +32,7 @@ fn cause(world: &World) -> Cause {
 }
 
 /// Whether any store acknowledges a write within this time.
-fn writes_within(world: &mut World, limit: Duration) -> bool {
+pub fn writes_within(world: &mut World, limit: Duration) -> bool {
     let since = world.now();
     world.run(limit);
     !world.writers_since(since).is_empty()

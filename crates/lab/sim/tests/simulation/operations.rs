@@ -2,8 +2,8 @@
 
 use crate::auto::{layout, seconds};
 use aof::Directory;
-use shards::{Acks, Policy, Request};
-use sim::{CacheLayout, Disk, Fault, Gate, Operator, ProcedureResult};
+use shards::{Acks, NodeStores, Policy, Request};
+use sim::{CacheLayout, Disk, Fault, Gate, Operator, ProcedureResult, Rollout};
 use store::Persist;
 
 /// A cache with so much data that a full sync takes longer than a restart.
@@ -263,6 +263,60 @@ fn ok_to_stop_guards_the_quorum_and_the_last_copy() -> ProcedureResult {
     operator.lose(2);
     assert!(!operator.is_ok_to_stop(&[1]), "gossip has not noticed yet");
     Ok(())
+}
+
+#[test]
+fn all_keys_are_served_after_ok_to_stop() -> ProcedureResult {
+    for (acks, replicas, is_ok) in [
+        (Acks::Primary, 1, true),
+        (Acks::Replica, 1, false),
+        (Acks::Replica, 2, true),
+        (Acks::Durable, 1, false),
+        (Acks::Durable, 2, true),
+    ] {
+        let auto = Some(Policy { acks, replicas, ..Policy::default() });
+        let layout = CacheLayout { auto, persist: Persist::Always, ..layout(acks) };
+        let mut operator = Operator::install(14, layout, 3)?;
+        assert_eq!(operator.stop_if_ok(1)?, is_ok, "{acks:?} with {replicas} replicas");
+    }
+    Ok(())
+}
+
+#[test]
+fn changed_settings_keep_the_keys_or_are_refused() -> ProcedureResult {
+    type Change = fn(&mut NodeStores);
+    let changes: [(Change, Rollout); 6] = [
+        (|it| it.cache = "other".into(), Rollout::Refused),
+        (|it| it.ports.truncate(1), Rollout::Refused),
+        (|it| it.policy.replicas = 0, Rollout::Completed),
+        (|it| it.policy.replicas = 2, Rollout::Completed),
+        (|it| it.policy.acks = Acks::Durable, Rollout::Completed),
+        (|it| it.policy.is_single = true, Rollout::Completed),
+    ];
+    for (number, (change, expected)) in changes.into_iter().enumerate() {
+        let layout = CacheLayout { clients: 1, persist: Persist::Always, ..layout(Acks::Primary) };
+        let mut operator = Operator::install(15, layout, 3)?;
+        assert_eq!(
+            operator.change_cache_settings(number % 3, change)?,
+            expected,
+            "change {number}"
+        );
+        operator.pause(seconds(15))?;
+        operator.audit()?;
+    }
+    Ok(())
+}
+
+#[test]
+fn renamed_spare_forms_no_second_cache() -> ProcedureResult {
+    let layout = CacheLayout { stores_per_machine: 1, clients: 1, ..layout(Acks::Primary) };
+    let mut operator = Operator::install(16, layout, 3)?;
+    let [.., spare] = crate::last_copy::roles(&operator.world);
+    assert_eq!(
+        operator.change_cache_settings(spare, |it| it.cache = "other".into())?,
+        Rollout::Refused
+    );
+    operator.audit()
 }
 
 /// Shows that the audit can fail, and that the loss is reported.

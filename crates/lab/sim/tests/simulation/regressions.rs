@@ -197,13 +197,13 @@ fn forgotten_deregistration_after_repeated_crashes_passes() {
 }
 
 /// The machine of a client crashes, and the client moves to a cut-off machine that has older content than the client.
-/// That machine cannot know which content is newer, so it must report a difference and mark the reply as stale. When
-/// the machine has caught up, the client reads the newer content again.
+/// That machine cannot know which content is newer, so it marks the reply as stale, and reports no difference until it has
+/// caught up.
 #[test]
-fn listen_after_partition_reports_change_as_stale() {
-    let is_stale_change = |(_, event): &(Instant, Event)| {
+fn listener_at_a_partitioned_node_keeps_its_content() {
+    let is_withheld = |(_, event): &(Instant, Event)| {
         let Event::Client { machine: 0, event, .. } = event else { return false };
-        matches!(event, ClientEvent::ListenReplied { changed, stale: true, .. } if !changed.is_empty())
+        matches!(event, ClientEvent::ListenReplied { changed, stale: true, .. } if changed.is_empty())
     };
     for seed in testkit::seeds(0..8) {
         let mended_after = Duration::from_millis(200 * (seed % 8));
@@ -217,7 +217,7 @@ fn listen_after_partition_reports_change_as_stale() {
         world.run(Duration::from_secs(4));
         world.stay_down(2);
         world.plan_on(2, world.now(), Fault::Kill);
-        let moved = |world: &World| world.history().iter().any(is_stale_change);
+        let moved = |world: &World| world.history().iter().any(is_withheld);
         assert!(world.run_until(Duration::from_secs(5), moved), "seed {seed}");
         world.run(mended_after);
         world.heal_network();

@@ -65,6 +65,12 @@ fn identity_keeps_its_encoding() {
         encode: Identity::encode,
         decode: |bytes| Identity::decode(bytes).map_err(|error| error.to_string()),
     };
-    let with = |engine| samples().into_iter().map(move |it| Identity { engine, ..it });
+    let with = |engine| {
+        samples().into_iter().map(move |it| Identity {
+            engine,
+            protocols: [(base::NodeId(2), 4)].into(),
+            ..it
+        })
+    };
     format.check(DIRECTORY, &Engine::ALL.into_iter().flat_map(with).collect::<Vec<_>>());
 }

@@ -34,6 +34,16 @@ fn new_protocol_waits_for_oldest_member() {
 }
 
 #[test]
+fn version_of_an_absent_member_survives_a_restart() {
+    let mut world = World::new();
+    for step in ["cluster a,b,c", "+1s", "kill a", "kill b", "kill c", "start a", "start b", "+5s"]
+    {
+        run(&mut world, step);
+    }
+    assert_eq!(plane(&world, "a").outdated_member(2), None);
+}
+
+#[test]
 fn node_without_protocol_in_use_is_refused() {
     let mut world = World::new();
     run(&mut world, "cluster a,b,c");

@@ -2,20 +2,24 @@
 //!
 //! | answers | decision |
 //! |---|---|
-//! | the map was recovered, and so proves nothing | as in the last two rows |
+//! | the map was recovered, and so proves nothing | promote with a loss on the conditions below, or wait |
 //! | a store certainly has every acknowledged write | promote the best eligible store |
 //! | a store is loading, or is silent and may still answer | wait |
 //! | the shard is new | promote its first store |
-//! | the shard is linearizable, and a store is eligible | promote the eligible store that is furthest ahead |
+//! | the shard is linearizable, and a store is eligible | promote the eligible store that is furthest ahead, and record the skipped stores |
 //! | all listed and removed stores have answered, and the primary's files seem complete | promote the store that is furthest ahead |
 //! | an operator accepts the loss, or all stores have answered and the shard is not linearizable | the same, and record a loss |
+//! | after 30 s: the primary has restarted with files that were synced at each write | the same, and record the skipped stores |
+//! | after 30 s: `acks` is `primary`, and a store is eligible | the same, and report a loss until the skipped stores refute it |
+//! | the shard is not linearizable, and a listed store has lost keys | take it off the in-sync list |
 //! | anything else | wait for the silent stores |
 //!
 //! A restarted store cannot know how many writes its files lack: its disk may have failed, or may still hold the keys from
 //! before a full sync. That is why the sixth row needs the answers of the others, and a replica's files alone prove nothing.
-//! In a linearizable shard they do, because a store has confirmed only what its files have.
+//! In a linearizable shard they do, because a store has confirmed only what its files have, unless they are damaged.
+//! The record of the skipped stores brings such damage to light: see `loss.rs`.
 
-use crate::{Cause, KeyState, Members, Position, Run, Shard, StoreName};
+use crate::{Acks, Cause, KeyState, Members, Position, Run, Shard, Skipped, StoreName};
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
@@ -24,6 +28,9 @@ use std::{
 /// Everything that one round has found out.
 pub(super) struct Ballot<'a> {
     pub shard: &'a Shard,
+    pub acks: Acks,
+    /// Whether the election has waited long enough to go on without the silent stores.
+    pub may_skip: bool,
     pub members: &'a Members,
     pub candidates: Vec<Candidate>,
     /// The stores that are silent or loading.
@@ -35,6 +42,8 @@ pub(super) struct Ballot<'a> {
 
 pub(super) enum Decision {
     Promote(Candidate, Cause),
+    /// A failover that rests on the files of a restarted store.
+    Skip(Candidate, Skipped),
     /// Replace the in-sync list, because the shard has no primary to do so. Another election follows.
     List(BTreeSet<StoreName>),
     Wait,
@@ -50,6 +59,8 @@ pub(super) struct Candidate {
     rank: Reverse<usize>,
     pub store: StoreName,
     pub run: Run,
+    /// Whether it has answered [`KeyState::Durable`].
+    is_durable: bool,
 }
 
 impl Ballot<'_> {
@@ -68,14 +79,21 @@ impl Ballot<'_> {
         } else if self.shard.is_linearizable
             && let Some(best) = self.furthest(|it| self.is_eligible(it))
         {
-            self.promote(best)
-        } else if self.has_complete_files() && !self.may_lack_writes() {
+            self.skip(best, false)
+        } else if self.has_complete_files() && self.skipped().is_empty() {
             self.promote(furthest)
         } else if may_accept_loss {
             Decision::Promote(furthest, Cause::Loss)
         } else if self.shard.is_linearizable {
             // A store whose full sync has broken off stays listed, because it will read its files again.
             Decision::Wait
+        } else if self.may_skip && self.has_durable_primary() {
+            self.skip(furthest, false)
+        } else if self.may_skip
+            && self.acks == Acks::Primary
+            && self.candidates.iter().any(|it| self.is_eligible(it))
+        {
+            self.skip_with_loss(furthest)
         } else {
             self.unlist_outdated()
         }
@@ -116,8 +134,43 @@ impl Ballot<'_> {
         store == other || self.members.successors.get(&other.node) == Some(&store.node)
     }
 
-    fn may_lack_writes(&self) -> bool {
-        self.awaited.iter().any(|store| self.is_listed(*store) || self.is_removed(*store))
+    fn has_durable_primary(&self) -> bool {
+        let has_led = |it: &Candidate| {
+            self.shard.is_primary(it.store)
+                && it.position.is_some_and(|position| position.epoch == self.shard.epoch)
+        };
+        self.has_complete_files() && self.candidates.iter().any(|it| it.is_durable && has_led(it))
+    }
+
+    /// The silent stores that may have acknowledged writes which the others lack.
+    fn skipped(&self) -> BTreeSet<StoreName> {
+        self.awaited
+            .iter()
+            .copied()
+            .filter(|store| self.is_listed(*store) || self.is_removed(*store))
+            .collect()
+    }
+
+    fn skip(&self, best: Candidate, is_reported: bool) -> Decision {
+        let stores = self.skipped();
+        if stores.is_empty() || self.members.has_outdated || !self.is_eligible(&best) {
+            self.promote(best)
+        } else if self.accepts_loss {
+            Decision::Promote(best, Cause::Loss)
+        } else {
+            Decision::Skip(best, Skipped { stores, is_reported })
+        }
+    }
+
+    /// Only the former primary knows how far it got. If its files are gone, no returning store can refute the loss.
+    fn skip_with_loss(&self, best: Candidate) -> Decision {
+        if self.has_complete_files()
+            || self.awaited.iter().any(|store| self.shard.is_primary(*store))
+        {
+            self.skip(best, true)
+        } else {
+            Decision::Promote(best, Cause::Loss)
+        }
     }
 
     fn is_removed(&self, store: StoreName) -> bool {
@@ -164,6 +217,7 @@ pub(super) fn candidates(
             rank: Reverse(rank),
             store: *store,
             run,
+            is_durable: matches!(key_state, KeyState::Durable(_)),
         })
     };
     shard.stores.iter().enumerate().filter_map(candidate).collect()

@@ -186,6 +186,7 @@ impl Store {
         }
         let report = Report {
             switch: None,
+            last_write: self.position().filter(|_| self.is_loaded),
             disk: crate::DiskState::Working,
             acknowledged: self.acknowledged,
             has_databases: false,

@@ -6,8 +6,8 @@ use base::{LogIndex, NodeId, Rng};
 use journal::{Kind, Promotion, ShardEvent, Subject};
 use membership::{Names, Role};
 use shards::{
-    Cause, Command, Effect, EndedMove, Input, Member, Members, Reply, ShardId, Shards, StoreName,
-    Succession,
+    Cause, Command, Effect, EndedMove, Input, Member, Members, Reply, ShardChange, ShardId, Shards,
+    StoreName, Succession,
 };
 use std::{collections::BTreeMap, mem};
 
@@ -15,6 +15,8 @@ const _: () = assert!(shards::ANNOUNCEMENT_BYTES_MAX <= membership::ANNOUNCEMENT
 
 /// Protocol version that introduced the commands and messages of this plane.
 pub(crate) const PROTOCOL: u16 = 3;
+/// Protocol version that introduced promotions without the silent stores.
+pub(crate) const SKIPPING_PROTOCOL: u16 = 4;
 
 impl Plane for Shards {
     type Effect = Effect;
@@ -28,6 +30,8 @@ impl Plane for Shards {
 
     fn command_protocol(command: &Command) -> u16 {
         match command {
+            Command::VerifyLoss { .. }
+            | Command::Change { change: ShardChange::PromoteSkipping(..), .. } => SKIPPING_PROTOCOL,
             Command::Create { .. }
             | Command::SetPolicy { .. }
             | Command::SetVoters { .. }
@@ -100,6 +104,8 @@ impl Node {
         let mut members = Members {
             removed: view.removed.clone(),
             successors: successors(view),
+            has_outdated: self.planes.membership.outdated_member(SKIPPING_PROTOCOL).is_some(),
+            has_standalone_cache: view.cache.is_some(),
             ..Members::default()
         };
         for member in view.members.iter().filter(|it| it.is_self || it.role != Role::None) {

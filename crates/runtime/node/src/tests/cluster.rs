@@ -205,6 +205,7 @@ impl Cluster {
             config: config::Settings::default(),
             access: access::Settings::default(),
             shards: shards::Settings::default(),
+            has_cache_writes: false,
             naming: naming::Settings { work_per_wake: 1, ..naming::Settings::default() },
         };
         let recovered = Recovered { log: disk.log.clone(), clock_high_water: self.high_water };

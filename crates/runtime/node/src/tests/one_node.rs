@@ -50,6 +50,7 @@ fn node(now: Now, durable: &Durable) -> Node {
         config: config::Settings::default(),
         access: access::Settings::default(),
         shards: shards::Settings::default(),
+        has_cache_writes: false,
     };
     let recovered = Recovered { log: durable.log.clone(), clock_high_water: HybridTime::default() };
     Node::new(settings, now, Rng::from_seed([7; 32]), recovered)

@@ -73,9 +73,9 @@ fn write_keys(page: &mut Page, stores: &Stores) {
     stores.add(disk, |it| it.disk_bytes);
     let failing = page.gauge(
         "trine_cache_disk_failing",
-        "1 while changes cannot be written to disk, so that commands that change keys are refused",
+        "1 while writes are refused, because the disk has failed or has no room left for the store",
     );
-    stores.add(failing, |it| (it.disk == CacheDisk::Failing).into());
+    stores.add(failing, |it| matches!(it.disk, CacheDisk::Failing | CacheDisk::Full).into());
     let lookups = page.counter("trine_cache_lookups", "Keys that commands have read, by result");
     for (store, status) in &stores.0 {
         lookups.add(&[("store", store), ("result", "hit")], status.hits);

@@ -354,6 +354,7 @@ impl Loop {
 
 /// Creates the store, on its own thread. Returns `None` if its directory cannot be used.
 fn create_store(context: &mut StoreContext) -> Option<StoreHost> {
+    context.host.report_store_damage(context.clock.now(), context.name.number, None);
     let open = |FileSettings { directory: path, .. }: &FileSettings| {
         let directory = RealDirectory::new(path).map(|it| Arc::new(it) as Arc<dyn Directory>);
         directory.inspect_err(|error| {
@@ -363,14 +364,6 @@ fn create_store(context: &mut StoreContext) -> Option<StoreHost> {
     let config_directory = context.files.as_ref().map(open).transpose().ok()?;
     let files =
         config_directory.clone().zip(context.files.as_ref().and_then(|it| it.persist.policy()));
-    if let (None, Some(FileSettings { directory, .. })) = (&files, &context.files)
-        && [aof::DUMP, "appendonlydir"].iter().any(|name| directory.join(name).exists())
-    {
-        tracing::warn!(
-            directory = %directory.display(),
-            "files of the cache are not read, because `persist` is `never`: remove them, or their keys return with another policy"
-        );
-    }
     let (clock, connections_max) = (context.clock, context.permits.total_max);
     let bus = context.cluster.clone().map(|bus| Membership::Bus(bus, context.name));
     let of_name = if context.is_single { Membership::Single } else { Membership::Shards };
@@ -399,6 +392,11 @@ fn refuse_files(context: &StoreContext, error: &dyn Display) {
     tracing::error!(
         %error,
         "cache not started: repair its files, or move them to another directory to begin without keys, and run `trine cache restart STORE`"
+    );
+    context.host.report_store_damage(
+        context.clock.now(),
+        context.name.number,
+        Some(error.to_string().into()),
     );
     context.metrics.set_idle();
     context.state.send_replace(CacheState::Closed);

@@ -3,7 +3,11 @@
 
 use super::{
     CacheListener, Mail, Mailbox, StoreContext, StoreSettings, StoreThread, accounts,
-    bus::PreparedBus, migrations, node_mail::NodeMail, store_thread::Requests,
+    bus::PreparedBus,
+    disk_space::{self, Shares},
+    migrations,
+    node_mail::NodeMail,
+    store_thread::Requests,
 };
 use crate::{
     BusSettings, peer::PeerContext, phase::Phase, settings::stores::StoreNumber, spawn::spawn_in,
@@ -53,6 +57,7 @@ pub(crate) struct CacheTask {
     listener: Option<CacheListener>,
     context: StoreContext,
     settings: watch::Receiver<StoreSettings>,
+    shares: watch::Receiver<Shares>,
     /// Settings for a member of a Redis Cluster.
     bus: BusSettings,
     /// Whether the store is a member of a Redis Cluster. It then runs regardless of the caches of
@@ -80,6 +85,7 @@ impl CacheTask {
         listener: CacheListener,
         context: StoreContext,
         settings: watch::Receiver<StoreSettings>,
+        shares: watch::Receiver<Shares>,
         bus: BusSettings,
         peers: Option<PeerContext>,
     ) -> (Self, StoreAccess) {
@@ -95,6 +101,7 @@ impl CacheTask {
             listener,
             context,
             settings,
+            shares,
             bus,
             is_member: has_bus || peers.is_some(),
             has_bus,
@@ -156,6 +163,12 @@ impl CacheTask {
                         tracing::error!(%address, %error, "cache not started: free its port, or choose another with --listen-redis");
                     } else {
                         tracing::error!(%address, %error, "cache not started");
+                        let StoreContext { host, clock, name, .. } = &self.context;
+                        host.report_store_damage(
+                            clock.now(),
+                            name.number,
+                            Some(error.to_string().into()),
+                        );
                     }
                     self.context.state.send_replace(CacheState::Closed);
                 }
@@ -199,6 +212,10 @@ impl CacheTask {
         }
         let accounts = accounts::accounts(host, clock, self.address, thread.mailbox.clone());
         spawn_in(&mut tasks, accounts.run(account_requests, phase.clone()));
+        spawn_in(
+            &mut tasks,
+            disk_space::pass_on(self.shares.clone(), number, thread.mailbox.clone()),
+        );
         let mailbox = thread.mailbox.clone();
         spawn_in(&mut tasks, migrations::run(migration_requests, mailbox, phase.clone()));
         if let Some(bus) = bus {

@@ -8,7 +8,9 @@ use crate::{
     phase::Phase,
     resp::{
         CacheListener, CacheMetrics, CacheState, CacheTask, FileSettings, StoreContext,
-        StoreSettings, pass_operator_requests,
+        StoreSettings,
+        disk_space::{Shares, StoreDirectories},
+        pass_operator_requests,
     },
     settings::stores::StoreNumber,
     spawn::spawn,
@@ -46,6 +48,10 @@ impl RunningServer {
         phase: &watch::Receiver<Phase>,
     ) -> watch::Sender<StoreSettings> {
         let (settings_sender, store_settings) = watch::channel(StoreSettings::of(settings));
+        let (shares_sender, shares) = watch::channel(Shares::new());
+        if let Some(directories) = StoreDirectories::of(settings) {
+            self.tasks.push(spawn(directories.run(shares_sender, phase.clone())));
+        }
         let mut stores = Vec::new();
         for (listener, number) in listeners.into_iter().zip(StoreNumber::all(settings.cache.stores))
         {
@@ -54,8 +60,15 @@ impl RunningServer {
             let (state, metrics) = (context.state.subscribe(), context.metrics.clone());
             let bus = settings.cache.bus.of_store(number);
             let peers = self.host.has_stores().then(|| peers.clone());
-            let (task, access) =
-                CacheTask::new(number, listener, context, store_settings.clone(), bus, peers);
+            let (task, access) = CacheTask::new(
+                number,
+                listener,
+                context,
+                store_settings.clone(),
+                shares.clone(),
+                bus,
+                peers,
+            );
             stores.push(access);
             let span = match settings.cache.stores {
                 1 => self.span.clone(),

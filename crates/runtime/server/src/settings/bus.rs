@@ -23,12 +23,13 @@ const NODE_TIMEOUTS: RangeInclusive<Duration> =
     Duration::from_millis(100)..=Duration::from_secs(3600);
 
 /// Kind of address by which redirects name other stores. The values are the same as in Redis.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub enum Endpoint {
     Ip,
     Hostname,
     #[serde(rename = "unknown-endpoint")]
+    #[value(name = "unknown-endpoint")]
     Unknown,
 }
 
@@ -93,7 +94,7 @@ impl BusSettings {
                 flags.cache_bus_port,
                 cache.listen.filter(|_| cache.cluster == CacheCluster::Manual),
             )?,
-            allow: parse_all("cache.bus_allow", flags.cache_bus_allow())?,
+            allow: parse_all("cache-bus-allow", flags.cache_bus_allow())?,
             announced_ip: flags
                 .cache_announce_ip
                 .or(advertised_ip)

@@ -131,10 +131,10 @@ impl ShardSettings {
             CacheBalance::Slots => Balance::Slots,
             CacheBalance::Off => Balance::Off,
         };
-        let replace_after = time("cache.replace_after", &flags.cache_replace_after())?;
+        let replace_after = time("cache-replace-after", &flags.cache_replace_after())?;
         let zone = flags.cache_zone.as_ref().map(|zone| label("cache-zone", zone, ZONE_BYTES_MAX));
         Ok(Self {
-            name: label("cache.name", &flags.cache_name(), NAME_BYTES_MAX)?,
+            name: label("cache-name", &flags.cache_name(), NAME_BYTES_MAX)?,
             zone: zone.transpose()?.unwrap_or_default(),
             policy: Policy { replicas, acks, replace_after, balance, is_single },
             keeps_replicas: flags.is_cache_linearizable() && flags.cache_replicas.is_none(),

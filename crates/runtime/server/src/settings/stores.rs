@@ -2,7 +2,7 @@
 
 use super::{
     SettingsError,
-    cache::{CacheCluster, CacheSettings},
+    cache::{CacheCluster, CachePersist, CacheSettings},
 };
 use slots::NodesFile;
 use std::{
@@ -12,6 +12,7 @@ use std::{
 
 /// Maximum number of stores of a node. Each pair of stores keeps two connections.
 const STORES_MAX: u16 = 64;
+const SEE_MANUAL: &str = "See \"Change the cache's mode\" in the manual";
 
 /// Number of a store on its node, starting at 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,38 +69,70 @@ pub(super) fn check(cache: &CacheSettings, data: Option<&Path>) -> Result<(), Se
     {
         return invalid(format!("{stores} ports from {port} on exceed 65535: choose a lower port"));
     }
-    let data = data.filter(|_| cache.cluster != CacheCluster::Off);
-    if let Some((store, directory)) = data.and_then(|data| last_dropped(*stores, data)) {
-        return invalid(format!(
-            "{} has the files of store {store}, whose keys would be missing: run {store} stores in the former mode, \
-             or delete this directory once other stores have its slots",
-            directory.display()
-        ));
-    }
-    let directories =
-        data.into_iter().flat_map(|data| StoreNumber::all(*stores).map(|it| it.directory(data)));
-    let mut nodes_files = directories.map(|directory| directory.join(crate::resp::NODES_FILE));
-    if let Some(path) = nodes_files.find(|path| cache.has_map() && is_in_redis_cluster(path)) {
-        let problem = format!(
-            "{} belongs to a Redis Cluster, whose keys this mode would not keep: choose manual, and run `trine cache adopt`",
-            path.display()
-        );
-        return Err(SettingsError::Value { name: "cache-cluster", problem });
+    data.filter(|_| cache.cluster != CacheCluster::Off)
+        .map_or(Ok(()), |data| check_files(cache, data))
+}
+
+/// Refuses settings that would leave keys in the data directory unread. The node later compares the settings with the cluster.
+fn check_files(cache: &CacheSettings, data: &Path) -> Result<(), SettingsError> {
+    let refuse = |name, problem: String| {
+        Err(SettingsError::Value { name, problem: format!("{problem}. {SEE_MANUAL}") })
+    };
+    for store in (1..=STORES_MAX).rev().map(StoreNumber) {
+        let directory = store.directory(data);
+        let nodes_file = directory.join(crate::resp::NODES_FILE);
+        let path = directory.display();
+        if store.0 > cache.stores && (nodes_file.exists() || aof::has_writes(&directory)) {
+            return refuse(
+                "cache-stores",
+                format!(
+                    "{path} has the files of store {store}, whose keys would be missing: run {store} stores in the former mode, \
+                     or delete this directory once other stores have its slots"
+                ),
+            );
+        }
+        let members = redis_cluster_size(&nodes_file);
+        if members > 0 && cache.has_map() || members > 1 && cache.cluster == CacheCluster::Single {
+            return refuse(
+                "cache-cluster",
+                format!(
+                    "{path} belongs to a Redis Cluster, whose keys this mode would not keep: choose manual, and run `trine cache adopt`"
+                ),
+            );
+        }
+        if cache.persist == CachePersist::Never && aof::has_writes(&directory) {
+            return refuse(
+                "cache-persist",
+                format!(
+                    "{path} has keys, which `never` would not read: keep the former value, or move the keys' files away"
+                ),
+            );
+        }
     }
     Ok(())
 }
 
-fn is_in_redis_cluster(nodes_file: &Path) -> bool {
-    let file = files::read_unlinked(nodes_file).ok().and_then(|it| NodesFile::parse(&it).ok());
-    file.is_some_and(|it| it.sealed.is_none() && it.nodes.iter().any(|node| !node.slots.is_empty()))
+/// # Errors
+/// If a node without a disk is given a data directory whose cache it would not read.
+pub(super) fn check_unused_directory(data: &Path) -> Result<(), SettingsError> {
+    let Some(store) = last_written(data) else { return Ok(()) };
+    let problem = format!(
+        "{} has keys, which a node in memory would not read: remove either --memory or --data. {SEE_MANUAL}",
+        store.directory(data).display()
+    );
+    Err(SettingsError::Value { name: "memory", problem })
 }
 
-/// Finds the highest-numbered store above `stores` that still has files in the data directory.
-fn last_dropped(stores: u16, data: &Path) -> Option<(StoreNumber, PathBuf)> {
-    let dropped = (stores + 1..=STORES_MAX).rev().map(StoreNumber);
-    dropped
-        .map(|store| (store, store.directory(data)))
-        .find(|(_, directory)| directory.read_dir().is_ok_and(|mut files| files.next().is_some()))
+/// The highest-numbered store whose files contain any write.
+pub(crate) fn last_written(data: &Path) -> Option<StoreNumber> {
+    (1..=STORES_MAX).map(StoreNumber).rfind(|store| aof::has_writes(&store.directory(data)))
+}
+
+/// Number of members of the Redis Cluster that this file describes. 0 unless its bus assigns slots.
+fn redis_cluster_size(nodes_file: &Path) -> usize {
+    let file = files::read_unlinked(nodes_file).ok().and_then(|it| NodesFile::parse(&it).ok());
+    file.filter(|it| it.sealed.is_none() && it.nodes.iter().any(|node| !node.slots.is_empty()))
+        .map_or(0, |file| file.nodes.len())
 }
 
 #[cfg(test)]

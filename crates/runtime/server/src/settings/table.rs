@@ -76,11 +76,9 @@ settings! {
     /// Keep the stores of a shard apart from other nodes of this zone
     cache_zone: String, flag "NAME", needs Shards;
     /// Form one cache with the nodes that have the same name here
-    #[arg(skip)]
-    cache_name: String = "default", needs Shards;
+    cache_name: String = "default", flag "NAME", needs Shards;
     /// Give the places of a node to spare stores after it has been down for this time
-    #[arg(skip)]
-    cache_replace_after: String = "10m", needs Shards;
+    cache_replace_after: String = "10m", flag "TIME", needs Shards;
     /// Suspect another store of a Redis Cluster after this time without an answer
     cache_node_timeout: String = "15s", flag "TIME", needs RedisCluster;
     /// Choose when writes to the cache become durable
@@ -111,26 +109,20 @@ settings! {
     #[arg(skip)]
     cache_config: Vec<String>, needs Cache;
     /// Accept other stores of a Redis Cluster on this port, instead of the client port + 10000
-    #[arg(skip)]
-    cache_bus_port: u16, needs RedisCluster;
-    /// Exchange messages of the cluster bus only with these networks
-    #[arg(skip)]
-    cache_bus_allow: Vec<String> = ["127.0.0.0/8", "::1"], needs RedisCluster;
+    cache_bus_port: u16, flag "PORT", needs RedisCluster;
+    /// Exchange messages of the cluster bus only with this network; can be repeated
+    #[arg(value_delimiter = ',')]
+    cache_bus_allow: Vec<String> = ["127.0.0.0/8", "::1"], flag "CIDR", shown "127.0.0.0/8,::1", needs RedisCluster;
     /// Announce this IP address to other stores and to clients
-    #[arg(skip)]
-    cache_announce_ip: IpAddr, needs Shards;
+    cache_announce_ip: IpAddr, flag "IP", needs Shards;
     /// Announce this host name to clients
-    #[arg(skip)]
-    cache_announce_hostname: String, needs Shards;
+    cache_announce_hostname: String, flag "HOST", needs Shards;
     /// Announce this client port instead of that of the listener
-    #[arg(skip)]
-    cache_announce_port: u16, needs Shards;
+    cache_announce_port: u16, flag "PORT", needs Shards;
     /// Announce this bus port instead of that of the listener
-    #[arg(skip)]
-    cache_announce_bus_port: u16, needs RedisCluster;
+    cache_announce_bus_port: u16, flag "PORT", needs RedisCluster;
     /// Name other stores in redirects by this kind of address
-    #[arg(skip)]
-    cache_endpoint: Endpoint = "ip", needs Shards;
+    cache_endpoint: Endpoint = "ip", flag "KIND", needs Shards;
 
     /// Join the cluster of the node at this address; can be repeated
     #[arg(value_delimiter = ',')]

@@ -219,7 +219,7 @@ impl StoreState {
 
     fn apply_import(&mut self) -> Result<(), Obstacle> {
         let may_change = self.may_change_keys();
-        let Self { cluster, keyspace, replication, .. } = self;
+        let Self { cluster, keyspace, replication, persistence, .. } = self;
         let transfer = cluster.as_mut().and_then(|member| member.shard_mut()?.transfer.as_mut());
         let Some(super::Transfer { side: Side::Target(import), flushes, slots, .. }) = transfer
         else {
@@ -232,6 +232,7 @@ impl StoreState {
             let read = reader.apply(keyspace, &import.input).map_err(obstacle)?;
             import.input.drain(..read);
             keyspace.check_memory().map_err(|_| Obstacle::Memory)?;
+            persistence.check_space().map_err(|_| Obstacle::Disk)?;
             if !import.input.starts_with(b"#") {
                 break;
             }

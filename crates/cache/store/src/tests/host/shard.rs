@@ -433,7 +433,11 @@ fn acknowledged_copy_makes_room_for_dropped_slots() {
             epoch,
             kept: None,
             unix_ms: 0,
-            is_acknowledged,
+            state: if is_acknowledged {
+                shards::LossState::Acknowledged
+            } else {
+                shards::LossState::Open
+            },
         });
         let lease_end = machine.now.instant.after(shards::LEASE);
         machine.order(recovered, Duty::Lead(Leading { lease_end, ..terms() }));

@@ -143,6 +143,9 @@ impl Cluster {
             netns.as_ref().map_or(Vec::new(), |netns| vec!["ip", "netns", "exec", netns]);
         program.push(node.program.to_str().expect("plain text"));
         let cache = |flags: &str| {
+            if flags == "--cache-cluster off" {
+                return format!("--name node{k}");
+            }
             let mode = if flags.contains("--cache-cluster") { "" } else { "--cache-cluster auto" };
             // On a busy machine, a script that fills a large key can reach any time limit.
             let scripts = "--cache-script-time-limit 0";

@@ -5,6 +5,7 @@ mod busy;
 mod faults;
 mod functions;
 mod runbooks;
+mod settings;
 mod single;
 
 use super::nodes::Cluster;

@@ -32,7 +32,7 @@ fn check_keys(status: &CacheStatus) -> Result<(), Problem> {
     let why = match status.disk {
         CacheDisk::Off if status.keys > 0 => "its keys are only in memory",
         CacheDisk::Failing => "its disk fails, so its last writes are only in memory",
-        CacheDisk::Off | CacheDisk::Loading | CacheDisk::Ok => return Ok(()),
+        CacheDisk::Off | CacheDisk::Loading | CacheDisk::Ok | CacheDisk::Full => return Ok(()),
     };
     Err(Problem::conflict(
         NOT_RESTARTED,

@@ -13,8 +13,8 @@ use edge::{CacheDisk, NodeResponse, Right, StoreOverview, ask};
 pub(crate) const PATH: &str = "/v1/cache";
 
 /// Disk states in order of priority. The whole cache reports the first state in this list that any store is in.
-const DISK_STATES: [CacheDisk; 4] =
-    [CacheDisk::Failing, CacheDisk::Loading, CacheDisk::Ok, CacheDisk::Off];
+const DISK_STATES: [CacheDisk; 5] =
+    [CacheDisk::Failing, CacheDisk::Full, CacheDisk::Loading, CacheDisk::Ok, CacheDisk::Off];
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     Ok(super::read(

@@ -1,4 +1,4 @@
-//! GET /v1/cluster/ok-to-stop: whether stopping some nodes would cost the quorum, or a shard's last in-sync copy.
+//! GET /v1/cluster/ok-to-stop: whether the other nodes can serve all that is served now.
 //!
 //! Gossip and the map are seconds behind a failure. So a node counts only if it answers GET /v1/cluster/redundancy now.
 
@@ -13,10 +13,13 @@ use api_types::{NodeRedundancy, OkToStop, Redundancy};
 use base::NodeId;
 use edge::{HealthState, Right};
 use membership::Role;
+use shards::{Acks, Shard, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let nodes = request.params.required("nodes", "names of nodes, separated by commas")?;
+    let accepts_pause =
+        request.params.take_as("accept_pause", "`true` or `false`")?.unwrap_or(false);
     let node_only = request.node_only;
     Ok(Plan::new(Right::To(Action::Read, Resource::Server), move |cx| {
         if node_only {
@@ -26,8 +29,13 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
         let stopping = nodes.split(',').map(|name| names::current_member(name, cx.views));
         let stopping = stopping.collect::<Result<BTreeSet<NodeId>, Problem>>()?;
         all_nodes::read(cx, "/v1/cluster/redundancy".into(), move |cx, responses| {
-            let reasons = objections(cx, &stopping, &by_node(responses));
-            json(&OkToStop { ok: reasons.is_empty(), reasons })
+            let check = Check {
+                stopping,
+                answers: by_node(responses),
+                reasons: Vec::new(),
+                pauses: Vec::new(),
+            };
+            json(&check.run(cx, accepts_pause))
         })
     }))
 }
@@ -54,56 +62,127 @@ fn by_node(responses: Responses) -> BTreeMap<NodeId, NodeRedundancy> {
     answers.collect()
 }
 
-fn objections(
-    cx: &Context<'_>,
-    stopping: &BTreeSet<NodeId>,
-    answers: &BTreeMap<NodeId, NodeRedundancy>,
-) -> Vec<String> {
-    let Some(cluster) = cx.views.cluster() else {
-        return vec!["this node belongs to no cluster yet".to_owned()];
-    };
-    let remaining =
-        |node: NodeId| answers.get(&node).filter(|it| it.serving && !stopping.contains(&node));
-    let mut reasons = Vec::new();
+struct Check {
+    stopping: BTreeSet<NodeId>,
+    answers: BTreeMap<NodeId, NodeRedundancy>,
+    /// Objections that waiting, a repair or stopping fewer nodes can remove.
+    reasons: Vec<String>,
+    /// See [`OkToStop::pauses`].
+    pauses: Vec<String>,
+}
 
-    let voters = cluster.members.iter().filter(|member| member.role == Role::Voter);
-    let quorum = voters.clone().count() / 2 + 1;
-    let serving = voters.filter_map(|voter| remaining(voter.node)).count();
-    if serving < quorum {
-        reasons
-            .push(format!("the quorum is {quorum}, but {serving} of the other voters would serve"));
-    }
-    if cluster.is_joint {
-        reasons.push("the voters are changing, and the former ones are still needed".to_owned());
-    }
-
-    let shards = cx.views.shards();
-    let keeps_leases = |list: &BTreeSet<NodeId>| {
-        list.is_empty() || 2 * list.iter().filter_map(|node| remaining(*node)).count() > list.len()
-    };
-    if reasons.is_empty() && !shards.map.voters.lists().all(keeps_leases) {
-        reasons.push("the cache's leases still depend on a former voter".to_owned());
-    }
-    for (id, shard) in &shards.map.shards {
-        let is_affected = shard.stores.iter().any(|store| stopping.contains(&store.node));
-        let listed = shard.stores.iter().filter(|store| shard.is_listed(**store));
-        let mut others = listed.filter_map(|store| remaining(store.node));
-        if is_affected && !others.any(|node| node.shards.contains(id)) {
-            reasons.push(format!("shard {id} has no in-sync copy on another serving node"));
+impl Check {
+    fn run(mut self, cx: &Context<'_>, accepts_pause: bool) -> OkToStop {
+        match cx.views.cluster() {
+            Some(cluster) => {
+                let shards = cx.views.shards();
+                self.check_voters(&cluster, &shards.map);
+                for (id, shard) in &shards.map.shards {
+                    self.check_shard(*id, shard, &shards);
+                }
+                self.check_other_modes(&cluster, &shards);
+            }
+            None => self.reasons.push("this node belongs to no cluster yet".to_owned()),
         }
+        let Self { mut reasons, pauses, .. } = self;
+        if !accepts_pause {
+            reasons.extend(pauses.iter().cloned());
+        }
+        OkToStop { ok: reasons.is_empty(), reasons, pauses }
     }
 
-    for node in stopping.iter().filter(|node| !shards.nodes.contains_key(node)) {
-        let name = cluster.names.of(*node);
-        if cluster.cache == Some(*node) {
-            reasons.push(format!("{name} has the only copy of the cache"));
-        } else if cluster.with_stores.contains(node) {
-            reasons.push(format!(
-                "{name} runs stores in `manual` mode, whose replicas this check cannot verify"
+    /// The answer of a node that serves, and does not stop.
+    fn remaining(&self, node: NodeId) -> Option<&NodeRedundancy> {
+        self.answers.get(&node).filter(|it| it.serving && !self.stopping.contains(&node))
+    }
+
+    fn count_remaining(&self, nodes: &BTreeSet<NodeId>) -> usize {
+        nodes.iter().filter_map(|node| self.remaining(*node)).count()
+    }
+
+    fn check_voters(&mut self, cluster: &membership::View, map: &shards::Map) {
+        let voters = cluster.members.iter().filter(|member| member.role == Role::Voter);
+        let voters: BTreeSet<NodeId> = voters.map(|member| member.node).collect();
+        let quorum = voters.len() / 2 + 1;
+        let mut needed = quorum;
+        if quorum == voters.len() && voters.intersection(&self.stopping).count() == 1 {
+            self.pauses.push(
+                "the quorum needs every voter, because there are fewer than three".to_owned(),
+            );
+            needed -= 1;
+        }
+        let serving = self.count_remaining(&voters);
+        if serving < needed {
+            self.reasons.push(format!(
+                "the quorum is {quorum}, but {serving} of the other voters would serve"
             ));
         }
+        if cluster.is_joint {
+            self.reasons
+                .push("the voters are changing, and the former ones are still needed".to_owned());
+        }
+        let keeps_leases = |list: &BTreeSet<NodeId>| {
+            list.is_empty() || *list == voters || 2 * self.count_remaining(list) > list.len()
+        };
+        if self.reasons.is_empty() && !map.voters.lists().all(keeps_leases) {
+            self.reasons.push("the cache's leases still depend on a former voter".to_owned());
+        }
     }
-    reasons
+
+    fn check_shard(&mut self, id: ShardId, shard: &Shard, view: &shards::View) {
+        let stopping =
+            shard.stores.iter().filter(|store| self.stopping.contains(&store.node)).count();
+        if stopping == 0 {
+            return;
+        }
+        let policy = view.map.policy(shard);
+        let mut needed = 1 + usize::from(policy.acks.needs_replica());
+        let nodes = view.nodes.values().filter(|node| node.stores.cache == shard.cache).count();
+        let possible = nodes.min(usize::from(policy.replicas) + 1).max(shard.stores.len());
+        if possible <= needed && stopping == 1 {
+            self.pauses.push(match policy.acks {
+                Acks::Primary => {
+                    format!("shard {id} has no replica, so its keys would be unavailable")
+                }
+                Acks::Replica => {
+                    format!("shard {id} needs two replicas to accept writes while a node is down")
+                }
+                Acks::Durable => format!(
+                    "shard {id} needs two replicas to serve reads and writes while a node is down"
+                ),
+            });
+            needed = possible - 1;
+        } else if shard.in_sync.is_empty() {
+            // It already rejects whatever needs a replica.
+            needed = 1;
+        }
+        let listed = shard.stores.iter().filter(|store| shard.is_listed(**store));
+        let copies = listed
+            .filter_map(|store| self.remaining(store.node))
+            .filter(|node| node.shards.contains(&id))
+            .count();
+        if copies < needed {
+            self.reasons.push(match copies {
+                0 => format!("shard {id} has no in-sync copy on another serving node"),
+                _ => format!(
+                    "shard {id} needs two in-sync copies on other serving nodes, but has one"
+                ),
+            });
+        }
+    }
+
+    fn check_other_modes(&mut self, cluster: &membership::View, shards: &shards::View) {
+        for node in self.stopping.iter().filter(|node| !shards.nodes.contains_key(node)) {
+            let name = cluster.names.of(*node);
+            if cluster.cache == Some(*node) {
+                self.pauses.push(format!("{name} has the only copy of the cache"));
+            } else if cluster.with_stores.contains(node) {
+                self.reasons.push(format!(
+                    "{name} runs stores in `manual` mode, whose replicas this check cannot verify"
+                ));
+            }
+        }
+    }
 }
 
 impl Merge for Redundancy {

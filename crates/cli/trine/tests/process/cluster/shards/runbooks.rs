@@ -288,3 +288,27 @@ fn accepted_loss_is_reported_and_its_keys_are_kept() {
         assert_repaired(&cluster, ALL);
     }
 }
+
+#[test]
+#[ignore = "needs root and mount namespaces"]
+fn cache_leaves_room_for_configs_and_can_be_emptied() {
+    let mut cluster = Cluster::on_loopback(1).with_cache("--cache-cluster single");
+    let disk = SmallDisk::mount(&cluster.nodes[0].data);
+    cluster.nodes[0].data = disk.path.join("data");
+    let cluster = cluster.started();
+    let mut client = crate::harness::redis::Connection::open(cluster.stores()[0]);
+    let value = "x".repeat(50_000);
+    let mut replies =
+        (0..10_000).map(|key| client.ask(&format!("set {key} {value}")).expect("a reply"));
+    let error = replies.find(|reply| reply != "+OK").expect("the disk is smaller");
+    assert!(error.contains("no room to rewrite"), "{error}");
+    assert!(cluster.log(0).contains("the disk is too small for the cache"));
+    await_warning(&cluster, 0, "cache-disk-failing");
+    assert_eq!(
+        request(cluster.api(0), "POST", "/nacos/v1/cs/configs", "dataId=a&group=g&content=1"),
+        "true"
+    );
+    assert_eq!(client.ask("del 0").as_deref(), Some(":1"));
+    assert_eq!(client.ask("flushall").as_deref(), Some("+OK"));
+    assert_eq!(client.ask("set a 1").as_deref(), Some("+OK"));
+}

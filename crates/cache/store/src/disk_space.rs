@@ -1,0 +1,62 @@
+//! Keeps room on the disk for the next rewrite of the AOF.
+//!
+//! Only a rewrite frees disk space, and it needs room for all keys beside the old files. A store that let its log take this
+//! room could never shrink again. So it rewrites early as space gets short, and rejects growing writes at the limit.
+//!
+//! ```text
+//!  |◄──────────────────────── quota ────────────────────────►|
+//!  |    base    |    logs    |    slack    |    next base    |
+//! ```
+
+/// An early rewrite must free at least this part of the keys' size, which bounds the cost of rewrites for each written byte.
+const GARBAGE_SHARE_MIN: u64 = 16;
+const GARBAGE_BYTES_MIN: u64 = 1 << 20;
+
+/// Disk space for the append-only files of one store, including what they take now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct DiskSpace {
+    /// The store's share. It leaves room for the node and for the other stores.
+    pub quota_bytes: u64,
+    /// The size at which the disk would be full.
+    pub limit_bytes: u64,
+}
+
+impl Default for DiskSpace {
+    /// A disk without a known size.
+    fn default() -> Self {
+        Self { quota_bytes: u64::MAX, limit_bytes: u64::MAX }
+    }
+}
+
+/// Sizes of a store, in bytes.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct DiskUse {
+    /// The base and the logs, including what has not been written yet.
+    pub files: u64,
+    /// Memory of the keys. It stands for the size of the next base, which is rarely larger.
+    pub keys: u64,
+    /// Size of the logs and of the deleted keys since the last base began.
+    pub changes: u64,
+}
+
+impl DiskSpace {
+    /// Whether growing writes must be rejected.
+    pub(crate) fn is_exhausted(self, used: DiskUse) -> bool {
+        self.slack(used) == 0
+    }
+
+    /// Whether a rewrite can succeed, if need be beyond the quota. One that fills the disk would make the log fail, too.
+    pub(crate) fn fits_rewrite(self, used: DiskUse) -> bool {
+        used.files + used.keys.min(used.files) <= self.limit_bytes
+    }
+
+    /// Whether a rewrite would at least double the slack. The rest takes the writes that arrive meanwhile.
+    pub(crate) fn needs_rewrite(self, used: DiskUse) -> bool {
+        let garbage = used.files.saturating_sub(used.keys).min(used.changes);
+        garbage >= self.slack(used).max(used.keys / GARBAGE_SHARE_MIN).max(GARBAGE_BYTES_MIN)
+    }
+
+    fn slack(self, used: DiskUse) -> u64 {
+        self.quota_bytes.saturating_sub(used.files + used.keys)
+    }
+}

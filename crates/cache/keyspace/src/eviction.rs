@@ -94,15 +94,9 @@ impl EvictionPolicy {
 
     /// Chooses the key to evict from a segment: the key with the lowest rank under this policy.
     /// Returns the rank and the index of the key in the segment.
-    fn victim(
-        self,
-        segment: &Segment<Value>,
-        access: Access,
-        rng: &mut Rng,
-    ) -> Option<(u64, usize)> {
+    fn victim(self, segment: &Segment<Value>, rng: &mut Rng) -> Option<(u64, usize)> {
         let mut value = |number| match self {
-            AllKeysLru | VolatileLru => u64::from(!access.idle(segment.access(number))),
-            AllKeysLfu | VolatileLfu => u64::from(access.count(segment.access(number))),
+            AllKeysLru | VolatileLru | AllKeysLfu | VolatileLfu => segment.access(number).rank(),
             VolatileTtl => segment.expires_at(number),
             NoEviction | AllKeysRandom | VolatileRandom => rng.next_u64(),
         };
@@ -179,13 +173,13 @@ impl Keyspace {
         frequency: Option<u8>,
     ) {
         let access = self.access;
-        let bits = if access.counts {
-            frequency.map(|count| access.pack(count))
+        let stamp = if access.counts {
+            frequency.map(|count| access.with_count(count))
         } else {
-            idle.map(|seconds| access.after(seconds))
+            idle.map(|seconds| access.with_idle(seconds))
         };
-        if let (Some(bits), Some(found)) = (bits, self.keys.find(at, key)) {
-            found.restore_access(bits);
+        if let (Some(stamp), Some(found)) = (stamp, self.keys.find(at, key)) {
+            found.restore_access(stamp);
         }
     }
 
@@ -255,7 +249,7 @@ impl Keyspace {
                 policy if policy.needs_expiry() => self.keys.random_expiring_segment(&mut self.rng),
                 _ => self.keys.random_segment(&mut self.rng),
             }?;
-            let victim = self.eviction.victim(segment, self.access, &mut self.rng);
+            let victim = self.eviction.victim(segment, &mut self.rng);
             if let Some((value, number)) = victim
                 && least.as_ref().is_none_or(|(least, _)| value < *least)
             {

@@ -10,8 +10,12 @@
 //! A small entry needs no allocation of its own. If a snapshot still refers to a segment, the first change copies the
 //! segment. This costs only a few kilobytes, however large the table is.
 
-use crate::{access::Access, location::KeyHasher, object::Object};
-use std::sync::atomic::{AtomicU16, Ordering};
+use crate::{
+    access::{Access, Horizon, Stamp},
+    location::KeyHasher,
+    object::Object,
+};
+use std::sync::atomic::{AtomicU16, AtomicU32, Ordering};
 
 pub(crate) const ENTRIES_MAX: usize = 128;
 /// Maximum length of a key or value that is stored in `bytes`. Longer keys and values are stored in `objects`.
@@ -35,13 +39,33 @@ const IS_OBJECT: u8 = 2;
 #[derive(Debug)]
 struct IndexEntry {
     offset: u16,
-    /// Last access of the entry. It may change even while a snapshot shares the segment, because snapshots do not use it.
+    /// The encoded stamp of the entry. It may change even while a snapshot shares the segment, because snapshots do not use it.
     access: AtomicU16,
 }
 
 impl Clone for IndexEntry {
     fn clone(&self) -> Self {
         Self { offset: self.offset, access: AtomicU16::new(self.access.load(Ordering::Relaxed)) }
+    }
+}
+
+/// A horizon that may change in a shared segment, like the stamps that refer to it.
+#[derive(Debug, Default)]
+struct HorizonCell(AtomicU32);
+
+impl HorizonCell {
+    fn get(&self) -> Horizon {
+        Horizon(self.0.load(Ordering::Relaxed))
+    }
+
+    fn set(&self, horizon: Horizon) {
+        self.0.store(horizon.0, Ordering::Relaxed);
+    }
+}
+
+impl Clone for HorizonCell {
+    fn clone(&self) -> Self {
+        Self(AtomicU32::new(self.get().0))
     }
 }
 
@@ -56,7 +80,8 @@ struct Slot<V> {
 pub(crate) struct Segment<V> {
     /// One byte of each key's hash. Only the first `len` bytes are used. Stored inline, because every search reads it first.
     tags: [u8; ENTRIES_MAX],
-    len: usize,
+    len: u32,
+    horizon: HorizonCell,
     places: Vec<IndexEntry>,
     bytes: Vec<u8>,
     objects: Vec<Option<Slot<V>>>,
@@ -112,7 +137,7 @@ struct OwnedEntry<'a, V> {
     key: &'a [u8],
     content: Content<'a, V>,
     expires_at: u64,
-    access: u16,
+    access: Stamp,
 }
 
 struct Head {
@@ -149,6 +174,7 @@ impl<V> Default for Segment<V> {
         Self {
             tags: [0; ENTRIES_MAX],
             len: 0,
+            horizon: HorizonCell::default(),
             places: Vec::new(),
             bytes: Vec::new(),
             objects: Vec::new(),
@@ -162,11 +188,11 @@ impl<V> Default for Segment<V> {
 
 impl<V: Object> Segment<V> {
     pub fn len(&self) -> usize {
-        self.len
+        self.len as usize
     }
 
     fn tags(&self) -> &[u8] {
-        &self.tags[..self.len]
+        &self.tags[..self.len()]
     }
 
     /// Heap memory in bytes, including the segment itself.
@@ -292,30 +318,43 @@ impl<V: Object> Segment<V> {
         self.earliest_expiry = self.earliest_expiry.min(earliest_expiry);
     }
 
-    /// Last access of an entry, as `Access` encodes it: a time for LRU, or a time and a counter for LFU.
-    pub fn access(&self, number: usize) -> u16 {
-        self.places[number].access.load(Ordering::Relaxed)
+    /// The stamp by which LRU and LFU rank an entry.
+    pub fn access(&self, number: usize) -> Stamp {
+        self.horizon.get().decode(self.places[number].access.load(Ordering::Relaxed))
     }
 
     /// Records that an entry was used.
     pub fn set_access(&self, number: usize, access: Access) {
-        let place = &self.places[number].access;
-        let before = place.load(Ordering::Relaxed);
+        let before = self.access(number);
         let after = access.again(before);
         // Skips an unnecessary write, because it would slow down another thread that reads this segment for a snapshot.
         if before != after {
-            place.store(after, Ordering::Relaxed);
+            self.restore_access(number, after);
         }
     }
 
-    /// Replaces the last access of an entry.
-    pub fn restore_access(&self, number: usize, access: u16) {
-        self.places[number].access.store(access, Ordering::Relaxed);
+    /// Replaces the stamp of an entry.
+    pub fn restore_access(&self, number: usize, access: Stamp) {
+        self.places[number].access.store(self.encode_stamp(access), Ordering::Relaxed);
+    }
+
+    /// Encodes a stamp. Every few hours, that advances the horizon, and so changes the bits of all entries.
+    fn encode_stamp(&self, stamp: Stamp) -> u16 {
+        let old = self.horizon.get();
+        let new = old.max(Horizon::covering(stamp));
+        if new != old {
+            for place in &self.places {
+                let stamp = old.decode(place.access.load(Ordering::Relaxed));
+                place.access.store(new.encode(stamp), Ordering::Relaxed);
+            }
+            self.horizon.set(new);
+        }
+        new.encode(stamp)
     }
 
     /// Whether the segment must be split before an entry is added.
     pub fn is_full(&self) -> bool {
-        self.len >= ENTRIES_MAX || !self.has_room()
+        self.len() >= ENTRIES_MAX || !self.has_room()
     }
 
     /// Whether `bytes` has room for one more entry of maximum length. Otherwise the segment must be split first.
@@ -330,16 +369,17 @@ impl<V: Object> Segment<V> {
         key: &[u8],
         content: Content<'_, V>,
         expires_at: u64,
-        access: u16,
+        access: Stamp,
     ) {
         let offset = self.append(key, content, expires_at);
         if self.places.len() == self.places.capacity() {
             let more = (self.places.len() / 8).max(4);
             self.places.reserve_exact(more);
         }
-        self.tags[self.len] = tag;
+        self.tags[self.len()] = tag;
         self.len += 1;
-        self.places.push(IndexEntry { offset, access: AtomicU16::new(access) });
+        let access = AtomicU16::new(self.encode_stamp(access));
+        self.places.push(IndexEntry { offset, access });
     }
 
     /// Writes an entry at the end of `bytes` and returns its offset.
@@ -490,7 +530,7 @@ impl<V: Object> Segment<V> {
         let object = self.drop_object(&head);
         self.forget(&head);
         self.len -= 1;
-        self.tags[number] = self.tags[self.len];
+        self.tags[number] = self.tags[self.len()];
         self.places.swap_remove(number);
         self.compact_if_sparse();
         object

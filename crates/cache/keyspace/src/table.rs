@@ -12,7 +12,7 @@ pub(crate) use parts::IntoSegments;
 pub(crate) use walk::ReadCursor;
 
 use crate::{
-    access::Access,
+    access::{Access, Stamp},
     location::{KeyHasher, Location},
     object::Object,
     segment::{Content, Entry, NEVER, Segment},
@@ -75,13 +75,13 @@ impl<'a, V: Object> Found<'a, V> {
         self.segment.first_expiry(self.number)
     }
 
-    /// Last access, as `Access` encodes it: a time for LRU, or a time and a counter for LFU.
-    pub fn access(&self) -> u16 {
+    /// The stamp by which LRU and LFU rank the entry.
+    pub fn access(&self) -> Stamp {
         self.segment.access(self.number)
     }
 
-    /// Overwrites the last access with an encoded value, for a key that comes from an RDB file or from `RESTORE`.
-    pub fn restore_access(&self, access: u16) {
+    /// Overwrites the stamp, for a key that comes from an RDB file or from `RESTORE`.
+    pub fn restore_access(&self, access: Stamp) {
         self.segment.restore_access(self.number, access);
     }
 

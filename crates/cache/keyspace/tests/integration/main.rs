@@ -2,6 +2,7 @@
 
 mod common;
 mod effects;
+mod idle_keys;
 mod laws;
 mod log;
 mod rights;

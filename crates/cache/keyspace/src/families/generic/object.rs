@@ -1,6 +1,7 @@
 //! `OBJECT`: facts about how a value is stored.
 
 use crate::{
+    access::Stamp,
     call::{Call, parse_integer},
     error::CommandError,
     segment::Stored,
@@ -38,20 +39,20 @@ pub fn encoding(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 pub fn idletime(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let Some(bits) = last_access(call) else { return Ok(()) };
+    let Some(stamp) = last_access(call) else { return Ok(()) };
     if call.keyspace.access.counts {
         return Err("ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.".into());
     }
-    call.reply.integer(i64::from(call.keyspace.access.idle(bits)));
+    call.reply.integer(i64::from(call.keyspace.access.idle(stamp)));
     Ok(())
 }
 
 pub fn freq(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let Some(bits) = last_access(call) else { return Ok(()) };
+    let Some(stamp) = last_access(call) else { return Ok(()) };
     if !call.keyspace.access.counts {
         return Err("ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.".into());
     }
-    call.reply.integer(i64::from(call.keyspace.access.count(bits)));
+    call.reply.integer(i64::from(call.keyspace.access.count(stamp)));
     Ok(())
 }
 
@@ -62,9 +63,9 @@ pub fn refcount(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Returns the bits that record when (LRU) or how often (LFU) a key was used.
+/// Returns the stamp that records when (LRU) or how often (LFU) a key was used.
 /// If the key does not exist, replies with null and returns `None`.
-fn last_access(call: &mut Call<'_, '_>) -> Option<u16> {
+fn last_access(call: &mut Call<'_, '_>) -> Option<Stamp> {
     let key = &call.args[2];
     let at = call.keyspace.locate(key);
     if call.keyspace.peek(at, key).is_none() {

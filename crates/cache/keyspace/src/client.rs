@@ -50,9 +50,8 @@ pub struct Caller {
     pub may_wait: bool,
     /// Whether a script calls the command.
     pub is_script: bool,
-    /// Whether the command runs even if the memory is full. True, for example, in a script that has
-    /// already written, because the script must not stop halfway. Commands such as `SETRANGE` and
-    /// `COPY`, whose result can be much larger than their arguments, still check the limit.
+    /// Whether the command runs even if the memory is full. True in a transaction, and in a script that has already
+    /// written, because they must not stop halfway. They may exceed the limit only by a fixed overdraft.
     pub ignores_memory_limit: bool,
     /// Whether commands leave the LRU time or LFU counter of a key unchanged. True after
     /// `CLIENT NO-TOUCH`, and for commands that are replayed from a log.

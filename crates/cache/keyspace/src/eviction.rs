@@ -7,6 +7,7 @@
 use crate::{
     access::Access,
     error::CommandError,
+    growth::OVERDRAFT_BYTES,
     key_map::KeyLocation,
     keyspace::Keyspace,
     observers::Class,
@@ -15,9 +16,11 @@ use crate::{
 };
 use base::Rng;
 
-/// Maximum number of keys that one command can evict. If the memory is still full after that, the command is refused.
+/// Maximum number of keys that one command can evict. Later turns evict the rest.
 const VICTIMS_MAX: usize = 16 * 1024;
-/// Maximum number of keys that one turn evicts after the memory limit was lowered.
+/// Commands that need memory are refused while eviction is further behind than this.
+const BACKLOG_BYTES_MAX: usize = OVERDRAFT_BYTES / 4;
+/// Maximum number of keys that one turn evicts in the background.
 const VICTIMS_PER_TURN: usize = 128;
 
 /// Eviction examines random segments until it has seen this many keys and `Keyspace::eviction_samples`, or `COMPARED_SEGMENTS` segments.
@@ -200,13 +203,20 @@ impl Keyspace {
                 return Ok(());
             }
             if !self.evict() {
-                break;
+                return Err(CommandError::OutOfMemory);
             }
         }
-        if is_full(self) { Err(CommandError::OutOfMemory) } else { Ok(()) }
+        self.is_shrinking = true;
+        let backlog = (self.heap_size() + needed).saturating_sub(self.max_memory);
+        if backlog > BACKLOG_BYTES_MAX { Err(CommandError::OutOfMemory) } else { Ok(()) }
     }
 
-    /// Evicts a batch of keys in each turn until the store is within a lowered memory limit. Write
+    /// Lets the next turns evict what a transaction or script has stored beyond the limit.
+    pub fn schedule_eviction(&mut self) {
+        self.is_shrinking |= self.eviction != NoEviction && self.excess_bytes() > 0;
+    }
+
+    /// Evicts a batch of keys in each turn until the store is within its memory limit. Write
     /// commands then have fewer keys to evict themselves.
     pub(crate) fn shrink(&mut self) {
         if self.is_paused {

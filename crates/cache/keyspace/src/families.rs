@@ -14,6 +14,7 @@ mod sorted_set;
 mod stream;
 mod string;
 
+pub(crate) use bitmap::bitfield_len;
 pub(crate) use generic::sort_target;
 pub(crate) use stream::group_read_keys;
 

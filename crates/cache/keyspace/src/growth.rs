@@ -1,25 +1,57 @@
 //! Checks before a command makes the store grow: the memory limit, and the length of keys.
 //!
-//! They never reject a command of a log. So data from before a limit still loads, and clients can read and delete it.
+//! They never reject a command of the store's files or of its primary. So data from before a limit still loads,
+//! and clients can read and delete it.
 
-use crate::{call::Call, command::Command, error::CommandError};
+mod forecast;
+
+pub use forecast::Forecast;
+
+use crate::{
+    arguments::Arguments, call::Call, command::Command, error::CommandError, keyspace::Keyspace,
+    strings::VALUE_BYTES_MAX,
+};
 
 /// Default of [`Keyspace::key_bytes_max`](crate::Keyspace::key_bytes_max).
 pub const KEY_BYTES_DEFAULT: usize = 64 << 10;
-/// Size by which the scripts that ignore the memory limit may exceed it together. One script can produce half as much, so a
-/// script that begins within the limit is not interrupted.
-const SCRIPT_OVERDRAFT_BYTES: usize = 128 << 20;
+/// Size by which all transactions and scripts together may exceed the memory limit, so that it does not interrupt them.
+/// One script can produce half as much.
+pub(crate) const OVERDRAFT_BYTES: usize = 128 << 20;
+/// A larger result of a script's command gets no overdraft, because it would use up most of what the script may produce.
+const SCRIPT_RESULT_BYTES_MAX: usize = OVERDRAFT_BYTES / 4;
+
+impl Keyspace {
+    /// Checks a key that a command creates or adds to.
+    fn check_key_length(&self, key: &[u8]) -> Result<(), CommandError> {
+        if key.len() > self.key_bytes_max {
+            return Err(CommandError::KeyTooLong(self.key_bytes_max));
+        }
+        Ok(())
+    }
+
+    fn check_written_keys(
+        &self,
+        command: &Command,
+        args: Arguments<'_>,
+    ) -> Result<(), CommandError> {
+        if args.size() > self.key_bytes_max {
+            for (number, usage) in command.keys_in(args) {
+                if usage.writes {
+                    self.check_key_length(&args[number])?;
+                }
+            }
+        }
+        Ok(())
+    }
+}
 
 impl Call<'_, '_> {
     /// Checks a command that may store all its arguments.
     pub fn check_growth(&mut self, command: &Command) -> Result<(), CommandError> {
-        if self.args.size() > self.keyspace.key_bytes_max {
-            for (number, usage) in command.keys_in(self.args) {
-                if usage.writes {
-                    self.check_key_length(&self.args[number])?;
-                }
-            }
+        if self.is_replayed() {
+            return Ok(());
         }
+        self.keyspace.check_written_keys(command, self.args)?;
         self.ensure_growth(self.args.size())
     }
 
@@ -31,28 +63,44 @@ impl Call<'_, '_> {
         to: &[u8],
         bytes: usize,
     ) -> Result<(), CommandError> {
-        self.check_key_length(to)?;
+        if !self.is_replayed() {
+            self.keyspace.check_key_length(to)?;
+        }
         if bytes > 0 && self.keyspace.contains(from) && !self.keyspace.contains(to) {
             self.ensure_growth(bytes)?;
         }
         Ok(())
     }
 
-    /// Checks a key that the command creates or adds to.
-    fn check_key_length(&self, key: &[u8]) -> Result<(), CommandError> {
-        if key.len() > self.keyspace.key_bytes_max && !self.is_replayed() {
-            return Err(CommandError::KeyTooLong(self.keyspace.key_bytes_max));
-        }
-        Ok(())
+    /// The size up to which this command may fill the store without evicting keys.
+    pub fn memory_ceiling(&self) -> usize {
+        let overdraft = if self.caller.ignores_memory_limit { OVERDRAFT_BYTES } else { 0 };
+        self.keyspace.max_memory.saturating_add(overdraft)
     }
 
     /// Makes room for `bytes` more bytes. Can evict keys, so it must precede all lookups.
     pub fn ensure_growth(&mut self, bytes: usize) -> Result<(), CommandError> {
-        let overdraft = if self.caller.ignores_memory_limit { SCRIPT_OVERDRAFT_BYTES } else { 0 };
-        let limit = self.keyspace.max_memory.saturating_add(overdraft);
-        if self.keyspace.heap_size() + bytes <= limit || self.is_replayed() {
+        if self.keyspace.heap_size() + bytes <= self.memory_ceiling() || self.is_replayed() {
             return Ok(());
         }
         self.keyspace.ensure_memory(bytes)
+    }
+
+    /// Like [`Self::ensure_growth`], for a result that can be far larger than the command. This also applies to a log that
+    /// a primary imports, such as a backup.
+    pub fn ensure_result(&mut self, bytes: usize) -> Result<(), CommandError> {
+        if self.is_replayed() || self.caller.is_script && bytes > SCRIPT_RESULT_BYTES_MAX {
+            return self.keyspace.ensure_memory(bytes);
+        }
+        self.ensure_growth(bytes)
+    }
+
+    /// Makes room for the string at the command's first key to grow to `len` bytes. That key itself can be evicted.
+    pub fn ensure_string(&mut self, key: &[u8], len: usize) -> Result<(), CommandError> {
+        if len > VALUE_BYTES_MAX {
+            return Err(CommandError::TooLong);
+        }
+        let old = self.keyspace.string(self.at, key)?.map_or(0, <[u8]>::len);
+        self.ensure_result(len.saturating_sub(old))
     }
 }

@@ -79,7 +79,7 @@ pub struct Keyspace {
     /// Maximum length of a key that clients create or add to.
     pub key_bytes_max: usize,
     pub(crate) eviction: EvictionPolicy,
-    /// Whether the memory limit was lowered, and the keys still exceed it.
+    /// Whether the keys exceed the memory limit, and each turn should evict some.
     pub(crate) is_shrinking: bool,
     pub(crate) usage: Usage,
     /// Number of keys that have expired.

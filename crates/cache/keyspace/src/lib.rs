@@ -50,7 +50,7 @@ pub use double::{format_double, format_general};
 pub use error::CommandError;
 pub use eviction::EvictionPolicy;
 pub use glob::{PATTERN_BYTES_MAX, check as check_pattern, matches as matches_glob};
-pub use growth::KEY_BYTES_DEFAULT;
+pub use growth::{Forecast, KEY_BYTES_DEFAULT};
 pub use inspect::KeyView;
 pub use key_map::KeyLocation;
 pub use keyspace::Keyspace;

@@ -50,20 +50,6 @@ impl Keyspace {
         }
     }
 
-    /// Evicts keys if needed, so that the string at `key` can grow to `len` bytes. `key` itself can be evicted.
-    pub(crate) fn ensure_string(
-        &mut self,
-        at: KeyLocation,
-        key: &[u8],
-        len: usize,
-    ) -> Result<(), CommandError> {
-        if len > VALUE_BYTES_MAX {
-            return Err(CommandError::TooLong);
-        }
-        let old = self.string(at, key)?.map_or(0, <[u8]>::len);
-        self.ensure_memory(len.saturating_sub(old))
-    }
-
     /// Changes a string, in place if it is long. A missing key counts as an empty string. The expiry stays the same.
     /// The caller reports the change with [`Self::changed`].
     pub(crate) fn edit_string<R>(

@@ -133,13 +133,24 @@ impl Scripts {
         args: Arguments<'_>,
         libraries: &Libraries,
     ) -> bool {
+        self.has_flag(command, args, libraries, |flags| flags.is_read_only)
+    }
+
+    /// Whether the script or function that a command runs is known to have a flag.
+    pub fn has_flag(
+        &self,
+        command: &Command,
+        args: Arguments<'_>,
+        libraries: &Libraries,
+        flag: fn(ScriptFlags) -> bool,
+    ) -> bool {
         let text = args.get(1).unwrap_or_default();
         if command.name == "fcall" {
-            return self.function_only_reads(libraries, text);
+            return self.function_has_flag(libraries, text, flag);
         }
         let known = ScriptId::parse(text).and_then(|id| self.flags(id));
         let flags = known.or_else(|| split_shebang(text).ok().map(|(flags, _)| flags));
-        flags.is_some_and(|flags| flags.is_read_only)
+        flags.is_some_and(flag)
     }
 
     pub fn flags(&self, id: ScriptId) -> Option<ScriptFlags> {

@@ -118,6 +118,8 @@ pub(crate) struct Session {
     pub executing: VecDeque<(&'static Command, OwnedArguments)>,
     /// Size of its writes in the log from which that `EXEC` refuses its remaining commands.
     pub log_bytes_max: usize,
+    /// Whether the commands of that `EXEC` may exceed the memory limit.
+    pub may_overdraw: bool,
     /// In a cluster, the slot map that has admitted the first write of the running script or transaction.
     pub first_write_view: Option<Arc<ClusterView>>,
     /// Memory for the keys of `WATCH`; 0 if there are none.
@@ -165,6 +167,7 @@ impl Session {
             transaction: None,
             executing: VecDeque::new(),
             log_bytes_max: 0,
+            may_overdraw: false,
             first_write_view: None,
             watched_bytes: 0,
             subscriptions: Subscriptions::default(),
@@ -544,10 +547,9 @@ impl Session {
         // Checks the memory limit for the commands of a transaction. Outside a transaction, the
         // store checks it when the command runs.
         if let Some(transaction) = &self.transaction {
-            let queued = transaction.commands.iter().map(|(command, _)| *command);
-            let is_exec = command.name == "exec";
-            let mut needed = queued.filter(|_| is_exec).chain([command]);
-            if needed.any(|command| command.denies_oom) {
+            if command.name == "exec" && !transaction.is_broken {
+                transaction.admit(self.caller.database, state)?;
+            } else if command.denies_oom {
                 state.keyspace.check_memory()?;
             }
         }

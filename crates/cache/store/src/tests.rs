@@ -3,6 +3,7 @@
 mod amplification;
 mod cluster;
 mod failover;
+mod full_memory;
 mod functions;
 mod host;
 mod limits;

@@ -6,6 +6,8 @@ mod field;
 mod operation;
 mod single;
 
+pub(crate) use field::bitfield_len;
+
 use crate::{
     call::{Call, parse_integer},
     command::Handler,

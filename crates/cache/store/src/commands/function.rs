@@ -126,7 +126,9 @@ fn install(
 ) -> Result<(), CommandError> {
     let client = identity(context);
     let state = &mut *context.state;
-    state.keyspace.check_memory()?;
+    if !context.session.caller.ignores_memory_limit {
+        state.keyspace.check_memory()?;
+    }
     let mut names = BTreeSet::new();
     for library in &mut new {
         let existing = state.keyspace.libraries().get(library.name().as_bytes());

@@ -82,6 +82,7 @@ pub(super) fn run(
     if !flags.allows_stale {
         state.replication.check_freshness()?;
     }
+    flags.ignores_memory_limit |= session.caller.ignores_memory_limit;
     if flags.are_declared && !flags.is_read_only && !flags.ignores_memory_limit {
         let refused = "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'";
         state.keyspace.check_memory().map_err(|_| CommandError::from(refused))?;

@@ -1,5 +1,7 @@
 //! Transactions: `MULTI`, `EXEC`, `DISCARD`, `WATCH`, `UNWATCH`.
 
+mod admission;
+
 use super::{Context, Handler};
 use crate::{
     session::Session,
@@ -48,6 +50,7 @@ fn exec(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     }
     context.reply.array(transaction.commands.len());
     context.session.log_bytes_max = 2 * transaction.bytes + LOG_GROWTH_BYTES_MAX;
+    context.session.may_overdraw = transaction.may_overdraw(context.state);
     context.session.executing = transaction.commands.into();
     context.state.scripts.transaction_start.get_or_insert(context.state.now.instant);
     continue_exec(context.session, context.state, context.reply.output());
@@ -73,6 +76,7 @@ pub(crate) fn resume_exec(session: &mut Session, state: &mut StoreState, output:
 /// remaining commands still run, but an error replaces each reply that does not fit.
 fn continue_exec(session: &mut Session, state: &mut StoreState, output: &mut Vec<u8>) {
     session.caller.may_wait = false;
+    session.caller.ignores_memory_limit = session.may_overdraw;
     let first = output.len();
     let mut room = state.output_budget.count(0);
     let started = state.timing.time();
@@ -100,8 +104,10 @@ fn continue_exec(session: &mut Session, state: &mut StoreState, output: &mut Vec
         state.observe_denial(session, super::Origin::Transaction, &output[start..]);
     }
     session.caller.may_wait = true;
+    session.caller.ignores_memory_limit = false;
     if state.scripts.running.is_none() {
         state.scripts.transaction_start = None;
+        state.keyspace.schedule_eviction();
     }
     if !session.is_waiting() && state.role.is_pending() {
         // `serve_waiting` also ends the transaction in the replication stream. It must run first,

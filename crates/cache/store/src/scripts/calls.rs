@@ -47,6 +47,7 @@ pub(crate) fn continue_script(
             Output::Result(reply) => {
                 output.extend_from_slice(&reply);
                 state.errors.end_script(&reply);
+                state.keyspace.schedule_eviction();
                 return state.scripts.end();
             }
             Output::Failed => {
@@ -82,6 +83,10 @@ fn call(
             let before = (state.keyspace.log_len(), state.keyspace.excess_bytes());
             session.execute(command, args, at, state, &mut output);
             count_effects(state, command, args, before);
+            if let Some(running) = &mut state.scripts.running {
+                // A script that catches this error must not get the overdraft for its next write.
+                running.has_written |= command.is_write && !output.starts_with(b"-OOM");
+            }
         }
         Err(error) => {
             if let Ok(command) = commands::resolve(args) {
@@ -135,7 +140,7 @@ fn admit(
     if !command.has(Flag::Stale) && state.replication.check_freshness().is_err() {
         return Err("ERR Can not execute the command on a stale replica".into());
     }
-    let Some(running) = &mut state.scripts.running else { return Ok(command) };
+    let Some(running) = &state.scripts.running else { return Ok(command) };
     if running.is_read_only && (command.is_write || REPLICATED.contains(&command.name)) {
         return Err("ERR Write commands are not allowed from read-only scripts.".into());
     }
@@ -148,7 +153,6 @@ fn admit(
         }
     }
     session.caller.ignores_memory_limit = running.has_written || running.ignores_memory_limit;
-    running.has_written |= command.is_write;
     Ok(command)
 }
 

@@ -1,7 +1,7 @@
 //! Compiles the keyspace's function libraries on demand, and checks new ones before they are stored.
 
 use super::{
-    Scripts,
+    ScriptFlags, Scripts,
     runtime::{self, Compiled, Function, LoadLimits, Runtime},
     shares::{self, SHARE_BYTES_MAX},
 };
@@ -143,11 +143,16 @@ impl Scripts {
         Err(format!("ERR Function not found{hint}").into())
     }
 
-    /// Whether a call of this name cannot write. False while any library remains to be compiled.
-    pub(super) fn function_only_reads(&self, libraries: &Libraries, name: &[u8]) -> bool {
+    /// Whether every function of this name has a flag. False while any library remains to be compiled.
+    pub(super) fn function_has_flag(
+        &self,
+        libraries: &Libraries,
+        name: &[u8],
+        flag: fn(ScriptFlags) -> bool,
+    ) -> bool {
         libraries.iter().all(|library| {
             let runtime = self.runtimes.get(library.owner()).filter(|it| it.is_current(libraries));
-            runtime.is_some_and(|it| it.find(name).is_none_or(|found| found.flags.is_read_only))
+            runtime.is_some_and(|it| it.find(name).is_none_or(|found| flag(found.flags)))
         })
     }
 }

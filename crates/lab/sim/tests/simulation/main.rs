@@ -10,6 +10,7 @@ mod cache_auto;
 mod cache_busy;
 mod cache_cluster;
 mod cache_disk;
+mod cache_full_memory;
 mod cache_large_move;
 mod cache_moves;
 mod cache_set_aside;

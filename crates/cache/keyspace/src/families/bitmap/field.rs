@@ -2,6 +2,7 @@
 
 use super::{bits, parse_offset};
 use crate::{
+    arguments::Arguments,
     call::{Call, parse_integer},
     error::CommandError,
     observers::Class,
@@ -113,13 +114,14 @@ impl Operation {
     }
 }
 
-fn parse(call: &Call<'_, '_>) -> Result<Vec<Operation>, CommandError> {
+fn parse(args: Arguments<'_>) -> Result<Vec<Operation>, CommandError> {
     let (mut operations, mut overflow) = (Vec::new(), Overflow::Wrap);
     let mut number = 2;
-    while number < call.args.len() {
-        let left = call.args.len() - number - 1;
-        if call.is_word(number, "OVERFLOW") && left >= 1 {
-            overflow = match call.arg(number + 1)?.to_ascii_uppercase().as_slice() {
+    while number < args.len() {
+        let left = args.len() - number - 1;
+        let is_word = |word: &str| args[number].eq_ignore_ascii_case(word.as_bytes());
+        if is_word("OVERFLOW") && left >= 1 {
+            overflow = match args[number + 1].to_ascii_uppercase().as_slice() {
                 b"WRAP" => Overflow::Wrap,
                 b"SAT" => Overflow::Saturate,
                 b"FAIL" => Overflow::Fail,
@@ -129,15 +131,17 @@ fn parse(call: &Call<'_, '_>) -> Result<Vec<Operation>, CommandError> {
             continue;
         }
         let action: Option<fn(i64, Overflow) -> Action> = match () {
-            () if call.is_word(number, "GET") && left >= 2 => None,
-            () if call.is_word(number, "SET") && left >= 3 => Some(Action::Set),
-            () if call.is_word(number, "INCRBY") && left >= 3 => Some(Action::Add),
+            () if is_word("GET") && left >= 2 => None,
+            () if is_word("SET") && left >= 3 => Some(Action::Set),
+            () if is_word("INCRBY") && left >= 3 => Some(Action::Add),
             () => return Err(CommandError::Syntax),
         };
-        let kind = Type::parse(call.arg(number + 1)?)?;
-        let offset = parse_offset(call.arg(number + 2)?, Some(kind.width))?;
+        let kind = Type::parse(&args[number + 1])?;
+        let offset = parse_offset(&args[number + 2], Some(kind.width))?;
         let action = match action {
-            Some(action) => action(call.integer(number + 3)?, overflow),
+            Some(action) => {
+                action(parse_integer(&args[number + 3]).ok_or(CommandError::NotInteger)?, overflow)
+            }
             None => Action::Get,
         };
         operations.push(Operation { kind, offset, action });
@@ -146,13 +150,18 @@ fn parse(call: &Call<'_, '_>) -> Result<Vec<Operation>, CommandError> {
     Ok(operations)
 }
 
+/// Length to which `BITFIELD` extends its string. `None` if the arguments are invalid.
+pub(crate) fn bitfield_len(args: Arguments<'_>) -> Option<usize> {
+    parse(args).ok()?.iter().map(Operation::needed_len).max()
+}
+
 pub fn bitfield(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let (key, operations) = (call.arg(1)?, parse(call)?);
+    let (key, operations) = (call.arg(1)?, parse(call.args)?);
     let len = operations.iter().map(Operation::needed_len).max().unwrap_or(0);
     if len == 0 {
         return read(call, &operations);
     }
-    call.keyspace.ensure_string(call.at, key, len)?;
+    call.ensure_string(key, len)?;
     let mut is_changed = false;
     let results: Vec<Option<i64>> = call.keyspace.edit_string(call.at, key, |bytes| {
         is_changed = bytes.len() < len;
@@ -173,7 +182,7 @@ pub fn bitfield(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 pub fn bitfield_ro(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let operations = parse(call)?;
+    let operations = parse(call.args)?;
     if operations.iter().any(|operation| !matches!(operation.action, Action::Get)) {
         return Err("ERR BITFIELD_RO only supports the GET subcommand".into());
     }

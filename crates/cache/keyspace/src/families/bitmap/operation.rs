@@ -94,7 +94,7 @@ pub fn bitop(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     }
     // Making room can evict a source, so the length is measured again.
     let needed = longest_source(call)?;
-    call.keyspace.ensure_memory(needed)?;
+    call.ensure_result(needed)?;
     let len = longest_source(call)?;
     let result = operation.run(call, len)?;
     let key = call.arg(2)?;

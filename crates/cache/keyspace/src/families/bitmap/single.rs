@@ -16,7 +16,7 @@ pub fn setbit(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         _ => return Err("ERR bit is not an integer or out of range".into()),
     };
     let len = offset / 8 + 1;
-    call.keyspace.ensure_string(call.at, key, len)?;
+    call.ensure_string(key, len)?;
     let bytes = call.keyspace.string(call.at, key)?.unwrap_or_default();
     let old = bits::read(bytes, offset, 1);
     if old != bit || len > bytes.len() {

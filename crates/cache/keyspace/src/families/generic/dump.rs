@@ -105,12 +105,12 @@ fn read(call: &mut Call<'_, '_>, payload: &[u8]) -> Result<Value, CommandError> 
     };
     let mut reader = reader.map_err(|error| refuse(call, error))?;
     let is_replay = call.keyspace.is_loading || call.keyspace.is_replica;
-    let bytes_max = if is_replay { usize::MAX } else { call.keyspace.max_memory };
+    let bytes_max = if is_replay { usize::MAX } else { call.memory_ceiling() };
     let mut input = input.with_string_max(bytes_max);
     let hasher = call.keyspace.keys.hasher();
     let mut value = Value::empty(reader.kind());
     loop {
-        // One part can grow to many times its size. `ensure_memory` then refuses the incomplete value.
+        // One part can grow to many times its size. `ensure_result` then refuses the incomplete value.
         let has_more = reader.read(&mut input, &mut |element| {
             if value.heap_size() > bytes_max {
                 Err(Error::Truncated)
@@ -118,7 +118,7 @@ fn read(call: &mut Call<'_, '_>, payload: &[u8]) -> Result<Value, CommandError> 
                 value.add(&hasher, element)
             }
         });
-        call.keyspace.ensure_memory(value.heap_size())?;
+        call.ensure_result(value.heap_size())?;
         if !has_more.map_err(|error| refuse(call, error))? {
             break;
         }

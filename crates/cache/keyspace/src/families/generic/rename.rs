@@ -95,12 +95,12 @@ fn copy_if(
     replaces: bool,
 ) -> Result<bool, CommandError> {
     let to_at = call.keyspace.locate(to);
-    let keyspace = &mut *call.keyspace;
-    let size = keyspace.entry(call.at, from).map_or(0, |entry| match entry.value {
+    let size = call.keyspace.entry(call.at, from).map_or(0, |entry| match entry.value {
         Stored::Bytes(value) => value.len(),
         Stored::Object(value) => value.heap_size(),
     });
-    keyspace.ensure_memory(size)?;
+    call.ensure_result(size)?;
+    let keyspace = &mut *call.keyspace;
     if !replaces && keyspace.in_database(database, |it| it.contains(to)) {
         return Ok(false);
     }

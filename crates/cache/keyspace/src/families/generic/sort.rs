@@ -91,7 +91,7 @@ pub fn sort(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         return Ok(());
     };
     let results: Vec<Vec<u8>> = results.into_iter().map(Option::unwrap_or_default).collect();
-    call.keyspace.ensure_memory(results.iter().map(Vec::len).sum())?;
+    call.ensure_result(results.iter().map(Vec::len).sum())?;
     let mut list = List::default();
     results.iter().for_each(|result| list.push(Side::Right, result));
     call.keyspace.set_collection(

@@ -5,7 +5,7 @@ use crate::{call::Call, error::CommandError, observers::Class, strings::extend};
 pub fn append(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let (key, tail) = (call.arg(1)?, call.arg(2)?);
     let len = call.keyspace.string(call.at, key)?.map_or(0, <[u8]>::len);
-    call.keyspace.ensure_string(call.at, key, len + tail.len())?;
+    call.ensure_string(key, len + tail.len())?;
     let start = call.keyspace.string(call.at, key)?.map_or(0, <[u8]>::len);
     let len = write_at(call, key, start, tail)?;
     call.keyspace.changed(key, Class::String, "append");
@@ -21,7 +21,7 @@ pub fn setrange(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         call.reply.integer(len as i64);
         return Ok(());
     }
-    call.keyspace.ensure_string(call.at, key, start.saturating_add(part.len()))?;
+    call.ensure_string(key, start.saturating_add(part.len()))?;
     let len = write_at(call, key, start, part)?;
     call.keyspace.changed(key, Class::String, "setrange");
     call.reply.integer(len as i64);

@@ -566,6 +566,15 @@ impl Keyspace {
         self.waiting.first_keys()
     }
 
+    /// Returns the number of keys that clients wait for, and of those that they wait for with `XREADGROUP`.
+    #[must_use]
+    pub fn count_awaited_keys(&self) -> (usize, usize) {
+        (
+            self.waiting.group_readers().count(),
+            self.waiting.group_readers().filter(|it| *it).count(),
+        )
+    }
+
     /// Memory for the command with which a client waits; 0 if it does not wait.
     #[must_use]
     pub fn waiting_bytes(&self, client: ClientId) -> usize {

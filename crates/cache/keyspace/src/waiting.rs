@@ -117,6 +117,12 @@ pub(crate) struct Waiting {
 }
 
 impl Waiting {
+    /// For each key that clients wait for, whether one of them reads it as a member of a consumer group.
+    pub fn group_readers(&self) -> impl Iterator<Item = bool> {
+        let queues = self.by_key.iter().flat_map(BTreeMap::values);
+        queues.map(|queue| queue.clients.values().any(|(_, it)| matches!(it, Awaited::EntryFor(_))))
+    }
+
     pub fn is_empty(&self) -> bool {
         self.waiters.is_empty()
     }

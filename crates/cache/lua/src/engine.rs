@@ -8,7 +8,7 @@ use crate::{
     random::Random48,
     registration::Registration,
     sandbox::{self, LIBRARY, SCRIPT, Sandbox},
-    surface::{Input, Invocation, Output, ScriptId},
+    surface::{Globals, Input, Invocation, Output, ScriptId},
     value_to_reply::ResultWriter,
 };
 use corosensei::Yielder;
@@ -76,9 +76,9 @@ impl Engine<'_> {
             Input::Define(id, code) => {
                 self.define(id, &code).unwrap_or_else(|error| Output::Invalid(message(&error)))
             }
-            Input::Load(id, code) => {
-                self.load(id, &code).unwrap_or_else(|error| Output::Invalid(message(&error)))
-            }
+            Input::Load(id, code, globals) => self
+                .load(id, &code, globals)
+                .unwrap_or_else(|error| Output::Invalid(message(&error))),
             Input::Forget(id) => {
                 self.scripts.raw_set(self.lua.create_string(id.as_bytes())?, Value::Nil)?;
                 Output::Done
@@ -129,7 +129,7 @@ impl Engine<'_> {
     }
 
     /// Compiles and runs a library, and stores the functions that it registers.
-    fn load(&self, id: ScriptId, code: &[u8]) -> mlua::Result<Output> {
+    fn load(&self, id: ScriptId, code: &[u8], globals: Globals) -> mlua::Result<Output> {
         let invalid = |step: &str, reason: Value| {
             let reason = sandbox::text(self.lua, reason)?.unwrap_or_default();
             Ok(Output::Invalid(format!("Error {step}: {reason}")))
@@ -143,6 +143,9 @@ impl Engine<'_> {
             Ok(library) => library,
             Err(reason) => return invalid("compiling function", reason),
         };
+        if globals == Globals::Restricted {
+            library.set_environment(self.sandbox.loading_globals.clone())?;
+        }
         let callbacks = self.lua.create_table()?;
         self.lua.set_app_data(Registration { callbacks, declarations: Vec::new(), bytes: 0 });
         let outcome = self.sandbox.run.call(library);

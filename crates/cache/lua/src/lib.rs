@@ -25,4 +25,4 @@ mod value_to_reply;
 
 pub use budget::is_limit_error;
 pub use interpreter::Interpreter;
-pub use surface::{Clock, Declaration, Input, Invocation, LogLevel, Output, ScriptId};
+pub use surface::{Clock, Declaration, Globals, Input, Invocation, LogLevel, Output, ScriptId};

@@ -28,10 +28,19 @@ impl Fields {
     /// Reads a name and a callback, or one table with named arguments.
     fn parse(values: MultiValue) -> mlua::Result<Self> {
         match values.into_vec().as_slice() {
+            [name, _] if !is_text(name) => {
+                Err(reply_error("first argument to redis.register_function must be a string"))
+            }
+            [_, callback] if !callback.is_function() => {
+                Err(reply_error("second argument to redis.register_function must be a function"))
+            }
             [name, callback] => {
                 Ok(Self { name: name.clone(), callback: callback.clone(), ..Self::default() })
             }
             [Value::Table(table)] => Self::parse_table(table),
+            [_] => Err(reply_error(
+                "calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments).",
+            )),
             _ => Err(reply_error("wrong number of arguments to redis.register_function")),
         }
     }
@@ -40,6 +49,11 @@ impl Fields {
         let mut fields = Self::default();
         for pair in table.pairs::<Value, Value>() {
             let (key, value) = pair?;
+            if !is_text(&key) {
+                return Err(reply_error(
+                    "named argument key given to redis.register_function is not a string",
+                ));
+            }
             let key = key.as_string().map(|key| key.as_bytes().to_ascii_lowercase());
             match key.as_deref() {
                 Some(b"function_name") => fields.name = value,
@@ -49,8 +63,19 @@ impl Fields {
                 _ => return Err(reply_error("unknown argument given to redis.register_function")),
             }
         }
+        if fields.name.is_nil() {
+            return Err(reply_error("redis.register_function must get a function name argument"));
+        }
+        if fields.callback.is_nil() {
+            return Err(reply_error("redis.register_function must get a callback argument"));
+        }
         Ok(fields)
     }
+}
+
+/// Whether Lua accepts a value as a string.
+fn is_text(value: &Value) -> bool {
+    matches!(value, Value::String(_) | Value::Integer(_) | Value::Number(_))
 }
 
 fn wrong_type(field: &str, expected: &str) -> mlua::Error {
@@ -78,9 +103,15 @@ impl Copier<'_> {
     fn declare(&mut self, fields: Fields) -> mlua::Result<Declaration> {
         let name = self.copy(fields.name, "function_name")?;
         let is_allowed = |byte: &u8| byte.is_ascii_alphanumeric() || *byte == b'_';
-        if !(1..=NAME_BYTES_MAX).contains(&name.len()) || !name.iter().all(is_allowed) {
+        if name.is_empty() || !name.iter().all(is_allowed) {
+            // Redis also says "Library" here.
+            return Err(reply_error(
+                "Library names can only contain letters, numbers, or underscores(_) and must be at least one character long",
+            ));
+        }
+        if name.len() > NAME_BYTES_MAX {
             return Err(reply_error(&format!(
-                "Function names must have 1 to {NAME_BYTES_MAX} letters, numbers, or underscores(_)"
+                "the function name is longer than {NAME_BYTES_MAX} bytes: shorten it"
             )));
         }
         let description = match fields.description {
@@ -92,10 +123,18 @@ impl Copier<'_> {
             Value::Nil => {}
             Value::Table(list) => {
                 for flag in list.sequence_values() {
-                    flags.push(self.copy(flag?, "flag")?.to_ascii_lowercase());
+                    let flag = flag?;
+                    if !is_text(&flag) {
+                        return Err(reply_error("unknown flag given"));
+                    }
+                    flags.push(self.copy(flag, "flag")?.to_ascii_lowercase());
                 }
             }
-            _ => return Err(wrong_type("flags", "table")),
+            _ => {
+                return Err(reply_error(
+                    "flags argument to redis.register_function must be a table representing function flags",
+                ));
+            }
         }
         Ok(Declaration { name: name.into_iter().map(char::from).collect(), description, flags })
     }

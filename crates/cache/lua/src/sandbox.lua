@@ -145,13 +145,20 @@ for _, name in ipairs({"bit", "cjson", "cmsgpack", "string", "struct", "table"})
   globals[name] = protect(libraries[name])
 end
 
-setmetatable(globals, {__index = function(_, name)
+local strict = {__index = function(_, name)
   error("Script attempted to access nonexistent global variable '" .. tostring(name) .. "'", 2)
-end})
-globals._G = protect(globals)
+end}
+globals._G = protect(setmetatable(globals, strict))
+
+-- The only globals that Redis gives a function library while it loads.
+local loading_redis = copy({}, redis, {
+  "register_function", "log", "LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING", "REDIS_VERSION", "REDIS_VERSION_NUM",
+})
+local loading_globals = protect(setmetatable({redis = protect(setmetatable(loading_redis, strict))}, strict))
 
 return {
-  globals = globals, locked = locked, iterator = iterator, load = load, next = next, pcall = pcall,
+  globals = globals, loading_globals = loading_globals,
+  locked = locked, iterator = iterator, load = load, next = next, pcall = pcall,
   index = function(table, key) return table[key] end,
   run = function(script, keys, arguments)
     depth = 0

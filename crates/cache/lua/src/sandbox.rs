@@ -63,6 +63,8 @@ impl Registered {
 pub(crate) struct Sandbox {
     /// Global variables of scripts. `KEYS` and `ARGV` are added to this table.
     pub globals: Table,
+    /// Global variables for [`Globals::Restricted`](crate::Globals::Restricted).
+    pub loading_globals: Table,
     /// Runs a script, or a function with its keys and arguments. Returns true and the result, or false and an error from [`explain`].
     pub run: Function,
     pub json: JsonSettings,
@@ -92,7 +94,12 @@ impl Sandbox {
         lua.set_named_registry_value(LOCKED, parts.raw_get::<Table>(LOCKED)?)?;
         let globals: Table = parts.raw_get("globals")?;
         lua.set_globals(globals.raw_get("_G")?)?;
-        Ok(Self { globals, run: parts.raw_get("run")?, json })
+        Ok(Self {
+            globals,
+            loading_globals: parts.raw_get("loading_globals")?,
+            run: parts.raw_get("run")?,
+            json,
+        })
     }
 }
 

@@ -75,6 +75,15 @@ pub struct Declaration {
     pub flags: Vec<Vec<u8>>,
 }
 
+/// The global variables of a function library.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Globals {
+    /// Those of scripts.
+    All,
+    /// Those that Redis provides while it loads a library. The functions keep them, so this only serves to check a library.
+    Restricted,
+}
+
 /// Requests to the interpreter.
 #[derive(Debug)]
 pub enum Input {
@@ -82,7 +91,7 @@ pub enum Input {
     /// right line.
     Define(ScriptId, Vec<u8>),
     /// Like `Define`, for a function library. It then runs like a script, to register its functions.
-    Load(ScriptId, Vec<u8>),
+    Load(ScriptId, Vec<u8>, Globals),
     /// Forget a script or library.
     Forget(ScriptId),
     /// Run a script that is defined.

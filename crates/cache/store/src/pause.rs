@@ -101,7 +101,7 @@ impl Session {
 
     fn is_paused(&self, args: Arguments<'_>, pause: Pause, state: &StoreState) -> bool {
         let Ok(command) = commands::resolve(args) else { return false };
-        if self.is_replication(command, state) {
+        if !command.accepts(args.len()) || self.is_replication(command, state) {
             return false;
         }
         // The successor would miss a change of the key events.

@@ -96,6 +96,12 @@ impl Library {
         &self.text[..self.code_len]
     }
 
+    /// The first line, without its line break.
+    #[must_use]
+    pub fn header(&self) -> &[u8] {
+        &self.text[..self.header_len]
+    }
+
     /// The code from the first line break on, so that Lua counts lines correctly.
     #[must_use]
     pub fn body(&self) -> &[u8] {

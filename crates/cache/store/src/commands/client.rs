@@ -2,6 +2,7 @@
 
 use super::{Context, Handler};
 use crate::{
+    accounts::DEFAULT_USER,
     pause::{Pause, PauseSource},
     session::{Replies, Session, Waits},
 };
@@ -98,7 +99,7 @@ fn set_info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 fn info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let line = describe(context.session, context.state.now);
-    context.reply.bulk(line.as_bytes());
+    context.reply.verbatim(&line);
     Ok(())
 }
 
@@ -165,9 +166,12 @@ pub(super) fn describe(session: &Session, now: Now) -> String {
     if flags.is_empty() {
         flags.push('N');
     }
+    let redirect =
+        session.tracking.as_ref().map_or(-1, |it| it.redirect.map_or(0, |client| client.0 as i64));
+    let protocol = if session.protocol() == Protocol::V3 { 3 } else { 2 };
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     format!(
-        "id={} addr={} laddr={} name={} age={} idle={} flags={flags} db={} sub={} psub={} ssub={} multi={queued} cmd={} user={} lib-name={} lib-ver={} resp={}\n",
+        "id={} addr={} laddr={} name={} age={} idle={} flags={flags} db={} sub={} psub={} ssub={} multi={queued} cmd={} user={} redir={redirect} resp={protocol} lib-name={} lib-ver={}\n",
         session.caller.client.0,
         session.address,
         session.local_address,
@@ -182,7 +186,6 @@ pub(super) fn describe(session: &Session, now: Now) -> String {
         session.user.as_deref().unwrap_or("(none)"),
         text(&session.library.0),
         text(&session.library.1),
-        if session.protocol() == Protocol::V3 { 3 } else { 2 },
     )
 }
 
@@ -247,7 +250,7 @@ fn kill(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
                 }
                 "addr" => victims.address = Some(value),
                 "laddr" => victims.local_address = Some(value),
-                "user" => victims.user = Some(value),
+                "user" => victims.user = Some(known_user(context, value)?),
                 "type" => victims.kind = Some(client_type(&value)?),
                 "skipme" if value.eq_ignore_ascii_case("yes") => victims.skips_own = true,
                 "skipme" if value.eq_ignore_ascii_case("no") => victims.skips_own = false,
@@ -273,6 +276,19 @@ fn kill(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         (false, killed) => context.reply.integer(killed),
     }
     Ok(())
+}
+
+/// Checks that a user has an account or a connection.
+fn known_user(context: &Context<'_, '_>, name: String) -> Result<String, CommandError> {
+    let accounts = context.state.access.as_ref();
+    let is_known = name == DEFAULT_USER
+        || accounts.is_some_and(|view| view.users.contains_key(name.as_str()))
+        || others(context).chain([&*context.session]).any(|it| it.user.as_deref() == Some(&name));
+    if is_known {
+        Ok(name)
+    } else {
+        Err(format!("ERR No such user '{}'", super::shown(name.as_bytes())).into())
+    }
 }
 
 /// `CLIENT UNBLOCK ID [TIMEOUT|ERROR]`
@@ -305,6 +321,9 @@ fn pause(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let pause = Pause { until, only_writes };
     let before = context.state.pauses.get(&PauseSource::Client);
     let pause = before.map_or(pause, |before| before.merge(pause));
+    if pause.only_writes {
+        context.state.learn_function_flags();
+    }
     context.state.set_pause(PauseSource::Client, Some(pause));
     context.reply.ok();
     Ok(())

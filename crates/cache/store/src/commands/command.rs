@@ -3,7 +3,7 @@
 use super::{Context, Handler, handler};
 use keyspace::{
     Arguments, CommandError, Reply,
-    command::{self as table, Command},
+    command::{self as table, Command, Flag},
 };
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
@@ -138,7 +138,7 @@ fn get_keys(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         return Err(CommandError::from("ERR Invalid number of arguments specified for command"));
     }
     let keys = command.keys_in(args);
-    if keys.is_empty() {
+    if keys.is_empty() && !command.has(Flag::NoMandatoryKeys) {
         return Err(CommandError::from("ERR The command has no key arguments"));
     }
     context.reply.array(keys.len());

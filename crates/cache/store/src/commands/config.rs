@@ -10,7 +10,10 @@ use crate::{
 };
 use base::Duration;
 use keyspace::{CommandError, EventSelection, EvictionPolicy};
-use std::{collections::BTreeMap, ops::RangeInclusive};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::RangeInclusive,
+};
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("config|get", get),
@@ -207,7 +210,13 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         return Err(CommandError::Syntax);
     }
     let pair = |number| (context.text(number).to_lowercase(), context.text(number + 1));
-    let pairs = (2..context.args.len()).step_by(2).map(pair).collect();
+    let pairs: Vec<_> = (2..context.args.len()).step_by(2).map(pair).collect();
+    let mut names = BTreeSet::new();
+    for (name, _) in &pairs {
+        if !names.insert(name) {
+            return Err(set_error(name, "duplicate parameter"));
+        }
+    }
     let changed = configure(context.state, pairs)?;
     let selects_events = changed.iter().any(|(name, _)| name == KEY_EVENTS);
     context.state.config.values.extend(changed);

@@ -9,7 +9,9 @@
 mod show;
 
 use super::{Context, Handler, script, shown};
+use crate::inline;
 use keyspace::{CommandError, Library, Owner};
+use lua::Globals;
 use std::collections::BTreeSet;
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
@@ -92,11 +94,36 @@ fn load(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let is_provided = identity(context) != Owner::Administrator
         && existing
             .is_some_and(|it| *it.owner() == Owner::Administrator && it.code() == library.code());
+    // New code must also load on Redis, or a Redis replica would exit.
+    let globals = if existing.is_some_and(|it| it.code() == library.code()) {
+        Globals::All
+    } else {
+        check_quotes(&library)?;
+        Globals::Restricted
+    };
     if !is_provided {
-        install(context, vec![library], policy)?;
+        install(context, vec![library], policy, globals)?;
     }
     context.reply.bulk(name.as_bytes());
     Ok(())
+}
+
+/// Checks the quotes in the first line, which [`Library::parse`] ignores. Redis reads that line like an inline command.
+fn check_quotes(library: &Library) -> Result<(), CommandError> {
+    let is_plain =
+        |word: &[u8]| !word.iter().any(|it| b"\"'".contains(it) || it.is_ascii_whitespace());
+    match inline::split(library.header()) {
+        Ok(words) if words.borrow().len() == 2 && words.borrow().iter_from(0).all(is_plain) => {
+            Ok(())
+        }
+        Ok(_) | Err(_) => Err("ERR Invalid library metadata".into()),
+    }
+}
+
+fn too_many_arguments(context: &Context<'_, '_>) -> CommandError {
+    let name = context.text(1);
+    format!("ERR unknown subcommand or wrong number of arguments for '{name}'. Try FUNCTION HELP.")
+        .into()
 }
 
 /// `FUNCTION RESTORE DUMP [FLUSH|APPEND|REPLACE]`
@@ -107,13 +134,15 @@ fn restore(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             4 if context.is_word(3, "append") => Policy::Append,
             4 if context.is_word(3, "replace") => Policy::Replace,
             4 if context.is_word(3, "flush") => Policy::Flush,
+            5.. => return Err(too_many_arguments(context)),
             _ => return Err(
                 "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE."
                     .into(),
             ),
         };
     let libraries = Library::parse_dump(&context.args[2])?;
-    install(context, libraries, policy)?;
+    // Like a file, a dump contains libraries that a server has already accepted.
+    install(context, libraries, policy, Globals::All)?;
     context.reply.ok();
     Ok(())
 }
@@ -123,6 +152,7 @@ fn install(
     context: &mut Context<'_, '_>,
     mut new: Vec<Library>,
     policy: Policy,
+    globals: Globals,
 ) -> Result<(), CommandError> {
     let client = identity(context);
     let state = &mut *context.state;
@@ -149,7 +179,7 @@ fn install(
     if !new.is_empty() {
         let kept: Vec<_> =
             state.keyspace.libraries().iter().filter(|it| !is_removed(it)).cloned().collect();
-        state.check_libraries(&new, &kept)?;
+        state.check_libraries(&new, &kept, globals)?;
     }
     // The old versions go first, or a Redis replica would reject a function that moves to another library.
     state.keyspace.remove_libraries(is_removed);
@@ -171,6 +201,9 @@ fn delete(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// `FUNCTION FLUSH [ASYNC|SYNC]`. Only an administrator deletes the libraries of other users.
 fn flush(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
+    if context.args.len() > 3 {
+        return Err(too_many_arguments(context));
+    }
     let has_mode = context.is_word(2, "async") || context.is_word(2, "sync");
     if context.args.len() != 2 + usize::from(has_mode) {
         return Err("ERR FUNCTION FLUSH only supports SYNC|ASYNC option".into());

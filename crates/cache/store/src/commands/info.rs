@@ -92,6 +92,7 @@ fn clients(context: &Context<'_, '_>) -> Fields {
     let sessions = context.state.sessions.values().flatten();
     let count =
         |is_counted: fn(&Session) -> bool| sessions.clone().filter(|it| is_counted(it)).count();
+    let (awaited, awaited_by_groups) = context.state.keyspace.count_awaited_keys();
     vec![
         (
             "connected_clients",
@@ -102,6 +103,8 @@ fn clients(context: &Context<'_, '_>) -> Fields {
         ("pubsub_clients", count(|it| !it.subscriptions.is_empty()).to_string()),
         ("watching_clients", count(|it| it.watched_bytes > 0).to_string()),
         ("tracking_clients", context.state.tracking.counts()[0].to_string()),
+        ("total_blocking_keys", awaited.to_string()),
+        ("total_blocking_keys_on_nokey", awaited_by_groups.to_string()),
     ]
 }
 

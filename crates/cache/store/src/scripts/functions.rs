@@ -8,7 +8,7 @@ use super::{
 use crate::state::StoreState;
 use base::{Duration, Instant};
 use keyspace::{CommandError, Libraries, Library, Owner};
-use lua::Interpreter;
+use lua::{Globals, Interpreter};
 use std::{
     collections::{BTreeMap, BTreeSet},
     rc::Rc,
@@ -158,12 +158,24 @@ impl Scripts {
 }
 
 impl StoreState {
+    /// Compiles the stored libraries as far as possible, so that the flags of their functions are known.
+    pub fn learn_function_flags(&mut self) {
+        if self.scripts.settings.are_enabled && self.scripts.running.is_none() {
+            let libraries = self.keyspace.libraries();
+            let all: Vec<_> = libraries.iter().cloned().collect();
+            self.scripts
+                .prepare_where_possible(libraries, &all, |_| false)
+                .expect("only a required owner causes an error");
+        }
+    }
+
     /// Checks that new libraries compile, and fit beside those that are `kept`: function names are unique, and no owner
     /// exceeds the share. They run in a scratch interpreter, so a failure leaves no trace.
     pub fn check_libraries(
         &mut self,
         new: &[Library],
         kept: &[Library],
+        globals: Globals,
     ) -> Result<(), CommandError> {
         self.scripts.admit(self.now.instant)?;
         // A name that is missed among other users' functions is never called in place of a new one.
@@ -189,8 +201,9 @@ impl StoreState {
                 );
             }
             shares::check_size(library.text().len())?;
-            let compiled =
-                scratch.compile(library, &limits, &mut |level, line| self.log_line(level, line))?;
+            let compiled = scratch.compile(library, globals, &limits, &mut |level, line| {
+                self.log_line(level, line)
+            })?;
             for function in &compiled.functions {
                 if !names.insert(function.name.to_lowercase()) {
                     return Err(format!("ERR Function {} already exists", function.name).into());

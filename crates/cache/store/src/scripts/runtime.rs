@@ -5,7 +5,7 @@
 
 use super::{ScriptFlags, ScriptSettings};
 use keyspace::{CommandError, Libraries, Library, Owner};
-use lua::{Clock, Declaration, Input, Interpreter, LogLevel, Output, ScriptId};
+use lua::{Clock, Declaration, Globals, Input, Interpreter, LogLevel, Output, ScriptId};
 use std::{collections::BTreeMap, rc::Rc, sync::Arc};
 
 /// Memory from which a runtime is dropped after a call, and loads no further library.
@@ -105,7 +105,7 @@ impl Runtime {
 
     /// Loads a stored library. An error is kept for its callers, and does not affect other libraries.
     pub fn add(&mut self, library: &Library, limits: &LoadLimits) {
-        let compiled = self.compile(library, limits, &mut |_, _| {});
+        let compiled = self.compile(library, Globals::All, limits, &mut |_, _| {});
         self.entries.insert(library.name().clone(), Entry { source: library.clone(), compiled });
     }
 
@@ -122,6 +122,7 @@ impl Runtime {
     pub fn compile(
         &mut self,
         library: &Library,
+        globals: Globals,
         limits: &LoadLimits,
         log: &mut dyn FnMut(LogLevel, String),
     ) -> Result<Compiled, CommandError> {
@@ -133,7 +134,7 @@ impl Runtime {
         let id = ScriptId::of(library.text());
         let started = (limits.clock)();
         let mut slices = 0;
-        let mut input = Input::Load(id, library.body().to_vec());
+        let mut input = Input::Load(id, library.body().to_vec(), globals);
         loop {
             let is_late =
                 slices >= limits.slices || limits.settings.is_over(started, (limits.clock)());

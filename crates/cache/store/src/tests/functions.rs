@@ -15,7 +15,7 @@ struct TestStore(Store);
 /// A library with one function, which has the same name.
 fn library(name: &str, body: &str) -> String {
     format!(
-        "#!lua name={name}\nlocal kept = {{}} server.register_function('{name}', function() {body} end)"
+        "#!lua name={name}\nlocal kept = {{}} redis.register_function('{name}', function() {body} end)"
     )
 }
 
@@ -287,4 +287,18 @@ fn info_reports_the_number_of_libraries_once() {
     let info = store.ask(ADMIN, "info memory");
     assert_has(&info, "number_of_libraries:1");
     assert_eq!(info.matches("number_of_libraries").count(), 1);
+}
+
+#[test]
+fn existing_library_may_use_all_globals_while_it_loads() {
+    let code = library("f", "return kept(1.5)") + " kept = math.floor";
+    let mut store = TestStore::new();
+    assert_has(&store.load(ADMIN, &code), "nonexistent global variable 'math'");
+    store.replay(&[b"function", b"load", code.as_bytes()]);
+    assert_eq!(store.ask(ADMIN, "fcall f 0"), ":1");
+    assert_eq!(store.load(ADMIN, &code), "$1 f");
+    assert_has(&store.load(ADMIN, &code.replace("floor", "ceil")), "nonexistent global");
+    let mut copy = TestStore::new();
+    assert_eq!(copy.send(ADMIN, &[b"function", b"restore", &store.dump()]), "+OK");
+    assert_eq!(copy.ask(ADMIN, "fcall f 0"), ":1");
 }

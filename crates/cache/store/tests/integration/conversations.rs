@@ -26,7 +26,7 @@ testkit::scripts! {
     Conversation::new() => {
         dumps dumps_of_redis_8 dumps_of_valkey slots slot_stats
         lists waiting sorted_sets sorted_set_algebra waiting_for_members list_events geo
-        functions commands_of_redis_8
+        functions function_loading introspection commands_of_redis_8
     }
 }
 

@@ -56,6 +56,9 @@ impl Search {
                 return Err(CommandError::Syntax);
             } else if call.is_word(option, "rank") {
                 search.rank = call.integer(value)?;
+                if search.rank == i64::MIN {
+                    return Err("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807".into());
+                }
                 if search.rank == 0 {
                     return Err("ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list".into());
                 }

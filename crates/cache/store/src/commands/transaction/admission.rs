@@ -16,6 +16,9 @@ impl Transaction {
         if self.iter().any(|(command, _)| command.runs_script()) {
             state.scripts.admit(state.now.instant)?;
         }
+        if state.keyspace.is_out_of_memory() && self.iter().any(|(it, _)| it.name == "fcall") {
+            state.learn_function_flags();
+        }
         let scripts =
             if self.may_overdraw(state) { self.growing_scripts(state) } else { Vec::new() };
         let mut forecast = Forecast::new(&mut state.keyspace, database);

@@ -98,7 +98,7 @@
 //!
 //! # Left out
 //!
-//! HTTP/2 frames, TLS between nodes, exhausted memory, long polls, several disks that lose fsyncs.
+//! HTTP/2 frames, TLS between nodes, failed allocations, long polls, several disks that lose fsyncs.
 #![forbid(unsafe_code)]
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]

@@ -10,7 +10,7 @@ const MAP: &str = "crates/planes/shards/src/moves.rs";
 const STORE: &str = "crates/cache/store/src/cluster/moves.rs";
 const IMPORT: &str = "crates/cache/store/src/cluster/moves/import.rs";
 
-const CANCELLED: &str = "promoted.zip(self.moves.of(id))";
+const CANCELLED: &str = "= self.moves.of(id)";
 
 pub const MUTATIONS: &[Mutation] = &[
     Mutation {
@@ -58,7 +58,7 @@ pub const MUTATIONS: &[Mutation] = &[
         edits: &[Edit {
             file: COMMAND,
             text: CANCELLED,
-            replacement: "promoted.zip(self.moves.of(id).filter(|it| it.1.to == id))",
+            replacement: "= self.moves.of(id).filter(|it| it.1.to == id)",
         }],
         test: Sim("cache_moves", "handover_during_the_pause_cancels_the_move"),
         finding: "violation",
@@ -68,7 +68,7 @@ pub const MUTATIONS: &[Mutation] = &[
         edits: &[Edit {
             file: COMMAND,
             text: CANCELLED,
-            replacement: "promoted.zip(self.moves.of(id).filter(|it| it.1.from == id))",
+            replacement: "= self.moves.of(id).filter(|it| it.1.from == id)",
         }],
         test: Shards("moves", "late_commit_gives_no_slots_to_a_successor"),
         finding: "a primary lacks imported keys",

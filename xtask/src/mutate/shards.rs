@@ -121,7 +121,7 @@ pub const MUTATIONS: &[Mutation] = &[
     },
     Mutation {
         name: "shards-restarted-store-does-not-wait",
-        edits: &[Edit { file: ELECTION, text: " && !self.may_lack_writes()", replacement: "" }],
+        edits: &[Edit { file: ELECTION, text: " && self.skipped().is_empty()", replacement: "" }],
         test: Shards("failover", "restarted_store_waits_for_a_silent_one_that_is_in_sync"),
         finding: "a store leads without its last writes",
     },

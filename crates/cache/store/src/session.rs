@@ -533,10 +533,7 @@ impl Session {
         if state.refuses_commands() {
             let writes = command.name == "exec" && self.queued().any(|(queued, _)| queued.is_write);
             state.check_state(command, writes)?;
-            let may_grow = |(queued, _): &(&Command, _)| {
-                queued.denies_oom || queued.runs_script() && !queued.name.ends_with("_ro")
-            };
-            if command.denies_oom || command.name == "exec" && self.queued().any(may_grow) {
+            if command.denies_oom {
                 state.persistence.check_space()?;
             }
             let needs_keys = |(queued, _): &(&Command, _)| !queued.has(Flag::Stale);

@@ -66,6 +66,10 @@ const QUERY: &[QueryParameter] = &[
         "accept_loss",
         "Whether to go on although keys or acknowledged writes of the cache can be lost",
     ),
+    flag(
+        "accept_pause",
+        "Whether to accept a pause that too few nodes or replicas make unavoidable",
+    ),
     text("action", "`r` to read, `w` to write, or `rw`"),
     text("actor", "Only records of this user"),
     text("address", "Only records of clients with this IP address"),

@@ -1,7 +1,7 @@
 //! The choice of a new primary, the list of replicas, and handovers. The primary is on node 1.
 
 use super::{N1, N2, N3, ms, secs, store::Write, store_of, world::World};
-use crate::{Acks, Cause, Command, Input, Request, ShardChange, StoreName};
+use crate::{Acks, Cause, Command, Input, LossState, Request, ShardChange, StoreName};
 use base::{NodeId, Now};
 use std::collections::BTreeSet;
 use testkit::Faults;
@@ -143,8 +143,14 @@ fn restarted_store_waits_for_a_silent_one_that_is_in_sync() {
         for (restarted, silent) in [(N1, N2), (N2, N1)] {
             let (mut world, write) = cluster_with_short_files(acks, restarted, silent);
             world.run(secs(45));
-            assert_eq!(world.primary(), (silent, Cause::Failover));
-            assert!(world.store(store_of(restarted)).has(write));
+            if acks == Acks::Replica {
+                assert_eq!(world.primary(), (silent, Cause::Failover));
+                assert!(world.store(store_of(restarted)).has(write));
+            } else {
+                // It has waited only for 30 s.
+                assert_eq!(world.primary(), (restarted, Cause::Failover));
+                assert_eq!(world.laws.map.losses[0].state, LossState::Confirmed(store_of(silent)));
+            }
         }
     }
 }

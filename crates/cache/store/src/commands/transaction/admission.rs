@@ -21,6 +21,9 @@ impl Transaction {
         }
         let scripts =
             if self.may_overdraw(state) { self.growing_scripts(state) } else { Vec::new() };
+        if !scripts.is_empty() || self.iter().any(|(command, _)| command.denies_oom) {
+            state.persistence.check_space()?;
+        }
         let mut forecast = Forecast::new(&mut state.keyspace, database);
         for args in scripts {
             forecast.add_arguments(args);

@@ -50,6 +50,8 @@ impl Operator {
         let mut world = World::with_founders(seed, layout, founders, false);
         for (machine, state) in world.machines.iter_mut().enumerate() {
             state.set_name(&node_name(machine));
+            let settings = state.cluster_settings();
+            settings.stores = settings.shards.is_some();
         }
         let ledger = Ledger::new(&mut world, founders);
         let members = (0..founders).collect();

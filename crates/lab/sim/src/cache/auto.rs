@@ -82,7 +82,12 @@ impl World {
         if self.cache.layout.auto.is_some() {
             self.cache.laws.follow_map(&host.shards().map);
         }
-        for store in self.cache.layout.auto.map_or(Vec::new(), |_| self.stores_on(machine)) {
+        let announced = self.machines[machine]
+            .cluster_settings()
+            .shards
+            .as_ref()
+            .map_or(0, |it| it.ports.len());
+        for store in self.stores_on(machine).into_iter().take(announced) {
             while let Some(input) = host.take_store_mail(self.store_number(store)) {
                 // A real store takes its mail from the host, which keeps only the newest order.
                 if matches!(input, Input::Order(_)) {

@@ -141,7 +141,6 @@ impl Machine {
     /// Gives the node stores in the mode `auto`. Takes effect at the next start.
     pub(crate) fn set_stores(&mut self, stores: shards::NodeStores) {
         self.settings.cluster.shards = Some(stores);
-        self.settings.cluster.stores = true;
     }
 
     pub(crate) fn jump_clock(&mut self, by_ms: i64) {

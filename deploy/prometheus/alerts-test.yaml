@@ -79,6 +79,17 @@ tests:
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineDiskFull"}', value: 1 }]
 
+  - name: the tables of a node are damaged
+    interval: 30s
+    input_series:
+      - { series: 'trine_disk_full{job="trine", instance="n1"}', values: "0x40" }
+      - { series: 'trine_tables_damaged{job="trine", instance="n1"}', values: "1x40" }
+      - { series: 'trine_health_state{job="trine", instance="n1", state="lagging"}', values: "1x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineTablesDamaged"}', value: 1 }]
+
   - name: a disk is filling up
     interval: 30s
     input_series:

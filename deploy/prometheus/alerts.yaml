@@ -26,9 +26,9 @@ groups:
           command: curl 'http://NODE:8848/readyz?verbose'
           runbook: docs/operate/runbooks/node-lost.md
 
-      # A node with a full disk lags, too: TrineDiskFull reports that.
+      # A node with a full disk or damaged tables lags, too. These have their own alerts.
       - alert: TrineNodeLagging
-        expr: trine_health_state{job="trine", state="lagging"} == 1 unless on (job, instance) trine_disk_full{job="trine"} == 1
+        expr: trine_health_state{job="trine", state="lagging"} == 1 unless on (job, instance) (trine_disk_full{job="trine"} == 1 or trine_tables_damaged{job="trine"} == 1)
         for: 1m
         labels:
           severity: warning
@@ -37,6 +37,17 @@ groups:
           description: Its disk hangs, or it cannot hear the leader. Clients that stay on it read outdated configs.
           command: trine cluster warnings
           runbook: docs/operate/runbooks/node-lagging.md
+
+      - alert: TrineTablesDamaged
+        expr: trine_tables_damaged{job="trine"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The state tables of {{ $labels.instance }} are damaged
+          description: The node provides no backups or snapshots, and will not start again. Replace it when the other nodes are ready.
+          command: trine cluster warnings
+          runbook: docs/operate/runbooks/tables-damaged.md
 
       - alert: TrineNoLeader
         expr: max by (job) (trine_raft_is_leader{job="trine"}) == 0

@@ -315,7 +315,12 @@ impl World {
 
     #[must_use]
     pub fn disk(&self) -> &SimDisk {
-        &self.machines[0].disk
+        self.disk_of(0)
+    }
+
+    #[must_use]
+    pub fn disk_of(&self, machine: usize) -> &SimDisk {
+        &self.machines[machine].disk
     }
 
     #[must_use]

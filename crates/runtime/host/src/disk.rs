@@ -151,6 +151,8 @@ pub struct OpenedDisk {
     pub workers: DiskWorkers,
     /// See [`Disk::warning`].
     pub warning: Option<node::Notice>,
+    /// Damage that later reads of the tables find.
+    pub damage: storage::Damage,
     /// The log and the identity of the node.
     pub recovered: storage::Recovered,
     /// Warm-start snapshot that the node wrote before it stopped.
@@ -180,12 +182,13 @@ impl DiskWorkers {
             .and_then(|bytes| Some(u64::from_be_bytes(bytes.try_into().ok()?)));
         let clock_high_water = HybridTime(clock.unwrap_or(0));
         let warning = disk.warning().map(|text| node::Notice::Warning(text.into()));
+        let damage = disk.tables.damage();
         let reserve = disk.reserve();
         let workers = Self {
             log: LogWorker::new(disk.log, reserve.clone()),
             tables: TableWorker::new(disk.tables, reserve, recovered.log.applied),
         };
-        Ok(OpenedDisk { workers, warning, recovered, warm_start, clock_high_water })
+        Ok(OpenedDisk { workers, warning, damage, recovered, warm_start, clock_high_water })
     }
 
     /// Executes jobs of one lane, for a caller with only one thread.

@@ -128,7 +128,19 @@ impl Host {
                 DiskDone::Failed(reason) => self.fail(now, &reason),
             }
         }
+        self.report_damage(now);
         self.run(now, &[]);
+    }
+
+    /// Tells the node once that its tables are damaged. The table worker can find that, or a worker that reads a backup.
+    fn report_damage(&self, now: Now) {
+        if let Err(error) = self.damage.check()
+            && !self.is_damage_reported.swap(true, Ordering::Relaxed)
+        {
+            self.notice(Notice::TablesDamaged(error.to_string()));
+            self.push_input(Input::TablesDamaged);
+            self.run(now, &[]);
+        }
     }
 
     fn set_disk_full(&self, now: Now, lane: DiskLane, is_full: bool) {
@@ -153,6 +165,7 @@ impl Host {
 
     /// Processes the result of a worker job.
     pub fn work_done(&self, now: Now, done: WorkResult) {
+        self.report_damage(now);
         match done.owner {
             WorkOwner::Node => match done.result {
                 TaskResult::Secrets(initial) => {

@@ -149,6 +149,7 @@ fn lane(input: &Input) -> Lane {
         | Input::Computed(_)
         | Input::Secrets(_)
         | Input::DiskFull(_)
+        | Input::TablesDamaged
         | Input::DiskCapacity(_)
         | Input::DiskAvailable(_)
         | Input::DiskPending(_)

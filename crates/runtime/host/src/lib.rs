@@ -180,6 +180,9 @@ pub struct Host {
     stores: stores::StoreInboxes,
     /// Counts the running backups through its reference count: each running backup holds a clone of this `Arc`.
     backups: Arc<()>,
+    damage: storage::Damage,
+    /// Whether the node knows about `damage`.
+    is_damage_reported: AtomicBool,
     /// Whether the preparations of [`Self::leave`] are complete.
     left: AtomicBool,
     generated_password: Mutex<Option<GeneratedPassword>>,

@@ -23,6 +23,8 @@ pub struct Gauges {
     pub disk_full: bool,
     /// Whether so little disk space is left that an operator should act.
     pub disk_filling: bool,
+    /// Whether a read has found damage in the state tables.
+    pub tables_damaged: bool,
     /// The peers because of which the registry preserves instances.
     pub silences: Vec<naming::Silence>,
     /// Number of proposed writes that still wait for their outcome.
@@ -140,6 +142,7 @@ impl Host {
             applied: status.applied,
             disk_full: status.disk_full,
             disk_filling: status.disk_filling,
+            tables_damaged: self.damage.check().is_err(),
             silences: status.silences.clone(),
             proposals_pending: status.proposals_pending,
             counts: status.counts,

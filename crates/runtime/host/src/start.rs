@@ -147,7 +147,7 @@ impl Host {
         mut rng: Rng,
         place: Location,
     ) -> Result<StartedHost, StartError> {
-        let OpenedDisk { mut workers, warning, recovered, warm_start, clock_high_water } =
+        let OpenedDisk { mut workers, warning, damage, recovered, warm_start, clock_high_water } =
             DiskWorkers::open(place)?;
         let identity = load_identity(recovered.identity.as_deref(), &mut workers.log, &mut rng)?
             .with_engine(settings.engine)?;
@@ -195,6 +195,8 @@ impl Host {
             cache_requests: crate::CacheRequests::default(),
             stores: StoreInboxes::new(settings.cluster.shards.as_ref()),
             backups: Arc::default(),
+            damage,
+            is_damage_reported: false.into(),
             left: false.into(),
             generated_password: Mutex::default(),
             settings,

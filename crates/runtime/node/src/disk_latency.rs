@@ -66,9 +66,11 @@ impl DiskLatency {
 }
 
 impl Node {
-    /// Asks the cluster plane to move the leadership if the disk is full or slow, or the node lags.
+    /// Asks the cluster plane to move the leadership if the disk is damaged, full or slow, or the node lags.
     pub(crate) fn report_disk_health(&mut self) {
-        let why = if self.disk_full {
+        let why = if self.has_damaged_tables {
+            "its state tables are damaged"
+        } else if self.disk_full {
             "its disk is full"
         } else if self.disk_latency.is_degraded(self.now.instant) {
             "its disk is slow"

@@ -71,6 +71,12 @@ impl Node {
         self.health.current()
     }
 
+    pub(crate) fn set_tables_damaged(&mut self) {
+        self.has_damaged_tables = true;
+        self.health.report_now();
+        self.report_disk_health();
+    }
+
     pub(crate) fn peer_health(&mut self, from: NodeId, report: HealthReport) {
         self.rejections.record_authenticated_peer();
         if report.serves_registry && !self.serves {
@@ -105,6 +111,7 @@ impl Node {
         let observation = Observation {
             startup: Startup::of(self),
             is_disk_full: self.disk_full,
+            has_damaged_tables: self.has_damaged_tables,
             leader: self.leader,
             commit: self.own_commit(),
             applied: self.published_index(),

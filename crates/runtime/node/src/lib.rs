@@ -220,6 +220,7 @@ pub struct Node {
     /// Whether the next rows for the disk must become durable at once.
     needs_checkpoint: bool,
     disk_full: bool,
+    has_damaged_tables: bool,
     rows: Vec<Deferred<Row>>,
     outputs: VecDeque<Output>,
 }
@@ -299,6 +300,7 @@ impl Node {
             Input::StoreSuccession(at, it) => self.step_shards(shards::Input::Succession(at, it)),
             Input::Published(store, it) => self.step_shards(shards::Input::Publish(store, it)),
             Input::DiskFull(full) => self.set_disk_full(full),
+            Input::TablesDamaged => self.set_tables_damaged(),
             Input::DiskAvailable(bytes) => self.health.set_disk_available(bytes),
             Input::DiskCapacity(bytes) => self.set_disk_capacity(bytes),
             Input::DiskPending(since) => self.health.set_disk_pending(since),

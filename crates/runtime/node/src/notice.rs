@@ -25,6 +25,8 @@ pub enum Notice {
     DiskFull,
     /// The disk has space again, and writes are accepted.
     DiskFree,
+    /// The state tables are damaged. The text says where, and what to do.
+    TablesDamaged(String),
     /// The wall clock of a member differs from the local one by more than a minute.
     ClockDiffers {
         member: NodeId,

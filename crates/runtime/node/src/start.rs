@@ -152,6 +152,7 @@ impl Node {
             rows_flushed: applied,
             needs_checkpoint: false,
             disk_full: false,
+            has_damaged_tables: false,
             rows: Vec::new(),
             outputs: VecDeque::new(),
         };

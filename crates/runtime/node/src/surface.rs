@@ -168,6 +168,8 @@ pub enum Input {
     StoreDamage(u8, Option<Arc<str>>),
     /// Whether the disk is too full for writes.
     DiskFull(bool),
+    /// The state tables are damaged, so the node cannot send snapshots. Its log and its planes are intact.
+    TablesDamaged,
     /// Size of the file system that holds the data directory, in bytes.
     DiskCapacity(u64),
     /// Free space of the disk in bytes. It has no effect before the first `DiskCapacity`.

@@ -233,6 +233,7 @@ fn log_notice(notice: Notice, names: &Names) {
         }
         Notice::MemberChanged { member, change } => log_member(member, names.get(member), change),
         Notice::DiskFull => tracing::warn!("disk full: writes are refused"),
+        Notice::TablesDamaged(reason) => tracing::error!(%reason, "state tables are damaged"),
         Notice::DiskFree => tracing::info!("disk has space again: writes are accepted"),
         Notice::ClockDiffers { member, ahead_s } => {
             tracing::warn!(%member, member_name = names.get(member), ahead_s, "clocks differ: correct the clock of this member or of this node");

@@ -132,6 +132,8 @@ fn write_node(page: &mut Page, gauges: &Gauges) {
         .set(gauges.uptime.as_secs_f64());
     page.gauge("trine_disk_full", "1 if writes are refused because the disk is full")
         .set(gauges.disk_full);
+    page.gauge("trine_tables_damaged", "1 if the node has found damage in its state tables")
+        .set(gauges.tables_damaged);
     page.gauge(
         "trine_disk_filling",
         "1 if less than 512 MiB and less than half of the disk is free",

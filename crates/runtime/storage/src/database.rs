@@ -60,17 +60,12 @@ impl File {
     }
 
     fn open_checked(area: &Area, spec: FileSpec) -> Result<Self, Error> {
-        let open = || {
+        catch_panic(spec.name, || {
             let mut file = Self::open_as(area, spec.name, spec)?;
             file.check()?;
             file.check_format()?;
             Ok(file)
-        };
-        // A damaged file can make redb panic: redb reads its table names before it verifies their
-        // pages, and panics if a name is not valid text. So report a panic as corruption. Catching
-        // it is safe, because no state outlives the closure.
-        catch_unwind(AssertUnwindSafe(open))
-            .unwrap_or_else(|_| Err(Error::corrupt(spec.name, "redb cannot read its tables")))
+        })
     }
 
     fn open_as(area: &Area, name: &'static str, spec: FileSpec) -> Result<Self, Error> {
@@ -172,6 +167,16 @@ impl File {
             None => Ok(None),
         }
     }
+}
+
+/// Runs a read of a file, and reports a panic as corruption: redb parses pages without verifying them, and panics if they are
+/// malformed. Catching the panic is safe, because a read changes no rows.
+pub(crate) fn catch_panic<T>(
+    name: &'static str,
+    read: impl FnOnce() -> Result<T, Error>,
+) -> Result<T, Error> {
+    catch_unwind(AssertUnwindSafe(read))
+        .unwrap_or_else(|_| Err(Error::corrupt(name, "redb cannot read its tables")))
 }
 
 /// Converts a redb error. After an I/O error, redb reports nothing but "previous I/O error". So if

@@ -33,7 +33,7 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// Opens or creates the files of a node, verifies all pages and reads the durable state.
+    /// Opens or creates the files of a node, verifies all pages and rows, and reads the durable state.
     ///
     /// # Errors
     /// [`Error::InUse`], `Error::Outdated`, `Error::Unfinished`, [`Error::Version`], [`Error::Corrupt`], [`Error::Full`],
@@ -136,6 +136,7 @@ impl Shared {
                 self.fatal.get_or_init(|| error).clone()
             }
             Error::Full { .. }
+            | Error::Damaged { .. }
             | Error::InUse { .. }
             | Error::Outdated
             | Error::Unfinished

@@ -42,6 +42,16 @@ pub enum Error {
         /// Location of the damage, or the check that found it.
         where_: String,
     },
+    /// A read has found damage in the tables of a running node.
+    ///
+    /// The node continues, but must report it and give up the leadership. It cannot create snapshots or backups any more.
+    #[error(
+        "tables.redb is damaged ({where_}), so this node provides no snapshots or backups. Keep it running until the other members are ready, and then replace it: see docs/operate/runbooks/tables-damaged.md"
+    )]
+    Damaged {
+        /// Location of the damage, or the check that found it.
+        where_: String,
+    },
     /// Another node uses these files.
     ///
     /// The node must stop. Each node needs a data directory of its own.

@@ -32,6 +32,8 @@
 //! * acknowledged(append) ⇒ recovered(append) or an error, after any single bit flip while the node
 //!   was down. This also holds after a power failure.
 //! * a value is only returned if the checksum of its key and value is correct.
+//! * the tables open, and a snapshot or backup gets its last piece, only if the rows match the count and checksum that were
+//!   maintained with the writes.
 //! * after a failed fsync, no change of the log or the tables begins until the node restarts.
 //! * rows of an incomplete snapshot are never returned.
 //! * a backup is either restored completely, or [`Disk::open`] refuses the files.
@@ -46,6 +48,7 @@ mod area;
 mod backend;
 mod backup;
 mod commit_marks;
+mod damage;
 mod database;
 mod disk;
 mod error;
@@ -64,6 +67,7 @@ pub use backup::{
     BACKUP_VERSION, BackupDecoder, BackupError, BackupHeader, BackupPart, BackupWriter, KeyPart,
     KeyWriter, STATE_BACKUP_VERSION, SavedKeys,
 };
+pub use damage::Damage;
 pub use database::FORMAT_VERSION;
 pub use disk::{Disk, Recovered, Reserve};
 pub use error::Error;

@@ -182,6 +182,12 @@ impl SimDisk {
         self.lock().files.get(name).map_or(0, |file| file.visible.len() as u64)
     }
 
+    /// Content of a file; empty if it does not exist.
+    #[must_use]
+    pub fn content(&self, name: &str) -> Vec<u8> {
+        self.lock().files.get(name).map(|file| file.visible.clone()).unwrap_or_default()
+    }
+
     /// Whether a file contains these bytes anywhere.
     #[must_use]
     pub fn contains(&self, name: &str, bytes: &[u8]) -> bool {

@@ -1,7 +1,11 @@
 //! Snapshot transfer in pieces. The sender reads from a consistent view of the tables; the receiver
 //! verifies each piece.
 
-use crate::{Error, tables::View};
+use crate::{
+    Damage, Error,
+    record::checksum,
+    tables::{Digest, Scan, View},
+};
 use base::Row;
 use std::ops::Bound;
 
@@ -26,15 +30,28 @@ pub struct SnapshotReader {
     /// Whether a table belongs to the snapshot.
     includes: fn(u8) -> bool,
     map_value: MapValue,
-    after: Option<Vec<u8>>,
+    /// Digest that the rows of the view must have.
+    written: Digest,
+    scan: Scan,
+    damage: Damage,
     next: u64,
     done: bool,
 }
 
 impl SnapshotReader {
-    pub(crate) fn new(view: View, applied: u64) -> Self {
+    pub(crate) fn new(view: View, applied: u64, written: Digest, damage: Damage) -> Self {
         let map_value: MapValue = Box::new(|_, _, value| value);
-        Self { view, applied, includes: |_| true, map_value, after: None, next: 0, done: false }
+        Self {
+            view,
+            applied,
+            includes: |_| true,
+            map_value,
+            written,
+            scan: Scan::default(),
+            damage,
+            next: 0,
+            done: false,
+        }
     }
 
     /// Limits the snapshot to the tables for which `includes` returns `true`.
@@ -61,36 +78,35 @@ impl SnapshotReader {
     /// Returns the next piece, or `None` after the last one.
     ///
     /// # Errors
-    /// [`Error::Corrupt`] if a row is damaged. The row is not sent, so the damage cannot spread to
-    /// other nodes.
+    /// [`Error::Damaged`] if a row is damaged, missing or outdated. The last piece is then never returned, so the damage cannot
+    /// spread to other nodes or backups.
     pub fn next_piece(&mut self) -> Result<Option<Vec<u8>>, Error> {
         if self.done {
             return Ok(None);
         }
+        self.damage.check()?;
+        self.damage.clone().watch(|| self.read_piece()).map(Some)
+    }
+
+    fn read_piece(&mut self) -> Result<Vec<u8>, Error> {
         let mut piece = vec![0; HEAD_BYTES];
-        let from = match &self.after {
-            Some(after) => Bound::Excluded(after.as_slice()),
-            None => Bound::Unbounded,
-        };
         let mut last = true;
-        let mut after = None;
-        for row in self.view.range(from, Bound::Unbounded)? {
+        for row in self.view.range(Bound::Excluded(self.scan.last_key()), Bound::Unbounded)? {
             if piece.len() >= PIECE_BYTES {
                 last = false;
                 break;
             }
             let (key, value) = row?;
-            if !key.first().copied().is_some_and(self.includes) {
-                continue;
+            self.scan.count(&key, checksum(&key, &value))?;
+            if (self.includes)(key[0]) {
+                put_bytes(&mut piece, &key);
+                put_bytes(&mut piece, &(self.map_value)(key[0], &key[1..], value));
             }
-            put_bytes(&mut piece, &key);
-            put_bytes(&mut piece, &(self.map_value)(key[0], &key[1..], value));
-            after = Some(key);
         }
-        if after.is_some() {
-            self.after = after;
+        if last {
+            self.scan.digest().check(self.written)?;
         }
-        Ok(Some(self.seal(piece, last)))
+        Ok(self.seal(piece, last))
     }
 
     fn seal(&mut self, mut piece: Vec<u8>, last: bool) -> Vec<u8> {

@@ -1,7 +1,7 @@
 //! The part of the disk that can lag behind the log.
 
 use crate::{
-    Error, KeyValue, Range, SnapshotReader,
+    Damage, Error, KeyValue, Range, SnapshotReader,
     disk::{CLOSED, Shared},
     snapshot::SnapshotProgress,
     tables::{self, Tables},
@@ -19,13 +19,27 @@ pub struct TableStore {
     /// Progress of a snapshot that is being received.
     incoming: Option<SnapshotProgress>,
     is_reclaim_urgent: bool,
+    damage: Damage,
     shared: Arc<Shared>,
 }
 
 impl TableStore {
     pub(crate) fn new(tables: Tables, shared: Arc<Shared>) -> Self {
         let warm_start = WarmStart::new(shared.area.clone());
-        Self { tables: Some(tables), warm_start, incoming: None, is_reclaim_urgent: false, shared }
+        Self {
+            tables: Some(tables),
+            warm_start,
+            incoming: None,
+            is_reclaim_urgent: false,
+            damage: Damage::default(),
+            shared,
+        }
+    }
+
+    /// A handle that tells whether a read has found damage, on any thread.
+    #[must_use]
+    pub fn damage(&self) -> Damage {
+        self.damage.clone()
     }
 
     /// Reopens the tables after [`Error::Full`], and returns their applied index. Rows applied since the last checkpoint may
@@ -80,6 +94,7 @@ impl TableStore {
 
     /// Returns free pages to the file system, if there are enough to justify the work. Rows move within the file, so there
     /// need not be room for a copy. Does nothing while a [`SnapshotReader`] exists, because it may still need these pages.
+    /// Damaged tables are left as they are.
     ///
     /// # Errors
     /// As [`Self::apply_rows`].
@@ -90,21 +105,25 @@ impl TableStore {
         if self.incoming.is_none() && self.opened()?.has_staged_rows()? {
             self.abandon_install()?;
         }
-        self.change(|tables| tables.reclaim_space(is_urgent))
+        let damage = self.damage();
+        match self.change(|tables| tables.reclaim_space(is_urgent, &damage)) {
+            Err(Error::Damaged { .. }) => Ok(()),
+            result => result,
+        }
     }
 
     /// Reads one row.
     ///
     /// # Errors
-    /// [`Error::Corrupt`] if its checksum is wrong. The node must then stop.
+    /// [`Error::Damaged`] if its checksum is wrong.
     pub fn get(&self, table: u8, key: &[u8]) -> Result<Option<Vec<u8>>, Error> {
-        self.opened()?.get(table, key)
+        self.damage.watch(|| self.opened()?.get(table, key))
     }
 
     /// Reads a range of rows from one table.
     ///
     /// # Errors
-    /// As [`Self::get`].
+    /// [`Error::Corrupt`] if a checksum is wrong. The node must then stop, because it cannot load its state.
     pub fn range(&self, range: &Range) -> Result<Vec<KeyValue>, Error> {
         self.opened()?.range(range)
     }
@@ -145,11 +164,19 @@ impl TableStore {
     /// Opens a consistent view of the state tables, to send it to a peer.
     ///
     /// # Errors
-    /// As [`Self::get`].
+    /// [`Error::Damaged`] if this read or an earlier one has found damage.
     pub fn snapshot_reader(&self) -> Result<SnapshotReader, Error> {
+        self.damage.check()?;
         let tables = self.opened()?;
         // The index matches the rows although they are read separately, because writes need `&mut self`.
-        Ok(SnapshotReader::new(tables.view()?, tables.applied()?))
+        self.damage.watch(|| {
+            Ok(SnapshotReader::new(
+                tables.view()?,
+                tables.applied()?,
+                tables.digest(),
+                self.damage(),
+            ))
+        })
     }
 
     /// Starts to receive a snapshot from the leader, and discards an earlier incomplete one.

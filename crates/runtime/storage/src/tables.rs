@@ -5,15 +5,17 @@
 //! leader is written into the other generation, and a single transaction then switches to it. So an
 //! incomplete snapshot is never visible.
 
+mod digest;
 mod rows;
 
 use crate::{
-    Error,
+    Damage, Error,
     area::{Area, RawFile, io_error},
     database::{File, FileSpec},
     record::read_u64,
 };
 use base::Row;
+pub(crate) use digest::{Digest, Scan};
 use redb::{Durability, WriteTransaction};
 pub(crate) use rows::View;
 use rows::{GENERATIONS, Generation};
@@ -37,6 +39,10 @@ const RECLAIMED_BYTES_MIN: u64 = 256 << 10;
 const APPLIED: &str = "applied";
 const GENERATION: &str = "generation";
 const INSTALLED: &str = "installed";
+/// The [`digest_stamp`], followed by the digest of the rows in use.
+const DIGEST: &str = "digest";
+/// The digest of the other generation.
+const STAGED_DIGEST: &str = "staged digest";
 
 /// Selects a range of rows from one table.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,6 +85,8 @@ pub(crate) struct Tables {
     /// The same file, to read its size.
     raw: Box<dyn RawFile>,
     generation: usize,
+    /// Digest of the rows in use, as they were written.
+    digest: Digest,
     /// Size of the rows that were replaced or deleted since the free space was measured. `None` if it is unknown.
     freed_bytes: Option<u64>,
     /// Counts the open views through its reference count.
@@ -86,6 +94,8 @@ pub(crate) struct Tables {
 }
 
 impl Tables {
+    /// Opens the tables, and verifies their rows. The checksums of redb are not enough, because a write to a damaged page gives
+    /// it a valid one.
     pub(crate) fn open(area: &Area) -> Result<Self, Error> {
         let file = File::open(area, SPEC)?;
         let generation = match file.meta(GENERATION)?.as_deref() {
@@ -93,13 +103,47 @@ impl Tables {
             Some([1]) => 1,
             Some(_) => return Err(Error::corrupt(FILE, "generation of rows")),
         };
-        Ok(Self {
+        let mut tables = Self {
             file,
             raw: area.file(FILE)?,
             generation,
+            digest: Digest::default(),
             freed_bytes: None,
             views: Arc::default(),
-        })
+        };
+        tables.digest = tables.view()?.scan()?;
+        if let Some(written) = tables.stored_digest()? {
+            tables.digest.check(written)?;
+        }
+        Ok(tables)
+    }
+
+    /// The digest in the file, unless it is missing or outdated.
+    fn stored_digest(&self) -> Result<Option<Digest>, Error> {
+        let record = self.file.meta(DIGEST)?.unwrap_or_default();
+        let stamp = digest_stamp(self.generation, self.applied()?);
+        record.strip_prefix(stamp.as_slice()).map(Digest::decode).transpose()
+    }
+
+    fn staged_digest(&self) -> Result<Digest, Error> {
+        Digest::decode(&self.file.meta(STAGED_DIGEST)?.unwrap_or_default())
+    }
+
+    pub(crate) fn digest(&self) -> Digest {
+        self.digest
+    }
+
+    /// Records the applied index of a generation, and the digest of its rows at that index.
+    fn put_applied(
+        &self,
+        write: &WriteTransaction,
+        generation: usize,
+        applied: u64,
+        digest: Digest,
+    ) -> Result<(), Error> {
+        self.file.put_meta(write, APPLIED, &applied.to_le_bytes())?;
+        let record = [digest_stamp(generation, applied), digest.encode()].concat();
+        self.file.put_meta(write, DIGEST, &record)
     }
 
     /// Creates empty tables. They replace those of an interrupted restore.
@@ -120,17 +164,20 @@ impl Tables {
         rows: impl IntoIterator<Item = &'a Row>,
     ) -> Result<(), Error> {
         let write = self.begin(Durability::None)?;
-        let freed =
-            self.current().put(&write, rows).map_err(|error| self.file.convert_error(error))?;
+        let mut digest = self.digest;
+        let freed = self.current().put(&write, rows, &mut digest);
+        let freed = freed.map_err(|error| self.file.convert_error(error))?;
         self.freed_bytes = self.freed_bytes.map(|before| before + freed);
-        self.file.put_meta(&write, APPLIED, &applied.to_le_bytes())?;
-        self.file.commit(write)
+        self.put_applied(&write, self.generation, applied, digest)?;
+        self.file.commit(write)?;
+        self.digest = digest;
+        Ok(())
     }
 
     pub(crate) fn checkpoint(&self) -> Result<u64, Error> {
         let applied = self.applied()?;
         let write = self.begin(Durability::Immediate)?;
-        self.file.put_meta(&write, APPLIED, &applied.to_le_bytes())?;
+        self.put_applied(&write, self.generation, applied, self.digest)?;
         self.file.commit(write)?;
         Ok(applied)
     }
@@ -142,7 +189,8 @@ impl Tables {
     }
 
     /// See [`crate::TableStore::reclaim_space`].
-    pub(crate) fn reclaim_space(&mut self, is_urgent: bool) -> Result<(), Error> {
+    pub(crate) fn reclaim_space(&mut self, is_urgent: bool, damage: &Damage) -> Result<(), Error> {
+        damage.check()?;
         let occupied = self.raw.occupied().map_err(|error| io_error(FILE, &error))?;
         let is_worthwhile = |bytes: u64, divisor: u64| {
             bytes >= RECLAIMED_BYTES_MIN && (is_urgent || bytes >= occupied / divisor)
@@ -151,6 +199,8 @@ impl Tables {
         if has_views || !is_worthwhile(self.freed_bytes.unwrap_or(occupied), MEASURE_AT) {
             return Ok(());
         }
+        // Measuring and compacting follow every page pointer, and compacting frees the pages that they lead to.
+        damage.watch(|| self.view()?.scan()?.check(self.digest))?;
         let free = occupied.saturating_sub(self.file.used_bytes()?);
         if is_worthwhile(free, COMPACT_AT) {
             self.file.compact()?;
@@ -196,26 +246,34 @@ impl Tables {
         self.freed_bytes = None;
         let write = self.begin(Durability::None)?;
         self.other().delete(&write).map_err(|error| self.file.convert_error(error))?;
+        self.file.put_meta(&write, STAGED_DIGEST, &Digest::default().encode())?;
         self.file.commit(write)
     }
 
     pub(crate) fn install_rows(&self, rows: &[Row]) -> Result<(), Error> {
+        let mut digest = self.staged_digest()?;
         let write = self.begin(Durability::None)?;
-        self.other().put(&write, rows).map_err(|error| self.file.convert_error(error))?;
+        self.other()
+            .put(&write, rows, &mut digest)
+            .map_err(|error| self.file.convert_error(error))?;
+        self.file.put_meta(&write, STAGED_DIGEST, &digest.encode())?;
         self.file.commit(write)
     }
 
     pub(crate) fn finish_install(&mut self, index: u64, snapshot: &[u8]) -> Result<(), Error> {
+        let digest = self.staged_digest()?;
+        self.other().view(&self.file, &self.views)?.scan()?.check(digest)?;
         let other = 1 - self.generation;
         let mut installed = index.to_le_bytes().to_vec();
         installed.extend(snapshot);
         let write = self.begin(Durability::Immediate)?;
         self.current().delete(&write).map_err(|error| self.file.convert_error(error))?;
         self.file.put_meta(&write, GENERATION, &[other as u8])?;
-        self.file.put_meta(&write, APPLIED, &index.to_le_bytes())?;
+        self.put_applied(&write, other, index, digest)?;
         self.file.put_meta(&write, INSTALLED, &installed)?;
         self.file.commit(write)?;
         self.generation = other;
+        self.digest = digest;
         self.freed_bytes = None;
         Ok(())
     }
@@ -235,6 +293,12 @@ impl Tables {
     fn other(&self) -> Generation {
         GENERATIONS[1 - self.generation]
     }
+}
+
+/// Identifies the state that a stored digest describes. Version 0.1.0-rc.1 changes rows without updating the digest, but never
+/// without changing one of these values. So the digest is rebuilt after a rollback, instead of being taken for damage.
+fn digest_stamp(generation: usize, applied: u64) -> Vec<u8> {
+    [&[generation as u8], applied.to_le_bytes().as_slice()].concat()
 }
 
 pub(crate) fn full_key(table: u8, key: &[u8]) -> Vec<u8> {
@@ -269,4 +333,15 @@ fn is_empty(from: &Bound<Vec<u8>>, until: &Bound<Vec<u8>>) -> bool {
             Bound::Included(until) | Bound::Excluded(until),
         ) => from >= until,
     }
+}
+
+/// Changes rows without updating the stored digest, as version 0.1.0-rc.1 does.
+#[cfg(test)]
+pub(crate) fn apply_without_digest(sim: &crate::SimDisk, applied: u64, rows: &[Row]) {
+    let area = Area::open(crate::Location::Simulated(sim.clone())).unwrap();
+    let tables = Tables::open(&area).unwrap();
+    let write = tables.file.write().unwrap();
+    tables.current().put(&write, rows, &mut Digest::default()).unwrap();
+    tables.file.put_meta(&write, APPLIED, &applied.to_le_bytes()).unwrap();
+    tables.file.commit(write).unwrap();
 }

@@ -10,6 +10,7 @@ fn in_memory() -> Location {
 mod backups;
 mod basics;
 mod crashes;
+mod damage;
 mod faults;
 mod flips;
 mod log;

@@ -5,6 +5,7 @@
 //! `cargo xtask system netns --ignored`.
 
 mod backup;
+mod damage;
 mod engines;
 mod floors;
 mod load;

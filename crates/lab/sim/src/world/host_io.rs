@@ -68,6 +68,7 @@ impl World {
             storage::Error::Full { .. } => true,
             storage::Error::SyncFailed { .. } => self.machines[machine].halt_expected,
             storage::Error::Corrupt { .. }
+            | storage::Error::Damaged { .. }
             | storage::Error::InUse { .. }
             | storage::Error::Outdated
             | storage::Error::Unfinished

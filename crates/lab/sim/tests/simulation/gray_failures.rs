@@ -6,7 +6,8 @@ use crate::{
 };
 use base::{Duration, Engine};
 use http::Method;
-use sim::{ClientEvent, Event, Fault, NetworkFault, World, WorldSettings, seeded};
+use serde_json::{Value, json};
+use sim::{ClientEvent, DiskFile, Event, Fault, NetworkFault, World, WorldSettings, seeded};
 
 fn secs(seconds: u64) -> Duration {
     Duration::from_secs(seconds)
@@ -83,7 +84,7 @@ fn follower_with_hung_disk_moves_its_clients() {
     assert_eq!(registrations.count(), 2, "a client is asked to move once a minute");
     assert!(get(&mut world, leader, "/v1/warnings").contains("node-lagging"));
     let status = world.request(hung, Method::GET, "/v1/status", secs(1)).expect("a reply");
-    let status: serde_json::Value = serde_json::from_str(&status.text).expect("JSON");
+    let status: Value = serde_json::from_str(&status.text).expect("JSON");
     assert!(status["raft"]["commit_index"].as_u64() > status["raft"]["applied_index"].as_u64());
     world.run(secs(18));
     assert_readyz(&mut world, hung, 200, "serving");
@@ -217,6 +218,43 @@ fn snapshot_over_slow_link_is_sent_once() {
 #[test]
 fn large_snapshot_over_slow_link_is_sent_once() {
     transfer_snapshot(Engine::Raft, 60, 1_250_000);
+}
+
+/// The leader finds the damage while it sends a snapshot to a replacement. Without its vote, no other leader could send one.
+#[test]
+fn replacement_gets_its_snapshot_from_an_undamaged_node() {
+    // Together, the configs exceed the page cache, which would hide the damage.
+    const CONFIGS: usize = 3_000;
+    const BATCH: usize = 20;
+    for engine in Engine::ALL {
+        let (mut world, [leader, replaced, _]) = three(engine);
+        let content = "x".repeat(3_500);
+        for first in (0..CONFIGS).step_by(BATCH) {
+            let change = |n| json!({"data_id": format!("app-{n:04}"), "content": content});
+            let changes = (first..first + BATCH).map(change).collect::<Value>().to_string();
+            let reply = world.request_json(leader, Method::POST, "/v1/configs", &changes, secs(5));
+            assert_eq!(reply.expect("a reply").status, 200);
+        }
+        let tables = world.disk_of(leader).content("tables.redb");
+        for (byte, bit) in testkit::page_pointer_bits(&tables, b"app-") {
+            world.plan_on(
+                leader,
+                world.now(),
+                Fault::FlipBit { file: DiskFile::Tables, byte, bit },
+            );
+        }
+        world.replace_disk(replaced);
+        assert!(world.run_until(secs(120), |it| it.reports_ready(replaced)), "{engine}");
+        let list = get(&mut world, replaced, "/v1/configs?limit=1");
+        assert!(list.contains(&format!(r#""count":{}"#, CONFIGS + 1)), "{engine}: {list}");
+        world.run(secs(11));
+        assert_readyz(&mut world, leader, 503, "lagging");
+        assert!(!world.is_leader(leader), "{engine}");
+
+        world.replace_disk(leader);
+        assert!(world.run_until(secs(120), all_ready), "{engine}");
+        publish(&mut world, leader, "new");
+    }
 }
 
 fn elect_with_slow_disks(engine: Engine) {

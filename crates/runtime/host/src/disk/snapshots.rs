@@ -118,7 +118,10 @@ impl TableWorker {
             done.push(DiskDone::Snapshot(SnapshotDone::Lost(transfer)));
             return Ok(());
         };
-        let piece = reader.next_piece()?;
+        let piece = reader.next_piece().inspect_err(|_| {
+            self.snapshots.readers.remove(&transfer);
+            done.push(DiskDone::Snapshot(SnapshotDone::Lost(transfer)));
+        })?;
         if piece.is_none() {
             self.snapshots.readers.remove(&transfer);
         }

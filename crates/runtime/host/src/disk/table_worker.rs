@@ -107,15 +107,10 @@ impl TableWorker {
             self.reopen()?;
         }
         while let Some(job) = self.jobs.pop_front() {
-            match job {
-                QueuedJob::Node(job) => self.node_job(job, done)?,
-                QueuedJob::Snapshot(job) => self.snapshot(job, done)?,
-                QueuedJob::Backup(job) => self.open_backup(job, done)?,
-                QueuedJob::InstallTables(id, write) => self.install(id, write, done)?,
-                QueuedJob::UrgeReclaim => self.store.urge_reclaim(),
-                QueuedJob::InstallLog(..) | QueuedJob::Clock(_) | QueuedJob::Reclaim(_) => {
-                    unreachable!("not queued for the tables")
-                }
+            match self.run_job(job, done) {
+                // The job has reported its failure, and the host learns the cause from `storage::Damage`.
+                Ok(()) | Err(Error::Damaged { .. }) => {}
+                Err(error) => return Err(error),
             }
         }
         if reclaims {
@@ -126,6 +121,22 @@ impl TableWorker {
             self.space.reserve.renew();
         }
         Ok(())
+    }
+
+    fn run_job(&mut self, job: QueuedJob, done: &mut Vec<DiskDone>) -> Result<(), Error> {
+        match job {
+            QueuedJob::Node(job) => self.node_job(job, done),
+            QueuedJob::Snapshot(job) => self.snapshot(job, done),
+            QueuedJob::Backup(job) => self.open_backup(job, done),
+            QueuedJob::InstallTables(id, write) => self.install(id, write, done),
+            QueuedJob::UrgeReclaim => {
+                self.store.urge_reclaim();
+                Ok(())
+            }
+            QueuedJob::InstallLog(..) | QueuedJob::Clock(_) | QueuedJob::Reclaim(_) => {
+                unreachable!("not queued for the tables")
+            }
+        }
     }
 
     /// Reopens the tables after the disk was full, and writes the rows again that this has discarded.

@@ -13,6 +13,7 @@ const ISOLATION_TIME: Duration = Duration::from_secs(60);
 /// Reason why a node does not keep up with the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Lag {
+    TablesDamaged,
     DiskFull,
     DiskStalled,
     LeaderUnheard,
@@ -22,6 +23,9 @@ pub(super) enum Lag {
 impl Lag {
     fn describe(self) -> &'static str {
         match self {
+            Self::TablesDamaged => {
+                "its state tables are damaged: keep it running until the other nodes are ready, then replace it"
+            }
             Self::DiskFull => "its disk is full",
             Self::DiskStalled => "its disk does not complete writes",
             Self::LeaderUnheard => {

@@ -29,6 +29,7 @@ const REGISTRY_WAIT_MAX: Duration = Duration::from_secs(60);
 pub(super) struct Observation {
     pub(super) startup: Startup,
     pub(super) is_disk_full: bool,
+    pub(super) has_damaged_tables: bool,
     pub(super) leader: Option<NodeId>,
     pub(super) commit: LogIndex,
     pub(super) applied: LogIndex,
@@ -67,6 +68,7 @@ impl Backlog {
 
 #[derive(Debug, Default)]
 struct Conditions {
+    tables_damaged: Since,
     disk_full: Since,
     leader_unheard: Since,
     log_missing: Since,
@@ -200,7 +202,8 @@ impl Monitor {
 
     /// A node without peers and without trouble needs no timer.
     pub(super) fn deadline(&self, is_alone: bool) -> Option<Instant> {
-        let watches_disk = self.disk_pending_since.or(self.conditions.disk_full.0).is_some();
+        let Conditions { tables_damaged, disk_full, .. } = &self.conditions;
+        let watches_disk = self.disk_pending_since.or(disk_full.0).or(tables_damaged.0).is_some();
         let has_trouble = watches_disk || self.last_lag.is_some();
         (has_trouble || !is_alone || !self.reports.is_empty()).then_some(self.next_report)
     }
@@ -265,9 +268,11 @@ impl Monitor {
         hears_leader: bool,
     ) -> Option<Lag> {
         let commit = node.commit.max(self.reported_commit());
-        let Conditions { disk_full, leader_unheard, log_missing, backlog, .. } =
+        let Conditions { tables_damaged, disk_full, leader_unheard, log_missing, backlog, .. } =
             &mut self.conditions;
         let troubles = [
+            // Damage does not pass, but the backup that found it must report it before its connection is closed.
+            (Lag::TablesDamaged, tables_damaged.update(now, node.has_damaged_tables)),
             (Lag::DiskFull, disk_full.update(now, node.is_disk_full)),
             (Lag::DiskStalled, self.disk_pending_since.map(|since| now.since(since))),
             (Lag::LeaderUnheard, leader_unheard.update(now, has_leader && !hears_leader)),

@@ -82,6 +82,12 @@ fn each_trouble_lags_after_ten_seconds_and_recovers() {
 }
 
 #[test]
+fn node_with_damaged_tables_keeps_lagging() {
+    let found = changes(|second, scene| scene.node.has_damaged_tables = second >= 20);
+    assert_eq!(found, "0s serving 200, 30s lagging 503");
+}
+
+#[test]
 fn steady_distance_to_the_leader_counts_by_its_age() {
     let behind = |by| changes(|second, it| it.node.applied = LogIndex(second.saturating_sub(by)));
     assert_eq!(behind(8), "0s serving 200");

@@ -3,15 +3,18 @@
 //! redb rounds the page of a large value up to a power of two, which can double its size. So such a value is cut into *chunks*
 //! that fill their pages. They are in a table of their own, under the row's key followed by their number. The row holds a [`Stub`].
 
-use super::{FILE, KeyValue, full_key};
+use super::{Digest, FILE, KeyValue, Scan, full_key};
 use crate::{
     Error,
     backend::FaultCell,
-    database::{File, convert_error},
+    database::{File, catch_panic, convert_error},
     record::{CHECKSUM_BYTES, checksum, seal, unseal},
 };
 use base::Row;
-use redb::{ReadOnlyTable, TableDefinition, TableError, WriteTransaction};
+use redb::{
+    ReadOnlyTable, ReadableTable, ReadableTableMetadata, TableDefinition, TableError,
+    WriteTransaction,
+};
 use std::{ops::Bound, sync::Arc};
 
 /// The smallest page of redb. Longer values are cut into chunks.
@@ -36,11 +39,12 @@ pub(super) const GENERATIONS: [Generation; 2] = [
 ];
 
 impl Generation {
-    /// Writes and deletes rows. Returns the size of those that were replaced or deleted, in bytes.
+    /// Writes and deletes rows, and updates their digest. Returns the size of those that were replaced or deleted, in bytes.
     pub(super) fn put<'a>(
         self,
         write: &WriteTransaction,
         changes: impl IntoIterator<Item = &'a Row>,
+        digest: &mut Digest,
     ) -> Result<u64, redb::Error> {
         let mut rows = write.open_table(self.rows)?;
         let mut chunks = write.open_table(self.chunks)?;
@@ -51,15 +55,19 @@ impl Generation {
             let old = match &row.value {
                 None => rows.remove(key.as_slice())?,
                 Some(value) if value.len() <= PAGE_BYTES_MIN => {
-                    rows.insert(key.as_slice(), seal(&key, value).as_slice())?
+                    let sealed = seal(&key, value);
+                    digest.add(stored_checksum(&key, &sealed));
+                    rows.insert(key.as_slice(), sealed.as_slice())?
                 }
                 Some(value) => {
                     parts = split(key.len(), value);
                     let stub = Stub { checksum: checksum(&key, value), chunks: parts.len() as u32 };
+                    digest.add(stub.checksum);
                     rows.insert(key.as_slice(), stub.encode(&key).as_slice())?
                 }
             };
             if let Some(old) = old {
+                digest.remove(stored_checksum(&key, old.value()));
                 freed_bytes += key.len() + old.value().len();
                 for number in 0..Stub::decode(&key, old.value()).map_or(0, |stub| stub.chunks) {
                     let chunk = chunks.remove(chunk_key(&key, number).as_slice())?;
@@ -126,6 +134,27 @@ impl View {
         }))
     }
 
+    /// Computes the digest, and checks that a lookup finds every row. Values are verified only when they are read.
+    pub(super) fn scan(&self) -> Result<Digest, Error> {
+        let Some(rows) = &self.rows else { return Ok(Digest::default()) };
+        let convert = |error| self.convert_error(error);
+        catch_panic(FILE, || {
+            let mut scan = Scan::default();
+            for row in rows.iter().map_err(convert)? {
+                let (key, stored) = row.map_err(convert)?;
+                let key = key.value();
+                scan.count(key, stored_checksum(key, stored.value()))?;
+                if rows.get(key).map_err(convert)?.is_none() {
+                    let key = key.escape_ascii();
+                    return Err(Error::corrupt(FILE, format_args!("index of the record {key}")));
+                }
+            }
+            // This also covers tables without a stored digest, because redb has always counted their rows.
+            scan.digest().check_count(rows.len().map_err(convert)?)?;
+            Ok(scan.digest())
+        })
+    }
+
     pub(super) fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Error> {
         let Some(rows) = &self.rows else { return Ok(None) };
         let stored = rows.get(key).map_err(|error| self.convert_error(error))?;
@@ -171,6 +200,15 @@ impl Stub {
         let stub =
             Self { checksum: *checksum, chunks: u32::from_le_bytes(chunks.try_into().ok()?) };
         (stub.encode(key) == stored).then_some(stub)
+    }
+}
+
+/// The checksum of a row's key and whole value, as it was written.
+fn stored_checksum(key: &[u8], stored: &[u8]) -> [u8; CHECKSUM_BYTES] {
+    match Stub::decode(key, stored) {
+        Some(stub) => stub.checksum,
+        // Only a damaged row is shorter, and the digest then no longer matches.
+        None => stored.first_chunk().copied().unwrap_or_default(),
     }
 }
 

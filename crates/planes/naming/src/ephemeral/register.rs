@@ -8,7 +8,7 @@ use crate::{
 use distro::{Input, RecordState};
 use journal::Kind;
 use plane::Usage;
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 /// New registrations of a client in a service. They replace all former ones.
 pub(crate) struct Replacement {
@@ -120,7 +120,32 @@ impl Ephemeral {
         }
     }
 
+    /// Removes a registration. Nacos ignores the cluster name here, so applications often leave it out. So it only
+    /// selects among several registrations of the client at one IP address and port.
     pub(crate) fn deregister(&mut self, context: &mut Context, key: &RegistrationKey) {
+        if self.find(key).is_none() {
+            for address in self.under_other_cluster_names(key) {
+                self.deregister_exactly(context, &RegistrationKey { address, ..key.clone() });
+            }
+        }
+        self.deregister_exactly(context, key);
+    }
+
+    /// The known addresses of a service that differ from this key's only by their cluster name.
+    fn under_other_cluster_names(&self, key: &RegistrationKey) -> BTreeSet<Arc<InstanceAddress>> {
+        let InstanceAddress { ip, port, cluster_name: _ } = &*key.address;
+        let first = InstanceAddress { ip: ip.clone(), port: *port, cluster_name: "".into() };
+        let first = RegistrationKey::first_at(key.service.clone(), Arc::new(first));
+        let is_there = |other: &&RegistrationKey| {
+            other.is_of(&key.service) && other.address.ip == *ip && other.address.port == *port
+        };
+        let registered = self.registrations.from(&first).map(|(other, _)| other);
+        let preserved = self.fallbacks.in_service_from(first.clone()).map(|(other, _)| other);
+        let found = registered.take_while(is_there).chain(preserved.take_while(is_there));
+        found.map(|other| other.address.clone()).filter(|other| *other != key.address).collect()
+    }
+
+    fn deregister_exactly(&mut self, context: &mut Context, key: &RegistrationKey) {
         if let Some(known) = self.find(key).map(|(known, _)| known.clone()) {
             self.remove(context, known, Kind::Deregistered);
         } else {

@@ -634,6 +634,7 @@ testkit::scripts! {
         registration_is_pushed_until_connection_closes
         short_disconnect_empties_no_list
         pushes_conflate
+        deregistration_needs_no_cluster_name
         subscriptions_end
         one_registration_per_connection_and_service
         one_instance_per_address

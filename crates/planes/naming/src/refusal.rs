@@ -20,7 +20,7 @@ pub enum Refusal {
     #[error("service {0} has ephemeral instances: use another service for persistent ones")]
     EphemeralService(String),
     /// A text is longer than allowed.
-    #[error("{what} has more than {limit} characters: shorten it")]
+    #[error("{what} has more than {limit} characters: {}", what.remedy(*limit))]
     TooLong {
         /// The text that is too long.
         what: LimitedText,
@@ -148,6 +148,18 @@ pub enum LimitedText {
     CheckPath,
     /// Headers of an HTTP health check.
     CheckHeaders,
+}
+
+impl LimitedText {
+    /// Advice for a client whose text exceeds `limit`.
+    #[must_use]
+    pub fn remedy(self, limit: usize) -> &'static str {
+        if self == Self::Metadata && limit < limits::METADATA_CHARS_MAX {
+            "shorten it, or raise the server setting limits.instance_metadata"
+        } else {
+            "shorten it"
+        }
+    }
 }
 
 impl fmt::Display for LimitedText {

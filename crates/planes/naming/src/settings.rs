@@ -42,8 +42,9 @@ pub struct Settings {
     pub instances_bytes_max: usize,
     /// Maximum number of subscriptions, by default [`SUBSCRIPTIONS_MAX`].
     pub subscriptions_max: usize,
-    /// Maximum number of characters in the metadata of one instance or service (keys and values). The default is 1 024
-    /// as in Nacos, the maximum [`METADATA_CHARS_MAX`](crate::METADATA_CHARS_MAX).
+    /// Maximum number of characters in the metadata of one instance or service (keys and values). The default is 16 384,
+    /// because Dubbo lists every method of a provider there, and soon exceeds the 1 024 of Nacos. The maximum is
+    /// [`METADATA_CHARS_MAX`](crate::METADATA_CHARS_MAX).
     pub metadata_chars_max: usize,
     /// Maximum number of instances in one reply to a peer that compares service lists. For a service with more
     /// instances, the reply contains only their number.
@@ -70,7 +71,7 @@ impl Default for Settings {
             instances_max: EPHEMERAL_INSTANCES_MAX,
             instances_bytes_max: EPHEMERAL_BYTES_MAX,
             subscriptions_max: SUBSCRIPTIONS_MAX,
-            metadata_chars_max: 1_024,
+            metadata_chars_max: 16_384,
             instances_per_verify_reply_max: 20_000,
             work_per_wake: plane::WORK_PER_WAKE,
         }

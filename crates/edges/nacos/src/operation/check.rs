@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Upper bound for the total length of the metadata keys and values of one instance. The registry also enforces the configured
-/// limit, which is 1024 by default.
+/// limit, which is lower.
 pub(crate) const METADATA_CHARS_MAX: usize = naming::METADATA_CHARS_MAX;
 
 fn check_param(name: &str, value: &str, rule: &NameRule) -> Result<(), ApiError> {
@@ -66,8 +66,10 @@ pub(crate) fn metadata(map: &BTreeMap<Arc<str>, Arc<str>>) -> Result<(), ApiErro
 }
 
 pub(crate) fn metadata_too_long(chars_max: usize) -> ApiError {
-    let text =
-        format!("Param 'Metadata' is illegal, the param length should not exceed {chars_max}.");
+    let remedy = naming::LimitedText::Metadata.remedy(chars_max);
+    let text = format!(
+        "Param 'Metadata' is illegal, the param length should not exceed {chars_max}. Please {remedy}."
+    );
     ApiError::filter(text).at_limit(naming::limits::INSTANCE_METADATA)
 }
 

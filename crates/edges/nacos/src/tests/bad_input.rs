@@ -49,8 +49,8 @@ fn invalid_http_instance_is_refused_with_nacos_text() {
         ("serviceName=a%00b&ip=10.1.1.1&port=8080".into(), illegal("serviceName")),
         (format!("serviceName={}&ip=10.1.1.1&port=8080", "s".repeat(513)), long("serviceName", 512)),
         ("serviceName=fx1&ip=10.1%201.1&port=8080".into(), illegal("ip")),
-        (format!("{base}&metadata=%7B%22k%22%3A%22{}%22%7D", "m".repeat(65_536)), long("Metadata", 65_536)),
-        (format!("{base}&metadata=%7B%22k%22%3A%22{}%22%7D", "m".repeat(900_000)), long("Metadata", 65_536)),
+        (format!("{base}&metadata=%7B%22k%22%3A%22{}%22%7D", "m".repeat(65_536)), long("Metadata", 65_536) + " Please shorten it."),
+        (format!("{base}&metadata=%7B%22k%22%3A%22{}%22%7D", "m".repeat(900_000)), long("Metadata", 65_536) + " Please shorten it."),
         (
             format!("{base}&app=%FF%FE"),
             "400 text/plain;charset=UTF-8 | a parameter is not UTF-8: send parameters percent-encoded in UTF-8".into(),

@@ -460,8 +460,8 @@ fn name_lengths_are_limited_as_in_nacos() {
     assert!(post("serviceName=s&ip=10.0.0.1&port=0".into()));
     assert!(post("serviceName=s&ip=10.0.0.1&port=65535".into()));
     assert!(!post("serviceName=s&ip=10.0.0.1&port=65536".into()));
-    assert!(post(format!("serviceName=s&{rest}&metadata=k={}", long(1_023))));
-    assert!(!post(format!("serviceName=s&{rest}&metadata=k={}", long(1_024))));
+    assert!(post(format!("serviceName=s&{rest}&metadata=k={}", long(16_383))));
+    assert!(!post(format!("serviceName=s&{rest}&metadata=k={}", long(16_384))));
     for name in ["a%20b", "%E4%B8%AD", "@a"] {
         assert!(!post(format!("serviceName={name}&{rest}")), "{name}");
     }

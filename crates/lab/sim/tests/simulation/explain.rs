@@ -300,11 +300,12 @@ const CASES: &[Case] = &[
     },
     Case {
         plant: |cluster| {
-            let metadata = format!("&metadata=note%3D{}", "x".repeat(2_000));
+            let metadata = format!("&metadata=note%3D{}", "x".repeat(20_000));
             cluster.refuse(1, &metadata);
         },
         ids: "registration-refused",
-        sentence: ": its registration was refused at TIME: metadata has more than 1024 characters: shorten it.",
+        sentence: ": its registration was refused at TIME: metadata has more than 16384 characters: shorten it, or \
+                   raise the server setting limits.instance_metadata.",
     },
     // A persistent service accepts no ephemeral instance.
     Case {

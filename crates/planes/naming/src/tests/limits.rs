@@ -313,7 +313,7 @@ fn edits_and_metadata_over_limit_are_refused() {
         addresses: vec![address.clone(); count],
         edit,
     };
-    let too_long = Reply::Refused(Refusal::TooLong { what: LimitedText::Metadata, limit: 1_024 });
+    let too_long = Reply::Refused(Refusal::TooLong { what: LimitedText::Metadata, limit: 16_384 });
     let add = Edit::AddMetadata(with("k", &long));
     assert_eq!(request(&mut conversation, from, edit(1, add)), too_long);
     let limit = INSTANCES_EDITED_MAX;

@@ -348,6 +348,12 @@ fn check(limits: &Limits) -> Result<(), SettingsError> {
     Ok(())
 }
 
+/// Checks a value for the limit with this key of the file.
+pub(super) fn check_value(key: &str, text: &str) -> Result<(), String> {
+    let row = keys().position(|known| known == key).expect("the key of a limit");
+    LIMIT_SETTINGS[row].parse(text).map(drop)
+}
+
 impl LimitSetting {
     fn parse(&self, text: &str) -> Result<u64, String> {
         let value = self.kind.parse(text).ok_or_else(|| self.kind.expectation(text))?;

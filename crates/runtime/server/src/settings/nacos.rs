@@ -9,7 +9,7 @@ mod properties;
 #[cfg(test)]
 mod tests;
 
-use super::{Auth, Flags, SettingsError, dns::DNS_PORT};
+use super::{Auth, Flags, SettingsError, dns::DNS_PORT, limit_table};
 use membership::Secret;
 use std::{
     collections::BTreeMap,
@@ -20,6 +20,8 @@ use std::{
 /// The peer port is this much below the API port, in Nacos and by default in Trine.
 const PEER_PORT_OFFSET: u16 = 1000;
 const API_PORT: u16 = 8848;
+/// Key of the limit on the length of metadata.
+const METADATA_LIMIT: &str = "instance_metadata";
 
 /// Values that were read from Nacos settings.
 #[derive(Debug, Default)]
@@ -32,6 +34,7 @@ struct NacosSettings {
     auth: Option<Auth>,
     /// Key with which Nacos signs tokens. Trine uses it as the cluster secret, and signs its own tokens with a different key.
     token_key: Option<String>,
+    metadata_length: Option<String>,
     dns: NacosDns,
 }
 
@@ -106,6 +109,9 @@ impl NacosSettings {
     fn fill(self, flags: &mut Flags) -> Result<(), SettingsError> {
         flags.auth = flags.auth.or(self.auth);
         self.dns.fill(flags);
+        if let Some(length) = self.metadata_length {
+            flags.limits.fill(METADATA_LIMIT, limit_table::Input::Text(length));
+        }
         if let Some(port) = self.api_port {
             flags.listen_api.get_or_insert_with(|| format!("0.0.0.0:{port}"));
             let peer_port = port.saturating_sub(PEER_PORT_OFFSET);

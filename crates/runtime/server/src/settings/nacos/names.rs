@@ -1,6 +1,6 @@
 //! Table of all Nacos setting names that Trine recognizes. `docs/reference/nacos-settings.md` shows it.
 
-use super::{API_PORT, Auth, NacosSettings, PEER_PORT_OFFSET};
+use super::{API_PORT, Auth, METADATA_LIMIT, NacosSettings, PEER_PORT_OFFSET, limit_table};
 
 /// Stores a value, or refuses it with a reason and a solution.
 type Apply = fn(&mut NacosSettings, &str) -> Result<(), String>;
@@ -69,6 +69,15 @@ pub(super) const NAMES: &[Name] = &[
             Ok(())
         }),
         effect: "`--advertise`",
+    },
+    Name {
+        names: &["NACOS_NAMING_SERVICE_METADATA_LENGTH", "nacos.naming.service.metadata.length"],
+        apply: Some(|settings, value| {
+            limit_table::check_value(METADATA_LIMIT, value)?;
+            settings.metadata_length = Some(value.to_owned());
+            Ok(())
+        }),
+        effect: "`--limits-instance-metadata`",
     },
     Name {
         names: &["nacos.naming.dns.enabled"],

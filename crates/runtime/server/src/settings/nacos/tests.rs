@@ -101,6 +101,15 @@ fn booleans_of_nacos_are_read_as_by_spring() {
 }
 
 #[test]
+fn metadata_length_of_nacos_sets_the_limit() {
+    const NAME: &str = "NACOS_NAMING_SERVICE_METADATA_LENGTH";
+    let (settings, _) = resolve(&[(NAME, "20000")]).expect("valid");
+    assert_eq!(settings.limits.metadata_chars_max, 20_000);
+    let error = resolve(&[(NAME, "1000000")]).expect_err("too much for a message");
+    assert!(error.starts_with(NAME) && error.contains("32768"), "{error}");
+}
+
+#[test]
 fn own_settings_override_those_of_nacos() {
     let variables = [("NACOS_AUTH_ENABLE", "false"), ("NACOS_APPLICATION_PORT", "8849")];
     let variables = variables.map(|(name, value)| (name.to_owned(), value.to_owned()));

@@ -85,7 +85,8 @@ async fn oversized_instance_metadata_is_refused() {
     let reply = target.normal("POST", "/nacos/v1/ns/instance", &register("k%3D123456789")).await;
     assert_eq!(reply.status, 200, "{}", reply.text());
     let reply = target.normal("POST", "/nacos/v1/ns/instance", &register("k%3D1234567890")).await;
-    let said = "Param 'Metadata' is illegal, the param length should not exceed 10.";
+    let said = "Param 'Metadata' is illegal, the param length should not exceed 10. \
+                Please shorten it, or raise the server setting limits.instance_metadata.";
     assert_eq!((reply.status, reply.text()), (400, said.to_owned()));
     let client = Client::connect(target.grpc, &target.token).await;
     let stream = client.set_up().await;

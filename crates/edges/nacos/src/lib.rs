@@ -72,6 +72,7 @@
 mod access_ops;
 mod ai_ops;
 mod config_ops;
+mod http_check;
 pub mod limits;
 mod lock_ops;
 mod metric;
@@ -86,8 +87,10 @@ mod tests;
 mod udp;
 mod wire;
 
+pub use http_check::http_check_request;
 pub use limits::{CALLS_MAX, LISTENED_KEYS_MAX, Limits, POLL_HOLD_MAX};
 pub use metric::{AdmittedRequest, DeniedInstance, Metric, PushKind};
+pub use naming_ops::cluster::parse_health_check;
 pub use routes::grpc::{grpc_api, result_code};
 pub use routes::{
     BODY_BYTES_MAX, CONFIG_BODY_BYTES_MAX, accepts_configs, has_side_effects, http_api, serves,

@@ -5,7 +5,7 @@ use crate::{
 };
 use bytes::Bytes;
 use host::{Check, Checker, Host};
-use http::{HeaderName, HeaderValue, Request, header};
+use http::{Request, header};
 use http_body_util::Empty;
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
@@ -50,27 +50,12 @@ async fn is_healthy(check: &Check) -> bool {
     tokio::time::timeout(check.timeout, response).await.is_ok_and(|response| response.is_some())
 }
 
-/// HTTP request of a check; `None` if the configured path or headers are invalid.
-///
-/// Everyone who can register a service can configure its check, so the input is restricted. The
-/// path must start with `/`: if the instance were a proxy, a full URL would make it contact another
-/// host. The headers `Content-Length` and `Transfer-Encoding` are refused.
+/// HTTP request of a check; `None` if an earlier release has accepted an invalid path or header.
 fn request(check: &Check, path: &str, headers: &str) -> Option<Request<Empty<Bytes>>> {
-    let path = if path.is_empty() { "/" } else { path };
-    if !path.starts_with('/') {
-        return None;
-    }
-    let host = format_address(&check.ip, check.port);
-    let mut request = Request::get(path).header(header::HOST, host).body(Empty::new()).ok()?;
-    for pair in headers.split('|').filter(|pair| !pair.trim().is_empty()) {
-        let (name, value) = pair.split_once(':')?;
-        let name: HeaderName = name.trim().parse().ok()?;
-        if [header::CONTENT_LENGTH, header::TRANSFER_ENCODING].contains(&name) {
-            return None;
-        }
-        request.headers_mut().insert(name, HeaderValue::from_str(value.trim()).ok()?);
-    }
-    Some(request)
+    let mut request = nacos::http_check_request(path, headers).ok()?;
+    let host = format_address(&check.ip, check.port).parse().ok()?;
+    request.headers_mut().entry(header::HOST).or_insert(host);
+    Some(request.map(|()| Empty::new()))
 }
 
 /// Sends a request and returns the status of the response. Does not read the body.
@@ -135,6 +120,13 @@ mod tests {
         let request = request.await.expect("the server ran");
         assert!(request.starts_with("GET /up?x=1 HTTP/1.1\r\n"), "{request}");
         assert!(request.contains("x-check: 1") && request.contains("x-by: trine"), "{request}");
+    }
+
+    #[tokio::test]
+    async fn http_check_adds_the_leading_slash() {
+        let (port, request) = serve("HTTP/1.1 200 OK\r\n\r\n").await;
+        assert!(is_healthy(&check(port, http("health", 200))).await);
+        assert!(request.await.expect("the server ran").starts_with("GET /health HTTP/1.1\r\n"));
     }
 
     #[test]

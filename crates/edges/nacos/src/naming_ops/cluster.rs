@@ -6,10 +6,12 @@
 
 use super::fields::{success_response, write_guard};
 use crate::{
+    http_check_request,
     operation::{Next, Operation, Step, check, respond},
     wire::{error::ApiError, form::Form, json},
 };
 use edge::ask;
+use http::StatusCode;
 use naming::{Checker, ClusterSettings, ServiceKey};
 use serde::{Deserialize, Serialize};
 
@@ -21,9 +23,9 @@ pub(crate) fn from_http(form: &Form) -> Result<Operation, ApiError> {
     let check_port = check::port(required("checkPort")?.parse().ok())?;
     required("useInstancePort4Check")?;
     let checks_instance_port = form.flag("useInstancePort4Check", true)?;
-    let checker = checker(required("healthChecker")?)?;
+    let settings = health_check(required("healthChecker")?, check_port, checks_instance_port)?;
     let metadata = form.metadata()?.unwrap_or_default();
-    let settings = ClusterSettings { checker, check_port, checks_instance_port, metadata };
+    let settings = ClusterSettings { metadata, ..settings };
     Ok(Operation::new(write_guard(&service), move |_| {
         let change =
             ask::naming::UpdateCluster { service: service.clone(), cluster_name, settings };
@@ -36,6 +38,37 @@ fn confirm_when_listed(service: ServiceKey) -> Next {
     Step::try_ask(ask::naming::Clusters { service }, |context, _| {
         respond(success_response(context.transport, ""))
     })
+}
+
+/// Parses the health check of a cluster name as `PUT /v1/ns/cluster` does. `checker` is JSON.
+///
+/// # Errors
+/// The text with which that request would be rejected.
+pub fn parse_health_check(
+    checker: &str,
+    check_port: u16,
+    checks_instance_port: bool,
+) -> Result<ClusterSettings, String> {
+    health_check(checker, check_port, checks_instance_port).map_err(|error| error.text.to_string())
+}
+
+/// Rejects a check that no instance could ever pass.
+fn health_check(
+    text: &str,
+    check_port: u16,
+    checks_instance_port: bool,
+) -> Result<ClusterSettings, ApiError> {
+    let checker = checker(text)?;
+    if checker != Checker::None && !checks_instance_port && check_port == 0 {
+        return Err(ApiError::plain(
+            "Param 'checkPort' is illegal: port 0 cannot be checked; name a port, or set useInstancePort4Check.",
+        ));
+    }
+    Ok(ClusterSettings { checker, check_port, checks_instance_port, ..ClusterSettings::default() })
+}
+
+fn illegal_checker(why: &str) -> ApiError {
+    ApiError::plain(format!("Param 'healthChecker' is illegal: {why}."))
 }
 
 fn checker(text: &str) -> Result<Checker, ApiError> {
@@ -59,20 +92,21 @@ fn checker(text: &str) -> Result<Checker, ApiError> {
         Some("HTTP") => {
             let code = parameter.expected_response_code.unwrap_or(200.0);
             if !(100.0..=599.0).contains(&code) {
-                return Err(ApiError::plain(
-                    "Param 'healthChecker' is illegal: expectedResponseCode is no HTTP status.",
+                return Err(illegal_checker("expectedResponseCode is no HTTP status"));
+            }
+            let expected_code = code as u16;
+            if expected_code < 200 && expected_code != StatusCode::SWITCHING_PROTOCOLS {
+                return Err(illegal_checker(
+                    "expectedResponseCode is an interim status, which ends no response",
                 ));
             }
-            Ok(Checker::Http {
-                path: parameter.path.unwrap_or_default().into(),
-                headers: parameter.headers.unwrap_or_default().into(),
-                expected_code: code as u16,
-            })
+            let path = parameter.path.unwrap_or_default();
+            let headers = parameter.headers.unwrap_or_default();
+            http_check_request(&path, &headers).map_err(illegal_checker)?;
+            Ok(Checker::Http { path: path.into(), headers: headers.into(), expected_code })
         }
         Some("MYSQL") => Err(ApiError::unsupported("not served yet: the health checker MYSQL")),
-        Some(_) | None => Err(ApiError::plain(
-            "Param 'healthChecker' is illegal: its type is one of HTTP, NONE, TCP.",
-        )),
+        Some(_) | None => Err(illegal_checker("its type is one of HTTP, NONE, TCP")),
     }
 }
 
@@ -97,5 +131,27 @@ impl<'a> CheckerInfo<'a> {
                 Self::Http { path, headers, expected_response_code: *expected_code }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn check_that_can_never_pass_is_rejected() {
+        let http = |field| parse_health_check(&format!(r#"{{"type":"HTTP",{field}}}"#), 0, true);
+        assert!(http(r#""path":"health?at=1:2""#).is_ok());
+        for field in [
+            r#""path":"http://other/health""#,
+            r#""path":"/a b""#,
+            r#""headers":"token""#,
+            r#""headers":"Content-Length:5""#,
+            r#""expectedResponseCode":100"#,
+        ] {
+            assert!(http(field).is_err(), "{field}");
+        }
+        assert!(parse_health_check(r#"{"type":"TCP"}"#, 0, false).is_err());
+        assert!(parse_health_check(r#"{"type":"NONE"}"#, 0, false).is_ok());
     }
 }

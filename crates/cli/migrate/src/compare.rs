@@ -44,8 +44,8 @@ pub enum State {
     Missing,
     /// The target has the item with other values of these fields.
     Differs(Vec<&'static str>),
-    /// The target does not have the item, and it cannot be copied for this reason.
-    Blocked(&'static str),
+    /// The item cannot be copied for this reason.
+    Blocked(String),
 }
 
 /// Lists the differences, in the order of copying. Items that only the target has are ignored.
@@ -153,7 +153,7 @@ fn compare_accounts(source: &Inventory, target: &Inventory, found: &mut Vec<Diff
             }),
             (Some(_), None) => None,
             (None, Some(_)) => Some(State::Missing),
-            (None, None) => Some(State::Blocked("its password is not known: set one")),
+            (None, None) => Some(State::Blocked("its password is not known: set one".to_owned())),
         };
         push(found, || Item::User(Arc::clone(name)), state);
     }
@@ -167,13 +167,13 @@ fn compare_accounts(source: &Inventory, target: &Inventory, found: &mut Vec<Diff
         if exists {
             held.insert(&grant.role);
         }
-        let blocked = State::Blocked("its user does not exist");
+        let blocked = State::Blocked("its user does not exist".to_owned());
         let state = if exists { State::Missing } else { blocked };
         let state = (!target.grants.contains(grant)).then_some(state);
         push(found, || Item::Grant(grant.clone()), state);
     }
     for permission in &source.permissions {
-        let blocked = State::Blocked("no user has its role");
+        let blocked = State::Blocked("no user has its role".to_owned());
         let state = if held.contains(&permission.role) { State::Missing } else { blocked };
         let state = (!target.permissions.contains(permission)).then_some(state);
         push(found, || Item::Permission(permission.clone()), state);

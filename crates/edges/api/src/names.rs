@@ -12,15 +12,7 @@ const METADATA_CHARS_MAX: usize = naming::METADATA_CHARS_MAX;
 const WEIGHT_MAX: f64 = 10_000.0;
 
 fn validate(what: &str, text: &str, rule: &NameRule) -> Result<Arc<str>, Problem> {
-    let why = if text.is_empty() {
-        "it is empty".to_owned()
-    } else if rule.is_too_long(text) {
-        format!("it is longer than {} characters", rule.chars_max)
-    } else if !rule.accepts_characters(text) {
-        "it contains a character that is not allowed".to_owned()
-    } else {
-        return Ok(text.into());
-    };
+    let Err(why) = rule.check(text) else { return Ok(text.into()) };
     Err(Problem::invalid(format!("`{text:.80}` is not a valid {what}"), why, "use another name"))
 }
 

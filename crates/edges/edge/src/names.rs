@@ -13,9 +13,9 @@ impl NameRule {
     /// Id of a namespace.
     pub const NAMESPACE: Self = Self { chars_max: 64, accepts: |text| has_only(text, "_-") };
     /// Group of services or configs.
-    pub const GROUP: Self = Self { chars_max: 128, accepts: |text| has_only(text, "-_:.") };
+    pub const GROUP: Self = Self { chars_max: 128, accepts: is_word };
     /// Data id of a config.
-    pub const DATA_ID: Self = Self { chars_max: 256, accepts: |text| has_only(text, "-_:.") };
+    pub const DATA_ID: Self = Self { chars_max: 256, accepts: is_word };
     /// Cluster name of an instance.
     pub const CLUSTER: Self = Self { chars_max: 64, accepts: |text| has_only(text, "_-") };
     /// Address of an instance, without its port.
@@ -30,6 +30,22 @@ impl NameRule {
     #[must_use]
     pub fn permits(&self, name: &str) -> bool {
         !self.is_too_long(name) && self.accepts_characters(name)
+    }
+
+    /// Checks a name that must not be empty.
+    ///
+    /// # Errors
+    /// The violated part of the rule.
+    pub fn check(&self, name: &str) -> Result<(), String> {
+        if name.is_empty() {
+            Err("it is empty".to_owned())
+        } else if self.is_too_long(name) {
+            Err(format!("it is longer than {} characters", self.chars_max))
+        } else if !self.accepts_characters(name) {
+            Err("it contains a character that is not allowed".to_owned())
+        } else {
+            Ok(())
+        }
     }
 
     /// Whether the name is longer than permitted.
@@ -48,6 +64,12 @@ impl NameRule {
 /// Whether the text has only ASCII letters, digits and the `extra` characters.
 fn has_only(text: &str, extra: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_alphanumeric() || extra.as_bytes().contains(&byte))
+}
+
+/// Whether the text has only visible letters and digits of any script, and `-_:.`. Nacos accepts only ASCII since 2.3, but older
+/// servers hold such names.
+fn is_word(text: &str) -> bool {
+    text.chars().all(|c| c.is_alphanumeric() && !is_invisible(c) || "-_:.".contains(c))
 }
 
 /// Whether the text has no whitespace, control characters or Chinese characters.
@@ -80,4 +102,21 @@ pub fn shorten_error(text: Cow<'_, str>) -> Cow<'_, str> {
     }
     let end = (0..=ERROR_BYTES_MAX).rfind(|end| text.is_char_boundary(*end)).unwrap_or(0);
     format!("{}…", &text[..end]).into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn data_ids_and_groups_have_letters_of_any_script() {
+        for rule in [NameRule::DATA_ID, NameRule::GROUP] {
+            for name in ["订单.yaml", "größe", "заказ-1", &"单".repeat(rule.chars_max)] {
+                assert!(rule.permits(name), "{name}");
+            }
+            for name in ["订单／a", "订\u{3000}单", "a\u{3164}", "a\u{202e}", "a+b", "🙂"] {
+                assert!(!rule.permits(name), "{name}");
+            }
+        }
+    }
 }

@@ -43,6 +43,23 @@ const TAG_CHARS_MAX: usize = 64;
 /// Maximum length of an encrypted data key, in characters: eight times the limit of Nacos.
 const ENCRYPTED_DATA_KEY_CHARS_MAX: usize = 8192;
 
+/// Checks a version of a config as a publish does, without the limits that depend on the server's settings or state.
+///
+/// # Errors
+/// The refusal that every server would return.
+pub fn version(
+    key: &ConfigKey,
+    content: &Content,
+    details: Details,
+    rule: Option<&GrayRule>,
+) -> Result<(), Refusal> {
+    self::key(key)?;
+    no_dot_names(key)?;
+    self::content(content, CONTENT_BYTES_MAX)?;
+    self::details(details)?;
+    rule.map_or(Ok(()), gray_rule)
+}
+
 pub(crate) fn content(content: &Content, bytes_max: usize) -> Result<(), Refusal> {
     if content.is_blank() {
         return Err(Refusal::ContentBlank);

@@ -194,7 +194,8 @@ pub use refusal::{ConnectionItem, LimitedText, Refusal};
 pub use registry::Naming;
 pub use replicated::{
     Applied, BEAT_INTERVAL_MS, Checker, ClusterSettings, Command, Edit, FieldEdit,
-    OVERRIDE_KEEP_TIME, Outcome, ServerStatus, Switch, Switches,
+    OVERRIDE_KEEP_TIME, Outcome, ServerStatus, Switch, Switches, check_cluster_settings,
+    check_instance, check_service_metadata,
 };
 pub use reply::{Counts, Reply};
 pub use request::{PushTransport, Request, Subscriber};

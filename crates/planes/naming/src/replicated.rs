@@ -16,10 +16,11 @@ pub(crate) mod state;
 mod switches;
 mod validate;
 
-pub use cluster_settings::{Checker, ClusterSettings};
+pub use cluster_settings::{Checker, ClusterSettings, check as check_cluster_settings};
 pub use command::{Applied, Command, Edit, FieldEdit, Outcome};
 pub use override_expiry::OVERRIDE_KEEP_TIME;
 pub use switches::{BEAT_INTERVAL_MS, ServerStatus, Switch, Switches};
+pub use validate::{instance as check_instance, service_metadata as check_service_metadata};
 
 use crate::{InstanceAddress, context::Context};
 use base::Instant;

@@ -3,6 +3,7 @@
 //! The command shows a plan, carries it out after a confirmation, and compares again. A second run changes nothing.
 //! The command deletes nothing, except that `--follow` removes its own copies of instances that have ended.
 
+mod check;
 mod copy;
 mod follow;
 mod history;
@@ -73,8 +74,7 @@ async fn copy(global: &GlobalOptions, args: &CopyArgs) -> Result<(), Failure> {
     let inventory = &source.inventory;
     let target = target::read(&client, inventory, &mut progress).await?;
     progress.clear();
-    let plan = compare(inventory, &target);
-    let mut report = Report::new(&source, plan);
+    let mut report = Report::new(&source, plan(inventory, &target, args.overwrite));
     let planned = report.plan.iter().filter(|difference| copies(difference, args.overwrite));
     let planned: Vec<Difference> = planned.cloned().collect();
     report.print_plan(global.output, inventory, args.overwrite);
@@ -91,7 +91,7 @@ async fn copy(global: &GlobalOptions, args: &CopyArgs) -> Result<(), Failure> {
         let inventory = again.as_ref().unwrap_or(inventory);
         let target = target::read(&client, inventory, &mut progress).await?;
         progress.clear();
-        report.finish(&planned, compare(inventory, &target), copied, &inventory.gaps);
+        report.finish(&planned, plan(inventory, &target, args.overwrite), copied, &inventory.gaps);
         passwords::explain(&client, &planned, &report.differences).await?;
     }
     let result = report.print_result(global.output, args.dry_run);
@@ -102,6 +102,17 @@ async fn copy(global: &GlobalOptions, args: &CopyArgs) -> Result<(), Failure> {
     // must not prevent applications from moving.
     follow::follow(global, &source).await?;
     result
+}
+
+/// Lists the differences, and blocks the items that this cluster would reject.
+fn plan(source: &Inventory, target: &Inventory, overwrite: bool) -> Vec<Difference> {
+    let mut differences = compare(source, target);
+    for difference in differences.iter_mut().filter(|found| copies(found, overwrite)) {
+        if let Err(reason) = check::item(source, &difference.item) {
+            difference.state = State::Blocked(reason);
+        }
+    }
+    differences
 }
 
 /// Whether the command copies the item of this difference.

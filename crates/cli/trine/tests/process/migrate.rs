@@ -167,6 +167,26 @@ fn encrypted_content_keeps_its_key_in_every_version() {
 }
 
 #[test]
+fn dry_run_finds_what_the_copy_would_reject() {
+    let server = Server::logged_in();
+    let dump = "INSERT INTO config_info (id, data_id, group_id, tenant_id, content) VALUES \
+                (1,'订单.yaml','交易','','a'), (2,'a b','G','','a'), (3,'..','G','','a'), \
+                (4,'blank','G','',' '), (5,'a','G','x.y','a');";
+    server.home.write("nacos.sql", dump);
+    let run = |option: &str| {
+        let (code, output, errors) =
+            server.run_with(&format!("migrate nacos.sql {option} -o json"), "");
+        assert_eq!(code, 5, "{option}: {errors}");
+        serde_json::from_str::<Value>(&output).expect("a report")
+    };
+    let mut blocked = run("--dry-run")["plan"].as_array().expect("a list").clone();
+    blocked.retain(|item| item["state"] != "missing");
+    assert_eq!(blocked.len(), 4, "{blocked:?}");
+    assert_eq!(run("--yes")["differences"], Value::Array(blocked));
+    assert_eq!(server.json("config get 订单.yaml -g 交易")["content"], "a");
+}
+
+#[test]
 fn different_password_is_named_and_copied_on_request() {
     let old = OldServer::start(Version::V3, Size { configs: 1, services: 1 });
     let server = Server::logged_in();

@@ -56,7 +56,10 @@ impl Default for ClusterSettings {
 }
 
 /// Checks everything that does not depend on the state.
-pub(super) fn check(
+///
+/// # Errors
+/// The refusal that every server would return.
+pub fn check(
     service: &ServiceKey,
     cluster_name: &Arc<str>,
     settings: &ClusterSettings,

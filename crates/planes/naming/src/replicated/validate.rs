@@ -22,13 +22,21 @@ pub(super) fn service(service: &ServiceKey) -> Result<(), Refusal> {
         .try_for_each(|part| name_fits(LimitedText::ServiceName, part))
 }
 
-pub(super) fn instance(instance: &Instance) -> Result<(), Refusal> {
+/// Checks a persistent instance.
+///
+/// # Errors
+/// The refusal that every server would return.
+pub fn instance(instance: &Instance) -> Result<(), Refusal> {
     address(&InstanceAddress::of(instance))?;
     metadata(&instance.metadata)?;
     weight(instance.weight)
 }
 
-pub(super) fn service_metadata(given: &ServiceMetadata) -> Result<(), Refusal> {
+/// Checks the properties of a service.
+///
+/// # Errors
+/// The refusal that every server would return.
+pub fn service_metadata(given: &ServiceMetadata) -> Result<(), Refusal> {
     protect_threshold(given.protect_threshold)?;
     metadata(&given.metadata)?;
     within(LimitedText::SelectorType, &given.selector.kind, NAME_CHARS_MAX)?;

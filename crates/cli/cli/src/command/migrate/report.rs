@@ -166,9 +166,9 @@ impl Report {
         }
         if dry_run {
             message("nothing was changed");
-            let Some(gap) = self.gaps.iter().find(|gap| !gap.is_normal) else { return Ok(()) };
+            let Some(why) = self.first_obstacle() else { return Ok(()) };
             let (what, next) = ("not all data can be copied", "see the notes above");
-            return Err(Failure::new(Exit::Conflict, "differences", what, gap.to_string(), next));
+            return Err(Failure::new(Exit::Conflict, "differences", what, why, next));
         }
         if format == Format::Table {
             self.print_problems();
@@ -200,6 +200,13 @@ impl Report {
             message(&format!("{copied} items copied; no differences, but not compared: {unknown}"));
         }
         Ok(())
+    }
+
+    /// The first reason why a copy would be incomplete.
+    fn first_obstacle(&self) -> Option<String> {
+        let gap = self.gaps.iter().find(|gap| !gap.is_normal).map(ToString::to_string);
+        let blocked = self.plan.iter().find(|found| matches!(found.state, State::Blocked(_)));
+        gap.or(blocked.map(|Difference { item, state }| format!("{item}: {state}")))
     }
 
     fn print_problems(&self) {

@@ -1,6 +1,6 @@
 //! Reads the data of this cluster that is compared with the source.
 
-use super::report::Progress;
+use super::{check, report::Progress};
 use crate::{
     client::{Call, Client},
     problem::{Exit, Failure},
@@ -18,7 +18,8 @@ use std::{
 /// Maximum number of items in a page.
 const PAGE_ITEMS: usize = 1_000;
 
-/// Reads all accounts and namespaces, and the configs and services that also exist in the source.
+/// Reads all accounts and namespaces, and the configs and services that also exist in the source. Skips invalid names,
+/// which this cluster would refuse to look up.
 pub(super) async fn read(
     client: &Arc<Client>,
     source: &Inventory,
@@ -32,6 +33,7 @@ pub(super) async fn read(
     }
     inventory.configs = configs(client, source, progress).await?;
     let keys = source.services.iter().filter(|(_, service)| service.is_durable());
+    let keys = keys.filter(|(key, _)| check::service_key(key).is_ok());
     let keys: Vec<ServiceKey> = keys.map(|(key, _)| key.clone()).collect();
     let read = |key: ServiceKey| {
         let client = Arc::clone(client);
@@ -84,7 +86,8 @@ async fn configs(
     source: &Inventory,
     progress: &mut Progress,
 ) -> Result<BTreeMap<ConfigKey, Config>, Failure> {
-    let namespaces: BTreeSet<&Arc<str>> = source.configs.keys().map(|key| &key.namespace).collect();
+    let valid = source.configs.iter().filter(|(key, _)| check::config_key(key).is_ok());
+    let namespaces: BTreeSet<&Arc<str>> = valid.clone().map(|(key, _)| &key.namespace).collect();
     let mut configs: BTreeMap<ConfigKey, Config> = BTreeMap::new();
     for namespace in namespaces {
         let query = [("namespace", &**namespace)];
@@ -92,7 +95,7 @@ async fn configs(
         configs.extend(listed.into_iter().map(config));
     }
     configs.retain(|key, _| source.configs.contains_key(key));
-    let with_grays = source.configs.iter().filter(|(_, config)| !config.grays.is_empty());
+    let with_grays = valid.filter(|(_, config)| !config.grays.is_empty());
     let keys: Vec<ConfigKey> = with_grays.map(|(key, _)| key.clone()).collect();
     let read = |key: ConfigKey| {
         let client = Arc::clone(client);

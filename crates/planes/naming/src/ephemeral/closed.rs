@@ -135,6 +135,22 @@ impl ClosedConnections {
         list.insert(key, EndedInstance { until, value });
     }
 
+    /// The addresses of ended instances with the service, IP address and port of this key, under any cluster name.
+    pub(super) fn ended_beside(
+        &self,
+        key: &RegistrationKey,
+    ) -> impl Iterator<Item = Arc<InstanceAddress>> {
+        let lists = self.ended.range((key.service.clone(), Arc::from(""))..);
+        let lists = lists.take_while(|((service, _), _)| key.is_of(service));
+        lists.filter_map(|((service, cluster_name), list)| {
+            let cluster_name = cluster_name.clone();
+            let address = Arc::new(InstanceAddress { cluster_name, ..(*key.address).clone() });
+            let first = RegistrationKey::first_at(service.clone(), address.clone());
+            let (ended, _) = list.range(first..).next()?;
+            ended.is_at(service, &address).then_some(address)
+        })
+    }
+
     /// Removes the ended instances at an address that was registered again or deregistered, so they are not listed
     /// again.
     pub(super) fn forget_ended_at(&mut self, service: &ServiceRef, address: &Arc<InstanceAddress>) {

@@ -142,7 +142,8 @@ impl Ephemeral {
         let registered = self.registrations.from(&first).map(|(other, _)| other);
         let preserved = self.fallbacks.in_service_from(first.clone()).map(|(other, _)| other);
         let found = registered.take_while(is_there).chain(preserved.take_while(is_there));
-        found.map(|other| other.address.clone()).filter(|other| *other != key.address).collect()
+        let found = found.map(|other| other.address.clone()).chain(self.closed.ended_beside(key));
+        found.filter(|other| *other != key.address).collect()
     }
 
     fn deregister_exactly(&mut self, context: &mut Context, key: &RegistrationKey) {

@@ -323,19 +323,23 @@ impl Model {
     fn deregister(&mut self, client: Option<u64>, service: usize, address: usize) {
         // A closed connection has no registrations, but its request still removes orphans at the address.
         let owner = self.owner(client, address);
-        let exact = self.registrations.iter().any(|registration| {
-            Some(&registration.owner) == owner.as_ref()
-                && registration.service == service
-                && registration.address == address
-        });
+        let is_own = |registration: &Registration| {
+            Some(&registration.owner) == owner.as_ref() && registration.service == service
+        };
+        // An HTTP client has only one registration in a service.
+        let is_named = |registration: &Registration| {
+            is_own(registration) && (client.is_none() || registration.address == address)
+        };
+        let is_known = self.registrations.iter().any(is_named);
+        // Without such a registration, the cluster name is ignored.
+        let matches = |other: usize| other == address || !is_known && other / 2 == address / 2;
         self.remove(|registration| {
-            let its = Some(&registration.owner) == owner.as_ref()
-                && registration.service == service
-                && (registration.address == address || client.is_none() && !exact);
-            let ended = registration.orphan || registration.is_closed;
-            its || ended && registration.service == service && registration.address == address
+            let is_removable =
+                is_own(registration) || registration.orphan || registration.is_closed;
+            is_named(registration)
+                || is_removable && registration.service == service && matches(registration.address)
         });
-        self.ended.retain(|ended| ended.service != service || ended.address != address);
+        self.ended.retain(|ended| ended.service != service || !matches(ended.address));
     }
 
     fn beat(&mut self, service: usize, address: usize, full: bool) {

@@ -100,6 +100,8 @@ pub(crate) struct Session {
     pub caller: Caller,
     /// `None` until the client has logged in.
     pub user: Option<Arc<str>>,
+    /// Revision of the accounts at which its password was checked.
+    pub logged_in_at: base::Revision,
     /// The user of the latest attempt to log in, cut short, for `ACL LOG`.
     pub login_name: Box<str>,
     /// Time at which the connection is closed if the client has not logged in.
@@ -153,6 +155,7 @@ impl Session {
         Self {
             caller: first_caller(client, state),
             user: (!facts.login).then(|| DEFAULT_USER.into()),
+            logged_in_at: base::Revision(0),
             login_due: now.instant,
             address: address.into(),
             local_address: local_address.into(),

@@ -154,6 +154,14 @@ impl Client {
         Self::with_login(global, servers, login, token)
     }
 
+    /// A client with the token that `trine login` has stored. `None` if there is none.
+    pub(crate) fn of_stored_login(global: &GlobalOptions) -> Result<Option<Self>, Failure> {
+        let servers = global.servers()?;
+        let Some(login) = token::load(&servers)? else { return Ok(None) };
+        let token = login.token.token.clone();
+        Self::with_login(global, servers, Some(login), Some(token)).map(Some)
+    }
+
     /// A client without a token.
     pub(crate) fn anonymous(global: &GlobalOptions) -> Result<Self, Failure> {
         let servers = global.servers()?;

@@ -20,6 +20,7 @@ mod config_plan;
 mod config_retention;
 mod config_rollback;
 mod config_rollout;
+mod connection;
 mod data_directory;
 mod device_login;
 mod drain;
@@ -44,6 +45,7 @@ mod permission;
 mod perspectives;
 mod recover;
 mod reload;
+mod revocation;
 mod role;
 mod scale_in;
 mod service;
@@ -75,7 +77,7 @@ pub enum Command {
     Health(health::Args),
     /// Log in, and remember the servers, the CA and the token for later commands
     Login(login::LoginArgs),
-    /// Forget the token and the servers of a login
+    /// Revoke the token of a login, and forget it and its servers
     Logout,
     /// Show who is logged in, and what this user may do
     Whoami,
@@ -111,6 +113,9 @@ pub enum Command {
     /// Show and change the permissions of roles
     #[command(subcommand)]
     Permission(permission::Verb),
+    /// Show and close the connections of Nacos SDKs
+    #[command(subcommand)]
+    Connection(connection::Verb),
     /// Show and change the cluster
     #[command(subcommand)]
     Cluster(cluster::Verb),
@@ -155,7 +160,7 @@ pub(crate) async fn run(
             output::text(api::OPENAPI);
             Ok(())
         }
-        Command::Logout => login::logout(global),
+        Command::Logout => login::logout(global).await,
         Command::Health(args) => health::run(global, args).await,
         Command::Login(args) => login::login(global, args).await,
         Command::Cache(verb @ cache::Verb::Restart { .. }) => {
@@ -173,6 +178,7 @@ pub(crate) async fn run(
         Command::User(user::Verb::Reset(args)) => user_reset::run(&args).await,
         Command::User(verb) => user::run(&Client::new(global)?, format, verb).await,
         Command::Token(verb) => api_token::run(&Client::new(global)?, format, verb).await,
+        Command::Connection(verb) => connection::run(&Client::new(global)?, format, verb).await,
         Command::Role(verb) => role::run(&Client::new(global)?, format, verb).await,
         Command::Permission(verb) => permission::run(&Client::new(global)?, format, verb).await,
         // This command works on a stopped node.

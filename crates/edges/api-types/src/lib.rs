@@ -35,6 +35,7 @@ mod providers;
 mod rebalance;
 mod redundancy;
 mod reload;
+mod revocations;
 mod services;
 mod shard_warnings;
 mod slot_cause;
@@ -99,6 +100,9 @@ pub use providers::{ProvidedInstance, ProvidedInstances, Provider};
 pub use rebalance::{NodeClients, PlannedMove, Rebalance, RebalanceResult};
 pub use redundancy::{NodeRedundancy, OkToStop, Redundancy};
 pub use reload::Reload;
+pub use revocations::{
+    AccessRevision, Connection, Connections, Registrations, RevocationResult, UserInstance,
+};
 pub use services::{
     BeatResult, COPIED_FROM, Instance, InstanceUpdate, Registration, RegistrationResult, Service,
     ServiceList, ServiceStates, ServiceSummary, ServiceUpdate, SubscriberCounts,

@@ -47,4 +47,7 @@ pub struct Provider {
     /// Time of the last beat. Absent for a client with a connection, which sends no beats.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_beat_at: Option<String>,
+    /// The user who has registered it. Only administrators see it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<Arc<str>>,
 }

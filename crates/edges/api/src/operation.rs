@@ -146,6 +146,8 @@ pub(crate) struct Context<'a> {
     pub(crate) address: &'a Arc<str>,
     pub(crate) views: &'a dyn Views,
     pub(crate) principal: &'a Principal,
+    /// The token of the request, if it has one.
+    pub(crate) token: Option<&'a str>,
     /// Receives the name of the user if the step completes a login.
     pub(crate) logged_in: &'a std::cell::Cell<Option<Arc<str>>>,
 }

@@ -11,20 +11,20 @@ pub(crate) use find::find;
 
 use crate::op::{self, node::health::Health};
 use api_types::{
-    Acquisition, Agreement, AnonymousClients, ApiToken, ApiTokenOptions, BeatResult, CacheBatch,
-    CacheBatchResult, CacheExport, CacheKey, CacheKeys, CacheOwners, CachePlan, CacheShards,
-    CacheSlots, CacheStatus, CacheSwitches, CacheValue, Cluster, Config, ConfigHistory,
-    ConfigListeners, ConfigPlan, ConfigRetention, ConfigSummary, Credentials, DeadNode,
-    DeviceLogin, DevicePoll, DeviceResult, Drain, DrainEvent, Explanation, Grant, GrayUpdate,
-    GrayVersion, History, HotKeys, ImportResult, Instance, InstanceUpdate, JoinTokenOptions,
-    Leadership, List, ListenerCounts, Load, Lock, Me, Namespace, NamespaceConsistency,
-    NamespaceUpdate, NewApiToken, NewJoinToken, OidcCode, OidcLogin, OkToStop, PasswordChange,
-    PastChange, Perspectives, PlannedChange, ProvidedInstances, PurgeResult, Rebalance,
-    RebalanceResult, Redundancy, Registration, RegistrationResult, Reload, Renewal, Repair,
-    RetentionUpdate, Role, Rollout, RolloutStart, Service, ServiceList, ServiceUpdate, ShardChange,
-    ShardFailover, ShardLosses, ShardPromotion, SlotMoveStart, Status, SubscriberCounts,
-    Subscribers, Token, TokenKeyRotation, TopicEvent, User, UserUpdate, Verification, Warnings,
-    WriteResult,
+    AccessRevision, Acquisition, Agreement, AnonymousClients, ApiToken, ApiTokenOptions,
+    BeatResult, CacheBatch, CacheBatchResult, CacheExport, CacheKey, CacheKeys, CacheOwners,
+    CachePlan, CacheShards, CacheSlots, CacheStatus, CacheSwitches, CacheValue, Cluster, Config,
+    ConfigHistory, ConfigListeners, ConfigPlan, ConfigRetention, ConfigSummary, Connections,
+    Credentials, DeadNode, DeviceLogin, DevicePoll, DeviceResult, Drain, DrainEvent, Explanation,
+    Grant, GrayUpdate, GrayVersion, History, HotKeys, ImportResult, Instance, InstanceUpdate,
+    JoinTokenOptions, Leadership, List, ListenerCounts, Load, Lock, Me, Namespace,
+    NamespaceConsistency, NamespaceUpdate, NewApiToken, NewJoinToken, OidcCode, OidcLogin,
+    OkToStop, PasswordChange, PastChange, Perspectives, PlannedChange, ProvidedInstances,
+    PurgeResult, Rebalance, RebalanceResult, Redundancy, Registration, RegistrationResult,
+    Registrations, Reload, Renewal, Repair, RetentionUpdate, RevocationResult, Role, Rollout,
+    RolloutStart, Service, ServiceList, ServiceUpdate, ShardChange, ShardFailover, ShardLosses,
+    ShardPromotion, SlotMoveStart, Status, SubscriberCounts, Subscribers, Token, TokenKeyRotation,
+    TopicEvent, User, UserUpdate, Verification, Warnings, WriteResult,
 };
 use description::{probe, route};
 use http::Method;
@@ -67,17 +67,17 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::PUT, "/v1/me/password", op::accounts::password_put::parse)
         .summary("Change one's own password")
         .body::<PasswordChange>(r#"{"old_password": "old secret", "new_password": "new secret"}"#)
-        .returns::<WriteResult>(),
+        .returns::<RevocationResult>(),
     route(Method::GET, "/v1/users", op::accounts::user_list::parse)
         .summary("List the users with their roles")
         .returns::<List<User>>(),
     route(Method::PUT, "/v1/users/{}", op::accounts::user_put::parse)
         .summary("Create a user, or set its password")
         .body::<UserUpdate>(r#"{"password": "new secret"}"#)
-        .returns::<WriteResult>(),
+        .returns::<RevocationResult>(),
     route(Method::DELETE, "/v1/users/{}", op::accounts::user_put::parse_delete)
         .summary("Delete a user")
-        .returns::<WriteResult>(),
+        .returns::<RevocationResult>(),
     route(Method::GET, "/v1/tokens", op::accounts::api_tokens::list)
         .summary("List the API tokens")
         .returns::<List<ApiToken>>(),
@@ -87,7 +87,23 @@ pub(crate) static ROUTES: &[Route] = &[
         .returns::<NewApiToken>(),
     route(Method::DELETE, "/v1/tokens/{}", op::accounts::api_tokens::revoke)
         .summary("Revoke an API token")
+        .returns::<RevocationResult>(),
+    route(Method::POST, "/v1/logout", op::accounts::revocation::logout)
+        .summary("Revoke the login token of this request")
+        .returns::<RevocationResult>(),
+    route(Method::GET, "/v1/access-revision", op::accounts::revocation::access_revision)
+        .summary("Show how far a node has applied the changes of users and permissions")
+        .returns::<AccessRevision>(),
+    route(Method::GET, "/v1/connections", op::accounts::connections::list)
+        .summary("List the gRPC connections with their users")
+        .returns::<Connections>(),
+    route(Method::DELETE, "/v1/connections/{}", op::accounts::connections::close)
+        .summary("Close a gRPC connection of this node, and remove its instances")
         .returns::<WriteResult>(),
+    route(Method::GET, "/v1/registrations", op::accounts::connections::registrations)
+        .summary("List the ephemeral instances that depend on a user, a role or a permission; by default, one's own")
+        .query("user=orders")
+        .returns::<Registrations>(),
     route(Method::GET, "/v1/anonymous-clients", op::accounts::anonymous_clients::parse)
         .summary("List the clients that a required login would refuse")
         .returns::<AnonymousClients>(),
@@ -99,13 +115,13 @@ pub(crate) static ROUTES: &[Route] = &[
         .returns::<List<Role>>(),
     route(Method::DELETE, "/v1/roles/{}", op::accounts::role_change::delete)
         .summary("Delete a role with its permissions")
-        .returns::<WriteResult>(),
+        .returns::<RevocationResult>(),
     route(Method::PUT, "/v1/roles/{}/users/{}", op::accounts::role_change::grant)
         .summary("Give a role to a user")
         .returns::<WriteResult>(),
     route(Method::DELETE, "/v1/roles/{}/users/{}", op::accounts::role_change::revoke)
         .summary("Take a role from a user")
-        .returns::<WriteResult>(),
+        .returns::<RevocationResult>(),
     route(Method::PUT, "/v1/roles/{}/permissions", op::accounts::role_change::permit)
         .summary("Give a permission to a role")
         .query("resource=public:*:*&action=rw")
@@ -113,7 +129,7 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::DELETE, "/v1/roles/{}/permissions", op::accounts::role_change::forbid)
         .summary("Take a permission from a role")
         .query("resource=public:*:*&action=rw")
-        .returns::<WriteResult>(),
+        .returns::<RevocationResult>(),
     route(Method::GET, "/v1", op::node::openapi_get::parse)
         .token(TokenRule::Ignored)
         .summary("Show this document, for people who open the address of the API")
@@ -138,7 +154,7 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::POST, "/v1/cluster/token-key", op::cluster::token_key::parse)
         .summary("Replace the key that signs login tokens")
         .body::<TokenKeyRotation>(r#"{"grace_ms": 21600000}"#)
-        .returns::<WriteResult>(),
+        .returns::<RevocationResult>(),
     route(Method::GET, "/v1/events", op::events::parse)
         .summary("Follow the cluster, services, configs and the journal on one stream")
         .query("topics=status")

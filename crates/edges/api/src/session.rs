@@ -361,8 +361,16 @@ impl Session {
     ) {
         let (now, Call { address, principal, .. }) = (self.now, &*call);
         let logged_in = &Cell::new(None);
-        let next =
-            step(&mut Context { now, facts: &self.facts, address, views, principal, logged_in });
+        let token = call.token.as_deref();
+        let next = step(&mut Context {
+            now,
+            facts: &self.facts,
+            address,
+            views,
+            principal,
+            token,
+            logged_in,
+        });
         if let Some(user) = logged_in.take() {
             self.logins.push(audit::Event::login(&user, address, path_of(&call.location)));
         }

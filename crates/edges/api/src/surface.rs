@@ -17,6 +17,8 @@ pub struct ConsoleFacts {
     pub login: Login,
     /// Minimum length of a new password, in characters.
     pub password_chars_min: usize,
+    /// Time for which a login token is valid.
+    pub session_lifetime: base::Duration,
 }
 
 /// Input of a session.

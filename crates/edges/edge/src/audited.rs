@@ -112,6 +112,7 @@ fn of_host(request: &HostRequest, right: &Right) -> Option<Event> {
         }
         R::Reload => Event::new(Category::Cluster, "node.reload", "settings"),
         R::Move(_) => Event::new(Category::Cluster, "node.move_clients", "clients"),
+        R::CloseClient(id) => Event::new(Category::Access, "connection.close", id),
         R::Cache(request) => of_store(request)?,
         R::Verify { .. }
         | R::Hash(_)

@@ -1,7 +1,8 @@
 //! Clients and their calls.
 
 use access::Principal;
-use base::ConnectionId;
+use base::{ConnectionId, Now};
+use naming::{InstanceAddress, ServiceKey};
 use std::{fmt, net::SocketAddr, sync::Arc};
 
 /// Identifies one HTTP request or one gRPC call on a connection.
@@ -108,6 +109,29 @@ pub struct ConnectedClient {
     pub local: SocketAddr,
     /// Start of the connection, in milliseconds since the Unix epoch.
     pub since_ms: u64,
+    /// The users whose credentials it has shown. An SDK has one.
+    pub users: Vec<Arc<str>>,
+    /// The ephemeral instances that end with it, sorted by service.
+    pub instances: Arc<Vec<(ServiceKey, InstanceAddress)>>,
+}
+
+/// An ephemeral instance whose registration or heartbeat a user has sent to this node over HTTP.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HttpRegistration {
+    /// Its service.
+    pub service: ServiceKey,
+    /// Its IP address or host name.
+    pub ip: Arc<str>,
+    /// Its port.
+    pub port: u16,
+    /// The user of the last such request.
+    pub user: Arc<str>,
+}
+
+/// A text that no other login has, for [`access::View::issue`].
+#[must_use]
+pub fn login_nonce(connection: ConnectionId, now: Now) -> String {
+    format!("{:x}-{:x}-{:x}", connection.node.0, connection.counter, now.instant.as_nanos())
 }
 
 #[cfg(test)]

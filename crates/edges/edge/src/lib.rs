@@ -64,7 +64,10 @@ pub use self::cache::{
 pub use anonymous_client::AnonymousClient;
 pub use backup::{Backup, BackupParts, BackupRefusal};
 pub use cache_rights::{CacheUse, UserAcl, cache_rights};
-pub use client::{CallId, ConnectedClient, HostPort, Login, MoveClients, QuotaOwner};
+pub use client::{
+    CallId, ConnectedClient, HostPort, HttpRegistration, Login, MoveClients, QuotaOwner,
+    login_nonce,
+};
 pub use config_archive::{
     ArchiveFile, ArchiveFormat, ArchivedConfigs, EXPORT_BYTES_MAX, EXPORT_CONFIGS_MAX, ExportError,
     InvalidMetadata, Unrecognized, archived_configs, config_files,

@@ -107,7 +107,7 @@ pub enum HostReply {
     NewId(Arc<str>),
     /// Reply to `NewTokenKey`.
     NewTokenKey(access::Secret),
-    /// Reply to `Clients` and `FindClients`.
+    /// Reply to `Clients`, `FindClients` and `CloseClient`.
     Clients(Vec<ConnectedClient>),
     /// Reply to `Load`: the load of each minute of the last day in which the node was running, oldest first.
     Load(Vec<LoadMinute>),

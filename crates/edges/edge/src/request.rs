@@ -160,6 +160,8 @@ pub enum HostRequest {
     },
     /// Finds which of the given clients are connected to this node by a stream.
     FindClients(BTreeSet<ConnectionId>),
+    /// Closes the connection of a client with a stream.
+    CloseClient(ConnectionId),
     /// Load of this node by minute.
     Load,
     /// Clients that would be refused if login were required.

@@ -54,6 +54,9 @@ pub trait Views {
     /// Whether the replicated state has been up to date at least once since the start. Until then, a config that is
     /// missing here may exist on other nodes, so a session must not answer "not found".
     fn is_caught_up(&self) -> bool;
+
+    /// The users of the listed HTTP instances of one service, or of all.
+    fn http_registrations(&self, service: Option<&ServiceKey>) -> Vec<crate::HttpRegistration>;
     /// Health of the node. Does not take the node's lock, because probes matter most when a node is in trouble.
     fn health(&self) -> Arc<Health>;
     /// Facts about the server.

@@ -50,6 +50,8 @@ pub struct Limits {
     pub body_bytes_max: usize,
     /// Minimum length of a new password, in characters. Shorter ones are refused with 400.
     pub password_chars_min: usize,
+    /// Time for which a login token is valid.
+    pub session_lifetime: Duration,
 }
 
 impl Default for Limits {
@@ -62,6 +64,7 @@ impl Default for Limits {
             config_content_bytes_max: config::CONTENT_BYTES_MAX,
             body_bytes_max: crate::BODY_BYTES_MAX,
             password_chars_min: access::PASSWORD_CHARS_MIN,
+            session_lifetime: access::TOKEN_TTL,
         }
     }
 }

@@ -6,8 +6,11 @@ pub(crate) mod client;
 pub(crate) mod config_listeners;
 pub(crate) mod credential;
 pub(crate) mod fuzzy_watch;
+mod instances;
 pub(crate) mod liveness;
 pub(crate) mod lock_waits;
+mod logins;
+mod revocation;
 pub(crate) mod setup;
 pub(crate) mod slow_sdks;
 pub(crate) mod subscriptions;
@@ -154,6 +157,7 @@ impl edge::Session for Session {
                     self.reset(views, to);
                 }
             }
+            Input::Close => self.expel("an administrator has closed it"),
             Input::Event(event) => self.event(now, views, event),
         }
         self.process_due(now, views);
@@ -176,7 +180,7 @@ impl edge::Session for Session {
         if !self.client.registered {
             return held;
         }
-        let streamed = if self.client.is_streaming() {
+        let streamed = if self.client.is_streaming() && !self.client.is_muted {
             let pushed = self.client.subscriptions.deadline();
             let listened = self.client.listening.deadline();
             let services = self.client.watched_services.deadline();
@@ -548,10 +552,14 @@ impl Session {
             request.audit_event(call.principal.name(), address, call.guard.right())
         });
         let id = self.last_request;
+        if let edge::Request::Naming(request) = &request {
+            self.client.instances.note_request(id, request);
+        }
         self.outputs.push_back(Output::Request { id, request, authorization, audit });
     }
 
     fn reply(&mut self, now: Now, views: &impl Views, id: RequestId, reply: edge::Reply) {
+        let has_succeeded = self.client.instances.note_reply(id, &reply);
         match self.pending_requests.remove(&id) {
             Some(Some(call)) => {
                 // The call may have ended meanwhile.
@@ -559,6 +567,9 @@ impl Session {
                     let step = call.suspended.take().expect("a call has one request at a time");
                     self.run(now, views, call, |context| step.resume(context, reply));
                 }
+            }
+            Some(None) if !has_succeeded => {
+                self.close("its forbidden instances could not be removed")
             }
             Some(None) => self.client.lock_waits.record_reply(now.instant, id, &reply),
             None => {}
@@ -628,6 +639,8 @@ impl Session {
             remote: self.facts.remote,
             local: self.facts.local,
             since_ms: self.since_ms,
+            users: self.client.logins.users().cloned().collect(),
+            instances: self.client.instances.all().clone(),
         })
     }
 
@@ -646,8 +659,9 @@ impl Session {
         if !self.client.registered || self.closed {
             return;
         }
-        if self.client.has_revoked_login(now, views) {
-            return self.close("its user or API token has ended");
+        self.client.is_muted = !self.review_access(now, views);
+        if self.closed {
+            return;
         }
         match self.liveness.check(now.instant, self.calls.len()) {
             LivenessAction::None => {}
@@ -659,7 +673,7 @@ impl Session {
             }
             LivenessAction::Close(why) => return self.close(why),
         }
-        if self.client.is_streaming() {
+        if self.client.is_streaming() && !self.client.is_muted {
             for payload in self.client.sendable(now, views) {
                 self.outputs.push_back(Output::Stream(payload));
             }

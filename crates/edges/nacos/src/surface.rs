@@ -51,6 +51,8 @@ pub enum Input {
     /// Ask the client to reconnect to the node at this address, or to any other node if the address is `None`. The client may
     /// ignore the request.
     Move(Option<HostPort>),
+    /// An administrator ends the connection, with its instances.
+    Close,
     /// An event that is common to the sessions of all edges.
     Event(SessionEvent),
 }

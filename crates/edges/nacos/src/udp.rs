@@ -30,7 +30,8 @@ mod receiver;
 pub use datagram::DATAGRAM_BYTES_MAX;
 pub(crate) use receiver::Receiver;
 
-use crate::wire::service_info;
+use crate::{naming_ops::fields::resource, wire::service_info};
+use access::{Action, Standing, VerifiedLogin};
 use base::{ConnectionId, Duration, Instant, Now, RequestId};
 use bytes::Bytes;
 use edge::Views;
@@ -68,6 +69,8 @@ pub struct UdpSubscription {
     pub clusters: ClusterNames,
     /// Version of the list that the client just received; 0 if the service does not exist.
     pub version: u64,
+    /// The login on which the pushes rest. `None` if they need none.
+    pub login: Option<VerifiedLogin>,
 }
 
 #[derive(Debug)]
@@ -146,6 +149,7 @@ struct Subscriber {
 #[derive(Debug)]
 struct Subscription {
     renewed_at: Instant,
+    login: Option<VerifiedLogin>,
     /// Newest version that the subscriber has read or confirmed.
     version: u64,
     /// View to send next, with the number of times that it was already sent.
@@ -247,11 +251,12 @@ impl UdpSession {
         connection: ConnectionId,
         subscription: UdpSubscription,
     ) {
-        let UdpSubscription { address, agent, application, service, clusters, version } =
+        let UdpSubscription { address, agent, application, service, clusters, version, login } =
             subscription;
         let key = (address, service, clusters);
         if let Some(subscription) = self.subscriptions.get_mut(&key) {
             subscription.renewed_at = now.instant;
+            subscription.login = login;
             if version > subscription.version {
                 self.record_version(&key, version);
                 self.acknowledge(&key);
@@ -277,7 +282,7 @@ impl UdpSession {
         let connection = subscriber.connection;
         let due = now.instant.after(SUBSCRIPTION_TTL);
         let subscription =
-            Subscription { renewed_at: now.instant, version, unsent: None, sent: None, due };
+            Subscription { renewed_at: now.instant, login, version, unsent: None, sent: None, due };
         self.timers.insert((due, key.clone()));
         let service = key.1.clone();
         self.subscriptions.insert(key, subscription);
@@ -389,6 +394,14 @@ impl UdpSession {
         let expires_at = subscription.renewed_at.after(SUBSCRIPTION_TTL);
         if expires_at <= now.instant {
             return self.remove(key, "it polls no more");
+        }
+        if let Some(login) = &subscription.login {
+            let access = views.access();
+            let allowed =
+                access.allows(&login.authorization.principal(), Action::Read, &resource(&key.1));
+            if allowed.is_err() || access.standing(login, now.unix_ms) != Standing::Valid {
+                return self.remove(key, "its access has ended");
+            }
         }
         if let Some(sent) = subscription.sent.take_if(|sent| {
             sent.sent_at.after(ACK_TIMEOUT) <= now.instant

@@ -146,6 +146,7 @@ impl View {
             namespaces: BTreeMap::new(),
             config_consistency: BTreeMap::new(),
             origins: BTreeMap::new(),
+            ended_sessions: BTreeMap::new(),
         }
     }
 }

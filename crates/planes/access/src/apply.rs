@@ -3,7 +3,7 @@
 use crate::{
     ADMINISTRATOR, ADMINISTRATOR_ROLE, Access, Applied, Change, Command, ConfigConsistency,
     Namespace, Outcome, Output, Permission, Secret, User, View, api_token, cache_user, edit::Edit,
-    external_user, origin, token_key,
+    external_user, origin, session, token_key,
 };
 use base::{LogIndex, Revision};
 use std::{collections::BTreeSet, sync::Arc};
@@ -56,6 +56,18 @@ impl Access {
     }
 }
 
+impl View {
+    /// The view that a change would lead to, to show its consequences first. A change that would be refused has none.
+    #[must_use]
+    pub fn preview(&self, change: Change) -> Self {
+        let mut view = self.clone();
+        for edit in decide(self, self.revision, &Command { change, at_ms: 0 }).unwrap_or_default() {
+            edit.apply_to(&mut view);
+        }
+        view
+    }
+}
+
 fn unchanged(outcome: Outcome) -> Applied {
     Applied { outcome, rows: Vec::new() }
 }
@@ -86,6 +98,9 @@ fn decide(view: &View, revision: Revision, command: &Command) -> Decision {
         }
         Change::RecordBackup => Ok(vec![Edit::SetLastBackup(*at_ms)]),
         Change::RemoveUser { name } => remove_user(view, name),
+        Change::EndSession { name, session } => {
+            session::end(view, revision, name, *session, *at_ms)
+        }
         Change::SyncExternalUser(external) => external_user::sync(view, revision, external),
         Change::CreateApiToken { name, role, token } => {
             api_token::create(view, revision, name, role, token)
@@ -184,7 +199,12 @@ pub(crate) fn remove_user(view: &View, name: &Arc<str>) -> Decision {
     let roles = view.roles.get(name).into_iter().flatten();
     let revoke = |role: &Arc<str>| Edit::Revoke { user: Arc::clone(name), role: Arc::clone(role) };
     let origin = view.origins.contains_key(name).then(|| Edit::SetOrigin(Arc::clone(name), None));
-    Ok(roles.map(revoke).chain(origin).chain([Edit::DropUser(Arc::clone(name))]).collect())
+    Ok(roles
+        .map(revoke)
+        .chain(origin)
+        .chain(session::forget(view, name))
+        .chain([Edit::DropUser(Arc::clone(name))])
+        .collect())
 }
 
 fn grant(view: &View, user: &Arc<str>, role: &Arc<str>) -> Decision {

@@ -55,9 +55,9 @@ impl Change {
     #[must_use]
     pub fn resource(&self) -> Resource {
         match self {
-            Self::SetPassword { name, .. } | Self::ChangePassword { name, .. } => {
-                Resource::Password(Arc::clone(name))
-            }
+            Self::SetPassword { name, .. }
+            | Self::ChangePassword { name, .. }
+            | Self::EndSession { name, .. } => Resource::Password(Arc::clone(name)),
             Self::RecordBackup => Resource::Backup,
             Self::Initialize { .. }
             | Self::RotateTokenKey { .. }

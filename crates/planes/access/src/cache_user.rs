@@ -121,6 +121,7 @@ pub(crate) fn replace(
         edits.extend(
             view.holders(&role).map(|user| Edit::Revoke { user: user.clone(), role: role.clone() }),
         );
+        edits.extend(crate::session::forget(view, name));
         edits.push(Edit::DropUser(name.clone()));
         return Ok(edits);
     };

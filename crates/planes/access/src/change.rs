@@ -42,6 +42,9 @@ impl fmt::Debug for Change {
                 f.debug_tuple("RotateTokenKey").field(key).field(grace_ms).finish()
             }
             Self::RecordBackup => f.write_str("RecordBackup"),
+            Self::EndSession { name, session } => {
+                fields(f, "EndSession", &[("name", name), ("session", session)])
+            }
             Self::CreateUser { name, password_hash: _ } => credential(f, "CreateUser", name),
             Self::SetPassword { name, password_hash: _ } => credential(f, "SetPassword", name),
             Self::RemoveUser { name } => f.debug_struct("RemoveUser").field("name", name).finish(),
@@ -50,12 +53,8 @@ impl fmt::Debug for Change {
                 fields(f, "CreateApiToken", &[("name", name), ("role", role), ("token", token)])
             }
             Self::RevokeApiToken { name } => fields(f, "RevokeApiToken", &[("name", name)]),
-            Self::Grant { user, role } => {
-                f.debug_struct("Grant").field("user", user).field("role", role).finish()
-            }
-            Self::Revoke { user, role } => {
-                f.debug_struct("Revoke").field("user", user).field("role", role).finish()
-            }
+            Self::Grant { user, role } => fields(f, "Grant", &[("user", user), ("role", role)]),
+            Self::Revoke { user, role } => fields(f, "Revoke", &[("user", user), ("role", role)]),
             Self::Permit { role, permission } => {
                 fields(f, "Permit", &[("role", role), ("permission", permission)])
             }
@@ -110,6 +109,22 @@ fn credential(f: &mut fmt::Formatter<'_>, what: &str, name: &str) -> fmt::Result
 }
 
 impl Change {
+    /// Whether it can take access away from open connections.
+    #[must_use]
+    pub fn is_revocation(&self) -> bool {
+        matches!(
+            self,
+            Self::SetPassword { .. }
+                | Self::ChangePassword { keeps_tokens: false, .. }
+                | Self::RemoveUser { .. }
+                | Self::RevokeApiToken { .. }
+                | Self::Revoke { .. }
+                | Self::Forbid { .. }
+                | Self::EndSession { .. }
+                | Self::RotateTokenKey { grace_ms: 0, .. }
+        )
+    }
+
     /// Subject for the journal: the affected user, role or namespace.
     pub(crate) fn subject(&self) -> &str {
         match self {
@@ -120,6 +135,7 @@ impl Change {
             | Self::SetPassword { name, .. }
             | Self::ChangePassword { name, .. }
             | Self::RemoveUser { name }
+            | Self::EndSession { name, .. }
             | Self::SyncExternalUser(ExternalUser { name, .. })
             | Self::CreateApiToken { name, .. }
             | Self::RevokeApiToken { name }

@@ -27,7 +27,7 @@ pub fn change(change: &Change) -> Result<(), String> {
             password_hash.as_deref().map_or(Ok(()), bcrypt_hash)
         }
         Change::RotateTokenKey { key, grace_ms } => check_rotation(key, *grace_ms),
-        Change::RecordBackup => Ok(()),
+        Change::RecordBackup | Change::EndSession { .. } => Ok(()),
         Change::CreateAdministrator { password_hash } => bcrypt_hash(password_hash),
         Change::CreateUser { name, password_hash }
         | Change::SetPassword { name, password_hash }

@@ -2,7 +2,8 @@
 //! the same state.
 
 use crate::{
-    ConfigConsistency, Namespace, Origin, Permission, RetiredKeys, Secret, TokenKeyRow, User, View,
+    ConfigConsistency, EndedSessions, Namespace, Origin, Permission, RetiredKeys, Secret,
+    TokenKeyRow, User, View,
 };
 use base::{Revision, Row, push_part};
 use serde::{Serialize, de::DeserializeOwned};
@@ -15,6 +16,7 @@ const PERMISSIONS: u8 = 3;
 const NAMESPACES: u8 = 4;
 const CONFIG_CONSISTENCY: u8 = 5;
 const ORIGINS: u8 = 6;
+const ENDED_SESSIONS: u8 = 7;
 
 /// Format version, the first byte of every value.
 const VERSION: u8 = 1;
@@ -41,6 +43,7 @@ pub(crate) enum Edit {
     DropNamespace(Arc<str>),
     SetConfigConsistency(Arc<str>, Option<ConfigConsistency>),
     SetOrigin(Arc<str>, Option<Origin>),
+    SetEndedSessions(Arc<str>, Option<Arc<EndedSessions>>),
 }
 
 impl Edit {
@@ -91,6 +94,12 @@ impl Edit {
             Self::SetOrigin(user, None) => {
                 view.origins.remove(&user);
             }
+            Self::SetEndedSessions(user, Some(ended)) => {
+                view.ended_sessions.insert(user, ended);
+            }
+            Self::SetEndedSessions(user, None) => {
+                view.ended_sessions.remove(&user);
+            }
         }
     }
 
@@ -123,6 +132,10 @@ impl Edit {
             Self::SetConfigConsistency(id, None) => delete(CONFIG_CONSISTENCY, &[id]),
             Self::SetOrigin(user, Some(origin)) => put(ORIGINS, &[user], &(user, origin)),
             Self::SetOrigin(user, None) => delete(ORIGINS, &[user]),
+            Self::SetEndedSessions(user, Some(ended)) => {
+                put(ENDED_SESSIONS, &[user], &(user, ended))
+            }
+            Self::SetEndedSessions(user, None) => delete(ENDED_SESSIONS, &[user]),
         }
     }
 }
@@ -155,6 +168,9 @@ pub(crate) fn read(row: &Row) -> Result<Edit, String> {
             decoded(value).map(|(id, level)| Edit::SetConfigConsistency(id, Some(level)))
         }
         ORIGINS => decoded(value).map(|(user, origin)| Edit::SetOrigin(user, Some(origin))),
+        ENDED_SESSIONS => {
+            decoded(value).map(|(user, ended)| Edit::SetEndedSessions(user, Some(ended)))
+        }
         table => Err(format!("there is no table {table}, because a newer build wrote the data")),
     });
     let place = || format!("access table {}, row {}", row.table, row.key.escape_ascii());

@@ -39,6 +39,7 @@
 //! | 4 | namespace id | (id, `Namespace`) |
 //! | 5 | namespace id | (id, `ConfigConsistency`) |
 //! | 6 | user | (user, `Origin`) |
+//! | 7 | user | (user, `EndedSessions`) |
 //!
 //! # Invariants
 //!
@@ -84,6 +85,7 @@ mod origin;
 mod password;
 mod pattern;
 mod request;
+mod session;
 mod surface;
 #[cfg(test)]
 mod tests;
@@ -111,6 +113,7 @@ pub use password::{
 };
 pub use pattern::matches as matches_pattern;
 pub use request::{Change, Command, LoginAttempt, Outcome, PasswordDigest, Reply, Request};
+pub use session::{ENDED_SESSIONS_MAX, EndedSessions, SessionId, Standing, VerifiedLogin};
 pub use surface::{Applied, Input, Output};
 pub use token::{TOKEN_BYTES_MAX, TOKEN_CLOCK_SKEW_MAX, TOKEN_TTL, TokenError};
 pub use token_key::{RETIRED_KEYS_MAX, RetiredKeys, TokenKeyRow};

@@ -1,6 +1,6 @@
 //! Data types of the access plane.
 
-use crate::{ConfigConsistency, Origin, RetiredKeys};
+use crate::{ConfigConsistency, EndedSessions, Origin, RetiredKeys};
 use base::Revision;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -165,4 +165,6 @@ pub struct View {
     pub config_consistency: BTreeMap<Arc<str>, ConfigConsistency>,
     /// The users who are not local.
     pub origins: BTreeMap<Arc<str>, Origin>,
+    /// The users who have logged out.
+    pub ended_sessions: BTreeMap<Arc<str>, Arc<EndedSessions>>,
 }

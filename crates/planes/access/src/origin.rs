@@ -4,7 +4,6 @@
 //! keeps anyone from giving them a password or further roles.
 
 use crate::{ApiToken, Change, Provider, View};
-use base::Revision;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
@@ -24,17 +23,6 @@ impl View {
     #[must_use]
     pub fn is_local(&self, user: &str) -> bool {
         self.users.contains_key(user) && !self.origins.contains_key(user)
-    }
-
-    /// Whether a user has been removed or replaced since a login, or is an API token that has expired or lost its role.
-    #[must_use]
-    pub fn is_revoked(&self, user: &str, logged_in_at: Revision, now_unix_ms: u64) -> bool {
-        if let Some(Origin::ApiToken(token)) = self.origins.get(user)
-            && (token.has_expired(now_unix_ms) || !self.roles.contains_key(user))
-        {
-            return true;
-        }
-        self.users.get(user).is_none_or(|row| logged_in_at < row.tokens_since)
     }
 
     /// The provider of an external user.

@@ -1,7 +1,8 @@
 //! Requests, replicated commands and replies of the access plane.
 
 use crate::{
-    ApiToken, CacheUser, ConfigConsistency, ExternalUser, Namespace, Permission, Secret, limits,
+    ApiToken, CacheUser, ConfigConsistency, ExternalUser, Namespace, Permission, Secret, SessionId,
+    limits,
 };
 use serde::{Deserialize, Serialize};
 use std::{sync::Arc, time::Duration};
@@ -145,6 +146,11 @@ pub enum Change {
     },
     /// Record that a backup has been stored, so that every node can report its age.
     RecordBackup,
+    /// Log out: revoke one login token.
+    EndSession {
+        name: Arc<str>,
+        session: SessionId,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

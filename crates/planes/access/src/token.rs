@@ -1,13 +1,13 @@
 //! Access tokens: JWTs signed with HMAC-SHA256. No other variant of JWT is accepted.
 
-use crate::{Authorization, Denial, Principal, Secret, View, api_token};
+use crate::{Authorization, Denial, Principal, Secret, SessionId, VerifiedLogin, View, api_token};
 use base::{Duration, Revision};
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use hmac::{Hmac, KeyInit, Mac};
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 
-/// Lifetime of a token, as SDKs expect it (5 hours).
+/// Default and longest lifetime of a token, as in Nacos (5 hours).
 pub const TOKEN_TTL: Duration = Duration::from_secs(18_000);
 /// Maximum tolerated clock skew between the node that issued a token and this node. A token is
 /// refused if its remaining lifetime exceeds `TOKEN_TTL + TOKEN_CLOCK_SKEW_MAX`.
@@ -46,6 +46,8 @@ pub enum TokenError {
     /// The token is older than the user's password, or than the user.
     #[error("token has ended, because its user was changed or got a new password: log in again")]
     Ended,
+    #[error("token has ended with a logout: log in again")]
+    LoggedOut,
     /// There is no token key yet, because the cluster is not initialized.
     #[error("tokens cannot be checked before the cluster has started")]
     NoKey,
@@ -71,6 +73,9 @@ struct Claims {
     /// Revision of the view that issued the token.
     #[serde(default)]
     rev: u64,
+    /// Tells apart the logins of one user within a second.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    jti: String,
 }
 
 impl TokenError {
@@ -99,11 +104,20 @@ impl View {
     /// # Errors
     /// The reason why the token is refused.
     pub fn verify_token(&self, token: &str, now_unix_ms: u64) -> Result<Authorization, TokenError> {
+        Ok(self.verify_login(token, now_unix_ms)?.authorization)
+    }
+
+    /// Like [`Self::verify_token`], for something that outlasts the request.
+    ///
+    /// # Errors
+    /// The reason why the token is refused.
+    pub fn verify_login(&self, token: &str, now_unix_ms: u64) -> Result<VerifiedLogin, TokenError> {
         if token.len() > TOKEN_BYTES_MAX {
             return Err(TokenError::Malformed);
         }
         if token.starts_with(api_token::PREFIX) {
-            return self.verify_api_token(token, now_unix_ms);
+            let authorization = self.verify_api_token(token, now_unix_ms)?;
+            return Ok(VerifiedLogin { authorization, session: None });
         }
         let (signed, signature) = token.rsplit_once('.').ok_or(TokenError::Malformed)?;
         let (header, claims) = signed.split_once('.').ok_or(TokenError::Malformed)?;
@@ -111,7 +125,7 @@ impl View {
         let [header, claims, signature] = [decoded(header)?, decoded(claims)?, decoded(signature)?];
         check_header(&header)?;
         self.check_signature(signed, &signature, now_unix_ms)?;
-        let Claims { sub, exp, iat: _, rev } =
+        let Claims { sub, exp, rev, .. } =
             serde_json::from_slice(&claims).map_err(|_| TokenError::Claims)?;
         let now = now_unix_ms / 1000;
         if exp <= now {
@@ -124,7 +138,16 @@ impl View {
         if Revision(rev) < user.tokens_since {
             return Err(TokenError::Ended);
         }
-        Ok(Authorization { logged_in_at: Revision(rev), ..self.authorization(name.clone()) })
+        let number = u64::from_be_bytes(
+            *signature.first_chunk().expect("a verified signature has 32 bytes"),
+        );
+        let session = SessionId { number, expires_s: exp };
+        if self.has_ended(name, session, Revision(rev)) {
+            return Err(TokenError::LoggedOut);
+        }
+        let authorization =
+            Authorization { logged_in_at: Revision(rev), ..self.authorization(name.clone()) };
+        Ok(VerifiedLogin { authorization, session: Some(session) })
     }
 
     /// Whether `bytes` contain a valid token, in whichever encoding of a request. Only the first candidate is verified, so
@@ -141,16 +164,27 @@ impl View {
     }
 
     /// Issues a token for an authenticated user. `None` if there is no token key yet. `ttl` is limited to `TOKEN_TTL`,
-    /// because tokens with a longer lifetime are refused.
+    /// because tokens with a longer lifetime are refused. `nonce` must differ between the logins of a user, or they share a session.
     ///
     /// Use a view that was read before the password was checked. A later view may contain a reset that must end this token.
     #[must_use]
-    pub fn issue(&self, user: &str, now_unix_ms: u64, ttl: Duration) -> Option<String> {
+    pub fn issue(
+        &self,
+        user: &str,
+        now_unix_ms: u64,
+        ttl: Duration,
+        nonce: &str,
+    ) -> Option<String> {
         let iat = now_unix_ms / 1000;
         let exp = iat.saturating_add(ttl.min(TOKEN_TTL).as_secs());
-        let claims =
-            serde_json::to_vec(&Claims { sub: user.into(), exp, iat, rev: self.revision.0 })
-                .expect("a text and numbers are JSON");
+        let claims = serde_json::to_vec(&Claims {
+            sub: user.into(),
+            exp,
+            iat,
+            rev: self.revision.0,
+            jti: nonce.into(),
+        })
+        .expect("a text and numbers are JSON");
         let mut token =
             format!("{}.{}", URL_SAFE_NO_PAD.encode(HEADER), URL_SAFE_NO_PAD.encode(claims));
         let signature = mac(self.signing_key(now_unix_ms)?, &token).finalize().into_bytes();

@@ -5,6 +5,7 @@ mod audit;
 mod credentials;
 mod dns_registry;
 mod freshness;
+mod http_users;
 mod past_lists;
 mod rendered;
 
@@ -45,6 +46,7 @@ pub(crate) struct ViewStore {
     rendered: RenderedBytes,
     output: OutputBudget,
     pub(crate) credentials: Credentials,
+    pub(crate) http_users: http_users::HttpUsers,
     /// The configured identity providers.
     pub(crate) providers: std::sync::OnceLock<Vec<access::Provider>>,
     server: ServerFacts,
@@ -131,6 +133,7 @@ impl ViewStore {
             rendered: RenderedBytes::new(limits.rendered_bytes_max),
             output: OutputBudget::new(limits.streams.all_bytes_max),
             credentials,
+            http_users: http_users::HttpUsers::default(),
             providers: std::sync::OnceLock::new(),
             server,
         }
@@ -315,6 +318,10 @@ impl Views for ViewStore {
         } else {
             NodePhase::Starting
         }
+    }
+
+    fn http_registrations(&self, service: Option<&ServiceKey>) -> Vec<edge::HttpRegistration> {
+        self.http_users.list(self, service)
     }
 
     fn is_caught_up(&self) -> bool {

@@ -262,7 +262,11 @@ impl Settings {
                 .transpose()?,
             metrics_token: flags.metrics_token_file.as_deref().map(read_token).transpose()?,
             proxies,
-            limits: Limits { password_chars_min, ..limit_table::resolve(&flags.limits)? },
+            limits: Limits {
+                password_chars_min,
+                session_lifetime: session_lifetime(&flags.session_lifetime())?,
+                ..limit_table::resolve(&flags.limits)?
+            },
             election_timeout: election_timeout(&flags.election_timeout())?,
             hold_time,
             silence_limit,
@@ -381,6 +385,16 @@ fn election_timeout(text: &str) -> Result<Duration, SettingsError> {
         name,
         problem: format!("{text} is out of range: choose 500ms to 5s"),
     })
+}
+
+/// Nodes refuse tokens that live longer than the default, and a retired token key must outlive them.
+fn session_lifetime(text: &str) -> Result<Duration, SettingsError> {
+    let name = "session-lifetime";
+    let lifetime = time(name, text)?;
+    if (Duration::from_secs(60)..=access::TOKEN_TTL).contains(&lifetime) {
+        return Ok(lifetime);
+    }
+    Err(SettingsError::Value { name, problem: format!("{text} is out of range: choose 1m to 5h") })
 }
 
 fn check_password_chars(chars: usize) -> Result<usize, SettingsError> {

@@ -37,7 +37,7 @@ fn round_trip(view: &View, name: &str) {
     let mut view = view.clone();
     let user = view.users["a"].clone();
     view.users.insert(name.into(), user);
-    let token = view.issue(name, NOW_MS, TOKEN_TTL).expect("there is a key");
+    let token = view.issue(name, NOW_MS, TOKEN_TTL, "").expect("there is a key");
     if token.len() <= access::TOKEN_BYTES_MAX {
         assert_eq!(view.authenticate(&token, NOW_MS), Ok(Principal::User(name.into())));
     }
@@ -55,6 +55,7 @@ fn view() -> View {
     View {
         config_consistency: Default::default(),
         origins: Default::default(),
+        ended_sessions: Default::default(),
         revision: Revision(1),
         token_key: Some(Secret::new(KEY.to_vec())),
         retired_keys: Default::default(),

@@ -26,12 +26,15 @@ impl Store {
             let start = output.len();
             session.end_account_request(reply, state, output);
             session.suppress(start, output);
+            if session.is_revoked(state) {
+                return session.close();
+            }
             session.receive(&[], state, scratch, output);
         });
         self.deliver();
     }
 
-    /// Applies new users and permissions. Closes all connections of users who were removed or disabled.
+    /// Applies new users and permissions. Closes all connections of users who were removed or disabled, or whose password was reset.
     ///
     /// If a user loses a permission, also closes those of the user's connections that are replicas,
     /// subscribers, or blocked in a command such as `BLPOP`.
@@ -51,7 +54,11 @@ impl Store {
                 continue;
             }
             let rights = known.entry(user.clone()).or_insert_with(|| self.state.rights(user));
-            match rights.as_ref().filter(|rights| session.may_continue_with(rights)) {
+            // A client that changes its own password receives the reply first. It runs no command until then.
+            let is_revoked =
+                session.is_revoked(&self.state) && session.waits != Some(Waits::SetUser);
+            match rights.as_ref().filter(|rights| !is_revoked && session.may_continue_with(rights))
+            {
                 Some(rights) => session.caller.rights = rights.clone(),
                 None => {
                     session.close();
@@ -65,6 +72,16 @@ impl Store {
 }
 
 impl Session {
+    /// See [`access::Standing::Revoked`]. A view from before the login proves nothing.
+    fn is_revoked(&self, state: &StoreState) -> bool {
+        let Some((user, view)) = self.user.as_ref().zip(state.access.as_ref()) else {
+            return false;
+        };
+        !state.is_open_user(user)
+            && view.revision > self.logged_in_at
+            && view.is_revoked(user, self.logged_in_at)
+    }
+
     /// Whether the connection may stay open when its rights are replaced by `rights`. Rights are
     /// checked only when a command runs, but replicas, subscribers and clients blocked on a key
     /// receive data without sending commands. So such a connection must close if it loses any
@@ -98,6 +115,7 @@ impl Session {
                 self.caller.rights = rights;
                 state.audit_login(self, &user);
                 self.user = Some(user);
+                self.logged_in_at = revision;
                 if let Some(Waits::Hello(greeting)) = waits {
                     greeting.accept(self, state, &mut reply);
                 } else {

@@ -34,6 +34,7 @@ impl TestStore {
             namespaces: BTreeMap::new(),
             config_consistency: BTreeMap::new(),
             origins: BTreeMap::new(),
+            ended_sessions: BTreeMap::new(),
         };
         let permission = |it: &&str| Permission { resource: (*it).into(), action: "rw".into() };
         for (name, resources) in [("ann", resources), ("bob", &["cache/*"])] {

@@ -1,13 +1,16 @@
 //! `trine token create|list|revoke`.
 
-use super::service;
+use super::{
+    revocation::{self, Consent},
+    service,
+};
 use crate::{
     client::{Call, Client},
     options::{self, PageOptions},
     output::{self, Format, Rows},
     problem::Failure,
 };
-use api_types::{ApiToken, ApiTokenOptions, List, NewApiToken, WriteResult};
+use api_types::{ApiToken, ApiTokenOptions, List, NewApiToken};
 use clap::Subcommand;
 use http::Method;
 use std::time::Duration;
@@ -32,6 +35,8 @@ pub(crate) enum Verb {
     Revoke {
         /// Name of the token
         name: String,
+        #[command(flatten)]
+        consent: Consent,
     },
 }
 
@@ -55,10 +60,10 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             output::write(format, &list, || rows(&list.items));
             service::print_remaining(&list);
         }
-        Verb::Revoke { name } => {
+        Verb::Revoke { name, consent } => {
+            consent.obtain(client, &[("user", &format!("token:{name}"))]).await?;
             let call = Call::new(Method::DELETE, &["v1", "tokens", &name]);
-            let written: WriteResult = client.call(call).await?;
-            service::print_write_result(format, &written, "revoked", "there was nothing to revoke");
+            revocation::send(client, call, "revoked", "there was nothing to revoke").await?;
         }
     }
     Ok(())

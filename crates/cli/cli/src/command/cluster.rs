@@ -162,7 +162,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             output::write(format, &result, || client_rows(&result));
             return print_rebalance_result(&result, dry_run);
         }
-        Verb::RotateTokenKey(args) => return token_key::run(client, format, &args).await,
+        Verb::RotateTokenKey(args) => return token_key::run(client, &args).await,
         Verb::ScaleIn(args) => return scale_in::run(client, &args).await,
         Verb::Recover(args) => return recover::run(format, &args),
         Verb::DeclareDead { node } => return declare_dead(client, format, node).await,

@@ -364,7 +364,8 @@ pub(super) fn rows(instances: &[Instance]) -> Rows {
 }
 
 fn provider_rows(found: &ProvidedInstances) -> Rows {
-    let heading = &["INSTANCE", "STATE", "LISTED BY", "OWNER", "SINCE", "SDK", "APPLICATION"];
+    let heading =
+        &["INSTANCE", "STATE", "LISTED BY", "OWNER", "SINCE", "SDK", "APPLICATION", "USER"];
     let mut rows = Rows::new(heading);
     for ProvidedInstance { instance, listed_by, provider } in &found.items {
         let text = |of: fn(&Provider) -> Option<&str>| {
@@ -378,6 +379,7 @@ fn provider_rows(found: &ProvidedInstances) -> Rows {
             text(|provider| Some(&provider.since)),
             text(|provider| provider.sdk.as_deref()),
             text(|provider| provider.application.as_deref()),
+            text(|provider| provider.user.as_deref()),
         ]);
     }
     rows

@@ -1,13 +1,13 @@
 //! `trine login`, `trine logout`.
 
-use super::{device_login, password};
+use super::{device_login, password, revocation};
 use crate::{
     client::{self, Call, Client},
     options::GlobalOptions,
     output::{self, Format},
     problem::Failure,
 };
-use api_types::{Credentials, Token};
+use api_types::{Credentials, RevocationResult, Token};
 use http::Method;
 use std::path::PathBuf;
 
@@ -57,12 +57,33 @@ pub(crate) async fn login(global: &GlobalOptions, args: LoginArgs) -> Result<(),
     Ok(())
 }
 
-pub(crate) fn logout(global: &GlobalOptions) -> Result<(), Failure> {
+/// Forgets the login even if it cannot be revoked, because its servers may be gone.
+pub(crate) async fn logout(global: &GlobalOptions) -> Result<(), Failure> {
+    let revoked = revoke(global).await;
     let mut changed = false;
     for server in &global.servers()? {
         changed |= client::remove_login(server)?;
     }
-    let text = if changed { "logged out" } else { "there was no login for this server" };
-    output::result(&serde_json::json!({ "changed": changed }), text);
+    let unconfirmed = revoked.map_err(|failure| {
+        failure.with_what("the login is forgotten, but its token was not revoked").with_next(
+            "a copy of the token stays valid until it expires. To end it now, change the password",
+        )
+    })?;
+    revocation::print(
+        &RevocationResult { changed, unconfirmed },
+        "logged out",
+        "there was no login for this server",
+    );
     Ok(())
+}
+
+/// Returns the nodes that have not confirmed.
+async fn revoke(global: &GlobalOptions) -> Result<Vec<String>, Failure> {
+    let Some(client) = Client::of_stored_login(global)? else { return Ok(Vec::new()) };
+    match client.call::<RevocationResult>(Call::new(Method::POST, &["v1", "logout"])).await {
+        Ok(result) => Ok(result.unconfirmed),
+        // The token has ended already.
+        Err(failure) if failure.code() == "unauthenticated" => Ok(Vec::new()),
+        Err(failure) => Err(failure),
+    }
 }

@@ -1,13 +1,16 @@
 //! `trine permission list|grant|revoke`.
 
-use super::service;
+use super::{
+    revocation::{self, Consent},
+    service,
+};
 use crate::{
     client::{Call, Client},
     options::PageOptions,
     output::{self, Format, Rows},
     problem::Failure,
 };
-use api_types::{List, Role, WriteResult};
+use api_types::{List, Role};
 use clap::Subcommand;
 use http::Method;
 
@@ -19,7 +22,12 @@ pub(crate) enum Verb {
     /// Give a permission to a role
     Grant(PermissionOfRole),
     /// Take a permission from a role
-    Revoke(PermissionOfRole),
+    Revoke {
+        #[command(flatten)]
+        permission: PermissionOfRole,
+        #[command(flatten)]
+        consent: Consent,
+    },
 }
 
 #[derive(clap::Args, Debug)]
@@ -53,10 +61,15 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             return Ok(());
         }
         Verb::Grant(permission) => permission.call(Method::PUT),
-        Verb::Revoke(permission) => permission.call(Method::DELETE),
+        Verb::Revoke { permission, consent } => {
+            let PermissionOfRole { role, resource, action } = permission;
+            consent
+                .obtain(client, &[("role", role), ("resource", resource), ("action", action)])
+                .await?;
+            permission.call(Method::DELETE)
+        }
     };
-    let written: WriteResult = client.call(call).await?;
-    service::print_write_result(format, &written, "changed", "nothing to change");
+    revocation::send(client, call, "changed", "nothing to change").await?;
     Ok(())
 }
 

@@ -1,13 +1,16 @@
 //! `trine role list|grant|revoke|delete`.
 
-use super::service;
+use super::{
+    revocation::{self, Consent},
+    service,
+};
 use crate::{
     client::{Call, Client},
     options::PageOptions,
     output::{self, Format, Rows},
     problem::Failure,
 };
-use api_types::{List, Role, WriteResult};
+use api_types::{List, Role};
 use clap::Subcommand;
 use http::Method;
 
@@ -19,11 +22,18 @@ pub(crate) enum Verb {
     /// Give a role to a user. The role ROLE_ADMIN permits everything
     Grant(RoleOfUser),
     /// Take a role from a user
-    Revoke(RoleOfUser),
+    Revoke {
+        #[command(flatten)]
+        pair: RoleOfUser,
+        #[command(flatten)]
+        consent: Consent,
+    },
     /// Delete a role with its permissions
     Delete {
         /// Name of the role
         role: String,
+        #[command(flatten)]
+        consent: Consent,
     },
 }
 
@@ -51,11 +61,16 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             return Ok(());
         }
         Verb::Grant(pair) => pair.call(Method::PUT),
-        Verb::Revoke(pair) => pair.call(Method::DELETE),
-        Verb::Delete { role } => Call::new(Method::DELETE, &["v1", "roles", role]),
+        Verb::Revoke { pair, consent } => {
+            consent.obtain(client, &[("role", &pair.role), ("user", &pair.user)]).await?;
+            pair.call(Method::DELETE)
+        }
+        Verb::Delete { role, consent } => {
+            consent.obtain(client, &[("role", role)]).await?;
+            Call::new(Method::DELETE, &["v1", "roles", role])
+        }
     };
-    let written: WriteResult = client.call(call).await?;
-    service::print_write_result(format, &written, "changed", "nothing to change");
+    revocation::send(client, call, "changed", "nothing to change").await?;
     Ok(())
 }
 

@@ -1,13 +1,12 @@
 //! `trine cluster rotate-token-key`.
 
-use super::service;
+use super::revocation;
 use crate::{
     client::{Call, Client},
-    options,
-    output::Format,
+    options, output,
     problem::Failure,
 };
-use api_types::{TokenKeyRotation, WriteResult};
+use api_types::TokenKeyRotation;
 use http::Method;
 use std::time::Duration;
 
@@ -22,14 +21,18 @@ pub(crate) struct Args {
     now: bool,
 }
 
-pub(crate) async fn run(client: &Client, format: Format, args: &Args) -> Result<(), Failure> {
+pub(crate) async fn run(client: &Client, args: &Args) -> Result<(), Failure> {
     let (grace_ms, done) = if args.now {
+        output::message(&format!(
+            "warning: connected instances stay listed, but pushes and HTTP heartbeats need a new login. {}",
+            revocation::SDK_WARNING
+        ));
         (0, "rotated: all logins have ended. Next: `trine login`")
     } else {
         (args.grace.as_millis() as u64, "rotated: the old key is valid until the grace period ends")
     };
     let call = Call::new(Method::POST, &["v1", "cluster", "token-key"]);
-    let written: WriteResult = client.call(call.json(&TokenKeyRotation { grace_ms })).await?;
-    service::print_write_result(format, &written, done, "nothing to change");
+    revocation::send(client, call.json(&TokenKeyRotation { grace_ms }), done, "nothing to change")
+        .await?;
     Ok(())
 }

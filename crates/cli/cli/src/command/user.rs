@@ -1,6 +1,10 @@
-//! `trine user list|anonymous|put|delete|password`. `reset` has its own module.
+//! `trine user list|anonymous|instances|put|delete|password`. `reset` has its own module.
 
-use super::{password, service, user_reset};
+use super::{
+    password,
+    revocation::{self, Consent},
+    service, user_reset,
+};
 use crate::{
     client::{Call, Client},
     options::PageOptions,
@@ -8,7 +12,7 @@ use crate::{
     problem::Failure,
 };
 use api_types::{
-    AnonymousClient, AnonymousClients, List, PasswordChange, User, UserUpdate, WriteResult,
+    AnonymousClient, AnonymousClients, List, PasswordChange, Registrations, User, UserUpdate,
 };
 use clap::Subcommand;
 use http::Method;
@@ -21,7 +25,12 @@ pub(crate) enum Verb {
     List(PageOptions),
     /// Show the clients that `--auth warn` accepts, but `--auth on` would refuse
     Anonymous,
-    /// Create a user, or set its password
+    /// Show the ephemeral instances that a user has registered
+    Instances {
+        /// Name of the user; for an API token, `token:NAME`
+        name: String,
+    },
+    /// Create a user, or set its password, which closes its connections
     Put {
         /// Name of the user
         name: String,
@@ -31,13 +40,17 @@ pub(crate) enum Verb {
         /// Keep existing logins valid, for a planned rotation
         #[arg(long)]
         keep_tokens: bool,
+        #[command(flatten)]
+        consent: Consent,
     },
     /// Reset a lost administrator password; run this on a machine with the data directory of a node
     Reset(user_reset::Args),
-    /// Delete a user
+    /// Delete a user, and close its connections
     Delete {
         /// Name of the user
         name: String,
+        #[command(flatten)]
+        consent: Consent,
     },
     /// Change your own password
     Password {
@@ -50,6 +63,8 @@ pub(crate) enum Verb {
         /// Keep existing logins valid, for a planned rotation
         #[arg(long)]
         keep_tokens: bool,
+        #[command(flatten)]
+        consent: Consent,
     },
 }
 
@@ -67,26 +82,40 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             output::write(format, &clients, || anonymous_rows(&clients.items));
             output::require_answers(&clients.silent)?;
         }
-        Verb::Put { name, password_file, keep_tokens } => {
+        Verb::Instances { name } => {
+            let found: Registrations =
+                client.call(Call::get(&["v1", "registrations"]).with("user", Some(name))).await?;
+            output::write(format, &found, || instance_rows(&found));
+            if found.omitted > 0 {
+                output::message(&format!("{} more are not shown", found.omitted));
+            }
+            output::require_answers(&found.silent)?;
+        }
+        Verb::Put { name, password_file, keep_tokens, consent } => {
+            if !keep_tokens {
+                consent.obtain(client, &[("user", &name)]).await?;
+            }
             let prompt = format!("new password of {name}");
             let password = password::read_new(password_file.as_deref(), &prompt)?;
             let call = Call::new(Method::PUT, &["v1", "users", &name]);
             let update = UserUpdate { password: Some(password), password_hash: None, keep_tokens };
-            let written: WriteResult = client.call(call.json(&update)).await?;
-            service::print_write_result(format, &written, "saved", "nothing to change");
+            revocation::send(client, call.json(&update), "saved", "nothing to change").await?;
         }
         Verb::Reset(args) => user_reset::run(&args).await?,
-        Verb::Delete { name } => {
+        Verb::Delete { name, consent } => {
+            consent.obtain(client, &[("user", &name)]).await?;
             let call = Call::new(Method::DELETE, &["v1", "users", &name]);
-            let written: WriteResult = client.call(call).await?;
-            service::print_write_result(format, &written, "removed", "there was nothing to remove");
+            revocation::send(client, call, "removed", "there was nothing to remove").await?;
         }
-        Verb::Password { old_password_file, password_file, keep_tokens } => {
+        Verb::Password { old_password_file, password_file, keep_tokens, consent } => {
+            if !keep_tokens {
+                consent.obtain(client, &[]).await?;
+            }
             let old_password = password::read(old_password_file.as_deref(), "old password")?;
             let new_password = password::read_new(password_file.as_deref(), "new password")?;
             let change = PasswordChange { old_password, new_password, keep_tokens };
             let call = Call::new(Method::PUT, &["v1", "me", "password"]).json(&change);
-            let written: WriteResult = client.call(call).await?;
+            let written: api_types::RevocationResult = client.call(call).await?;
             let changed =
                 if keep_tokens { "changed" } else { "changed; log in again with `trine login`" };
             service::print_write_result(format, &written, changed, "nothing to change");
@@ -99,6 +128,25 @@ fn rows(users: &[User]) -> Rows {
     let mut rows = Rows::new(&["USER", "ROLES"]);
     for user in users {
         rows.push([user.name.to_string(), user.roles.join(", ")]);
+    }
+    rows
+}
+
+fn instance_rows(found: &Registrations) -> Rows {
+    let mut rows = Rows::new(&["NAMESPACE", "GROUP", "SERVICE", "INSTANCE", "CONNECTION"]);
+    for it in &found.items {
+        let address = if it.ip.contains(':') {
+            format!("[{}]:{}", it.ip, it.port)
+        } else {
+            format!("{}:{}", it.ip, it.port)
+        };
+        rows.push([
+            it.namespace.to_string(),
+            it.group.to_string(),
+            it.service.to_string(),
+            address,
+            it.connection.clone().unwrap_or_else(|| "HTTP".to_owned()),
+        ]);
     }
     rows
 }

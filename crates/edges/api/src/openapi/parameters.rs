@@ -31,6 +31,7 @@ const PATH: &[PathParameter] = &[
     path("members", "node", "Name or id of the node", "n3"),
     path("drains", "node", "Name or id of the node", "n2"),
     path("namespaces", "id", "Id of the namespace", "team"),
+    path("connections", "id", "Id of the connection", "1-2a-7"),
     path("roles", "role", "Name of the role", "developer"),
     path("services", "service", "Name of the service, without its group", "web"),
     path("shards", "shard", "Number of the shard", "0"),
@@ -128,6 +129,8 @@ const QUERY: &[QueryParameter] = &[
         "result",
         "Only records with this result: `ok`, `unchanged`, `begun`, `failed`, `denied` or `unknown`",
     ),
+    text("role", "Name of a role"),
+    text("user", "Name of a user"),
     text("resource", "Pattern `NAMESPACE:GROUP:TYPE/NAME`, in which `*` matches any text"),
     text(
         "services",

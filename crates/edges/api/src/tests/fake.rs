@@ -64,6 +64,7 @@ impl Fake {
             namespaces: BTreeMap::new(),
             config_consistency: BTreeMap::new(),
             origins: BTreeMap::new(),
+            ended_sessions: BTreeMap::new(),
         };
         Self {
             state: NodePhase::Ready,
@@ -345,6 +346,10 @@ impl Views for Fake {
         self.state
     }
 
+    fn http_registrations(&self, _: Option<&ServiceKey>) -> Vec<edge::HttpRegistration> {
+        Vec::new()
+    }
+
     fn is_caught_up(&self) -> bool {
         self.caught_up
     }
@@ -579,6 +584,8 @@ pub(super) fn providers() -> Vec<naming::Provider> {
 /// Client that belongs to the connection in `providers`.
 pub(super) fn client() -> edge::ConnectedClient {
     edge::ConnectedClient {
+        users: vec!["nacos".into()],
+        instances: Default::default(),
         connection: CONNECTION,
         name: "1".to_owned(),
         agent: "Go:2".into(),

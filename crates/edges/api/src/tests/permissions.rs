@@ -116,7 +116,7 @@ fn conversation() -> Conversation {
 fn send(user: &str, request: http::request::Builder, body: Bytes) -> http::Response<Bytes> {
     let conversation = conversation();
     let (access, now_ms) = (&conversation.views.access, conversation.now.unix_ms);
-    let token = access.issue(user, now_ms, access::TOKEN_TTL).expect("a key");
+    let token = access.issue(user, now_ms, access::TOKEN_TTL, "").expect("a key");
     let request = match user {
         "-" => request,
         _ => request.header("authorization", format!("Bearer {token}")),

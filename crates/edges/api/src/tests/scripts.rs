@@ -22,7 +22,13 @@ pub(super) struct Conversation {
 impl Conversation {
     pub(super) fn new(login: Login) -> Self {
         let remote = ([10, 0, 0, 9], 4711).into();
-        let facts = ConsoleFacts { connection: CONNECTION, remote, login, password_chars_min: 8 };
+        let facts = ConsoleFacts {
+            connection: CONNECTION,
+            remote,
+            login,
+            password_chars_min: 8,
+            session_lifetime: access::TOKEN_TTL,
+        };
         let now = Now { unix_ms: 1_795_232_695_824, ..Now::START };
         Self {
             session: Session::new(facts),
@@ -70,7 +76,8 @@ impl Conversation {
             "basic" => request = request.header("authorization", "Basic bmFjb3M6bmFjb3M="),
             user => {
                 let view: &View = &self.views.access;
-                let token = view.issue(user, self.now.unix_ms, access::TOKEN_TTL).expect("a key");
+                let token =
+                    view.issue(user, self.now.unix_ms, access::TOKEN_TTL, "").expect("a key");
                 request = request.header("authorization", format!("Bearer {token}"));
             }
         }

@@ -25,6 +25,8 @@ requests! {
     Clients { limit: usize } -> Vec<ConnectedClient> { Reply::Clients(clients) => clients }
     FindClients { ids: BTreeSet<ConnectionId> } [Request::FindClients(ids)] -> Vec<ConnectedClient>
         { Reply::Clients(clients) => clients }
+    /// The answer tells whether the client was connected to this node.
+    CloseClient { id: ConnectionId } [Request::CloseClient(id)] -> bool { Reply::Clients(clients) => !clients.is_empty() }
     Load {} -> Vec<LoadMinute> { Reply::Load(minutes) => minutes }
     AnonymousClients {} -> Vec<AnonymousClient> { Reply::AnonymousClients(clients) => clients }
     Reload {} -> Result<Reloaded, Arc<str>> { Reply::Reloaded(result) => result }

@@ -40,6 +40,9 @@ fn of_change(change: &Change, actor: &str) -> Event {
         C::RotateTokenKey { grace_ms, .. } => {
             event("token_key.rotate", "cluster").with(format_args!("grace={}s", grace_ms / 1000))
         }
+        C::EndSession { name, session } => {
+            Event::new(Category::Login, "logout", name).with(format_args!("session={session}"))
+        }
         C::RecordBackup => Event::new(Category::Backup, "backup.complete", "cluster"),
         C::Grant { user, role } => event("role.grant", role).with(user),
         C::Revoke { user: Some(user), role } => event("role.revoke", role).with(user),

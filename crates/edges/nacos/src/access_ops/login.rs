@@ -14,7 +14,6 @@ use base::Duration;
 use edge::{Login, PasswordCheck, VerifiedUser};
 use serde::Serialize;
 
-pub(crate) const TOKEN_TTL: Duration = Duration::from_secs(18_000);
 /// Token that Nacos issues if no login is required.
 const NO_TOKEN_NEEDED: &str = "AUTH_DISABLED";
 
@@ -34,28 +33,34 @@ fn log_in(context: &mut Context<'_>, user: String, password: &str) -> Next {
             (Err(refusal), Login::Warn) => password_error(*refusal).denial.map(Err),
             (Err(_), Login::Open | Login::Required) => None,
         };
+        let ttl = context.facts.limits.session_lifetime;
         let error = match (verified, context.facts.login) {
             (Ok(VerifiedUser { name, access }), _) => {
-                match access.issue(&name, context.now.unix_ms, TOKEN_TTL) {
+                match access.issue(
+                    &name,
+                    context.now.unix_ms,
+                    ttl,
+                    &edge::login_nonce(context.facts.connection, context.now),
+                ) {
                     Some(token) => {
-                        return token_response(&name, &token, access.is_administrator(&name));
+                        return token_response(&name, &token, ttl, access.is_administrator(&name));
                     }
                     None => ApiError::starting(),
                 }
             }
             // If no login is required, everyone has all rights, so a wrong password is accepted as well.
-            (Err(_), Login::Open) => return token_response(&user, NO_TOKEN_NEEDED, true),
+            (Err(_), Login::Open) => return token_response(&user, NO_TOKEN_NEEDED, ttl, true),
             // Returns a placeholder token although the login failed, because some SDKs do not start
             // without a token. A client that later uses this token is recorded as having no valid
             // login.
-            (Err(_), Login::Warn) => return token_response(&user, NO_TOKEN_NEEDED, false),
+            (Err(_), Login::Warn) => return token_response(&user, NO_TOKEN_NEEDED, ttl, false),
             (Err(refusal), Login::Required) => password_error(refusal),
         };
         Err(ApiError { format: ErrorFormat::Plain, ..error })
     })
 }
 
-fn token_response(username: &str, token: &str, global_admin: bool) -> Next {
+fn token_response(username: &str, token: &str, ttl: Duration, global_admin: bool) -> Next {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]
     struct TokenResponse<'a> {
@@ -66,7 +71,7 @@ fn token_response(username: &str, token: &str, global_admin: bool) -> Next {
     }
     let Response::Http(mut response) = Response::json(&TokenResponse {
         access_token: token,
-        token_ttl: TOKEN_TTL.as_secs(),
+        token_ttl: ttl.as_secs(),
         global_admin,
         username,
     }) else {

@@ -82,6 +82,11 @@ impl QueryService {
         if let (Some(address), Some(receiver)) = (address, &self.receiver) {
             context.client.udp = Some(UdpSubscription {
                 address,
+                login: context
+                    .call
+                    .verified
+                    .clone()
+                    .filter(|_| context.facts.login == edge::Login::Required),
                 agent: receiver.agent.clone(),
                 application: receiver.application.clone(),
                 service: self.service.clone(),

@@ -9,7 +9,7 @@ use crate::{
         login_errors::{no_credential, password_error, token_error},
     },
 };
-use access::{Action, Authorization, Principal, Resource};
+use access::{Action, Principal, Resource, VerifiedLogin};
 use base::{Consistency, Freshness};
 use edge::{Admission, Caller, Login, NodePhase, NotAdmitted, PasswordCheck, Right, Source, ask};
 use std::sync::Arc;
@@ -32,15 +32,18 @@ fn authenticate(context: &mut Context<'_>, start: Start) -> Next {
         Credential::None => Err(no_credential()),
         Credential::OfNode(principal) => Ok(principal.clone()),
         Credential::Token(token) => {
-            let user = context.views.access().verify_token(token, context.now.unix_ms);
-            user.map(|user| log_in(context, user)).map_err(token_error)
+            let access = context.views.access();
+            let login = access.verify_login(token, context.now.unix_ms);
+            login.map(|login| log_in(context, &access, login)).map_err(token_error)
         }
         Credential::Password { user, password } => {
             let check = PasswordCheck::new(context.views, context.address().into(), user, password);
             return Step::check_password(context, check, |context, user| {
                 context.call.login = user.as_ref().ok().map(|user| Ok(Arc::clone(&user.name)));
-                let principal =
-                    user.map(|user| log_in(context, user.access.authorization(user.name)));
+                let principal = user.map(|user| {
+                    let authorization = user.access.authorization(user.name);
+                    log_in(context, &user.access, VerifiedLogin { authorization, session: None })
+                });
                 continue_as(context, principal.map_err(password_error), start)
             });
         }
@@ -49,12 +52,19 @@ fn authenticate(context: &mut Context<'_>, start: Start) -> Next {
 }
 
 /// Returns the principal of an authenticated user, and keeps the authorization if the call depends on it.
-fn log_in(context: &mut Context<'_>, user: Authorization) -> Principal {
-    let principal = user.principal();
-    context.client.record_login(context.views, &user);
-    if context.call.is_write() && guest_purpose(context).is_none() {
-        context.call.authorization = Some(user);
+fn log_in(
+    context: &mut Context<'_>,
+    access: &Arc<access::View>,
+    login: VerifiedLogin,
+) -> Principal {
+    let principal = login.authorization.principal();
+    if context.client.registered {
+        context.client.logins.record(access, &login);
     }
+    if context.call.is_write() && guest_purpose(context).is_none() {
+        context.call.authorization = Some(login.authorization.clone());
+    }
+    context.call.verified = Some(login);
     principal
 }
 

@@ -55,6 +55,8 @@ pub(crate) struct CallState {
     pub(super) admitted: Option<AdmittedRequest>,
     /// Result of a password check, unless it fails the call. The session reports it for the audit log.
     pub(crate) login: Option<Result<Arc<str>, Denial>>,
+    /// The login of its user, for what outlasts the request.
+    pub(crate) verified: Option<access::VerifiedLogin>,
     /// For a read, the freshness of the views that it used. The response reports this freshness in its headers.
     pub(super) freshness: Option<Freshness>,
     /// The long poll that a config change ends. It is set before the config plane has replied to the listen request,
@@ -105,6 +107,7 @@ impl Call {
             tag,
             agent: Arc::default(),
             admitted: None,
+            verified: None,
             login: None,
             freshness: None,
             poll: None,
@@ -153,10 +156,10 @@ impl CallState {
         matches!(self.credential, Credential::OfNode(_))
     }
 
-    /// Whether the token and the permissions with which a held call was admitted are still valid.
+    /// Whether the login and the permissions with which a held call was admitted are still valid.
     pub(super) fn is_still_allowed(&self, now: Now, views: &dyn Views) -> bool {
-        if let (Credential::Token(token), Principal::User(_)) = (&self.credential, &self.principal)
-            && views.access().authenticate(token, now.unix_ms).is_err()
+        if let Some(login) = &self.verified
+            && views.access().standing(login, now.unix_ms) != access::Standing::Valid
         {
             return false;
         }

@@ -3,16 +3,15 @@
 use crate::{
     Payload, UdpSubscription,
     session::{
-        config_listeners::ConfigListeners, fuzzy_watch::Watches, lock_waits::LockWaits,
-        subscriptions::Subscriptions,
+        config_listeners::ConfigListeners, fuzzy_watch::Watches, instances::Instances,
+        lock_waits::LockWaits, logins::Logins, subscriptions::Subscriptions,
     },
 };
-use access::Authorization;
-use base::{Now, Revision};
+use base::Now;
 use config::ConfigKey;
 use edge::Views;
 use naming::ServiceKey;
-use std::{collections::BTreeMap, sync::Arc};
+use std::sync::Arc;
 
 /// Part of a session that outlives single requests.
 #[derive(Debug, Default)]
@@ -40,8 +39,10 @@ pub(crate) struct Client {
     pub(crate) ends_locks: bool,
     /// UDP subscription that the running operation requested. The session passes it on to the node's `UdpSession`.
     pub(crate) udp: Option<UdpSubscription>,
-    /// The external users and API tokens that have used this gRPC connection, with the revision of their first login.
-    logins: BTreeMap<Arc<str>, Revision>,
+    pub(crate) logins: Logins,
+    pub(crate) instances: Instances,
+    /// Whether pushes wait for a new login, because the token on which they rest has ended.
+    pub(crate) is_muted: bool,
     /// Id of the last request that the server sent on the gRPC stream.
     last_request_id: u64,
 }
@@ -49,18 +50,6 @@ pub(crate) struct Client {
 impl Client {
     pub(crate) fn is_streaming(&self) -> bool {
         self.streams > 0
-    }
-
-    /// Ties the connection to a login, because pushes need no further request. Local users are exempt, as in Nacos: they run
-    /// applications, whose instances would end with the connection.
-    pub(crate) fn record_login(&mut self, views: &dyn Views, login: &Authorization) {
-        if self.registered && !views.access().is_local(&login.user) {
-            self.logins.entry(Arc::clone(&login.user)).or_insert(login.logged_in_at);
-        }
-    }
-
-    pub(crate) fn has_revoked_login(&self, now: Now, views: &dyn Views) -> bool {
-        self.logins.iter().any(|(user, at)| views.access().is_revoked(user, *at, now.unix_ms))
     }
 
     /// Returns the id for the next request that the server sends on the gRPC stream.

@@ -98,6 +98,20 @@ impl ConfigListeners {
         was_last
     }
 
+    /// Removes the listeners of the selected configs, and returns those configs.
+    pub(crate) fn take_keys(&mut self, is_selected: impl Fn(&ConfigKey) -> bool) -> Vec<ConfigKey> {
+        let selected: Vec<ClientKey> =
+            self.keys.iter().filter(|(key, _)| is_selected(key)).cloned().collect();
+        let mut keys = Vec::new();
+        for (key, tenant) in selected {
+            let was_last = self.remove(&key, &tenant);
+            if was_last {
+                keys.push(key);
+            }
+        }
+        keys
+    }
+
     /// Marks a changed key for notification. Ignores keys without a listener.
     pub(crate) fn record_change(&mut self, key: &ConfigKey) {
         let spellings: Vec<ClientKey> = self.spellings(key).cloned().collect();

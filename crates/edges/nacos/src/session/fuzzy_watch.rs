@@ -128,6 +128,16 @@ impl<N: Watchable> Watches<N> {
         self.watches.remove(text).map(|watch| watch.pattern)
     }
 
+    /// Removes the selected watches, and returns their patterns.
+    pub(crate) fn take_patterns(
+        &mut self,
+        is_selected: impl Fn(&N::Pattern) -> bool,
+    ) -> Vec<N::Pattern> {
+        let selected = self.watches.iter().filter(|(_, watch)| is_selected(&watch.pattern));
+        let texts: Vec<Arc<str>> = selected.map(|(text, _)| Arc::clone(text)).collect();
+        texts.iter().filter_map(|text| self.cancel(text)).collect()
+    }
+
     /// Whether any watch has this pattern. Several watches can have the same pattern, because a client can spell it in
     /// different ways, such as with an empty namespace or with `public`.
     pub(crate) fn watches(&self, pattern: &N::Pattern) -> bool {

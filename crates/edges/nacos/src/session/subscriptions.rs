@@ -64,6 +64,19 @@ impl Subscription {
 }
 
 impl Subscriptions {
+    /// Removes the selected subscriptions, and returns their services.
+    pub(crate) fn take_services(
+        &mut self,
+        is_selected: impl Fn(&ServiceKey) -> bool,
+    ) -> Vec<ServiceKey> {
+        let services: Vec<ServiceKey> =
+            self.all.keys().filter(|key| is_selected(key)).cloned().collect();
+        for service in &services {
+            self.remove(service);
+        }
+        services
+    }
+
     /// Adds a subscription. Returns whether it is new.
     pub(crate) fn add(&mut self, service: ServiceKey) -> bool {
         let is_new = !self.all.contains_key(&service);

@@ -325,7 +325,7 @@ fn released_mcp_server_gets_endpoints_of_connection() {
 fn mcp_rights_are_those_of_configs_and_services() {
     let mut driver = Driver::new(Login::Required);
     driver.test.views.user("u", "r");
-    let token = driver.test.views.access.issue("u", BEGIN.unix_ms, Duration::from_secs(60));
+    let token = driver.test.views.access.issue("u", BEGIN.unix_ms, Duration::from_secs(60), "");
     driver.login = format!("@accessToken={} ", token.unwrap());
     let permit = |driver: &mut Driver, resource: &str| {
         let permission = access::Permission { resource: resource.into(), action: "rw".into() };

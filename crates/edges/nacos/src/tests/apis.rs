@@ -340,7 +340,7 @@ fn warned_client_can_only_do_what_sdks_do() {
 /// not run, because every user may try to log in.
 fn request_as(test: &mut TestSession, line: &Line, user: &str) -> String {
     let login = line.target.ends_with("login");
-    let token = test.views.access.issue(user, test.now.unix_ms, Duration::from_secs(60));
+    let token = test.views.access.issue(user, test.now.unix_ms, Duration::from_secs(60), "");
     let token = token.filter(|_| user != "nobody");
     let header = token.map_or(String::new(), |token| format!("accesstoken={token}"));
     if line.verb == "gRPC" {

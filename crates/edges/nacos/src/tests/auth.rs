@@ -208,7 +208,7 @@ fn short_password_error_names_the_setting() {
 fn token_that_ends_while_call_waits_for_freshness_is_refused() {
     let mut test = TestSession::new(Login::Required);
     test.views.user("a", "ROLE_ADMIN");
-    let token = test.views.access.issue("a", BEGIN.unix_ms, Duration::from_secs(60)).unwrap();
+    let token = test.views.access.issue("a", BEGIN.unix_ms, Duration::from_secs(60), "").unwrap();
     let read = format!("http GET /nacos/v1/cs/configs?dataId=a&group=G&accessToken={token}");
     let transcript =
         run_script(&mut test, &format!("fresh no\n{read}\nwait 61000\nanswer q1 fresh"));

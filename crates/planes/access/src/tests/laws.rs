@@ -169,7 +169,9 @@ impl Model {
                 stored.description = description.unwrap_or_else(|| stored.description.clone());
             }
             Change::SetConfigConsistency { id, consistency } => self.set_floor(id, consistency)?,
-            Change::RotateTokenKey { .. } | Change::RecordBackup => unreachable!("not generated"),
+            Change::RotateTokenKey { .. } | Change::RecordBackup | Change::EndSession { .. } => {
+                unreachable!("not generated")
+            }
             Change::RemoveNamespace { id } => {
                 self.namespaces.retain(|(other, _)| *other != id);
                 self.floors.remove(&id);
@@ -311,7 +313,7 @@ fn incomplete_restore_admits_nobody() {
         1,
         Change::Initialize { token_key: key(7), password_hash: Some(hash("x")) },
     );
-    let token = whole.view().issue("nacos", 0, crate::TOKEN_TTL).expect("there is a key");
+    let token = whole.view().issue("nacos", 0, crate::TOKEN_TTL, "").expect("there is a key");
     let (users, rest): (Vec<Row>, Vec<Row>) =
         applied.rows.into_iter().partition(|row| row.table == 1);
     assert_eq!(users.len(), 1);

@@ -42,7 +42,7 @@ fn external_user_cannot_take_name_of_another_user() {
 fn external_login_replaces_roles_of_existing_sessions() {
     let mut access = company();
     commit(&mut access, sync("ann", "1", &[ADMINISTRATOR_ROLE]));
-    let session = view(&access).issue("ann", 0, TOKEN_TTL).expect("there is a key");
+    let session = view(&access).issue("ann", 0, TOKEN_TTL, "").expect("there is a key");
     assert!(view(&access).is_administrator("ann"));
     commit(&mut access, sync("ann", "1", &["devs"]));
     assert!(!view(&access).is_administrator("ann"));

@@ -40,7 +40,7 @@ fn refused(view: &View, what: &str, token: &str, error: TokenError) {
 #[test]
 fn issued_token_is_valid_until_expiry_or_user_removal() {
     let mut access = company();
-    let token = view(&access).issue("dev", NOW_MS, TOKEN_TTL).expect("there is a key");
+    let token = view(&access).issue("dev", NOW_MS, TOKEN_TTL, "").expect("there is a key");
     let dev = Ok(Principal::User("dev".into()));
     let end_ms = NOW_MS + TOKEN_TTL.as_millis() as u64;
     assert_eq!(view(&access).authenticate(&token, NOW_MS), dev);
@@ -53,9 +53,9 @@ fn issued_token_is_valid_until_expiry_or_user_removal() {
     assert_eq!(view(&access).authenticate(&token, early), Err(TokenError::LivesTooLong));
     apply(&mut access, 9, Change::RemoveUser { name: "dev".into() });
     refused(view(&access), "user removed", &token, TokenError::UnknownUser);
-    let long = view(&access).issue("nacos", NOW_MS, Duration::MAX).expect("there is a key");
+    let long = view(&access).issue("nacos", NOW_MS, Duration::MAX, "").expect("there is a key");
     assert!(view(&access).authenticate(&long, NOW_MS).is_ok(), "cut to TOKEN_TTL");
-    assert_eq!(View::empty().issue("dev", NOW_MS, TOKEN_TTL), None);
+    assert_eq!(View::empty().issue("dev", NOW_MS, TOKEN_TTL, ""), None);
     assert_eq!(View::empty().authenticate(&token, NOW_MS), Err(TokenError::NoKey));
 }
 
@@ -226,12 +226,12 @@ fn reset_disabling_and_removal_end_tokens() {
         let mut access = company();
         apply(&mut access, 9, replace(None, user("on")));
         let behind = view(&access).clone();
-        let old = behind.issue("app", NOW_MS, TOKEN_TTL).expect("there is a key");
+        let old = behind.issue("app", NOW_MS, TOKEN_TTL, "").expect("there is a key");
         for (index, change) in (10..).zip(&changes) {
             apply(&mut access, index, change.clone());
         }
         assert_eq!(view(&access).authenticate(&old, NOW_MS).is_ok(), expected, "{changes:?}");
-        let new = view(&access).issue("app", NOW_MS, TOKEN_TTL).expect("there is a key");
+        let new = view(&access).issue("app", NOW_MS, TOKEN_TTL, "").expect("there is a key");
         assert!(view(&access).authenticate(&new, NOW_MS).is_ok(), "{changes:?}");
         assert!(behind.authenticate(&new, NOW_MS).is_ok(), "{changes:?}");
     }
@@ -250,7 +250,7 @@ fn own_change_that_began_before_a_reset_is_refused() {
 #[test]
 fn token_is_found_among_other_bytes() {
     let access = company();
-    let token = view(&access).issue("dev", NOW_MS, TOKEN_TTL).expect("there is a key");
+    let token = view(&access).issue("dev", NOW_MS, TOKEN_TTL, "").expect("there is a key");
     let finds = |text: &str| view(&access).finds_token(text.as_bytes(), NOW_MS);
     // In a gRPC message, the next field begins with a byte that could be part of a token.
     assert!(finds(&token) && finds(&format!("a=1&accessToken={token}B")));
@@ -271,7 +271,7 @@ proptest! {
     #[test]
     fn altered_token_is_refused_without_echo(at: proptest::sample::Index, with in any::<char>()) {
         let access = company();
-        let token = view(&access).issue("dev", NOW_MS, TOKEN_TTL).expect("there is a key");
+        let token = view(&access).issue("dev", NOW_MS, TOKEN_TTL, "").expect("there is a key");
         let mut chars: Vec<char> = token.chars().collect();
         let at = at.index(chars.len());
         prop_assume!(chars[at] != with);

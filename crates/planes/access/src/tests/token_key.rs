@@ -16,7 +16,7 @@ fn rotate(access: &mut Access, at_ms: u64, grace_ms: u64) -> Applied {
 }
 
 fn issue(access: &Access) -> String {
-    access.view().issue("nacos", 0, TOKEN_TTL).expect("there is a key")
+    access.view().issue("nacos", 0, TOKEN_TTL, "").expect("there is a key")
 }
 
 fn accepts(access: &Access, token: &str, now_ms: u64) -> bool {
@@ -39,7 +39,7 @@ fn lagging_node_accepts_new_tokens_early_in_a_long_grace() {
     let mut access = company();
     rotate(&mut access, 0, 6 * HOUR_MS);
     for (now_ms, has_old_key) in [(0, true), (HOUR_MS - 1000, true), (HOUR_MS, false)] {
-        let token = access.view().issue("nacos", now_ms, TOKEN_TTL).expect("there is a key");
+        let token = access.view().issue("nacos", now_ms, TOKEN_TTL, "").expect("there is a key");
         assert_eq!(accepts(&lagging, &token, now_ms), has_old_key);
         assert!(accepts(&access, &token, now_ms + 5 * HOUR_MS - 1));
     }

@@ -30,6 +30,8 @@ pub(crate) enum ClientsTask {
     List { session: ConnectionId, id: RequestId, limit: usize },
     /// List those of `clients` that are connected to this node.
     Find { session: ConnectionId, id: RequestId, clients: BTreeSet<ConnectionId> },
+    /// Close the connection of this client.
+    Close { session: ConnectionId, id: RequestId, client: ConnectionId },
     /// Move these clients to other nodes.
     Move { session: ConnectionId, id: RequestId, clients: MoveClients },
     /// Count or move the clients of this node, as requested by this node itself or by a peer.
@@ -80,11 +82,20 @@ impl Host {
                 ClientsTask::Find { clients, .. } => {
                     self.connected_clients(|client| clients.contains(&client))
                 }
+                ClientsTask::Close { client, .. } => self.connected_clients(|it| it == *client),
                 _ => self.connected_clients(|_| true),
             };
             match task {
                 ClientsTask::Find { session, id, .. } => {
                     let list = clients.into_iter().map(|(_, client)| client).collect();
+                    self.reply_to(session, id, HostReply::Clients(list).into(), ready);
+                }
+                ClientsTask::Close { session, id, .. } => {
+                    let (slots, list): (Vec<_>, _) = clients.into_iter().unzip();
+                    for slot in slots {
+                        slot.receive(nacos::Input::Close);
+                        ready.insert(slot.id(), slot);
+                    }
                     self.reply_to(session, id, HostReply::Clients(list).into(), ready);
                 }
                 ClientsTask::List { session, id, limit } => {

@@ -22,6 +22,7 @@ impl HostedSession for Session {
             remote: facts.remote,
             login: facts.login,
             password_chars_min: host.settings.limits.nacos.password_chars_min,
+            session_lifetime: host.settings.limits.nacos.session_lifetime,
         })
     }
 

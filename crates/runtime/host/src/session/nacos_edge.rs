@@ -85,6 +85,9 @@ impl HostedSession for Session {
                         host.counters.remove_client(&before);
                     }
                     host.announce(slot, state);
+                    if slot.connection().facts.login != edge::Login::Open {
+                        lock(&host.access_watchers).insert(slot.id());
+                    }
                     if is_slow {
                         host.push_input(Input::SlowClient(slot.id()));
                     }

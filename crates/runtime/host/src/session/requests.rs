@@ -30,6 +30,9 @@ impl Host {
         authorization: Option<Authorization>,
         mut audit: Option<Box<audit::Event>>,
     ) {
+        if let (Request::Naming(request), Some(login)) = (&request, &authorization) {
+            self.views.http_users.record(&self.views, request, &login.user);
+        }
         let is_answered_by_host = matches!(request, Request::Host(_) | Request::Backup);
         if let Some(event) = audit.take_if(|_| is_answered_by_host) {
             slot.audited().begin(id, *event);
@@ -77,6 +80,13 @@ impl Host {
             HostRequest::FindClients(clients) => {
                 let session = slot.id();
                 return self.queue_clients_task(ClientsTask::Find { session, id, clients });
+            }
+            HostRequest::CloseClient(client) => {
+                return self.queue_clients_task(ClientsTask::Close {
+                    session: slot.id(),
+                    id,
+                    client,
+                });
             }
             HostRequest::Move(clients) => {
                 let session = slot.id();

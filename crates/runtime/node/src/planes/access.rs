@@ -35,6 +35,7 @@ impl Plane for Access {
             | C::RevokeApiToken { .. }
             | C::RotateTokenKey { .. }
             | C::RecordBackup => 3,
+            C::EndSession { .. } => 4,
         }
     }
 

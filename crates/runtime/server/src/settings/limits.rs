@@ -86,6 +86,8 @@ pub struct Limits {
     /// Minimum length of a new password, in characters. A shorter password gets status 400. The
     /// value is configured outside of `[limits]`, because it does not limit load.
     pub password_chars_min: usize,
+    /// Time for which a login token is valid.
+    pub session_lifetime: Duration,
     /// Datagrams that wait to be sent. Further ones are dropped; UDP may lose datagrams anyway.
     pub datagrams_max: usize,
     /// Clients that receive pushes by UDP. Further ones have to poll.
@@ -157,6 +159,7 @@ impl Default for Limits {
             password_checks_max: host.work_len_max,
             login_failures_max: host.access.failures_max,
             password_chars_min: host.nacos.password_chars_min,
+            session_lifetime: host.nacos.session_lifetime,
             datagrams_max: host.datagrams_len_max,
             udp_subscribers_max: host.udp_subscribers_max,
             config_content_bytes_max: host.config.content_bytes_max,
@@ -215,6 +218,7 @@ impl Limits {
             config_content_bytes_max: self.config_content_bytes_max,
             body_bytes_max: self.request_body_bytes_max,
             password_chars_min: self.password_chars_min,
+            session_lifetime: self.session_lifetime,
         }
     }
 

@@ -66,7 +66,7 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "next_cluster_secret_file" cluster.next_secret: Restart;
     "peer_tls_cert, peer_tls_key, peer_tls_ca" cluster.certificates: Restart;
     "admin_password_file" admin_password: FirstStart;
-    "limits, min_password_length" limits: Restart;
+    "limits, min_password_length, session_lifetime" limits: Restart;
     "election_timeout" election_timeout: Restart;
     "preserve.hold_time" hold_time: Restart;
     "preserve.silence_limit" silence_limit: Restart;

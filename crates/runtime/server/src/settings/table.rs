@@ -181,6 +181,8 @@ settings! {
     forwarded_header: ForwardedHeader = "X-Forwarded-For", flag "FORWARDED_HEADER";
     /// Require at least this many characters in new passwords
     min_password_length: usize = 8, flag "N";
+    /// Let login tokens expire after this time, at most 5h
+    session_lifetime: String = "5h", flag "TIME";
 
     /// Check the passwords of non-local users with this directory; ldap:// uses StartTLS
     ldap_url: String, flag "URL";

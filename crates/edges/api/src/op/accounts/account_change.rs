@@ -1,5 +1,6 @@
 //! Common parts of the operations that change users, roles and permissions.
 
+use super::revocation;
 use crate::{
     operation::{Context, Next, Plan, Step, json},
     problem::Problem,
@@ -16,7 +17,8 @@ pub(crate) fn add(change: Change) -> Plan {
 /// Plan for a removal. It fails with `missing` if there is nothing to remove.
 pub(crate) fn remove(change: Change, missing: Problem) -> Plan {
     Plan::new(Right::To(Action::Write, Resource::Accounts), |_| {
-        Step::ask(ask::access::Change { change }, |_, outcome| match outcome {
+        Step::ask(ask::access::Change { change }, |cx, outcome| match outcome {
+            Outcome::Changed => revocation::confirm(cx),
             Outcome::Unchanged => Err(missing),
             outcome => respond(&outcome),
         })
@@ -24,7 +26,11 @@ pub(crate) fn remove(change: Change, missing: Problem) -> Plan {
 }
 
 pub(crate) fn apply(change: Change) -> Next {
-    Step::ask(ask::access::Change { change }, |_, outcome| respond(&outcome))
+    let is_revocation = change.is_revocation();
+    Step::ask(ask::access::Change { change }, move |cx, outcome| match outcome {
+        Outcome::Changed if is_revocation => revocation::confirm(cx),
+        outcome => respond(&outcome),
+    })
 }
 
 /// Fails if a new password is too short or too long.

@@ -4,7 +4,7 @@ use crate::{
     operation::{Api, Context, HttpRequest, Next, Plan, Step, json},
     problem::Problem,
 };
-use access::{Denial, TOKEN_TTL};
+use access::Denial;
 use api_types::{Credentials, Token, rfc3339};
 use base::Duration;
 use edge::{IdentityError, PasswordCheck, PasswordRefusal, Right, Then, VerifiedUser};
@@ -75,7 +75,8 @@ pub(crate) fn new_token(
     username: Arc<str>,
 ) -> Result<Token, Problem> {
     cx.logged_in.set(Some(Arc::clone(&username)));
-    let issued = access.issue(&username, cx.now.unix_ms, TOKEN_TTL);
+    let nonce = edge::login_nonce(cx.facts.connection, cx.now);
+    let issued = access.issue(&username, cx.now.unix_ms, cx.facts.session_lifetime, &nonce);
     let token = issued.ok_or_else(|| {
         Problem::new(
             503,
@@ -85,6 +86,6 @@ pub(crate) fn new_token(
             "try again in a moment",
         )
     })?;
-    let expires_at = rfc3339(cx.now.after(TOKEN_TTL).unix_ms);
+    let expires_at = rfc3339(cx.now.after(cx.facts.session_lifetime).unix_ms);
     Ok(Token { token, username, expires_at })
 }

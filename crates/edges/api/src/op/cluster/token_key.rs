@@ -19,6 +19,9 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
 }
 
 fn rotate(change: Change) -> Next {
+    if change.is_revocation() {
+        return account_change::apply(change);
+    }
     Step::ask(ask::access::Change { change }, |_, outcome| match outcome {
         Outcome::Full { limit, .. } => Err(Problem::conflict(
             "the key was not rotated",

@@ -9,7 +9,7 @@ use crate::{
     problem::Problem,
     stream::empty_service,
 };
-use access::Action;
+use access::{Action, Resource};
 use api_types::{Instance, ProvidedInstance, ProvidedInstances, Provider, rfc3339};
 use base::ConnectionId;
 use edge::{ConnectedClient, ask};
@@ -64,12 +64,25 @@ impl OwnInstances {
         let providers: BTreeMap<&InstanceAddress, &naming::Provider> =
             self.providers.iter().map(|provider| (&provider.address, provider)).collect();
         let node = cx.node_name();
+        let shows_users =
+            cx.views.access().allows(cx.principal, Action::Read, &Resource::Accounts).is_ok();
+        let by_http = cx.views.http_registrations(Some(&self.service)).into_iter();
+        let http_users: BTreeMap<_, _> = by_http.map(|it| ((it.ip, it.port), it.user)).collect();
+        let user = |provider: &naming::Provider| match provider.client {
+            _ if !shows_users => None,
+            ClientName::Connection(id) => Some(clients.get(&id)?.users.join(", ").into())
+                .filter(|it: &Arc<str>| !it.is_empty()),
+            ClientName::Address { .. } => {
+                http_users.get(&(provider.address.ip.clone(), provider.address.port)).cloned()
+            }
+            ClientName::Persistent { .. } => None,
+        };
         let items = view.instances.iter().map(|instance| {
             let provider = providers.get(&InstanceAddress::of(instance));
             ProvidedInstance {
                 instance: Instance::from(&**instance),
                 listed_by: vec![node.clone()],
-                provider: provider.map(|provider| describe(cx, provider, &clients)),
+                provider: provider.map(|provider| describe(cx, provider, &clients, user(provider))),
             }
         });
         json(&ProvidedInstances { items: items.collect(), silent: Vec::new() })
@@ -87,6 +100,7 @@ fn describe(
     cx: &Context<'_>,
     provider: &naming::Provider,
     clients: &BTreeMap<ConnectionId, &ConnectedClient>,
+    user: Option<Arc<str>>,
 ) -> Provider {
     let connection = connection_of(provider);
     let client = connection.and_then(|id| clients.get(&id));
@@ -99,6 +113,7 @@ fn describe(
         sdk: client.map(|client| Arc::clone(&client.agent)),
         application: client.map(|client| Arc::clone(&client.application)),
         last_beat_at: last_beat.map(rfc3339),
+        user,
     }
 }
 
@@ -116,8 +131,15 @@ impl Merge for ProvidedInstances {
             // The answer of the registration's owner is preferred, because only that node knows all details of the
             // client.
             let is_owner = |provider: &Provider| item.listed_by.contains(&provider.owner);
+            let user = known.provider.iter().chain(&item.provider).find_map(|it| it.user.clone());
             if known.provider.is_none() || item.provider.as_ref().is_some_and(is_owner) {
                 known.provider = item.provider;
+            }
+            // The user of an HTTP client is known where its requests arrive.
+            if let Some(provider) = &mut known.provider
+                && provider.user.is_none()
+            {
+                provider.user = user;
             }
         }
         Self { items: merged.into_values().collect(), silent }

@@ -37,6 +37,8 @@ fn connected_client(name: &str) -> ConnectedClient {
     let NacosFacts { connection, remote, local, .. } = facts(Login::Open);
     let (agent, since_ms) = ("Nacos-Java-Client:v2.5.1".into(), BEGIN.unix_ms);
     ConnectedClient {
+        users: vec!["nacos".into()],
+        instances: Default::default(),
         connection,
         name: name.into(),
         agent,

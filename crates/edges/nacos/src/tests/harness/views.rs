@@ -38,6 +38,7 @@ impl TestViews {
                 namespaces: BTreeMap::new(),
                 config_consistency: BTreeMap::new(),
                 origins: BTreeMap::new(),
+                ended_sessions: BTreeMap::new(),
             },
             switches: ::naming::Switches::default(),
             cluster: None,
@@ -73,6 +74,10 @@ impl Views for TestViews {
     fn state(&self) -> NodePhase {
         self.state
     }
+    fn http_registrations(&self, _: Option<&ServiceKey>) -> Vec<edge::HttpRegistration> {
+        Vec::new()
+    }
+
     fn is_caught_up(&self) -> bool {
         self.caught_up
     }

@@ -99,6 +99,15 @@ test('name of an existing token is refused with the reason', async () => {
   await tab.page.getByRole('dialog').getByText('already a token named pipeline').waitFor()
 })
 
+test('revocations first show the instances that they end', async () => {
+  const body = new URLSearchParams({ serviceName: 'builds', ip: '127.0.0.9', port: '80', accessToken: secret })
+  await cluster.call('PUT', 'v1/roles/deployer/permissions?resource=public:*:naming/builds&action=rw')
+  await expect.poll(async () => (await fetch(new URL('/nacos/v1/ns/instance', tab.page.url()), { method: 'POST', body })).status, PATIENCE).toBe(200)
+  await expect.poll(async () => (await cluster.call('GET', 'v1/registrations?user=token:pipeline')).items.length, PATIENCE).toBe(1)
+  await openPlace(tab, ['/access', 'pipeline', 'Revoke'])
+  await tab.page.getByRole('dialog').getByText('Instances that leave traffic: 1, for example of builds').waitFor()
+})
+
 test('revoked token leaves the list and loses its access', async () => {
   await openPlace(tab, ['/access', 'pipeline', 'Revoke'])
   await tab.page.getByRole('dialog').getByRole('button', { name: 'Revoke' }).click()

@@ -10,13 +10,14 @@
     /** Text of the button that submits the form. */
     action: string
     isDangerous?: boolean
+    isDisabled?: boolean
     submit: () => Promise<unknown>
     /** Offered after the server has refused `submit` as a conflict, below its reason. */
     force?: { action: string; submit: () => Promise<unknown> }
     close: () => void
     children?: Snippet
   }
-  let { title, action, isDangerous = false, submit, force, close, children }: Props = $props()
+  let { title, action, isDangerous = false, isDisabled = false, submit, force, close, children }: Props = $props()
 
   let dialog: HTMLDialogElement
   let problem = $state.raw<Problem>()
@@ -45,7 +46,7 @@
     {@render children?.()}
     {#if problem}<ProblemView {problem} />{/if}
     <p class="acts">
-      <button class="button {isDangerous ? 'danger' : 'strong'}" disabled={isBusy}>{action}</button>
+      <button class="button {isDangerous ? 'danger' : 'strong'}" disabled={isBusy || isDisabled}>{action}</button>
       {#if force && problem?.status === 409}<button class="button danger" type="button" onclick={(event) => run(event, force.submit)}>{force.action}</button>{/if}
       <button class="button" type="button" onclick={close}>{t('act.cancel')}</button>
     </p>

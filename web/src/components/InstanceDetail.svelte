@@ -47,6 +47,7 @@
   <div role="cell">
     <dl class="facts">
       {#if instance.sdk}<div><dt>{t('instance.client')}</dt><dd>{instance.application} {instance.sdk}</dd></div>{/if}
+      {#if instance.user}<div><dt>{t('login.user')}</dt><dd>{instance.user}</dd></div>{/if}
       {#if instance.since}<div><dt>{t('instance.since')}</dt><dd title={instance.since}>{ago(instance.since, clock.now)}</dd></div>{/if}
       <div><dt>{t('head.cluster')}</dt><dd>{instance.cluster}, {t(instance.ephemeral ? 'instance.ephemeral' : 'instance.persistent')}</dd></div>
       {#each Object.entries(instance.metadata) as [name, value] (name)}<div><dt class="mono">{name}</dt><dd class="mono">{value}</dd></div>{/each}

@@ -2,25 +2,22 @@
 <script lang="ts">
   import { logIn, send } from '../api/client'
   import { session } from '../api/session.svelte'
+  import { logOut } from '../lib/logout'
   import { rights } from '../lib/me.svelte'
   import { notify } from '../lib/notice.svelte'
   import { t } from '../lib/text'
-  import Dialog from './Dialog.svelte'
+  import RevokeDialog from './RevokeDialog.svelte'
 
   let isChanging = $state(false)
   let old = $state('')
   let password = $state('')
 
-  function logOut() {
-    session.end()
-    location.reload()
-  }
-
   async function change() {
-    await send('PUT', 'v1/me/password', { body: { old_password: old, new_password: password } })
+    const response = await send('PUT', 'v1/me/password', { body: { old_password: old, new_password: password } })
     await logIn(session.login!.user, password)
     old = password = ''
     notify(t('access.password_changed'))
+    return response
   }
 </script>
 
@@ -36,8 +33,8 @@
 {/if}
 
 {#if isChanging}
-  <Dialog title={t('access.change_password')} action={t('act.save')} submit={change} close={() => (isChanging = false)}>
+  <RevokeDialog title={t('access.change_password')} action={t('act.save')} revoked={{}} submit={change} close={() => (isChanging = false)}>
     <label>{t('access.old_password')}<input type="password" bind:value={old} required autocomplete="current-password"></label>
     <label>{t('access.new_password')}<input type="password" bind:value={password} required minlength="8" autocomplete="new-password"></label>
-  </Dialog>
+  </RevokeDialog>
 {/if}

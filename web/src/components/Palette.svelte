@@ -3,6 +3,7 @@
   import { get } from '../api/client'
   import { session } from '../api/session.svelte'
   import type { ConfigSummary, List, ServiceSummary } from '../api/types'
+  import { logOut } from '../lib/logout'
   import { match } from '../lib/match'
   import { configCommand, serviceCommand } from '../lib/page_commands'
   import { navigation } from '../lib/pages'
@@ -38,11 +39,6 @@
   const entries = $derived(
     [...own.map((entry) => ({ entry, score: match(entry.text, text) })).filter(({ score }) => score > 0).sort((a, b) => b.score - a.score).map(({ entry }) => entry), ...found].slice(0, SHOWN_MAX),
   )
-
-  function logOut() {
-    session.end()
-    location.reload()
-  }
 
   $effect(() => dialog.showModal())
   $effect(() => {

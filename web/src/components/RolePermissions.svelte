@@ -1,11 +1,11 @@
 <!-- What a role allows, and the changes that an administrator can make. -->
 <script lang="ts">
-  import { path, problemOf, send } from '../api/client'
-  import type { Problem, Role } from '../api/types'
+  import { path, send } from '../api/client'
+  import type { Role } from '../api/types'
   import { ADMIN_ROLE, permissionText } from '../lib/roles'
   import { t } from '../lib/text'
   import AddPermission from './AddPermission.svelte'
-  import ProblemView from './ProblemView.svelte'
+  import RevokeDialog from './RevokeDialog.svelte'
   import Rights from './Rights.svelte'
 
   interface Props {
@@ -18,18 +18,15 @@
   let { name, roles, holder, changed }: Props = $props()
 
   let isAdding = $state(false)
-  let problem = $state.raw<Problem>()
+  let isRevoking = $state(false)
+  let removed = $state.raw<Role['permissions'][number]>()
 
   const permissions = $derived(roles.find((role) => role.name === name)?.permissions ?? [])
 
-  async function attempt(action: () => Promise<unknown>) {
-    problem = undefined
-    try {
-      await action()
-      changed()
-    } catch (error) {
-      problem = problemOf(error)
-    }
+  function close() {
+    isAdding = isRevoking = false
+    removed = undefined
+    changed()
   }
 </script>
 
@@ -39,16 +36,22 @@
   {#each permissions as permission (permissionText(permission))}
     <p>
       <code>{permission.resource}</code><Rights action={permission.action} />
-      <button onclick={() => attempt(() => send('DELETE', path`v1/roles/${name}/permissions`, { query: { ...permission } }))}>{t('act.remove')}</button>
+      <button onclick={() => (removed = permission)}>{t('act.remove')}</button>
     </p>
   {/each}
   <p class="acts">
     {#if name !== ADMIN_ROLE}<button onclick={() => (isAdding = true)}>{t('roles.add_permission')}</button>{/if}
-    {#if holder}<button onclick={() => attempt(() => send('DELETE', path`v1/roles/${name}/users/${holder}`))}>{t('roles.revoke')}</button>{/if}
+    {#if holder}<button onclick={() => (isRevoking = true)}>{t('roles.revoke')}</button>{/if}
   </p>
 </section>
-{#if problem}<ProblemView {problem} />{/if}
-{#if isAdding}<AddPermission role={name} close={() => { isAdding = false; changed() }} />{/if}
+{#if isAdding}<AddPermission role={name} {close} />
+{:else if removed}
+  <RevokeDialog title={removed.resource} action={t('act.remove')} revoked={{ role: name, ...removed }} submit={() => send('DELETE', path`v1/roles/${name}/permissions`, { query: { ...removed } })} {close}>
+    <p>{t('roles.remove_why', { name })}</p>
+  </RevokeDialog>
+{:else if isRevoking && holder}
+  <RevokeDialog title="{holder}: {name}" action={t('roles.revoke')} revoked={{ role: name, user: holder }} submit={() => send('DELETE', path`v1/roles/${name}/users/${holder}`)} {close} />
+{/if}
 
 <style>
   section { display: grid; gap: 2px; font: var(--t-row); }

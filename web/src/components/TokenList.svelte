@@ -7,9 +7,9 @@
   import { date } from '../lib/format'
   import { t } from '../lib/text'
   import CreateToken from './CreateToken.svelte'
-  import Dialog from './Dialog.svelte'
   import FilterField from './FilterField.svelte'
   import ProblemView from './ProblemView.svelte'
+  import RevokeDialog from './RevokeDialog.svelte'
   import RolePermissions from './RolePermissions.svelte'
   import Row from './Row.svelte'
   import Skeleton from './Skeleton.svelte'
@@ -36,8 +36,9 @@
   $effect(() => secret?.scrollIntoView({ block: 'center' }))
 
   async function revoke() {
-    await send('DELETE', path`v1/tokens/${open}`)
+    const response = await send('DELETE', path`v1/tokens/${open}`)
     if (created?.name === open) created = undefined
+    return response
   }
 
   function close() {
@@ -94,9 +95,9 @@
 {#if dialog === 'create'}
   <CreateToken {roles} created={(token) => (created = token)} {close} />
 {:else if dialog === 'revoke'}
-  <Dialog title={t('tokens.revoke_title', { name: open })} action={t('tokens.revoke')} isDangerous submit={revoke} {close}>
+  <RevokeDialog title={t('tokens.revoke_title', { name: open })} action={t('tokens.revoke')} revoked={{ user: `token:${open}` }} submit={revoke} {close}>
     <p>{t('tokens.revoke_why')}</p>
-  </Dialog>
+  </RevokeDialog>
 {/if}
 
 <style>

@@ -4,6 +4,7 @@
   import type { Role, User } from '../api/types'
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
+  import RevokeDialog from './RevokeDialog.svelte'
   import RolePermissions from './RolePermissions.svelte'
 
   let { user, roles, changed }: { user: User; roles: Role[]; changed: () => void } = $props()
@@ -41,13 +42,13 @@
     <datalist id="roles">{#each roles as { name } (name)}<option value={name}></option>{/each}</datalist>
   </Dialog>
 {:else if dialog === 'password'}
-  <Dialog title={t('users.set_password')} action={t('act.save')} submit={() => send('PUT', path`v1/users/${user.name}`, { body: { password } })} {close}>
+  <RevokeDialog title={t('users.set_password')} action={t('act.save')} revoked={{ user: user.name }} submit={() => send('PUT', path`v1/users/${user.name}`, { body: { password } })} {close}>
     <label>{t('access.new_password')}<input type="password" bind:value={password} required autocomplete="new-password"></label>
-  </Dialog>
+  </RevokeDialog>
 {:else if dialog === 'delete'}
-  <Dialog title={t('config.delete', { name: user.name })} action={t('act.delete')} isDangerous submit={() => send('DELETE', path`v1/users/${user.name}`)} {close}>
+  <RevokeDialog title={t('config.delete', { name: user.name })} action={t('act.delete')} revoked={{ user: user.name }} submit={() => send('DELETE', path`v1/users/${user.name}`)} {close}>
     <p>{t(user.provider ? 'users.delete_external_why' : 'users.delete_why')}</p>
-  </Dialog>
+  </RevokeDialog>
 {/if}
 
 <style>

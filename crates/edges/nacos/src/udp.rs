@@ -31,7 +31,7 @@ pub use datagram::DATAGRAM_BYTES_MAX;
 pub(crate) use receiver::Receiver;
 
 use crate::{naming_ops::fields::resource, wire::service_info};
-use access::{Action, Standing, VerifiedLogin};
+use access::{Action, LoginStatus, VerifiedLogin};
 use base::{ConnectionId, Duration, Instant, Now, RequestId};
 use bytes::Bytes;
 use edge::Views;
@@ -399,7 +399,7 @@ impl UdpSession {
             let access = views.access();
             let allowed =
                 access.allows(&login.authorization.principal(), Action::Read, &resource(&key.1));
-            if allowed.is_err() || access.standing(login, now.unix_ms) != Standing::Valid {
+            if allowed.is_err() || access.login_status(login, now.unix_ms) != LoginStatus::Valid {
                 return self.remove(key, "its access has ended");
             }
         }

@@ -113,7 +113,7 @@ pub use password::{
 };
 pub use pattern::matches as matches_pattern;
 pub use request::{Change, Command, LoginAttempt, Outcome, PasswordDigest, Reply, Request};
-pub use session::{ENDED_SESSIONS_MAX, EndedSessions, SessionId, Standing, VerifiedLogin};
+pub use session::{ENDED_SESSIONS_MAX, EndedSessions, LoginStatus, SessionId, VerifiedLogin};
 pub use surface::{Applied, Input, Output};
 pub use token::{TOKEN_BYTES_MAX, TOKEN_CLOCK_SKEW_MAX, TOKEN_TTL, TokenError};
 pub use token_key::{RETIRED_KEYS_MAX, RetiredKeys, TokenKeyRow};

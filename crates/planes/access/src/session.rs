@@ -3,7 +3,7 @@
 //! A session is the life of one login token. A login writes nothing to the log, so the tables know only the sessions that have
 //! ended early.
 //!
-//! | change | [`Standing`] | effect on a connection |
+//! | change | [`LoginStatus`] | effect on a connection |
 //! |---|---|---|
 //! | the user is removed or disabled, or gets a new password that ends its tokens | `Revoked` | it closes |
 //! | a logout, a rotation of the token key without grace, or the expiry of an API token | `Ended` | it receives no more pushes |
@@ -53,7 +53,7 @@ pub struct VerifiedLogin {
 
 /// What has become of a [`VerifiedLogin`]. The worst is the greatest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Standing {
+pub enum LoginStatus {
     Valid,
     /// Its token is no longer accepted, but its user may get another.
     Ended,
@@ -64,10 +64,10 @@ pub enum Standing {
 impl View {
     /// Applies the table of this module.
     #[must_use]
-    pub fn standing(&self, login: &VerifiedLogin, now_unix_ms: u64) -> Standing {
+    pub fn login_status(&self, login: &VerifiedLogin, now_unix_ms: u64) -> LoginStatus {
         let Authorization { user, logged_in_at, checked_at } = &login.authorization;
         if self.is_revoked(user, *logged_in_at) {
-            return Standing::Revoked;
+            return LoginStatus::Revoked;
         }
         let has_ended = match (login.session, self.origins.get(user)) {
             (Some(session), _) => {
@@ -77,10 +77,10 @@ impl View {
             (None, Some(Origin::ApiToken(token))) => token.has_expired(now_unix_ms),
             (None, _) => false,
         };
-        if has_ended { Standing::Ended } else { Standing::Valid }
+        if has_ended { LoginStatus::Ended } else { LoginStatus::Valid }
     }
 
-    /// Whether a login at this revision has the standing [`Standing::Revoked`].
+    /// Whether a login at this revision has the status [`LoginStatus::Revoked`].
     #[must_use]
     pub fn is_revoked(&self, user: &str, logged_in_at: Revision) -> bool {
         let is_api_token = matches!(self.origins.get(user), Some(Origin::ApiToken(_)));

@@ -7,6 +7,7 @@ mod laws;
 mod origins;
 mod roles;
 mod scripts;
+mod sessions;
 mod token;
 mod token_key;
 

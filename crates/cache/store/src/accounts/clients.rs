@@ -72,7 +72,7 @@ impl Store {
 }
 
 impl Session {
-    /// See [`access::Standing::Revoked`]. A view from before the login proves nothing.
+    /// See [`access::LoginStatus::Revoked`]. A view from before the login proves nothing.
     fn is_revoked(&self, state: &StoreState) -> bool {
         let Some((user, view)) = self.user.as_ref().zip(state.access.as_ref()) else {
             return false;

@@ -115,10 +115,10 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let new_password = password::read_new(password_file.as_deref(), "new password")?;
             let change = PasswordChange { old_password, new_password, keep_tokens };
             let call = Call::new(Method::PUT, &["v1", "me", "password"]).json(&change);
-            let written: api_types::RevocationResult = client.call(call).await?;
+
             let changed =
                 if keep_tokens { "changed" } else { "changed; log in again with `trine login`" };
-            service::print_write_result(format, &written, changed, "nothing to change");
+            revocation::send(client, call, changed, "nothing to change").await?;
         }
     }
     Ok(())

@@ -600,6 +600,7 @@ pub(super) fn client() -> edge::ConnectedClient {
 pub(super) fn provided(node: u64, owner: &str) -> String {
     let node = format!("n{node}");
     let provider = api_types::Provider {
+        user: None,
         owner: owner.to_owned(),
         since: "2026-11-21T03:43:20.000Z".to_owned(),
         connection: Some("2-b007-7".to_owned()),

@@ -61,7 +61,9 @@ fn success(request: &Request) -> &'static str {
         Request::Backup => "backup",
         Request::Host(HostRequest::Verify { .. }) => "right",
         Request::Host(HostRequest::Hash(_) | HostRequest::Rehash { .. }) => "hashed",
-        Request::Host(HostRequest::FindClients(_)) => "clients",
+        Request::Host(
+            HostRequest::FindClients(_) | HostRequest::Clients { .. } | HostRequest::CloseClient(_),
+        ) => "clients",
         Request::Host(HostRequest::Load) => "load",
         Request::Host(HostRequest::NewTokenKey) => "new key",
         Request::Host(HostRequest::AnonymousClients) => "anonymous",

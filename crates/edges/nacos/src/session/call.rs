@@ -159,7 +159,7 @@ impl CallState {
     /// Whether the login and the permissions with which a held call was admitted are still valid.
     pub(super) fn is_still_allowed(&self, now: Now, views: &dyn Views) -> bool {
         if let Some(login) = &self.verified
-            && views.access().standing(login, now.unix_ms) != access::Standing::Valid
+            && views.access().login_status(login, now.unix_ms) != access::LoginStatus::Valid
         {
             return false;
         }

@@ -1,13 +1,13 @@
 //! The logins on which a gRPC connection rests. Its pushes and instances need no further request, so they are checked again
 //! whenever the accounts change.
 
-use access::{Action, Resource, Standing, VerifiedLogin, View};
+use access::{Action, LoginStatus, Resource, VerifiedLogin, View};
 use std::sync::Arc;
 
 #[derive(Debug, Default)]
 pub(crate) struct Logins {
-    /// The newest login of each user, and the worst standing that it has had. An SDK has one.
-    users: Vec<(VerifiedLogin, Standing)>,
+    /// The newest login of each user, and the worst status that it has had. An SDK has one.
+    users: Vec<(VerifiedLogin, LoginStatus)>,
     /// The accounts at the last review.
     reviewed: Option<Arc<View>>,
     has_lost_permission: bool,
@@ -19,7 +19,7 @@ impl Logins {
         self.reviewed.get_or_insert_with(|| Arc::clone(view));
         self.users.retain(|(known, _)| known.authorization.user != login.authorization.user);
         self.users.reserve_exact(1);
-        self.users.push((login.clone(), Standing::Valid));
+        self.users.push((login.clone(), LoginStatus::Valid));
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -30,18 +30,18 @@ impl Logins {
         self.users.iter().map(|(login, _)| &login.authorization.user)
     }
 
-    /// Returns the worst standing. It improves only with a new login, although the tables forget an ended session.
-    pub(crate) fn review(&mut self, view: &Arc<View>, now_unix_ms: u64) -> Standing {
+    /// Returns the worst status. It improves only with a new login, although the tables forget an ended session.
+    pub(crate) fn review(&mut self, view: &Arc<View>, now_unix_ms: u64) -> LoginStatus {
         if let Some(earlier) = self.reviewed.replace(Arc::clone(view))
             && !Arc::ptr_eq(&earlier, view)
             && self.users().any(|user| view.has_lost_permission(&earlier, user))
         {
             self.has_lost_permission = true;
         }
-        let mut worst = Standing::Valid;
-        for (login, standing) in &mut self.users {
-            *standing = view.standing(login, now_unix_ms).max(*standing);
-            worst = worst.max(*standing);
+        let mut worst = LoginStatus::Valid;
+        for (login, status) in &mut self.users {
+            *status = view.login_status(login, now_unix_ms).max(*status);
+            worst = worst.max(*status);
         }
         worst
     }

@@ -1,4 +1,4 @@
-//! Takes from a gRPC connection what its users may no longer have. [`access::Standing`] has the rule.
+//! Takes from a gRPC connection what its users may no longer have. [`access::LoginStatus`] has the rule.
 //!
 //! The protocol cannot tell a client that a subscription or an instance has ended. An SDK repeats them, and reports errors, only
 //! on a new connection. So it is sent to one, wherever that costs no instance that may stay.
@@ -8,7 +8,7 @@ use crate::{
     config_ops::{fields::resource as config_resource, listen::STREAM_LISTENER},
     naming_ops::fields::resource as service_resource,
 };
-use access::{Action, Resource, Standing, View};
+use access::{Action, LoginStatus, Resource, View};
 use base::Now;
 use edge::{Login, Request, Views};
 use naming::{ClientId, ServiceKey};
@@ -20,8 +20,8 @@ impl Session {
             return true;
         }
         let access = views.access();
-        let standing = self.client.logins.review(&access, now.unix_ms);
-        if standing == Standing::Revoked {
+        let status = self.client.logins.review(&access, now.unix_ms);
+        if status == LoginStatus::Revoked {
             self.expel("its user, password or API token has been revoked");
             return false;
         }
@@ -38,19 +38,19 @@ impl Session {
             for request in requests {
                 self.ask(None, request);
             }
-            if has_lost_any && standing == Standing::Valid && self.client.is_streaming() {
+            if has_lost_any && status == LoginStatus::Valid && self.client.is_streaming() {
                 self.reset(views, None);
             }
         }
         let Client { instances, ends_locks, .. } = &self.client;
-        if standing == Standing::Ended
+        if status == LoginStatus::Ended
             && instances.all().is_empty()
             && !instances.is_changing()
             && !ends_locks
         {
             self.close("its token has ended");
         }
-        standing == Standing::Valid
+        status == LoginStatus::Valid
     }
 
     /// Closes the connection. Its instances end at once, even if the client delays the end, or was asked to move.

@@ -70,7 +70,7 @@ fn token_from_login_works_in_every_protocol() {
 
 #[test]
 fn grpc_connection_ends_with_its_api_token() {
-    const ENDED: &str = "its user or API token has ended";
+    const ENDED: &str = "API token has been revoked";
     let mut test = TestSession::new(Login::Required);
     let (text, token) = access::ApiToken::generate("ci", "secret", 0, None);
     test.views.user("token:ci", "ROLE_ADMIN");
@@ -95,6 +95,7 @@ fn long_poll_reveals_no_change_after_its_token_is_revoked() {
     let allowed = run_script(&mut test, "notify 2 public/G/a 2");
     assert!(allowed.contains("http 1 200") && allowed.contains("a%02G%01"), "{allowed}");
     test.views.access.origins.remove("token:ci");
+    test.views.access.users.remove("token:ci");
     let revoked = run_script(&mut test, "notify 3 public/G/a 2");
     assert!(revoked.contains("http 2 200") && !revoked.contains("a%02G%01"), "{revoked}");
 }

@@ -39,6 +39,7 @@ impl TestUdpSession {
                 UdpInput::Subscribe {
                     connection: connection(self.polls),
                     subscription: UdpSubscription {
+                        login: None,
                         address: words[1].parse().unwrap(),
                         agent: "Nacos-Java-Client:v1.4.8".into(),
                         application: "".into(),
@@ -157,7 +158,7 @@ fn list_request_with_udp_port_subscribes_client() {
                     .starts_with("tell SubscribeUdp(UdpSubscription { address: 10.0.0.9:700, ")
             );
             assert!(
-                notifications[0].ends_with("clusters: [\"b\", \"a\"], version: 70 })"),
+                notifications[0].ends_with("clusters: [\"b\", \"a\"], version: 70, login: None })"),
                 "{}",
                 notifications[0]
             );
@@ -215,9 +216,29 @@ fn udp_subscribers_and_subscriptions_are_limited() {
     test.session.assert_consistent();
 }
 
+#[test]
+fn pushes_end_with_their_user() {
+    let mut test = TestUdpSession::new();
+    test.views.user("eve", "ROLE_ADMIN");
+    let authorization = test.views.access.authorization("eve".into());
+    let login = Some(access::VerifiedLogin { authorization, session: None });
+    let subscription = UdpSubscription { login, ..subscription("10.0.0.1:7", "s") };
+    test.session.step(
+        test.now,
+        &test.views,
+        UdpInput::Subscribe { connection: connection(1), subscription },
+    );
+    assert!(run_step(&mut test, "push 1 s@5 10.1.0.1:80").contains("send"));
+    test.views.access.users.remove("eve");
+    let outputs =
+        run_step(&mut test, "push 1 s@6 10.1.0.2:80") + &run_step(&mut test, "wait 10000");
+    assert!(!outputs.contains("send"), "{outputs}");
+}
+
 fn subscription(address: &str, name: &str) -> UdpSubscription {
     let (namespace, group) = ("public".into(), "DEFAULT_GROUP".into());
     UdpSubscription {
+        login: None,
         address: address.parse().unwrap(),
         agent: "".into(),
         application: "".into(),

@@ -110,7 +110,14 @@ fn api_token_has_only_its_role_and_expires() {
     assert!(view.allows(&principal, Action::Write, &Resource::Accounts).is_err());
     assert!(view.finds_token(format!("accessToken={text}&a=b").as_bytes(), 0));
     assert_eq!(view.authenticate(&text, 1000), Err(TokenError::ApiTokenExpired));
-    assert_eq!([999, 1000].map(|ms| view.is_revoked("token:ci", view.revision, ms)), [false, true]);
+    let login = crate::VerifiedLogin {
+        authorization: view.authorization("token:ci".into()),
+        session: None,
+    };
+    assert_eq!(
+        [999, 1000].map(|ms| view.login_status(&login, ms)),
+        [crate::LoginStatus::Valid, crate::LoginStatus::Ended]
+    );
     for wrong in ["trine_", "trine_ci.", "trine_ci.secreT", "trine_nacos.secret"] {
         assert_eq!(view.authenticate(wrong, 0), Err(TokenError::ApiTokenUnknown));
     }
@@ -126,7 +133,7 @@ fn revoked_api_token_stays_refused_if_name_is_reused() {
     assert_eq!(commit(&mut access, token("new", ADMINISTRATOR_ROLE).1), Outcome::Changed);
     assert_eq!(view(&access).authenticate(&text, 0), Err(TokenError::ApiTokenUnknown));
     assert!(!view(&access).still_allows(&admitted, Vec::new));
-    assert!(view(&access).is_revoked("token:ci", admitted.logged_in_at, 0));
+    assert!(view(&access).is_revoked("token:ci", admitted.logged_in_at));
 }
 
 #[test]

@@ -18,6 +18,7 @@ mod long_queries;
 mod paths;
 mod peers;
 mod raw_client;
+mod revocations;
 mod setup;
 mod shutdown;
 mod slow_readers;

@@ -1,4 +1,4 @@
-//! Rotation of the token key and the cluster secret, while logged-in clients write.
+//! Rotation of the token key and the cluster secret, while logged-in clients write, and the revocation of a password.
 
 use super::nodes::Cluster;
 use crate::harness::{http::exchange, wait_for, wait_until};
@@ -96,4 +96,27 @@ fn no_client_is_denied_during_both_rotations() {
     wait_until("the old secret is refused", || {
         cluster.log(0)[before..].contains("refused the secret")
     });
+}
+
+#[test]
+fn revocation_asks_first_and_names_unconfirmed_nodes() {
+    let mut cluster = Cluster::on_loopback(3).with_login(PASSWORD).started();
+    let token = log_in(cluster.api(0));
+    cluster.home.write("token", &token);
+    cluster.home.write("next", "another-long-password");
+    let client = format!("--token-file token -o json --server {}", cluster.api(0));
+    let form = format!("serviceName=orders&ip=127.0.0.9&port=80&accessToken={token}");
+    wait_until("another node knows the user of the instance", || {
+        exchange(cluster.api(1), "POST", "/nacos/v1/ns/instance", &form);
+        cluster.home.run(&format!("user instances nacos {client}")).1.contains("127.0.0.9")
+    });
+    let reset = format!("user put nacos --password-file next {client}");
+    let (code, _, errors) = cluster.home.run(&reset);
+    assert!(code != 0 && errors.contains("1 instance(s)"), "{errors}");
+
+    cluster.terminate(2);
+    let (code, output, errors) = cluster.home.run(&format!("{reset} --yes"));
+    assert!(code == 0 && errors.contains("not confirmed by"), "{errors}");
+    let result: serde_json::Value = serde_json::from_str(&output).expect("JSON");
+    assert_eq!(result["unconfirmed"].as_array().map(Vec::len), Some(1), "{result}");
 }

@@ -137,6 +137,16 @@ tests:
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineClockWrong"}', value: 1 }]
 
+  - name: the log collector of one node stalls
+    interval: 30s
+    input_series:
+      - { series: 'trine_log_lines_dropped_total{job="trine", instance="n1"}', values: "0x30 26x10" }
+      - { series: 'trine_log_lines_dropped_total{job="trine", instance="n2"}', values: "7x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineLogLinesDropped"}', value: 1 }]
+
   - name: connections are refused
     interval: 30s
     input_series:

@@ -139,6 +139,16 @@ groups:
           command: journalctl -u trine --grep 'clocks differ'
           runbook: docs/operate/runbooks/clock-wrong.md
 
+      - alert: TrineLogLinesDropped
+        expr: increase(trine_log_lines_dropped_total{job="trine"}[10m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} drops log lines"
+          description: Its log collector is too slow. If trine_log_audit_lines_dropped_total has grown too, the collector lacks audit records.
+          command: trine audit
+          runbook: docs/operate/runbooks/log-lines-dropped.md
+
       # Limits of the server's capacity. The others count faulty or idle clients.
       - alert: TrineRefusesRequests
         expr: >-

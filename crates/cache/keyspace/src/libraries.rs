@@ -15,7 +15,7 @@ use std::{collections::BTreeMap, sync::Arc};
 pub(crate) const OFFER_LIBRARIES: &[u8] = b"OFFERLIBRARIES";
 
 /// The libraries of a store. They belong to no database, and `FLUSHALL` keeps them.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Libraries {
     by_name: BTreeMap<Arc<str>, Library>,
     version: u64,
@@ -26,6 +26,14 @@ impl Libraries {
     #[must_use]
     pub fn get(&self, name: &[u8]) -> Option<&Library> {
         self.by_name.get(str::from_utf8(name).ok()?)
+    }
+
+    /// Whether a library exists with this name, code and owner.
+    #[must_use]
+    pub fn contains(&self, library: &Library) -> bool {
+        // Clones share their text, which then need not be read.
+        let is_equal = |own: &Library| std::ptr::eq(own.text(), library.text()) || own == library;
+        self.by_name.get(library.name()).is_some_and(is_equal)
     }
 
     /// All libraries, ordered by name.

@@ -1,6 +1,10 @@
-//! Events of Redis clients for the audit log: logins, denials and administrative commands.
+//! Events of Redis clients for the audit log: logins, denials, administrative commands and changes of function libraries.
 
-use crate::{commands::shown, session::Session, state::StoreState};
+mod libraries;
+
+pub(crate) use libraries::change_libraries;
+
+use crate::{commands::shown, rate_limit::RateWindow, session::Session, state::StoreState};
 use access::{Denial, DeniedRequest};
 use audit::{Category, Event, Outcome};
 use keyspace::{
@@ -10,13 +14,15 @@ use keyspace::{
 use std::{
     collections::{BTreeMap, VecDeque},
     net::SocketAddr,
+    sync::Arc,
 };
 
 /// Number of events in one turn from which audited commands are rejected.
 const EVENTS_MAX: usize = 4_096;
 /// Denials only use this part of the queue, so that they cannot displace other events.
 const DENIALS_MAX: usize = 256;
-const ARGUMENTS_MAX: usize = 16;
+/// Failed logins use a larger part, so that cheaper denials cannot hide them.
+const FAILED_LOGINS_MAX: usize = 2_048;
 
 /// Administrative commands without an event. They change neither data nor settings, or the node records their changes.
 const UNRECORDED: &[&str] = &[
@@ -77,15 +83,22 @@ pub enum Audited {
 }
 
 /// The events of a turn, until they are sent to the node.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct AuditQueue {
     /// Changes and denials, oldest first.
     ordered: VecDeque<Audited>,
     /// The counts of [`Audited::Repeatable`].
     repeatable: BTreeMap<(Event, Outcome), u64>,
+    /// Number of libraries that each user has recently changed.
+    library_changes: RateWindow<Arc<str>>,
 }
 
 impl AuditQueue {
+    pub(crate) fn new() -> Self {
+        let library_changes = RateWindow::new(libraries::WINDOW);
+        Self { ordered: VecDeque::new(), repeatable: BTreeMap::new(), library_changes }
+    }
+
     /// Checks that the event of a command fits, so that no command runs without one.
     pub(crate) fn check_room(&self) -> Result<(), CommandError> {
         if self.ordered.len() + self.repeatable.len() < EVENTS_MAX {
@@ -125,16 +138,24 @@ impl StoreState {
         self.audited.count(event, Outcome::Ok);
     }
 
+    #[cold]
+    pub fn audit_failed_login(&mut self, session: &Session, why: Denial) {
+        if self.audited.ordered.len() >= FAILED_LOGINS_MAX {
+            return;
+        }
+        let command = request_name(session.last_command);
+        let request =
+            DeniedRequest::new(why, &session.login_name, &ip_of(&session.address), &command);
+        self.audited.ordered.push_back(Audited::Denied(request.of_login()));
+    }
+
     /// The event names no key, because keys can be secrets, such as the ids of sessions.
     #[cold]
     pub fn audit_denial(&mut self, session: &Session, why: Denial, command: &str) {
         if self.audited.ordered.len() >= DENIALS_MAX {
             return;
         }
-        let user: &str = match why {
-            Denial::WrongPassword | Denial::TooManyFailures => &session.login_name,
-            _ => session.user.as_deref().unwrap_or_default(),
-        };
+        let user = session.user.as_deref().unwrap_or_default();
         let request =
             DeniedRequest::new(why, user, &ip_of(&session.address), &request_name(command));
         self.audited.ordered.push_back(Audited::Denied(request));
@@ -183,8 +204,6 @@ fn public_arguments(command: &Command, args: Arguments<'_>) -> String {
         name if name.starts_with("cluster|") => (2, 1),
         _ => return String::new(),
     };
-    let mut public = args.iter_from(first).step_by(step);
-    let mut words: Vec<String> = public.by_ref().take(ARGUMENTS_MAX).map(shown).collect();
-    words.extend(public.next().map(|_| "…".to_owned()));
+    let words: Vec<String> = args.iter_from(first).step_by(step).map(shown).collect();
     words.join(" ")
 }

@@ -379,10 +379,7 @@ impl StoreHost {
             .or_else(|| store.take_link_output().map(Output::ToPrimary))
             .or_else(|| store.take_replication_event().map(Notice::Replication).map(Output::Notice))
             .or_else(|| store.state.take_memory_warning().map(Output::Notice))
-            .or_else(|| {
-                let (level, line) = store.state.log.pop_front()?;
-                Some(Output::Notice(Notice::Script(level, line)))
-            })
+            .or_else(|| store.state.log.pop().map(Output::Notice))
     }
 
     fn forget(&mut self, client: ClientId) {

@@ -29,6 +29,7 @@ mod monitor;
 mod pause;
 mod persistence;
 mod pushes;
+mod rate_limit;
 mod replication;
 mod role;
 mod scripts;

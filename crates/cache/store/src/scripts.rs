@@ -3,12 +3,14 @@
 mod calls;
 mod flags;
 mod functions;
+mod log;
 mod replay;
 mod runtime;
 mod shares;
 
 pub(crate) use calls::continue_script;
 pub(crate) use flags::{ScriptFlags, split_shebang};
+pub(crate) use log::ScriptLog;
 pub(crate) use runtime::Function;
 
 use base::{Duration, Instant};

@@ -14,7 +14,7 @@ use crate::{
     persistence::Persistence,
     replication::Replication,
     role::RoleState,
-    scripts::Scripts,
+    scripts::{ScriptLog, Scripts},
     session::Session,
     timing::Timing,
     tracking::Tracking,
@@ -25,15 +25,12 @@ use keyspace::{
     ClientId, CommandError, Dialect, Keyspace, Rights, SnapshotWriter,
     command::{Command, Flag},
 };
-use lua::LogLevel;
 use std::{
     collections::{BTreeMap, VecDeque},
     rc::Rc,
     sync::Arc,
 };
 
-/// Maximum number of lines that scripts can log with `redis.log` in one turn. Further lines are dropped.
-const LOG_LINES_MAX: usize = 100;
 /// A client must log in within this time. The timeout restarts if it expires while the password is being checked.
 pub const LOGIN_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -155,7 +152,7 @@ pub(crate) struct StoreState {
     pub anonymous_memory: Budget,
     pub connection_memory: Budget,
     /// Log lines that scripts have written.
-    pub log: VecDeque<(LogLevel, String)>,
+    pub log: ScriptLog,
 }
 
 impl StoreState {
@@ -170,7 +167,7 @@ impl StoreState {
             access: None,
             sessions: BTreeMap::new(),
             account_requests: VecDeque::new(),
-            audited: AuditQueue::default(),
+            audited: AuditQueue::new(),
             logins_due: VecDeque::new(),
             killed: Vec::new(),
             idle: IdleTimeout::default(),
@@ -200,7 +197,7 @@ impl StoreState {
             output_budget: Budget::new(OUTPUT_BYTES_DEFAULT),
             anonymous_memory: Budget::new(ANONYMOUS_MEMORY_MAX),
             connection_memory: Budget::new(CONNECTION_MEMORY_MAX),
-            log: VecDeque::new(),
+            log: ScriptLog::new(),
         }
     }
 
@@ -250,13 +247,6 @@ impl StoreState {
         self.keyspace.reselect_in_log();
         self.timing.latest_snapshot = self.timing.time().since(started);
         snapshot
-    }
-
-    /// Stores a log line of a script, unless there are already `LOG_LINES_MAX` lines.
-    pub fn log_line(&mut self, level: LogLevel, line: String) {
-        if self.log.len() < LOG_LINES_MAX {
-            self.log.push_back((level, line));
-        }
     }
 
     /// Creates `CLIENT TRACKING` invalidations for the keys that have changed since the last call.

@@ -28,7 +28,7 @@ pub struct AnonymousClient {
     /// User name in the client's latest request. Empty if the request had none.
     pub user: Arc<str>,
     /// Reason why the client's latest request would be refused: `no_credential`, `wrong_password`,
-    /// `token_expired`, `token_invalid`, `no_right` or `too_many_failures`.
+    /// `token_expired`, `token_invalid`, `no_right`, `too_many_failures` or `provider_unavailable`.
     pub reason: String,
     /// Operations that the client has used: `read configs`, `read services`, `use locks`, `write configs`,
     /// `write services`.

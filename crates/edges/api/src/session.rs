@@ -453,7 +453,9 @@ impl Session {
 
     fn note_denial(&mut self, problem: &Problem, location: &str, address: &str, right: &Right) {
         let Some((why, user)) = &problem.denial else { return };
-        let request = DeniedRequest::new(*why, user, address, path_of(location));
+        let path = path_of(location);
+        let request = DeniedRequest::new(*why, user, address, path);
+        let request = if path.starts_with("/v1/login") { request.of_login() } else { request };
         self.denied.push((request, right.describe()));
     }
 

@@ -3,6 +3,8 @@
 //! All edges turn their calls into a [`Request`], so routes know nothing about the audit log. The matches over requests have
 //! no wildcards: a new request does not compile until it is listed here. Descriptions name fields one by one, so that no
 //! secret or content gets into a record.
+//!
+//! A request that redirects traffic for longer than its client lives, or changes code that others run, must have an event.
 
 mod accounts;
 mod data;
@@ -108,7 +110,7 @@ fn of_host(request: &HostRequest, right: &Right) -> Option<Event> {
         R::Pack(files) => {
             let scope = audit::list(right.resources().iter().map(name_of));
             let names = audit::list(files.iter().map(|(name, _)| name));
-            Event::new(Category::Export, "config.export", scope).with(names)
+            Event::new(Category::Export, "config.export", scope).with(names).summarized()
         }
         R::Reload => Event::new(Category::Cluster, "node.reload", "settings"),
         R::Move(_) => Event::new(Category::Cluster, "node.move_clients", "clients"),

@@ -112,7 +112,7 @@ impl IdentityError {
     #[must_use]
     pub fn denial(self) -> Denial {
         match self {
-            Self::Unavailable => Denial::NoCredential,
+            Self::Unavailable => Denial::ProviderUnavailable,
             Self::WrongPassword => Denial::WrongPassword,
             Self::Invalid(_) => Denial::TokenInvalid,
             Self::Refused(_) => Denial::NoRight,

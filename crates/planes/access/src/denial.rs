@@ -13,17 +13,20 @@ pub enum Denial {
     /// The user is authenticated but lacks the permission.
     NoRight,
     TooManyFailures,
+    /// The identity provider could not check the login.
+    ProviderUnavailable,
 }
 
 impl Denial {
     /// All reasons, in declaration order.
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 7] = [
         Self::NoCredential,
         Self::WrongPassword,
         Self::TokenExpired,
         Self::TokenInvalid,
         Self::NoRight,
         Self::TooManyFailures,
+        Self::ProviderUnavailable,
     ];
 
     /// The reason in words.
@@ -36,6 +39,7 @@ impl Denial {
             Self::TokenInvalid => "the token is invalid",
             Self::NoRight => "the user has no permission",
             Self::TooManyFailures => "there were too many failed logins",
+            Self::ProviderUnavailable => "the identity provider is unavailable",
         }
     }
 
@@ -49,6 +53,7 @@ impl Denial {
             Self::TokenInvalid => "token_invalid",
             Self::NoRight => "no_right",
             Self::TooManyFailures => "too_many_failures",
+            Self::ProviderUnavailable => "provider_unavailable",
         }
     }
 }
@@ -63,6 +68,8 @@ pub struct DeniedRequest {
     pub address: Arc<str>,
     /// HTTP path or gRPC message type.
     pub request: Arc<str>,
+    /// Whether the client has tried to log in, with a password or through an identity provider.
+    pub is_login: bool,
 }
 
 impl DeniedRequest {
@@ -77,6 +84,16 @@ impl DeniedRequest {
             user: clipped(user).into(),
             address: address.into(),
             request: clipped(request).into(),
+            is_login: matches!(
+                why,
+                Denial::WrongPassword | Denial::TooManyFailures | Denial::ProviderUnavailable
+            ),
         }
+    }
+
+    /// Marks a failed login. Some reasons, such as a missing role, also apply to other requests.
+    #[must_use]
+    pub fn of_login(self) -> Self {
+        Self { is_login: true, ..self }
     }
 }

@@ -1,4 +1,4 @@
-//! The audit log: who did what, from where, and with which result. Every node has the same records.
+//! The audit log: who did what, from where, and with which result. Every node appends the same records, with the same ids.
 //!
 //! A record reaches the replicated state in one of three ways:
 //!
@@ -11,7 +11,9 @@
 //! # Invariants
 //!
 //! * Each [`Category`] has its own size limit, in the state and in the queue. A record only evicts older records of its
-//!   own category, and one actor cannot take more than half of the room from the others.
+//!   own category, and only those of the actor that uses the most space. So each of `n` actors can keep `1/n` of the limit.
+//! * Only searches depend on which old records remain. So releases with different rules for eviction can share a cluster.
+//! * A committed change names all of its items: see [`Event::is_complete`].
 //! * A batch is applied at most once, however often it is proposed.
 //! * Records that do not fit into the queue are counted in a record with the action [`DROPPED`].
 #![forbid(unsafe_code)]
@@ -25,6 +27,7 @@ mod rows;
 mod surface;
 #[cfg(test)]
 mod tests;
+mod usage;
 
 pub use self::audit::Audit;
 pub use model::{Category, DROPPED, Event, LOGIN, Outcome, Record, list};

@@ -2,7 +2,10 @@
 
 use base::NodeId;
 use serde::{Deserialize, Serialize};
-use std::{fmt::Display, str::FromStr};
+use std::{
+    fmt::{Display, Write},
+    str::FromStr,
+};
 
 /// Action of a record that stands for lost records.
 pub const DROPPED: &str = "audit.dropped";
@@ -10,10 +13,13 @@ pub const DROPPED: &str = "audit.dropped";
 pub const LOGIN: &str = "login";
 
 const NAME_BYTES_MAX: usize = 256;
-const RESOURCE_BYTES_MAX: usize = 8 << 10;
-const DETAIL_BYTES_MAX: usize = 8 << 10;
-/// A list that has reached this size only counts its further items.
-const LIST_BYTES_MAX: usize = 7 << 10;
+/// Maximum size of a resource or a detail. The longest names of 256 configs fit, and so do 10 000 IPv6 addresses.
+const TEXT_BYTES_MAX: usize = 1 << 20;
+/// Maximum size of a text that need not be complete, because its request has changed nothing.
+const SUMMARY_BYTES_MAX: usize = 7 << 10;
+/// Maximum size of a text in one log line. Container runtimes split lines at 16 KiB, which would break their JSON.
+const PART_BYTES_MAX: usize = 4 << 10;
+const SEPARATOR: &str = ", ";
 /// Estimated memory of a record without its texts. It is a constant, because all nodes must evict the same records.
 const RECORD_BYTES_MIN: usize = 256;
 
@@ -31,9 +37,9 @@ pub enum Category {
     Backup,
     /// Changes of configs.
     Config,
-    /// Settings of services, and overrides of instances.
+    /// Settings of services, instances that outlive their clients, and overrides.
     Registry,
-    /// Topology and administration of the cache.
+    /// Topology, administration and function libraries of the cache.
     Cache,
     /// Exports of configs and cache keys.
     Export,
@@ -46,7 +52,7 @@ pub enum Category {
 }
 
 impl Category {
-    /// Size of the records that are kept. This is part of the format, because it determines the result of `apply`.
+    /// Size of the records that are kept. The newest record comes on top.
     pub(crate) fn bytes_max(self) -> usize {
         match self {
             Self::Config => 8 << 20,
@@ -87,7 +93,7 @@ impl Event {
             actor: Box::default(),
             address: Box::default(),
             action: action.into(),
-            resource: truncated(resource, RESOURCE_BYTES_MAX),
+            resource: truncated(resource, TEXT_BYTES_MAX),
             detail: Box::default(),
         }
     }
@@ -96,10 +102,6 @@ impl Event {
     #[must_use]
     pub fn login(user: &str, address: impl Display, way: &str) -> Self {
         Self::new(Category::Login, LOGIN, truncated(way, NAME_BYTES_MAX)).by(user, address)
-    }
-
-    pub(crate) fn is_failed_login(&self) -> bool {
-        self.category == Category::Denial && &*self.action == LOGIN
     }
 
     /// Sets actor and address.
@@ -112,31 +114,87 @@ impl Event {
     /// Sets the detail.
     #[must_use]
     pub fn with(self, detail: impl Display) -> Self {
-        Self { detail: truncated(detail, DETAIL_BYTES_MAX), ..self }
+        Self { detail: truncated(detail, TEXT_BYTES_MAX), ..self }
+    }
+
+    /// Appends the identity of an external user to the detail. Unlike the name, it survives a renaming at the provider.
+    ///
+    /// It has no field of its own, so that every release stores and finds it.
+    #[must_use]
+    pub fn with_identity(self, provider: &str, subject: &str) -> Self {
+        let detail = format!("{} provider={provider} subject=\"{subject}\"", self.detail);
+        self.with(detail.trim_start())
+    }
+
+    /// Whether the resource and the detail have not been truncated. Otherwise the change must be rejected.
+    #[must_use]
+    pub fn is_complete(&self) -> bool {
+        self.resource.len() <= TEXT_BYTES_MAX && self.detail.len() <= TEXT_BYTES_MAX
+    }
+
+    /// Shortens long texts. Only for a request that has changed nothing.
+    #[must_use]
+    pub fn summarized(self) -> Self {
+        let resource = truncated(&self.resource, SUMMARY_BYTES_MAX);
+        Self { resource, detail: truncated(&self.detail, SUMMARY_BYTES_MAX), ..self }
+    }
+
+    /// The resource and the detail for each log line of this event. A long text is spread over several lines, and a short
+    /// one is repeated in each.
+    #[must_use]
+    pub fn parts(&self) -> Vec<(&str, &str)> {
+        let resources = split(&self.resource);
+        let details = split(&self.detail);
+        let numbers = 0..resources.len().max(details.len());
+        numbers.map(|number| (part(&resources, number), part(&details, number))).collect()
     }
 }
 
+fn part<'a>(parts: &[&'a str], number: usize) -> &'a str {
+    match parts {
+        [whole] => whole,
+        _ => parts.get(number).copied().unwrap_or_default(),
+    }
+}
+
+/// Splits a text between the names of a list, or else between words.
+fn split(mut text: &str) -> Vec<&str> {
+    let mut parts = Vec::new();
+    while text.len() > PART_BYTES_MAX {
+        let longest = &text[..boundary_from(text, PART_BYTES_MAX)];
+        let after = |separator: &str| Some(longest.rfind(separator)? + separator.len());
+        let end = after(SEPARATOR).or_else(|| after(" ")).unwrap_or(longest.len());
+        parts.push(&text[..end]);
+        text = &text[end..];
+    }
+    parts.push(text);
+    parts
+}
+
+/// The first character boundary at or after `start`.
+fn boundary_from(text: &str, start: usize) -> usize {
+    (start..text.len()).find(|end| text.is_char_boundary(*end)).unwrap_or(text.len())
+}
+
+/// A truncated text is a few bytes longer than `bytes_max`, which tells it from a complete one.
 fn truncated(value: impl Display, bytes_max: usize) -> Box<str> {
     let mut text = value.to_string();
     if text.len() > bytes_max {
-        let end = (0..=bytes_max).rfind(|end| text.is_char_boundary(*end));
-        text.truncate(end.unwrap_or_default());
+        text.truncate(boundary_from(&text, bytes_max));
         text.push('…');
     }
     text.into()
 }
 
-/// Joins names with commas. A long list ends with the number of the omitted names.
+/// Joins names with commas. It omits names only if no [complete](Event::is_complete) event can hold them.
 pub fn list(mut names: impl Iterator<Item = impl Display>) -> String {
     let mut text = names.next().map(|name| name.to_string()).unwrap_or_default();
-    while text.len() < LIST_BYTES_MAX {
-        let Some(name) = names.next() else { return text };
-        text += &format!(", {name}");
+    while text.len() <= TEXT_BYTES_MAX
+        && let Some(name) = names.next()
+    {
+        write!(text, "{SEPARATOR}{name}").expect("a string takes all text");
     }
-    match names.count() {
-        0 => text,
-        omitted => format!("{text} and {omitted} more"),
-    }
+    text
 }
 
 /// Result of an event.

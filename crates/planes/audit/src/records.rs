@@ -1,6 +1,6 @@
 //! The retained records.
 
-use crate::{Category, Record, Reply, Request, rows};
+use crate::{Category, Record, Reply, Request, rows, usage::Usage};
 use base::Row;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -16,48 +16,6 @@ pub(crate) struct Records {
     categories: BTreeMap<Category, Usage>,
 }
 
-/// The records of one category.
-#[derive(Debug, Default)]
-struct Usage {
-    all: Share,
-    by_actor: BTreeMap<Box<str>, Share>,
-}
-
-#[derive(Debug, Default)]
-struct Share {
-    ids: BTreeSet<u64>,
-    bytes: usize,
-}
-
-impl Usage {
-    fn add(&mut self, id: u64, record: &Record) {
-        let own = self.by_actor.entry(record.event.actor.clone()).or_default();
-        for share in [&mut self.all, own] {
-            share.ids.insert(id);
-            share.bytes += record.bytes();
-        }
-    }
-
-    fn remove(&mut self, id: u64, record: &Record) {
-        let own = self.by_actor.get_mut(&record.event.actor).expect("each record is counted");
-        for share in [&mut self.all, &mut *own] {
-            share.ids.remove(&id);
-            share.bytes -= record.bytes();
-        }
-        if own.ids.is_empty() {
-            self.by_actor.remove(&record.event.actor);
-        }
-    }
-
-    /// The next record that must make room for `added`. An actor with more than half of the room evicts only its own.
-    fn surplus(&self, added: &Record) -> Option<u64> {
-        let bytes_max = added.category().bytes_max();
-        let own = &self.by_actor[&added.event.actor];
-        let share = if own.bytes > bytes_max / 2 { own } else { &self.all };
-        share.ids.first().copied().filter(|_| self.all.bytes > bytes_max && share.ids.len() > 1)
-    }
-}
-
 impl Records {
     /// Adds a record, and evicts old ones of its category. Returns the changed rows.
     pub(crate) fn append(&mut self, record: Arc<Record>) -> Vec<Row> {
@@ -66,11 +24,13 @@ impl Records {
         let mut changed = Vec::with_capacity(2);
         changed.push(rows::record(id, &record));
         let usage = self.categories.entry(record.category()).or_default();
-        usage.add(id, &record);
-        while let Some(oldest) = usage.surplus(&record) {
+        let bytes_max = record.category().bytes_max();
+        // The new record counts only afterwards. Otherwise the other actors would have to make room for a very large one.
+        while let Some(&oldest) = usage.eviction_candidates(bytes_max).and_then(BTreeSet::first) {
             usage.remove(oldest, &self.by_id.remove(&oldest).expect("each id has a record"));
             changed.push(rows::no_record(oldest));
         }
+        usage.add(id, &record);
         self.by_id.insert(id, record);
         changed
     }

@@ -15,9 +15,6 @@ const FAILING_ADDRESSES_MAX: usize = 32;
 
 /// Lets the first of equal events pass at once, and counts the others until the end of a period.
 ///
-/// Of failed logins, only the first from each address passes. Anybody can see the log index grow, so a record for each new
-/// actor would reveal which users exist.
-///
 /// The memory is bounded if actors are existing users, because beyond the limits each adds only one event per action.
 #[derive(Debug, Default)]
 pub struct Repeats {
@@ -31,15 +28,24 @@ pub struct Repeats {
 
 impl Repeats {
     /// Returns the record if it must be written now.
-    pub fn admit(&mut self, now: Instant, mut record: Record) -> Option<Record> {
+    pub fn admit(&mut self, now: Instant, record: Record) -> Option<Record> {
         self.end.get_or_insert(now.after(PERIOD));
-        let is_failed_login = record.event.is_failed_login();
-        if is_failed_login
-            && self.failing_addresses.len() < FAILING_ADDRESSES_MAX
+        self.count(record, true)
+    }
+
+    /// Like [`Self::admit`], for a failed login with an unverified name. Only the first from each address passes. Anybody can
+    /// see the log index grow, so a record for each new actor would reveal which users exist.
+    pub fn admit_guess(&mut self, now: Instant, record: Record) -> Option<Record> {
+        self.end.get_or_insert(now.after(PERIOD));
+        if self.failing_addresses.len() < FAILING_ADDRESSES_MAX
             && self.failing_addresses.insert(record.event.address.clone())
         {
             return Some(record);
         }
+        self.count(record, false)
+    }
+
+    fn count(&mut self, mut record: Record, may_pass: bool) -> Option<Record> {
         let key = |record: &Record| (record.event.clone(), record.outcome);
         if !self.seen.contains_key(&key(&record)) && !self.reserve(&record.event) {
             let Event { category, actor, action, .. } = &record.event;
@@ -47,7 +53,7 @@ impl Repeats {
         }
         let is_first = !self.seen.contains_key(&key(&record));
         let repeated = self.seen.entry(key(&record)).or_default();
-        if is_first && !is_failed_login {
+        if is_first && may_pass {
             return Some(record);
         }
         record.count += repeated.as_ref().map_or(0, |earlier| earlier.count);

@@ -47,7 +47,7 @@ fn flood_of_denials_evicts_only_denials() {
     }
     assert_eq!(search(&mut audit, by("ann")).len(), 1);
     let denials = search(&mut audit, by(""));
-    let bytes: usize = denials.iter().map(|record| record.bytes()).sum();
+    let bytes: usize = denials[1..].iter().map(|record| record.bytes()).sum();
     assert!(bytes <= Category::Denial.bytes_max() && denials.len() > 3_000);
     assert!(denials.iter().zip((0..10_000).rev()).all(|(record, at_ms)| record.at_ms == at_ms));
 }
@@ -178,7 +178,7 @@ fn time_of_a_record_does_not_reveal_that_a_user_exists() {
     let is_written_at_once = ["(unknown)", "(unknown)", "ann"].map(|actor| {
         let event = Event::new(Category::Denial, LOGIN, "/v1/login").by(actor, "127.0.0.1");
         let failure = Record { event, ..record(Category::Denial, actor, 0) };
-        repeats.admit(Instant::START, failure).is_some()
+        repeats.admit_guess(Instant::START, failure).is_some()
     });
     assert_eq!(is_written_at_once, [true, false, false]);
     let later = repeats.end_period();
@@ -186,12 +186,58 @@ fn time_of_a_record_does_not_reveal_that_a_user_exists() {
 }
 
 #[test]
-fn long_texts_are_truncated() {
-    let long = "配".repeat(100_000);
-    let event = Event::new(Category::Config, "test.act", &long).by(&long, &long).with(&long);
-    assert!(Record { event, ..record(Category::Config, "", 0) }.bytes() < 20_000);
-    assert_eq!(list(1..4), "1, 2, 3");
-    assert!(Event::new(Category::Config, "", list(0..10_000)).resource.ends_with(" more"));
+fn truncated_event_is_incomplete() {
+    for padding in ["", "a", "ab", "abc"] {
+        let long = format!("{padding}{}", "𠮷".repeat(300_000));
+        let event = Event::new(Category::Config, "test.act", "").by(&long, &long).with(&long);
+        assert!(!event.is_complete());
+        let event = event.summarized();
+        assert!(Record { event, ..record(Category::Config, "", 0) }.bytes() < 8 << 10);
+    }
+    assert!(!Event::new(Category::Config, "", list(0..u64::MAX)).is_complete());
+}
+
+#[test]
+fn long_list_is_split_between_its_names() {
+    let event = Event::new(Category::Registry, "test.act", "web").with(list(0..10_000));
+    let parts = event.parts();
+    assert!(parts.iter().all(|(resource, detail)| *resource == "web" && detail.len() < 5_000));
+    let names = parts.iter().flat_map(|(_, detail)| detail.split_terminator(", "));
+    assert!(names.eq((0..10_000).map(|number| number.to_string())));
+}
+
+#[test]
+fn flood_of_several_actors_evicts_only_their_records() {
+    for (actors, padding) in [(2, 0), (50, 0), (5, 1 << 20)] {
+        let mut audit = empty();
+        for number in 0..30 {
+            audit.append(record(Category::Cluster, "ann", number).into());
+        }
+        for number in 0..(10 << 20) / (1_000 + padding) {
+            let mut flood = record(Category::Cluster, &format!("eve{}", number % actors), number);
+            flood.event = flood.event.with("x".repeat(padding));
+            audit.append(flood.into());
+        }
+        assert_eq!(search(&mut audit, by("ann")).len(), 30, "{actors} actors");
+        let older = search(&mut audit, Filter::default()).split_off(1);
+        assert!(older.iter().map(|it| it.bytes()).sum::<usize>() <= Category::Cluster.bytes_max());
+    }
+}
+
+#[test]
+fn full_queue_drops_only_records_of_the_flooding_actor() {
+    let mut audit = empty();
+    for (actor, count) in [("eve", 5_000), ("ann", 30)] {
+        for number in 0..count {
+            audit.step(Now::START, Input::Submit(record(Category::Cache, actor, number).into()));
+        }
+    }
+    while let Some(Output::ProposeInternal(command)) = audit.poll() {
+        audit.apply(command);
+        audit.step(Now::START, Input::Wake);
+    }
+    assert_eq!(search(&mut audit, by("ann")).len(), 30);
+    assert_eq!(search(&mut audit, by("eve")).iter().map(|it| it.count).sum::<u64>(), 5_000);
 }
 
 #[test]

@@ -72,6 +72,16 @@ impl Naming {
         }
     }
 
+    /// Whether the request is a beat for a known instance, and therefore registers nothing.
+    #[must_use]
+    pub fn is_renewal(&self, request: &Request) -> bool {
+        let Request::Beat { client, service, ip, port, cluster_name, .. } = request else {
+            return false;
+        };
+        let key = self.key_of(client.clone(), service, ip.clone(), *port, cluster_name.clone());
+        self.ephemeral.is_known(&key)
+    }
+
     /// Executes a request and responds to it.
     pub(crate) fn execute(&mut self, from: ConnectionId, id: RequestId, request: Request) {
         let registered = registered_instances(&request);

@@ -1,9 +1,9 @@
 //! Audit records of events that the node does not see, and the queue of all records for the server log.
 
 use crate::{Host, Signal, limits, mutex::lock};
-use access::{Denial, DeniedRequest};
+use access::{Denial, DeniedRequest, Origin};
 use audit::{Category, Event, Outcome, Record, Repeats};
-use base::Now;
+use base::{Instant, Now};
 use edge::Views;
 use node::Input;
 use std::sync::{Arc, Mutex};
@@ -47,12 +47,13 @@ impl Host {
     /// Records an event of a store. It never steps the node, so the store's thread may call it.
     pub fn audit_store(&self, now: Now, audited: Audited) {
         match audited {
-            Audited::Change(event, outcome) => self.audit(now, event, outcome),
+            Audited::Change(event, outcome) => self.audit(now, self.identify(event), outcome),
             Audited::Repeatable { event, outcome, count } => {
-                let record = Record { at_ms: now.unix_ms, node: self.id, event, outcome, count };
-                self.submit_repeatable(now, record);
+                let record =
+                    Record { count, ..self.new_record(now, self.identify(event), outcome) };
+                self.submit_repeatable(now, record, Repeats::admit);
             }
-            Audited::Denied(request) => self.audit_denial(now, &self.mask_user(request), ""),
+            Audited::Denied(request) => self.audit_denial(now, &request, ""),
         }
     }
 
@@ -67,33 +68,55 @@ impl Host {
         DeniedRequest { user: UNKNOWN_USER.into(), ..denied }
     }
 
-    /// `denied` must come from [`Self::mask_user`].
+    /// Adds provider and subject, if the actor is an external user. The actor must be authenticated.
+    pub(crate) fn identify(&self, event: Event) -> Event {
+        match self.views.access().origins.get(&*event.actor) {
+            Some(Origin::External { provider, subject }) => {
+                event.with_identity(provider.label(), subject)
+            }
+            Some(Origin::ApiToken(_)) | None => event,
+        }
+    }
+
+    pub(crate) fn audit_login(&self, now: Now, event: Event) {
+        let record = self.new_record(now, self.identify(event), Outcome::Ok);
+        self.submit_repeatable(now, record, Repeats::admit);
+    }
+
     pub(crate) fn audit_denial(&self, now: Now, denied: &DeniedRequest, needed: &str) {
-        let DeniedRequest { why, user, address, request } = denied;
-        let is_login = matches!(why, Denial::WrongPassword | Denial::TooManyFailures);
+        let DeniedRequest { why, user, address, request, is_login } =
+            self.mask_user(denied.clone());
         let action = if is_login { audit::LOGIN } else { "request" };
-        let event = Event::new(Category::Denial, action, request).by(user, address);
+        let event = Event::new(Category::Denial, action, request).by(&user, address);
         let event = match needed {
             "" => event.with(why.label()),
             // Anybody can choose this name, so it must not take the room of many records.
             needed => event.with(format_args!("{}: {needed:.256}", why.label())),
         };
-        self.audit(now, event, Outcome::Denied);
+        // After a failed login, the stored user with this name may be somebody else.
+        let event = if is_login { event } else { self.identify(event) };
+        let is_guess = is_login && why != Denial::NoRight;
+        let admit = if is_guess { Repeats::admit_guess } else { Repeats::admit };
+        self.submit_repeatable(now, self.new_record(now, event, Outcome::Denied), admit);
     }
 
     pub(crate) fn audit(&self, now: Now, event: Event, outcome: Outcome) {
-        let record = Record { at_ms: now.unix_ms, node: self.id, event, outcome, count: 1 };
-        if matches!(record.event.category, Category::Login | Category::Denial) {
-            self.submit_repeatable(now, record);
-        } else {
-            self.submit_record(now, record);
-        }
+        self.submit_record(now, self.new_record(now, event, outcome));
+    }
+
+    fn new_record(&self, now: Now, event: Event, outcome: Outcome) -> Record {
+        Record { at_ms: now.unix_ms, node: self.id, event, outcome, count: 1 }
     }
 
     /// Repetitions are only counted, so that a flood of them causes few writes.
-    fn submit_repeatable(&self, now: Now, record: Record) {
+    fn submit_repeatable(
+        &self,
+        now: Now,
+        record: Record,
+        admit: fn(&mut Repeats, Instant, Record) -> Option<Record>,
+    ) {
         let mut repeats = lock(&self.auditing.repeats);
-        if let Some(record) = repeats.admit(now.instant, record) {
+        if let Some(record) = admit(&mut repeats, now.instant, record) {
             self.set_deadline(|timers| &mut timers.audit, repeats.deadline());
             drop(repeats);
             self.submit_record(now, record);

@@ -6,7 +6,7 @@
 use crate::{Node, Output, command::Origin, planes::Command, requests::Waiter};
 use audit::{Audit, Category, Event, Outcome, Record};
 use base::NodeId;
-use edge::{Reply, Unavailable};
+use edge::{Reply, Request, Unavailable};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
@@ -25,7 +25,11 @@ impl AuditedRequest {
 }
 
 impl Node {
-    pub(crate) fn audit_request(&mut self, waiter: Waiter, event: Box<Event>) {
+    pub(crate) fn audit_request(&mut self, waiter: Waiter, request: &Request, event: Box<Event>) {
+        // Some clients repeat their whole instance in each heartbeat.
+        if matches!(request, Request::Naming(it) if self.planes.naming.is_renewal(it)) {
+            return;
+        }
         self.audited.insert(waiter, AuditedRequest { at_ms: self.now.unix_ms, event });
     }
 
@@ -48,6 +52,11 @@ impl Node {
         self.step_shards(shards::Input::Request { from: to, id, request });
     }
 
+    /// Whether the record of a request would omit some of its items.
+    pub(crate) fn exceeds_audit_record(&self, waiter: Waiter) -> bool {
+        self.audited.get(&waiter).is_some_and(|request| !request.event.is_complete())
+    }
+
     /// Takes the event for the log entry of a command.
     pub(crate) fn take_audited(
         &mut self,
@@ -61,8 +70,12 @@ impl Node {
 
     /// Records a request that has ended without a log entry of its own.
     pub(crate) fn audit_reply(&mut self, waiter: Waiter, reply: &Reply) {
-        let Some(request) = self.audited.remove(&waiter) else { return };
-        let record = request.into_record(self.id, reply.audit_outcome());
+        let Some(mut request) = self.audited.remove(&waiter) else { return };
+        let outcome = reply.audit_outcome();
+        if outcome != Outcome::Ok {
+            *request.event = request.event.summarized();
+        }
+        let record = request.into_record(self.id, outcome);
         self.outputs.push_back(Output::Audited(Arc::clone(&record)));
         self.planes.audit.step(self.now, audit::Input::Submit(record));
     }

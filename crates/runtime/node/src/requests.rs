@@ -30,7 +30,7 @@ impl Node {
         audit: Option<Box<audit::Event>>,
     ) {
         if let Some(event) = audit {
-            self.audit_request(waiter, event);
+            self.audit_request(waiter, &request, event);
         }
         match authorization {
             Some(user) => self.user_request(waiter, request, user),
@@ -110,6 +110,9 @@ impl Node {
             return self.reply(to, id, Reply::Unavailable(Unavailable::Overloaded));
         }
         let waiter = Waiter { to, id };
+        if self.exceeds_audit_record(waiter) {
+            return self.reply(to, id, Reply::Unavailable(Unavailable::TooLarge));
+        }
         let authorization = self.authorizations.take(waiter);
         let requester = Requester { authorization, audit: self.take_audited(waiter, &command) };
         self.step_proposals(proposals::Input::Write(waiter, command, requester));

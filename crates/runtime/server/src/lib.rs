@@ -61,7 +61,7 @@ pub use bind::{BoundServer, bind, bind_cluster};
 pub use check::check;
 pub use edge::ListenerKind;
 pub use lab::{LabError, LabFuture, LabListener, LabNode, LabRequest, LabRoutes};
-pub use log_queue::LogQueue;
+pub use log_queue::{LineKind, LogQueue};
 pub use nacos_console::NacosConsoleError;
 pub use open_files::raise_open_files_limit;
 pub use peer::{DialFuture, Dialer, PeerCertificates};

@@ -2,8 +2,13 @@
 //! of value. `node` and `name` are id and name of the node that writes the line; `member` and
 //! `member_name` are those of another node. Lines have ids, too, because names can change.
 
-use crate::{Settings, open_files, phase::Phase, waker};
-use access::Denial;
+use crate::{
+    Settings,
+    log_queue::{self, AUDIT_EVENT, LineKind},
+    open_files,
+    phase::Phase,
+    waker,
+};
 use base::NodeId;
 use edge::{Health, HealthState};
 use host::{AuditLines, Denials, Host, MemberNotice, Notice, Signal};
@@ -274,19 +279,25 @@ fn log_member(member: NodeId, member_name: Option<&str>, change: MemberNotice) {
 
 fn log_audit(lines: &AuditLines) {
     for record in &lines.records {
-        let audit::Event { category: _, actor, address, action, resource, detail } = &record.event;
-        tracing::info!(
-            actor = &**actor,
-            address = &**address,
-            action = &**action,
-            resource = &**resource,
-            detail = &**detail,
-            result = record.outcome.name(),
-            count = record.count,
-            "audit"
-        );
+        let audit::Event { actor, address, action, .. } = &record.event;
+        let parts = record.event.parts();
+        for (index, (resource, detail)) in parts.iter().enumerate() {
+            tracing::info!(
+                name: AUDIT_EVENT,
+                actor = &**actor,
+                address = &**address,
+                action = &**action,
+                resource,
+                detail,
+                result = record.outcome.name(),
+                count = record.count,
+                part = (parts.len() > 1).then(|| format!("{}/{}", index + 1, parts.len())),
+                "audit"
+            );
+        }
     }
     if lines.dropped > 0 {
+        log_queue::count_dropped(LineKind::Audit, lines.dropped);
         tracing::warn!(count = lines.dropped, "further audit lines suppressed");
     }
 }
@@ -297,16 +308,10 @@ fn log_denials(denials: Denials) {
     for (denied, count) in of_users.chain(requests.by_ref().take(DENIALS_PER_INTERVAL)) {
         let (user, client, request) = (&*denied.user, &*denied.address, &*denied.request);
         let reason = denied.why.label();
-        match denied.why {
-            Denial::WrongPassword | Denial::TooManyFailures => {
-                tracing::warn!(user, client, reason, request, count, "login refused");
-            }
-            Denial::NoCredential
-            | Denial::TokenExpired
-            | Denial::TokenInvalid
-            | Denial::NoRight => {
-                tracing::warn!(user, client, reason, request, count, "request denied");
-            }
+        if denied.is_login {
+            tracing::warn!(user, client, reason, request, count, "login refused");
+        } else {
+            tracing::warn!(user, client, reason, request, count, "request denied");
         }
     }
     let count = requests.map(|(_, count)| count).sum::<u64>() + denials.others_count;

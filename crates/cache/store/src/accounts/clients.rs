@@ -110,6 +110,7 @@ impl Session {
                     return reply.error(&WRONG_PASSWORD);
                 };
                 if !self.may_continue_with(&rights) {
+                    state.audit_failed_login(self, access::Denial::NoRight);
                     return self.fail(&FEWER_RIGHTS, output);
                 }
                 self.caller.rights = rights;
@@ -133,7 +134,7 @@ impl Session {
             (AccountReply::Starting, _) => reply.error(&STARTING),
             (AccountReply::Failed(reason), Some(Waits::Auth | Waits::Hello(_))) => {
                 if reason.starts_with(TOO_MANY_FAILURES) {
-                    state.audit_denial(self, access::Denial::TooManyFailures, self.last_command);
+                    state.audit_failed_login(self, access::Denial::TooManyFailures);
                 }
                 reply.error(&format_args!("ERR the password cannot be checked: {reason}"));
             }

@@ -9,7 +9,7 @@
 mod show;
 
 use super::{Context, Handler, script, shown};
-use crate::inline;
+use crate::{auditing::change_libraries, inline};
 use keyspace::{CommandError, Library, Owner};
 use lua::Globals;
 use std::collections::BTreeSet;
@@ -17,10 +17,10 @@ use std::collections::BTreeSet;
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("fcall", |context| call(context, false)),
     ("fcall_ro", |context| call(context, true)),
-    ("function|load", load),
-    ("function|restore", restore),
-    ("function|delete", delete),
-    ("function|flush", flush),
+    ("function|load", |context| change_libraries(context, load)),
+    ("function|restore", |context| change_libraries(context, restore)),
+    ("function|delete", |context| change_libraries(context, delete)),
+    ("function|flush", |context| change_libraries(context, flush)),
     ("function|dump", show::dump),
     ("function|list", show::list),
     ("function|stats", show::stats),

@@ -243,6 +243,8 @@ pub enum Notice {
     MemoryLow(u64),
     /// A script has called `redis.log`.
     Script(LogLevel, String),
+    /// Scripts have reached their limit of log lines, so further ones are dropped for a few seconds.
+    ScriptLogLimited,
 }
 
 /// Values for metrics.

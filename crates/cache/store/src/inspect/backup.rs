@@ -234,7 +234,10 @@ impl Store {
             // An empty batch only asks for the state, which a script does not hinder.
             if !commands.is_empty() {
                 self.state.check_idle()?;
-                self.run_batch(&commands).map_err(KeysRefusal::Failed)?;
+                let before = self.state.keyspace.libraries().clone();
+                let result = self.run_batch(&commands);
+                self.state.audit_libraries(&before, &piece.user, &piece.address, "import");
+                result.map_err(KeysRefusal::Failed)?;
             }
         }
         let StoreState { facts, replication, keyspace, .. } = &self.state;

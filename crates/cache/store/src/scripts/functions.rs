@@ -202,7 +202,7 @@ impl StoreState {
             }
             shares::check_size(library.text().len())?;
             let compiled = scratch.compile(library, globals, &limits, &mut |level, line| {
-                self.log_line(level, line)
+                self.log.push(self.now.instant, level, &line);
             })?;
             for function in &compiled.functions {
                 if !names.insert(function.name.to_lowercase()) {

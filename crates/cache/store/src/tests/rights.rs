@@ -322,3 +322,52 @@ fn administrative_commands_are_audited_without_values() {
         assert!(crate::auditing::is_audited(command), "{name}");
     }
 }
+
+fn load(name: &str, version: usize) -> String {
+    let code = format!("redis.register_function('{name}', function() return {version} end)");
+    format!(r##"FUNCTION LOAD REPLACE "#!lua name={name}\n{code}""##)
+}
+
+#[test]
+fn only_changed_libraries_are_audited() {
+    let mut store = TestStore::new();
+    let mut view = View::clone(store.clients.state.access.as_ref().expect("users"));
+    view.roles.insert("bob".into(), ["ROLE_ADMIN".into()].into());
+    store.clients.set_access(view.into());
+    let bob = store.log_in("bob");
+    take_audited(&mut store.clients);
+    for (name, version) in [("a", 1), ("a", 1), ("a", 2), ("b", 1), ("c", 1)] {
+        store.ask(bob, &load(name, version));
+    }
+    store.ask(bob, "MULTI\r\nFUNCTION DELETE b\r\nFUNCTION FLUSH\r\nEXEC");
+    let lines = take_audited(&mut store.clients).into_iter().map(|audited| match audited {
+        crate::Audited::Change(it, _) => format!("{} {} {}", it.actor, it.action, it.resource),
+        other => panic!("{other:?}"),
+    });
+    let expected = ["load a", "load a", "load b", "load c", "delete b", "delete a, c"];
+    assert_eq!(lines.collect::<Vec<_>>(), expected.map(|it| format!("bob function.{it}")));
+}
+
+#[test]
+fn library_changes_are_limited_for_each_user() {
+    let mut store = TestStore::new();
+    let ann = store.log_in("ann");
+    let bob = store.log_in("bob");
+    let rejected =
+        (0..300).position(|version| store.ask(ann, &load("a", version)).contains("limit"));
+    assert_eq!(rejected, Some(256));
+    assert_eq!(store.ask(bob, &load("b", 0)), "$1 b ");
+    store.clients.begin_turn(Now::START.after(Duration::from_secs(60)));
+    assert_eq!(store.ask(ann, &load("a", 0)), "$1 a ");
+}
+
+#[test]
+fn flood_of_denials_hides_no_failed_login() {
+    let mut store = TestStore::new();
+    let ann = store.log_in("ann");
+    store.ask(ann, &format!("{}AUTH bob guess", "GET b\r\n".repeat(300)));
+    store.clients.end_account_request(ann, AccountReply::Wrong);
+    let failed =
+        access::DeniedRequest::new(access::Denial::WrongPassword, "bob", "127.0.0.1", "redis AUTH");
+    assert!(take_audited(&mut store.clients).contains(&crate::Audited::Denied(failed)));
+}

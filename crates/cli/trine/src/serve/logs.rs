@@ -2,7 +2,7 @@
 //! characters are escaped, because logged names and ids can come from clients.
 
 use serde_json::{Map, Value};
-use server::{LogFormat, LogLevel, LogQueue};
+use server::{LineKind, LogFormat, LogLevel, LogQueue};
 use std::{
     fmt::{self, Debug, Write},
     io::IsTerminal,
@@ -22,6 +22,7 @@ use tracing_subscriber::{
         FmtContext, FormatEvent, FormatFields, FormattedFields,
         format::Writer,
         time::{FormatTime, SystemTime},
+        writer::MakeWriterExt,
     },
     layer::SubscriberExt,
     registry::LookupSpan,
@@ -59,8 +60,12 @@ pub(super) fn start(format: LogFormat, level: LogLevel) -> impl Fn(LogLevel) + S
         }
     };
     let (levels, handle) = reload::Layer::new(levels(level));
+    let writer_of = |kind| move || QUEUE.writer(kind);
+    let writer = writer_of(LineKind::Audit)
+        .with_filter(|event| LineKind::of(event) == LineKind::Audit)
+        .or_else(writer_of(LineKind::Other));
     let lines = tracing_subscriber::fmt::layer()
-        .with_writer(Arc::clone(&QUEUE))
+        .with_writer(writer)
         .fmt_fields(SpanFields)
         .event_format(LineFormat { json });
     tracing_subscriber::registry().with(lines).with(levels).init();

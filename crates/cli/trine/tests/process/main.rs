@@ -4,6 +4,7 @@
 #![allow(missing_docs, clippy::disallowed_methods)] // real processes need real time
 
 mod allocator;
+mod audit_lines;
 mod cluster;
 mod command_line;
 #[path = "../harness/mod.rs"]

@@ -34,7 +34,8 @@ fn of_change(change: &Change, actor: &str) -> Event {
         }
         // Any user of the provider causes this one, so it must not evict the changes of administrators.
         C::SyncExternalUser(user) => Event::new(Category::Login, "user.sync", &user.name)
-            .with(audit::list(user.roles.iter())),
+            .with(audit::list(user.roles.iter()))
+            .with_identity(user.provider.label(), &user.subject),
         C::CreateApiToken { name, role, .. } => event("token.create", name).with(role),
         C::RevokeApiToken { name } => event("token.revoke", name),
         C::RotateTokenKey { grace_ms, .. } => {

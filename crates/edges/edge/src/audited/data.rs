@@ -1,9 +1,14 @@
 //! Audit events for configs and the registry.
 
 use audit::{Category, Event, list};
+use base::Duration;
 use config::{ConfigKey, RetentionPatch, RolloutRequest, SizeLimit};
-use naming::{Edit, FieldEdit, InstanceAddress, ServiceKey};
+use naming::{ClientId, Edit, FieldEdit, Instance, InstanceAddress, ServiceKey};
 use std::fmt::Display;
+
+/// An ephemeral instance that stays listed for longer than this without a heartbeat is recorded like a persistent one.
+/// The copies of a migration from Nacos stay below it.
+const UNRECORDED_TIMEOUT_MAX: Duration = Duration::from_secs(15 * 60);
 
 pub(super) fn of_configs(request: &config::Request) -> Option<Event> {
     use config::Request as R;
@@ -86,6 +91,14 @@ pub(super) fn of_registry(request: &naming::Request) -> Option<Event> {
             .with(format_args!("{} {}", list(addresses.iter().map(name)), edited_fields(edit))),
         R::SetHealth { service, address, healthy } => event("instance.override", service)
             .with(format_args!("{} healthy={healthy}", name(address))),
+        R::RegisterPersistent { service, instance } => {
+            of_registration(service, instance, "persistent")
+        }
+        R::Register { client: ClientId::Address { .. }, service, instance }
+        | R::Beat { service, full: Some(instance), .. } => {
+            let timeout = instance.removal_timeout().filter(|it| *it > UNRECORDED_TIMEOUT_MAX)?;
+            of_registration(service, instance, &format!("timeout={}s", timeout.as_secs()))
+        }
         // No heartbeat brings a persistent instance back, so its removal is as lasting as an override.
         R::DeregisterPersistent { service, ip, port } => {
             event("instance.deregister", service).with(format_args!("{ip}:{port}"))
@@ -95,7 +108,6 @@ pub(super) fn of_registry(request: &naming::Request) -> Option<Event> {
             .with(format_args!("{switch:?}")),
         R::Register { .. }
         | R::RegisterBatch { .. }
-        | R::RegisterPersistent { .. }
         | R::Deregister { .. }
         | R::Beat { .. }
         | R::Subscribe { .. }
@@ -119,6 +131,13 @@ pub(super) fn of_registry(request: &naming::Request) -> Option<Event> {
         | R::Count
         | R::Subscribers { .. } => return None,
     })
+}
+
+fn of_registration(service: &ServiceKey, instance: &Instance, lifetime: &str) -> Event {
+    let Instance { ip, port, cluster_name, enabled, healthy, weight, .. } = instance;
+    Event::new(Category::Registry, "instance.register", service).with(format_args!(
+        "{ip}:{port} {lifetime}, cluster={cluster_name}, enabled={enabled}, healthy={healthy}, weight={weight}"
+    ))
 }
 
 /// Metadata can contain credentials, so only its change is mentioned.

@@ -13,9 +13,8 @@ impl Reply {
             Self::Naming(naming::Reply::Outcome(outcome)) => of_registry(outcome),
             Self::Cluster(membership::Reply::Outcome(outcome)) => of_cluster(outcome),
             Self::Host(reply) => of_host(reply),
-            Self::Naming(naming::Reply::Done) | Self::Cluster(membership::Reply::Leads(_)) => {
-                Outcome::Ok
-            }
+            Self::Naming(naming::Reply::Done | naming::Reply::Beat { known: true, .. })
+            | Self::Cluster(membership::Reply::Leads(_)) => Outcome::Ok,
             // Searches are not audited, so `Audit` answers the announcement of a procedure.
             Self::Audit(_) | Self::Shards(shards::Reply::Begun(_)) | Self::Moved { .. } => {
                 Outcome::Begun
@@ -28,7 +27,7 @@ impl Reply {
             Self::Unavailable(_)
             | Self::Config(config::Reply::Refused(_))
             | Self::Access(access::Reply::Refused(_))
-            | Self::Naming(naming::Reply::Refused(_))
+            | Self::Naming(naming::Reply::Refused(_) | naming::Reply::Beat { known: false, .. })
             | Self::Cluster(membership::Reply::Refused(_))
             | Self::Shards(shards::Reply::Refused(_)) => Outcome::Failed,
             _ => Outcome::Unknown,

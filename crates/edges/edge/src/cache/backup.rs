@@ -27,7 +27,7 @@ pub struct ExportPart {
 }
 
 /// A piece of a *batch*: whole commands, which a store runs in one turn once it has them all.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BatchPiece {
     /// Random number by which the client names its restore.
     pub id: u64,
@@ -37,6 +37,10 @@ pub struct BatchPiece {
     pub commands: Bytes,
     /// Whether the batch ends here.
     pub is_last: bool,
+    /// The sender, for the audit records of the function libraries in the batch.
+    pub user: Box<str>,
+    /// IP address of the sender.
+    pub address: Box<str>,
 }
 
 /// State of a store that has accepted a [`BatchPiece`].

@@ -207,7 +207,14 @@ impl CallState {
                 self.principal.name()
             }
         };
-        DeniedRequest::new(why, user, &self.client_ip(facts).to_string(), &transport.request_name())
+        let address = self.client_ip(facts).to_string();
+        let denied = DeniedRequest::new(why, user, &address, &transport.request_name());
+        match (&self.attempt, &self.credential, &self.principal) {
+            (Attempt::Login(_), _, _) | (_, Credential::Password { .. }, Principal::Anonymous) => {
+                denied.of_login()
+            }
+            _ => denied,
+        }
     }
 
     /// Instances that the call tries to register.

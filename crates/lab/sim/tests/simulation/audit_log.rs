@@ -260,7 +260,7 @@ fn removed_persistent_instance_and_new_retention_are_recorded() {
     admin.succeed(&mut world, &format!("POST {instance}"));
     admin.succeed(&mut world, &format!("DELETE {instance}"));
     let removed = ["instance.deregister public/DEFAULT_GROUP@@db ok 127.0.0.9:80"];
-    assert_eq!(lines(&mut world, &admin, "event=instance."), removed);
+    assert_eq!(lines(&mut world, &admin, "event=instance.deregister"), removed);
 
     admin.succeed(&mut world, r#"PATCH /v1/config-retention {"max_versions": 5}"#);
     let limited = ["config.history.limit cluster ok versions=5"];

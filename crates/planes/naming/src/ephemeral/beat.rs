@@ -72,6 +72,14 @@ fn duration_in(instance: &Instance, name: &str) -> Option<Duration> {
     instance.metadata.get(name)?.parse().ok().map(Duration::from_millis)
 }
 
+impl Instance {
+    /// Time without beats after which the instance of an HTTP client is removed, if its metadata sets one.
+    #[must_use]
+    pub fn removal_timeout(&self) -> Option<Duration> {
+        duration_in(self, "preserved.ip.delete.timeout")
+    }
+}
+
 /// Interval between beats for an instance without one in its metadata.
 pub(crate) fn default_beat_interval(context: &Context) -> Duration {
     let interval = context.switches.beat_interval_ms;
@@ -85,6 +93,11 @@ pub(crate) fn beat_interval(context: &Context, instance: &Instance) -> Duration 
 }
 
 impl Ephemeral {
+    /// Whether a beat would find its instance.
+    pub(crate) fn is_known(&self, key: &RegistrationKey) -> bool {
+        self.find(key).is_some()
+    }
+
     /// Processes a beat of a known instance. Returns the interval until the next one, or `None` if the instance is
     /// unknown.
     pub(crate) fn beat(
@@ -158,8 +171,7 @@ impl Ephemeral {
         let (instance, last_seen) = (&entry.value.instance, entry.last_seen);
         let unhealthy_after = duration_in(instance, "preserved.heart.beat.timeout")
             .unwrap_or(context.settings.unhealthy_after);
-        let removed_after = duration_in(instance, "preserved.ip.delete.timeout")
-            .unwrap_or(context.settings.removed_after);
+        let removed_after = instance.removal_timeout().unwrap_or(context.settings.removed_after);
         let usual = check_beats(now, last_seen, instance.healthy, unhealthy_after, removed_after);
         match with_hold(context, usual, instance, last_seen) {
             BeatCheck::Wait(at) => {

@@ -35,7 +35,7 @@ impl HostedSession for Session {
             host.counters.reject(limit);
         }
         state.session.denied().for_each(|(request, needed)| host.deny(now, request, &needed));
-        state.session.logins().for_each(|event| host.audit(now, event, audit::Outcome::Ok));
+        state.session.logins().for_each(|event| host.audit_login(now, event));
         while let Some(output) = state.session.poll() {
             match output {
                 Output::Http { call, response } => host.send_http(slot, call, response),

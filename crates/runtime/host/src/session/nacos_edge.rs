@@ -49,10 +49,10 @@ impl HostedSession for Session {
                     host.deny_registrations(slot.id(), request.why, instances);
                     host.deny(now, request, &needed);
                 }
-                Metric::LoggedIn(event) => host.audit(now, event, audit::Outcome::Ok),
+                Metric::LoggedIn(event) => host.audit_login(now, event),
                 Metric::LoginFailed(request) => host.audit_denial(now, &request, ""),
                 Metric::Admitted(request) => {
-                    if request.denied.why == access::Denial::WrongPassword {
+                    if request.denied.is_login {
                         host.audit_denial(now, &request.denied, "");
                     }
                     host.counters.admitted.fetch_add(1, Ordering::Relaxed);

@@ -28,11 +28,12 @@ impl Host {
         id: RequestId,
         request: Request,
         authorization: Option<Authorization>,
-        mut audit: Option<Box<audit::Event>>,
+        audit: Option<Box<audit::Event>>,
     ) {
         if let (Request::Naming(request), Some(login)) = (&request, &authorization) {
             self.views.http_users.record(&self.views, request, &login.user);
         }
+        let mut audit = audit.map(|event| Box::new(self.identify(*event)));
         let is_answered_by_host = matches!(request, Request::Host(_) | Request::Backup);
         if let Some(event) = audit.take_if(|_| is_answered_by_host) {
             slot.audited().begin(id, *event);

@@ -1,5 +1,6 @@
-//! Tests of what requests cost. They have a binary of their own, because its allocator counts.
+//! Tests of what requests cost and record. They have a binary of their own, because its allocator counts.
 
+mod audit_log;
 mod expensive_entries;
 mod routes;
 mod scaling;

@@ -1,8 +1,9 @@
 //! One host in virtual time, which measures the memory and the disk writes of requests.
 
+use access::Provider;
 use base::{Duration, Limit, Now, Rng};
 use bytes::Bytes;
-use edge::{CallId, Login};
+use edge::{CallId, IdentityError, IdentityReply, Login};
 use host::{
     Arrival, Chunk, DiskLane, DiskWorkers, Host, QueuedJob, Sending, Settings, StartedHost,
     StreamId, TransportId,
@@ -101,8 +102,37 @@ impl Server {
 
     /// Sends a call on a new connection, which stays open.
     pub fn send(&mut self, call: Call) -> TransportId {
+        self.send_to(Login::Open, call)
+    }
+
+    /// Executes a call at a listener with this login mode. The identity providers give `answer`.
+    pub fn call_with_provider(
+        &mut self,
+        login: Login,
+        call: Call,
+        answer: &Result<IdentityReply, IdentityError>,
+    ) -> Result<String, String> {
+        self.host.enable_providers(vec![Provider::Ldap, Provider::Oidc]);
+        let connection = self.send_to(login, call);
+        self.settle();
+        for (call, _) in self.host.identity_requests.take() {
+            self.host.identity_answered(self.now, call, answer.clone());
+        }
+        self.settle();
+        self.response(connection)
+    }
+
+    /// Lets time pass.
+    pub fn wait(&mut self, duration: Duration) {
+        let end = self.now.instant.after(duration);
+        while self.now.instant < end {
+            self.settle();
+        }
+    }
+
+    fn send_to(&mut self, login: Login, call: Call) -> TransportId {
         let address = ([127, 0, 0, 1], 8848).into();
-        let connection = self.host.open(self.now, address, address, Login::Open);
+        let connection = self.host.open(self.now, address, address, login);
         self.connections.push(connection);
         let deliver = |arrival| self.host.deliver(self.now, connection, arrival);
         match call {

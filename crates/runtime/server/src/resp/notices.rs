@@ -48,6 +48,9 @@ impl NoticeLog {
             }
             Notice::Script(LogLevel::Notice, line) => tracing::info!(line, "script logged"),
             Notice::Script(LogLevel::Warning, line) => tracing::warn!(line, "script logged"),
+            Notice::ScriptLogLimited => {
+                tracing::warn!("further lines of scripts suppressed: call redis.log less often")
+            }
         }
     }
 

@@ -60,7 +60,7 @@ impl StoreState {
     }
 
     pub fn record_failed_login(&mut self, session: &Session) {
-        self.audit_denial(session, access::Denial::WrongPassword, session.last_command);
+        self.audit_failed_login(session, access::Denial::WrongPassword);
         let object = session.last_command.to_uppercase();
         let user = session.login_name.to_string();
         self.record_denial(

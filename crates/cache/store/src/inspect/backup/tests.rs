@@ -22,7 +22,13 @@ fn import(store: &mut Store, lines: &[&str]) -> Result<BatchResult, KeysRefusal>
     for line in lines {
         write_command(&mut commands, line.split(' ').map(str::as_bytes));
     }
-    store.import_keys(&BatchPiece { id: 1, offset: 0, commands: commands.into(), is_last: true })
+    store.import_keys(&BatchPiece {
+        id: 1,
+        offset: 0,
+        commands: commands.into(),
+        is_last: true,
+        ..BatchPiece::default()
+    })
 }
 
 #[test]
@@ -35,7 +41,7 @@ fn export_shows_the_keys_of_its_first_request() {
         assert!(keys == 1 && commands.len() <= PART_BYTES_MAX);
         assert!(is_last || export(&mut source, 7, number).is_err(), "a part is read only once");
         ask(&mut source, "mset long short later 1");
-        let piece = BatchPiece { id: 1, offset, commands, is_last };
+        let piece = BatchPiece { id: 1, offset, commands, is_last, ..BatchPiece::default() };
         offset += piece.commands.len();
         assert_eq!(target.import_keys(&piece).unwrap().keys, u64::from(is_last));
         if is_last {
@@ -60,7 +66,13 @@ fn refused_batch_changes_nothing() {
     for line in ["FLUSHALL", "BLPOP a 0", "RENAME a b", "DEL", "DROPSLOTS 1 1"] {
         assert!(matches!(import(&mut store, &["SET a 1", line]), Err(KeysRefusal::Failed(_))));
     }
-    let late = BatchPiece { id: 1, offset: 9, commands: "x".into(), is_last: true };
+    let late = BatchPiece {
+        id: 1,
+        offset: 9,
+        commands: "x".into(),
+        is_last: true,
+        ..BatchPiece::default()
+    };
     assert!(matches!(store.import_keys(&late), Err(KeysRefusal::NotServing(_))));
     store.limit_memory(1, EvictionPolicy::NoEviction);
     let full = KeysRefusal::Failed("its memory is full".to_owned());
@@ -79,6 +91,19 @@ fn value_that_is_exported_whole_can_be_imported() {
     }
     let ExportPart { commands, is_last, .. } = export(&mut source, 7, 0).unwrap();
     assert!(is_last && commands.starts_with(b"*4\r\n$7\r\nRESTORE"));
-    target.import_keys(&BatchPiece { id: 1, offset: 0, commands, is_last }).unwrap();
+    target
+        .import_keys(&BatchPiece { id: 1, offset: 0, commands, is_last, ..BatchPiece::default() })
+        .unwrap();
     assert_eq!(ask(&mut target, &format!("xlen {key}")), ":100");
+}
+
+#[test]
+fn library_of_a_failed_batch_is_audited() {
+    let mut store = store();
+    let lines = ["FUNCTION LOAD REPLACE #!lua\tname=evil\nreturn", "FUNCTION LOAD REPLACE damaged"];
+    assert!(import(&mut store, &lines).is_err());
+    let Some(crate::Audited::Change(event, _)) = store.state.audited.pop() else {
+        panic!("no event")
+    };
+    assert_eq!((&*event.action, &*event.resource), ("function.load", "evil"));
 }

@@ -52,7 +52,8 @@ pub(crate) fn external_problem(error: IdentityError, user: &str) -> Problem {
     let why = error.to_string();
     if error == IdentityError::Unavailable {
         let next = "try again, or log in as a local user; the server's log has the cause";
-        return Problem::new(503, "provider-unavailable", "not logged in", why, next);
+        return Problem::new(503, "provider-unavailable", "not logged in", why, next)
+            .denied(error.denial(), user);
     }
     let next = "log in again, or ask an administrator";
     Problem::new(403, "login-refused", "not logged in", why, next).denied(error.denial(), user)

@@ -95,10 +95,17 @@ pub(crate) fn export(request: &mut HttpRequest) -> Result<Plan, Problem> {
 /// POST /v1/cache/stores/{store}/import
 pub(crate) fn import(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let CacheBatch { id, offset, commands, last } = request.json()?;
-    let piece = BatchPiece { id, offset, commands: commands.0.into(), is_last: last };
     let name = request.segment(0).to_owned();
     Ok(Plan::new(Right::To(Action::Write, Resource::Server), move |cx| {
         let store = number(cx, &name).ok_or_else(|| unknown(cx, NOT_RESTORED, &name))?;
+        let piece = BatchPiece {
+            id,
+            offset,
+            commands: commands.0.into(),
+            is_last: last,
+            user: cx.principal.name().into(),
+            address: Box::from(&**cx.address),
+        };
         Step::ask(ask::cache::Import { store, piece }, move |cx, replies| {
             let result = only_reply(cx, NOT_RESTORED, &name, replies)?;
             json(&CacheBatchResult { history: result.history, keys: result.keys })

@@ -319,7 +319,13 @@ fn assert_rejects_libraries(pair: &mut Pair, error: &str) {
     let library = Library::parse(b"#!lua name=l\n").unwrap();
     let mut commands = Vec::new();
     write_command(&mut commands, library.load_command().into_iter());
-    let piece = BatchPiece { id: 1, offset: 0, commands: commands.into(), is_last: true };
+    let piece = BatchPiece {
+        id: 1,
+        offset: 0,
+        commands: commands.into(),
+        is_last: true,
+        ..BatchPiece::default()
+    };
     let reply = pair.ask_as_operator(CacheRequest::Import { store: 1, piece });
     let refusal = KeysRefusal::NotServing("its slots are moving, or it has none".to_owned());
     assert_eq!(reply, Some(CacheReply::Import(Err(refusal))));

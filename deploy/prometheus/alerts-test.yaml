@@ -298,6 +298,15 @@ tests:
         eval_time: 30h
         exp_samples: [{ labels: '{alertname="TrineBackupOverdue"}', value: 1 }]
 
+  - name: a short burst of password guesses
+    interval: 30s
+    input_series:
+      - { series: 'trine_rejected_total{job="trine", instance="n1", limit="login_failures"}', values: "0x30 4995x10" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrinePasswordGuessing"}', value: 1 }]
+
   - name: one of two identity providers is down
     interval: 30s
     input_series:

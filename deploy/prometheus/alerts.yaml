@@ -194,6 +194,16 @@ groups:
           command: journalctl -u trine --grep 'login refused'
           runbook: docs/operate/runbooks/password-lost.md
 
+      - alert: TrinePasswordGuessing
+        expr: increase(trine_rejected_total{job="trine", limit="login_failures"}[10m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: Too many different passwords were wrong at {{ $labels.instance }}
+          description: The node delays that user's logins from the same address, and possibly from new ones. Tokens keep working.
+          command: journalctl -u trine --grep 'login refused'
+          runbook: docs/operate/runbooks/password-guessing.md
+
       - alert: TrineIdentityProviderDown
         expr: trine_identity_provider_up{job="trine"} == 0
         for: 5m

@@ -186,10 +186,6 @@ impl edge::Edge for Api {
     type Response = Done;
     type Error = Problem;
 
-    fn now(cx: &Context<'_>) -> Now {
-        cx.now
-    }
-
     fn views<'a>(cx: &Self::Context<'a>) -> &'a dyn Views {
         cx.views
     }

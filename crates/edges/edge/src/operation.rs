@@ -34,9 +34,6 @@ pub trait Edge: Sized + 'static {
     /// The end of an operation that has failed.
     type Error;
 
-    /// The time of a context.
-    fn now(cx: &Self::Context<'_>) -> base::Now;
-
     /// The views of a context.
     fn views<'a>(cx: &Self::Context<'a>) -> &'a dyn Views;
 

@@ -137,11 +137,9 @@ pub trait Views {
 
     /// Users, roles, permissions, namespaces.
     fn access(&self) -> Arc<access::View>;
-    /// Keyed digest of a password that a client sent for this user, for [`Self::is_verified`]. It also depends on the
+    /// Keyed digest of a password that a client sent for this user. It also depends on the
     /// stored hash, so earlier digests become invalid when the user gets a new password.
     fn password_digest(&self, user: &str, password: &str) -> PasswordDigest;
-    /// Whether the password of this digest was verified before.
-    fn is_verified(&self, password: &PasswordDigest) -> bool;
     /// Whether this node is configured to use the identity provider.
     fn has_provider(&self, _provider: access::Provider) -> bool {
         false

@@ -36,10 +36,6 @@ impl edge::Edge for Nacos {
     type Response = End;
     type Error = ApiError;
 
-    fn now(context: &Context<'_>) -> Now {
-        context.now
-    }
-
     fn views<'a>(context: &Self::Context<'a>) -> &'a dyn Views {
         context.views
     }

@@ -63,7 +63,12 @@ use edge::{
     Notification, Page, ServerInfo, Session as _, SessionEvent, Unavailable, Views,
 };
 use harness::*;
-use std::{cell::RefCell, collections::BTreeMap, fmt::Write, sync::Arc};
+use std::{
+    cell::RefCell,
+    collections::{BTreeMap, VecDeque},
+    fmt::Write,
+    sync::Arc,
+};
 
 /// Session under test, with its views and its clock.
 struct TestSession {
@@ -71,6 +76,7 @@ struct TestSession {
     views: TestViews,
     now: Now,
     calls: u64,
+    outputs: VecDeque<Output>,
 }
 
 fn facts(login: Login) -> NacosFacts {
@@ -89,11 +95,33 @@ const BEGIN: Now = Now { instant: base::Instant::START, unix_ms: 1_795_232_693_9
 impl TestSession {
     fn new(login: Login) -> Self {
         let session = Session::new(BEGIN, facts(login));
-        Self { session, views: TestViews::new(), now: BEGIN, calls: 0 }
+        Self { session, views: TestViews::new(), now: BEGIN, calls: 0, outputs: VecDeque::new() }
     }
 
+    /// Attempts with a remembered password are answered here, and do not appear in the output.
     fn step(&mut self, input: impl Into<Input>) {
         self.session.step(self.now, &self.views, input.into());
+        while let Some(output) = self.session.poll() {
+            match output {
+                Output::Request {
+                    id,
+                    request: edge::Request::Access(access::Request::Attempt(attempt)),
+                    ..
+                } if self.views.is_verified(attempt.password) => {
+                    let reply = edge::Reply::Access(access::Reply::KnownRight);
+                    self.session.step(
+                        self.now,
+                        &self.views,
+                        SessionEvent::Reply { id, reply }.into(),
+                    );
+                }
+                output => self.outputs.push_back(output),
+            }
+        }
+    }
+
+    fn poll(&mut self) -> Option<Output> {
+        self.outputs.pop_front()
     }
 
     fn notify(&mut self, notification: Notification) {
@@ -144,7 +172,7 @@ impl TestSession {
                 self.step(Input::StreamOpened);
                 let setup = "ConnectionSetupRequest {\"clientVersion\":\"Test:1\"}";
                 self.step(Input::StreamPayload(payload(setup)));
-                while self.session.poll().is_some() {}
+                while self.poll().is_some() {}
             }
             "service" => {
                 let view = Arc::new(service(rest));

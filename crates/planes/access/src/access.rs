@@ -2,7 +2,7 @@
 
 use crate::{
     Change, Command, Input, LoginAttempt, Output, Reply, Request, View, check, edit,
-    failures::{FAILURES_MAX, Failures},
+    logins::{FAILURES_MAX, KnownAddresses, Logins, Verifier},
 };
 use base::{ConnectionId, Instant, Now, RequestId, Revision, Row};
 use std::{
@@ -26,7 +26,7 @@ impl Default for Settings {
 #[derive(Debug)]
 pub struct Access {
     pub(crate) view: Arc<View>,
-    pub(crate) failures: Failures,
+    pub(crate) logins: Logins,
     pub(crate) outputs: VecDeque<Output>,
 }
 
@@ -42,7 +42,7 @@ impl Access {
     pub fn new(settings: Settings) -> Self {
         Self {
             view: Arc::new(View::empty()),
-            failures: Failures::new(settings.failures_max),
+            logins: Logins::new(settings.failures_max),
             outputs: VecDeque::new(),
         }
     }
@@ -73,6 +73,17 @@ impl Access {
         &self.view
     }
 
+    /// The addresses from which users have logged in at this node. The `Arc` is the same until they change.
+    #[must_use]
+    pub fn known_addresses(&self) -> Arc<KnownAddresses> {
+        Arc::clone(self.logins.known_addresses())
+    }
+
+    /// Takes over the known addresses from before a restart.
+    pub fn restore_known_addresses(&mut self, known: Arc<KnownAddresses>) {
+        self.logins.restore(known);
+    }
+
     fn request(&mut self, now: Now, to: ConnectionId, id: RequestId, request: Request) {
         let reply = match request {
             Request::Change(change) => match self.propose(now, change) {
@@ -82,11 +93,12 @@ impl Access {
                 }
                 Err(why) => Reply::Refused(why),
             },
-            Request::Attempt(attempt) if self.failures.knows(&attempt) => Reply::KnownWrong,
-            Request::Attempt(attempt) => match self.failures.retry_after(now.instant, &attempt) {
-                Some(retry_after) => Reply::TooManyFailures { retry_after },
-                None => Reply::Proceed,
-            },
+            Request::Attempt(attempt) => {
+                self.logins.begin(now, &self.view, &attempt, Verifier::Local)
+            }
+            Request::DirectoryAttempt(attempt) => {
+                self.logins.begin(now, &self.view, &attempt, Verifier::Directory)
+            }
             Request::Attempted { attempt, right } => {
                 self.attempted(now, &attempt, right);
                 Reply::Recorded
@@ -102,8 +114,8 @@ impl Access {
 
     fn attempted(&mut self, now: Now, attempt: &LoginAttempt, right: bool) {
         if right {
-            self.failures.clear(attempt);
-        } else if self.failures.count(now.instant, attempt) {
+            self.logins.succeed(now, &self.view, attempt);
+        } else if self.logins.fail(now.instant, attempt) {
             let why = format!("too many failed logins from {}", attempt.address);
             let subject = journal::Subject::Access(attempt.user.clone());
             self.outputs.push_back(Output::Event(journal::Kind::Refused(why.into()), subject));

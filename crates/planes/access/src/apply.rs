@@ -41,10 +41,7 @@ impl Access {
         };
         edits.push(Edit::SetRevision(index.into()));
         for edit in &edits {
-            if let Edit::PutUser(name, _) = edit {
-                // Failures with the old password must not delay logins with the new one.
-                self.failures.clear_user(name);
-            }
+            self.logins.follow(&self.view, edit, command.at_ms);
         }
         let rows = edits.iter().map(Edit::row).collect();
         let view = Arc::make_mut(&mut self.view);

@@ -21,12 +21,7 @@
 //!   change  ── step ─► Propose ─► log ─► apply ─► Publish(view), rows
 //! ```
 //!
-//! Failed logins are counted per node and never enter the log, because an attacker must not cause writes on every node.
-//! Failures are counted per pair of user and client address. The same wrong password counts only
-//! once, so a program that retries an outdated password does not trigger the login delay. An
-//! attempt is counted only after it has failed, so concurrent attempts can exceed the failure
-//! limit. The excess is at most the number of passwords that the node hashes concurrently. Each
-//! failure beyond the limit lengthens the login delay.
+//! Every password passes `Attempt`, even one that was right before. `logins.rs` explains how this limits guesses.
 //!
 //! # State
 //!
@@ -78,8 +73,8 @@ mod config_consistency;
 mod denial;
 mod edit;
 mod external_user;
-mod failures;
 pub mod limits;
+mod logins;
 mod model;
 mod origin;
 mod password;
@@ -102,7 +97,7 @@ pub use check::{TOKEN_KEY_BYTES, bcrypt_hash as check_bcrypt_hash, change as che
 pub use config_consistency::ConfigConsistency;
 pub use denial::{Denial, DeniedRequest};
 pub use external_user::{ExternalUser, GroupRole, Provider};
-pub use failures::{DELAY_MAX, FAILURES_MAX, SOURCES_MAX, WINDOW};
+pub use logins::{ClientNetwork, FAILURES_MAX, KnownAddresses};
 pub use model::{
     ADMINISTRATOR, ADMINISTRATOR_ROLE, Action, Namespace, PUBLIC_NAMESPACE, Permission, Principal,
     Resource, Secret, User, View, means_public,

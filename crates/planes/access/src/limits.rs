@@ -2,5 +2,5 @@
 
 use base::Limit;
 
-/// Limit on failed logins of one user from one address.
+/// Limits on wrong passwords: for one user from one address, and the multiples of it for wider scopes.
 pub const LOGIN_FAILURES: Limit = Limit::new("login_failures");

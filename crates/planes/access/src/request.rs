@@ -13,10 +13,11 @@ use std::{sync::Arc, time::Duration};
 pub enum Request {
     /// Change of the replicated tables.
     Change(Change),
-    /// Asks whether a password may be checked now, or whether too many attempts have failed.
+    /// Asks whether a password may be checked now. If so, it counts as wrong until `Attempted` reports otherwise.
     Attempt(LoginAttempt),
-    /// Reports the result of a password check that `Attempt` allowed. Only failures count against
-    /// the limit.
+    /// Like `Attempt`, for a password that the LDAP directory checks. Its user need not exist yet.
+    DirectoryAttempt(LoginAttempt),
+    /// Reports the result of a password check that was allowed.
     Attempted {
         attempt: LoginAttempt,
         /// Whether the password was correct.
@@ -191,6 +192,8 @@ pub enum Reply {
     Proceed,
     /// Answer to `Attempt`: the same password was wrong before.
     KnownWrong,
+    /// Answer to `Attempt`: the same password was right before.
+    KnownRight,
     /// Answer to `Attempt`: too many passwords were wrong.
     TooManyFailures {
         retry_after: Duration,
@@ -218,6 +221,7 @@ impl Reply {
             )
             | Self::Proceed
             | Self::KnownWrong
+            | Self::KnownRight
             | Self::Recorded
             | Self::Refused(_) => None,
         }

@@ -64,6 +64,7 @@ mod disk_queue;
 mod drive;
 mod identity;
 mod interceptor;
+mod known_addresses;
 mod lanes;
 pub mod limits;
 mod links;

@@ -45,7 +45,7 @@ pub(crate) struct ViewStore {
     last_version: AtomicU64,
     rendered: RenderedBytes,
     output: OutputBudget,
-    pub(crate) credentials: Credentials,
+    credentials: Credentials,
     pub(crate) http_users: http_users::HttpUsers,
     /// The configured identity providers.
     pub(crate) providers: std::sync::OnceLock<Vec<access::Provider>>,
@@ -519,10 +519,6 @@ impl Views for ViewStore {
 
     fn has_provider(&self, provider: access::Provider) -> bool {
         self.providers.get().is_some_and(|all| all.contains(&provider))
-    }
-
-    fn is_verified(&self, password: &PasswordDigest) -> bool {
-        self.credentials.remembers(password)
     }
 
     fn output(&self) -> &OutputBudget {

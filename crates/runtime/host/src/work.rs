@@ -109,12 +109,29 @@ impl WorkQueue {
         let next = self.queues.range(after).next().or_else(|| self.queues.iter().next());
         let source = *next?.0;
         let queue = self.queues.get_mut(&source).expect("just found");
-        let work = queue.pop_front().expect("no queue is empty");
-        if queue.is_empty() {
-            self.queues.remove(&source);
-        }
+        let mut work = queue.pop_front().expect("no queue is empty");
+        self.merge_equal_checks(&mut work);
+        self.queues.retain(|_, queue| !queue.is_empty());
         self.last = source;
         Some(work)
+    }
+
+    /// Lets a password check also answer the equal checks that are next in their queues. So a fleet with many addresses
+    /// waits for one hash.
+    fn merge_equal_checks(&mut self, work: &mut Work) {
+        let Work { task: Task::Verify(candidate), owner: WorkOwner::Sessions(requests) } = work
+        else {
+            return;
+        };
+        for queue in self.queues.values_mut() {
+            if let Some(Work { task: Task::Verify(other), owner: WorkOwner::Sessions(more) }) =
+                queue.front()
+                && other == candidate
+            {
+                requests.extend(more);
+                queue.pop_front();
+            }
+        }
     }
 }
 

@@ -26,6 +26,7 @@ mod disk_capacity;
 mod health_checks;
 mod http;
 mod identity;
+mod known_addresses;
 mod lab;
 pub mod limits;
 mod load_report;

@@ -12,6 +12,7 @@ use crate::{
     disk_capacity, health_checks,
     http::{connection::SharedState, listener::HttpListener, origins::OriginPolicy},
     identity::Providers,
+    known_addresses::KnownAddressFile,
     load_report, log, machine_load,
     metrics::{self, MetricsAccess, requests::RequestCounters},
     nacos_console::{NacosConsole, NacosConsoleError},
@@ -311,6 +312,10 @@ impl RunningServer {
             let task = password_reset::run(data.to_owned(), host(), self.clock, phase.clone());
             spawn(task.instrument(self.span.clone()))
         });
+        let addresses = data.map(|data| {
+            let file = self.span.in_scope(|| KnownAddressFile::restore(data, host(), self.clock));
+            spawn(file.run(phase.clone()).instrument(self.span.clone()))
+        });
         let capacity = data.map(|data| {
             spawn(disk_capacity::run(host(), self.clock, data.to_owned(), phase.clone()))
         });
@@ -334,7 +339,8 @@ impl RunningServer {
             spawn(logins.instrument(self.span.clone())),
             spawn(log::run_audit(host(), phase.clone()).instrument(self.span.clone())),
         ];
-        self.tasks.extend(tasks.into_iter().chain(udp).chain(resets).chain(capacity));
+        self.tasks
+            .extend(tasks.into_iter().chain(udp).chain(resets).chain(capacity).chain(addresses));
     }
 
     fn spawn_name_server(

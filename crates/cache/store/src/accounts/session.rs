@@ -89,10 +89,10 @@ impl AccountSession {
     ) -> Result<(Operation, Step), AccountReply> {
         let (change, step) = match request.operation {
             AccountOperation::Login { user, password } => {
-                let host = request.address.rsplit_once(':').map_or(&*request.address, |it| it.0);
-                let check = PasswordCheck::new(views, host.into(), &user, &password.0);
+                let check =
+                    PasswordCheck::new(views, self.address.as_str().into(), &user, &password.0);
                 let check = check.ok_or(AccountReply::Wrong)?;
-                let step = login_step(views, check.begin(views));
+                let step = login_step(views, check.begin());
                 return Ok((Operation::Login(check), step));
             }
             AccountOperation::SetUser { name, rules, password } => {

@@ -35,7 +35,6 @@ pub(super) struct Fake {
     pub(super) shards: Arc<shards::View>,
     /// Whether a linearizable read needs a request to the node.
     pub(super) needs_waiting: bool,
-    pub(super) remembers: bool,
     pub(super) caught_up: bool,
 }
 
@@ -78,7 +77,6 @@ impl Fake {
             cluster: None,
             shards: Arc::default(),
             needs_waiting: false,
-            remembers: false,
             caught_up: true,
         }
     }
@@ -507,10 +505,6 @@ impl Views for Fake {
 
     fn password_digest(&self, _user: &str, _password: &str) -> access::PasswordDigest {
         access::PasswordDigest([0; 16])
-    }
-
-    fn is_verified(&self, _password: &access::PasswordDigest) -> bool {
-        self.remembers
     }
 }
 

@@ -38,7 +38,9 @@ fn success(request: &Request) -> &'static str {
             "config removed"
         }
         Request::Config(_) => "published",
-        Request::Access(access::Request::Attempt(_)) => "proceed",
+        Request::Access(access::Request::Attempt(_) | access::Request::DirectoryAttempt(_)) => {
+            "proceed"
+        }
         Request::Access(access::Request::Attempted { .. }) => "attempt-recorded",
         Request::Access(access::Request::Change(_)) => "changed",
         Request::Cluster(membership::Request::MakeToken { .. }) => "token",

@@ -256,6 +256,7 @@ impl Conversation {
                 responses(&[(1, "{}"), (2, &format!("{{{address},\"weight\":1.0,{state}}}"))], &[3])
             }
             "proceed" => edge::Reply::Access(access::Reply::Proceed),
+            "known-right" => edge::Reply::Access(access::Reply::KnownRight),
             "wait" => edge::Reply::Access(access::Reply::TooManyFailures {
                 retry_after: Duration::from_secs(7),
             }),
@@ -484,7 +485,6 @@ impl Subject for Conversation {
             ["drain"] => self.step(SessionEvent::Drain),
             ["sent", call] => self.step(Input::Sent(call_id(call))),
             ["drop", call] => self.step(SessionEvent::Dropped(call_id(call))),
-            ["remember"] => self.views.remembers = true,
             ["take", "rights", "of", user] => self.views.take_rights(user),
             ["persistent"] => self.views.persist_instances(),
             ["namespace", id] => {

@@ -7,7 +7,7 @@ pub(super) fn of_access(request: &Request, actor: &str) -> Option<Event> {
     match request {
         Request::Change(change) => Some(of_change(change, actor)),
         // A login with a known password sends no request, so the edges report logins themselves.
-        Request::Attempt(_) | Request::Attempted { .. } => None,
+        Request::Attempt(_) | Request::DirectoryAttempt(_) | Request::Attempted { .. } => None,
     }
 }
 

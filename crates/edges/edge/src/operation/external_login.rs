@@ -5,10 +5,6 @@ use crate::{IdentityError, Password, Reply, Request, Views, ask};
 use access::{Change, ExternalUser, LoginAttempt, Outcome, PasswordDigest, Provider};
 use std::sync::Arc;
 
-/// Longest time for which the directory's answer about a password is reused. Some SDKs send the password with every
-/// request.
-const REUSE_MS: u64 = 60_000;
-
 type Checked = Result<VerifiedUser, PasswordRefusal>;
 
 /// The name to look up in the LDAP directory, or `None` if the password must be checked locally. The login of a local
@@ -72,15 +68,14 @@ impl<E: Edge> Step<E> {
         then: impl Then<E, Checked>,
     ) -> Next<E> {
         let views = E::views(cx);
-        let access = views.access();
-        let digest = reuse_key(views, &access, &user, &address, &password, E::now(cx).unix_ms);
-        if views.is_verified(&digest) && access.provider_of(&user) == Some(Provider::Ldap) {
-            return then(cx, Ok(VerifiedUser { name: user, access }));
-        }
+        let digest = directory_digest(views, &views.access(), &user, &password);
         let attempt = LoginAttempt { user, address, password: digest };
-        let request = Request::Access(access::Request::Attempt(attempt.clone()));
+        let request = Request::Access(access::Request::DirectoryAttempt(attempt.clone()));
         Ok(Self::send(request, move |cx, reply| match reply {
             Reply::Access(access::Reply::Proceed) => Self::bind(attempt, password, then),
+            Reply::Access(access::Reply::KnownRight) => {
+                Self::reuse_bind(cx, attempt, password, then)
+            }
             Reply::Access(access::Reply::KnownWrong) => then(cx, Err(PasswordRefusal::Wrong)),
             Reply::Access(access::Reply::TooManyFailures { retry_after }) => {
                 then(cx, Err(PasswordRefusal::TooManyFailures(retry_after)))
@@ -89,6 +84,24 @@ impl<E: Edge> Step<E> {
         }))
     }
 
+    /// Accepts a password that the directory has just confirmed, unless the user was removed or replaced since.
+    fn reuse_bind(
+        cx: &mut E::Context<'_>,
+        attempt: LoginAttempt,
+        password: Password,
+        then: impl Then<E, Checked>,
+    ) -> Next<E> {
+        let views = E::views(cx);
+        let access = views.access();
+        if access.provider_of(&attempt.user) == Some(Provider::Ldap)
+            && directory_digest(views, &access, &attempt.user, &password) == attempt.password
+        {
+            return then(cx, Ok(VerifiedUser { name: attempt.user, access }));
+        }
+        Self::bind(attempt, password, then)
+    }
+
+    /// An attempt without an answer stays counted: a directory may delay only its answers to wrong passwords.
     fn bind(attempt: LoginAttempt, password: Password, then: impl Then<E, Checked>) -> Next<E> {
         let request = ask::identity::Bind { user: Arc::clone(&attempt.user), password };
         Self::ask(request, move |cx, answer| match answer {
@@ -111,39 +124,14 @@ impl<E: Edge> Step<E> {
     }
 }
 
-/// The key under which the directory's answer is remembered.
-///
-/// A remembered password is accepted even after too many failures. So it counts only for its address: otherwise anyone could
-/// guess it without limit. It also counts only for the present owner of the name.
-fn reuse_key(
+/// The digest under which the directory's answer is remembered. It is valid only for the present owner of the name, and
+/// differs from the digest in a check of a local password.
+fn directory_digest(
     views: &dyn Views,
     access: &access::View,
     user: &str,
-    address: &str,
     password: &Password,
-    now_unix_ms: u64,
 ) -> PasswordDigest {
     let created_at = access.users.get(user).map_or(0, |row| row.tokens_since.0);
-    let scope = format!("{user} {created_at} {address}");
-    expiring(views.password_digest(&scope, &password.0), now_unix_ms)
-}
-
-/// Mixes the current period into a digest. Remembered results, right or wrong, must expire, because the directory does not
-/// report a changed password. The period is never zero, so a check of a local password never finds these results.
-fn expiring(digest: PasswordDigest, now_unix_ms: u64) -> PasswordDigest {
-    let period = 1 + now_unix_ms / REUSE_MS;
-    PasswordDigest((u128::from_be_bytes(digest.0) ^ u128::from(period)).to_be_bytes())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn directory_result_is_reused_for_one_period_only() {
-        let digest = PasswordDigest([7; 16]);
-        assert_eq!(expiring(digest, 0), expiring(digest, REUSE_MS - 1));
-        assert_ne!(expiring(digest, 0), expiring(digest, REUSE_MS));
-        assert_ne!(expiring(digest, 0), digest);
-    }
+    views.password_digest(&format!("{user} {created_at}"), &password.0)
 }

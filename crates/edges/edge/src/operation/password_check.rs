@@ -11,8 +11,8 @@ const USER_BYTES_MAX: usize = 64;
 
 /// Checks one password of one user.
 ///
-/// A password that was verified before is accepted immediately. Any other password needs up to three requests: for
-/// permission to try it, for the comparison with the hash, and to report the result, because failures are counted. An
+/// A check needs up to three requests: for permission to try the password, for the comparison with the hash, and to report
+/// the result. The first one is never skipped, and its reply may already contain the result of an earlier check. An
 /// unknown user takes the same steps and the same time. If the user's hash changes in between, the check begins again.
 #[derive(Debug)]
 pub struct PasswordCheck {
@@ -53,12 +53,15 @@ impl PasswordCheck {
         Some(Self { attempt, password: Password(password.to_owned()), matches: None })
     }
 
+    /// Identifies the user, the address and the password. It differs after the user's password has changed.
+    #[must_use]
+    pub fn attempt(&self) -> &LoginAttempt {
+        &self.attempt
+    }
+
     /// Returns the first step.
     #[must_use]
-    pub fn begin(&self, views: &dyn Views) -> PasswordStep {
-        if views.is_verified(&self.attempt.password) {
-            return self.last_step(true);
-        }
+    pub fn begin(&self) -> PasswordStep {
         PasswordStep::Ask(Request::Access(access::Request::Attempt(self.attempt.clone())))
     }
 
@@ -66,10 +69,12 @@ impl PasswordCheck {
     pub fn resume(&mut self, views: &dyn Views, reply: Reply) -> PasswordStep {
         match (self.matches, reply) {
             // The user was removed or got a new password during the check, so the result is about a former hash.
-            (Some(_), _) if self.is_outdated(views) => {
+            (Some(_), _) | (None, Reply::Access(access::Reply::KnownRight))
+                if self.is_outdated(views) =>
+            {
                 self.attempt.password = self.digest(views);
                 self.matches = None;
-                self.begin(views)
+                self.begin()
             }
             // The result is valid even if it could not be recorded.
             (Some(matches), _) => self.last_step(matches),
@@ -78,6 +83,7 @@ impl PasswordCheck {
                 let (user, password) = (self.attempt.user.clone(), self.password.clone());
                 PasswordStep::Ask(HostRequest::Verify { user, password, hash }.into())
             }
+            (None, Reply::Access(access::Reply::KnownRight)) => self.last_step(true),
             (None, Reply::Access(access::Reply::KnownWrong)) => PasswordStep::Wrong,
             (None, Reply::Access(access::Reply::TooManyFailures { retry_after })) => {
                 PasswordStep::TooManyFailures { retry_after }
@@ -155,7 +161,7 @@ impl<E: Edge> Step<E> {
         let views = E::views(cx);
         let access = views.access();
         let step = match reply {
-            None => check.begin(views),
+            None => check.begin(),
             Some(reply) => check.resume(views, reply),
         };
         match step {

@@ -11,7 +11,10 @@ use crate::{
 };
 use access::{Action, Principal, Resource, VerifiedLogin};
 use base::{Consistency, Freshness};
-use edge::{Admission, Caller, Login, NodePhase, NotAdmitted, PasswordCheck, Right, Source, ask};
+use edge::{
+    Admission, Caller, Login, NodePhase, NotAdmitted, PasswordCheck, PasswordRefusal, Right,
+    Source, VerifiedUser, ask,
+};
 use std::sync::Arc;
 
 /// Runs `start` when the call has passed its [`Guard`].
@@ -37,18 +40,36 @@ fn authenticate(context: &mut Context<'_>, start: Start) -> Next {
             login.map(|login| log_in(context, &access, login)).map_err(token_error)
         }
         Credential::Password { user, password } => {
-            let check = PasswordCheck::new(context.views, context.address().into(), user, password);
-            return Step::check_password(context, check, |context, user| {
-                context.call.login = user.as_ref().ok().map(|user| Ok(Arc::clone(&user.name)));
-                let principal = user.map(|user| {
-                    let authorization = user.access.authorization(user.name);
-                    log_in(context, &user.access, VerifiedLogin { authorization, session: None })
-                });
-                continue_as(context, principal.map_err(password_error), start)
-            });
+            return check_password(context, &user.clone(), &password.clone(), start);
         }
     };
     continue_as(context, principal, start)
+}
+
+/// Checks a password that came with a request. An open gRPC connection may repeat its password without a new attempt, so that
+/// the guesses of others cannot interrupt it. Any other password ends this privilege.
+fn check_password(context: &mut Context<'_>, user: &str, password: &str, start: Start) -> Next {
+    let access = context.views.access();
+    let check = PasswordCheck::new(context.views, context.address().into(), user, password);
+    let attempt = check.as_ref().map(|check| check.attempt().clone());
+    let previous = context.client.accepted_password.take();
+    let repeated =
+        previous.filter(|it| Some(it) == attempt.as_ref() && access.login_hash(&it.user).is_some());
+    let finish = |context: &mut Context<'_>, user: Result<VerifiedUser, PasswordRefusal>| {
+        if context.client.registered && user.as_ref().is_ok_and(|it| it.access.is_local(&it.name)) {
+            context.client.accepted_password = attempt;
+        }
+        context.call.login = user.as_ref().ok().map(|user| Ok(Arc::clone(&user.name)));
+        let principal = user.map(|user| {
+            let authorization = user.access.authorization(user.name);
+            log_in(context, &user.access, VerifiedLogin { authorization, session: None })
+        });
+        continue_as(context, principal.map_err(password_error), start)
+    };
+    match repeated {
+        Some(attempt) => finish(context, Ok(VerifiedUser { name: attempt.user, access })),
+        None => Step::check_password(context, check, finish),
+    }
 }
 
 /// Returns the principal of an authenticated user, and keeps the authorization if the call depends on it.

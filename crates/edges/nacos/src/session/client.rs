@@ -43,6 +43,8 @@ pub(crate) struct Client {
     pub(crate) instances: Instances,
     /// Whether pushes wait for a new login, because the token on which they rest has ended.
     pub(crate) is_muted: bool,
+    /// The password of a local user that was right in the last request of this gRPC connection.
+    pub(crate) accepted_password: Option<access::LoginAttempt>,
     /// Id of the last request that the server sent on the gRPC stream.
     last_request_id: u64,
 }

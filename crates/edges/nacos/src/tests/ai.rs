@@ -25,7 +25,7 @@ impl Driver {
     /// Answers all requests of the session, and returns its responses.
     fn settle(&mut self) -> Vec<Output> {
         let mut responses = Vec::new();
-        while let Some(output) = self.test.session.poll() {
+        while let Some(output) = self.test.poll() {
             match output {
                 Output::Request { id, request, .. } => {
                     let reply = self.apply(request);

@@ -47,7 +47,7 @@ fn token_from_login_works_in_every_protocol() {
     let mut test = TestSession::new(Login::Required);
     run_script(&mut test, "user nacos ROLE_ADMIN\nremember nacos secret123");
     test.command("http POST /nacos/v1/auth/login | username=nacos&password=secret123");
-    let Some(Output::Http { response, .. }) = test.session.poll() else { panic!("no answer") };
+    let Some(Output::Http { response, .. }) = test.poll() else { panic!("no answer") };
     let body: serde_json::Value = serde_json::from_slice(response.body()).unwrap();
     let token = body["accessToken"].as_str().unwrap().to_owned();
     assert_eq!(body["tokenTtl"], 18_000);
@@ -178,7 +178,7 @@ fn basic_authentication_is_accepted() {
             .body(Bytes::new());
         let call = test.next_call();
         test.step(Input::Http { call, forwarded: None, request: request.unwrap() });
-        let Some(Output::Http { response, .. }) = test.session.poll() else { panic!("no answer") };
+        let Some(Output::Http { response, .. }) = test.poll() else { panic!("no answer") };
         response.status().as_u16()
     };
     assert_eq!(request_status("Basic YW5uOnA6dw=="), 200);
@@ -228,4 +228,21 @@ fn user_and_password_are_accepted_as_headers() {
     assert!(request("?username=bob&password=x userName=ann password=pw").contains("http 1 200"));
     assert!(request(" userName=ann password=wrong").starts_with("ask q1"), "it must be verified");
     assert!(request(" userName=ann").contains("http 1 403"));
+}
+
+#[test]
+fn open_connection_repeats_its_password_without_attempt() {
+    let mut test = TestSession::new(Login::Required);
+    run_script(&mut test, "user ann ROLE_ADMIN\nremember ann pw\nsetup");
+    let query = |password: &str| {
+        format!(
+            r#"unary ConfigQueryRequest @username=ann @password={password} {{"dataId":"a","group":"g"}}"#
+        )
+    };
+    run_script(&mut test, &query("pw"));
+    test.views.verified_passwords.clear();
+    for (password, is_attempt) in [("pw", false), ("pw", false), ("guess", true), ("pw", true)] {
+        let transcript = run_script(&mut test, &query(password));
+        assert_eq!(transcript.contains("Attempt"), is_attempt, "{transcript}");
+    }
 }

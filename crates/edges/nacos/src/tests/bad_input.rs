@@ -134,7 +134,7 @@ fn oversized_body_returns_413() {
         let mut test = TestSession::new(Login::Required);
         let request = http::Request::post(path).body(vec![b'x'; bytes_max + 1].into()).unwrap();
         test.step(Input::Http { call: CallId(1), forwarded: None, request });
-        let Some(Output::Http { response, .. }) = test.session.poll() else { panic!("no answer") };
+        let Some(Output::Http { response, .. }) = test.poll() else { panic!("no answer") };
         assert_eq!(response.status(), 413, "{path}");
     }
 }
@@ -255,7 +255,7 @@ fn request_over_connection_limits_is_refused() {
     let mut test = TestSession::new(Login::Open);
     for n in 0..=CALLS_MAX {
         test.command("http DELETE /nacos/v1/ns/instance?serviceName=s&ip=1.1.1.1&port=1");
-        let output = format_output(&test.session.poll().expect("a question or an answer"));
+        let output = format_output(&test.poll().expect("a question or an answer"));
         if n < CALLS_MAX {
             assert!(output.starts_with("ask"), "{output}");
         } else {

@@ -121,7 +121,7 @@ fn client_list_and_switches_need_administrator() {
             ))
         };
         assert!(run_as("guest").starts_with("http 1 403"), "{request}: {}", run_as("guest"));
-        assert!(run_as("root").starts_with("ask q1 "), "{request}: {}", run_as("root"));
+        assert!(run_as("root").starts_with("ask q2 "), "{request}: {}", run_as("root"));
     }
 }
 

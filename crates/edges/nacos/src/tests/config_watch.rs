@@ -29,7 +29,7 @@ impl Watcher {
     /// messages that the session sends in response.
     fn process_messages(&mut self, confirms: bool) -> String {
         let mut answers = String::new();
-        while let Some(output) = self.test.session.poll() {
+        while let Some(output) = self.test.poll() {
             let Output::Stream(payload) = &output else {
                 writeln!(answers, "{}", format_output(&output)).unwrap();
                 continue;
@@ -168,7 +168,7 @@ fn config_watch_needs_permission_for_whole_pattern() {
         );
         let transcript = run_script(&mut test, &request);
         assert_eq!(
-            transcript.starts_with("ask q1 Config(Watch"),
+            transcript.starts_with("ask q2 Config(Watch"),
             allowed,
             "{pattern}: {transcript}"
         );

@@ -13,7 +13,7 @@ fn grpc_gray_version_is_selected_by_tag_and_address() {
     );
     setup.metadata.as_mut().unwrap().client_ip = "172.17.0.5".into();
     test.step(Input::StreamPayload(setup));
-    while test.session.poll().is_some() {}
+    while test.poll().is_some() {}
     check(
         &run_script(
             &mut test,
@@ -49,7 +49,7 @@ fn config_response_has_nacos_headers() {
     let mut test = TestSession::new(Login::Open);
     test.command("config public/G/x.json abcd json {}");
     test.command("http GET /nacos/v1/cs/configs?dataId=x.json&group=G&tenant=public");
-    let Some(Output::Http { response, .. }) = test.session.poll() else { panic!("no answer") };
+    let Some(Output::Http { response, .. }) = test.poll() else { panic!("no answer") };
     for (name, value) in [
         ("content-type", "application/json;charset=UTF-8"),
         ("config-type", "json"),
@@ -66,7 +66,7 @@ fn config_response_has_nacos_headers() {
     for (gray, name, value) in [("tag:b:c", "tag", "b%3Ac"), ("beta:10.0.0.9", "isBeta", "true")] {
         test.command(&format!("gray {gray} public/G/x.json abcd json {{}}"));
         test.command("http GET /nacos/v1/cs/configs?dataId=x.json&group=G vipserver-tag=b:c");
-        let Some(Output::Http { response, .. }) = test.session.poll() else { panic!("no answer") };
+        let Some(Output::Http { response, .. }) = test.poll() else { panic!("no answer") };
         assert_eq!(response.headers()[name], value, "{name}");
     }
 }
@@ -158,7 +158,7 @@ fn unconfirmed_notification_is_sent_five_times() {
             // The client is alive, but does not confirm the notification.
             test.command("unary HealthCheckRequest {}");
             test.command("wait 1000");
-            let outputs = std::iter::from_fn(|| test.session.poll());
+            let outputs = std::iter::from_fn(|| test.poll());
             notifications +=
                 outputs.filter(|o| format_output(o).contains("ConfigChangeNotifyRequest")).count();
         }

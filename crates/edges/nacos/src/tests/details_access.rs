@@ -192,7 +192,7 @@ fn login_ignores_token_of_another_user() {
     let mut test = TestSession::new(Login::Required);
     run_script(&mut test, "user nacos ROLE_ADMIN\nuser u2 r2\nremember nacos secret123");
     test.command("http POST /nacos/v1/auth/login | username=nacos&password=secret123");
-    let Some(Output::Http { response, .. }) = test.session.poll() else { panic!("no answer") };
+    let Some(Output::Http { response, .. }) = test.poll() else { panic!("no answer") };
     let body: serde_json::Value = serde_json::from_slice(response.body()).unwrap();
     let token = body["accessToken"].as_str().unwrap();
     for path in ["/nacos/v1/auth/login", "/nacos/v1/auth/users/login", "/nacos/v3/auth/user/login"]

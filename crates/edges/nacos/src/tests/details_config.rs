@@ -24,11 +24,11 @@ fn delete_of_unknown_config_returns_true() {
     ] {
         let mut test = TestSession::new(Login::Open);
         test.command(&format!("http DELETE {path}?dataId=never&group=G"));
-        assert!(matches!(test.session.poll(), Some(Output::Request { .. })));
+        assert!(matches!(test.poll(), Some(Output::Request { .. })));
         let outcome = config::Outcome::Removed { existed: false };
         let answer = edge::Reply::Config(config::Reply::Outcome(outcome));
         test.step(SessionEvent::Reply { id: RequestId(1), reply: answer });
-        let transcript = format_output(&test.session.poll().unwrap());
+        let transcript = format_output(&test.poll().unwrap());
         assert!(transcript.ends_with(expected), "{transcript}");
     }
 }
@@ -78,7 +78,7 @@ fn query_returns_published_encrypted_data_key() {
         run_script(&mut test, r#"unary ConfigQueryRequest {"dataId":"cipher-a","group":"G"}"#);
     assert!(answer.contains(r#""encryptedDataKey":"key+1/=""#), "{answer}");
     test.command("http GET /nacos/v1/cs/configs?dataId=cipher-a&group=G");
-    let Some(Output::Http { response, .. }) = test.session.poll() else { panic!("no answer") };
+    let Some(Output::Http { response, .. }) = test.poll() else { panic!("no answer") };
     assert_eq!(response.headers()["encrypted-data-key"], "key+1/=");
 }
 
@@ -193,7 +193,7 @@ fn import_counts_only_published_configs() {
             request: edge::Request::Host(edge::HostRequest::Inspect(bytes)),
             id,
             ..
-        }) = test.session.poll()
+        }) = test.poll()
         else {
             panic!("the archive is inspected first")
         };
@@ -225,6 +225,6 @@ fn long_poll_of_beta_client_compares_beta_md5() {
         "config public/G/a formal text x\ngray beta:10.0.0.9 public/G/a beta text y",
     );
     test.command("http POST /nacos/v1/cs/configs/listener | Listening-Configs=a%02G%02formal%01");
-    let Some(Output::Http { response, .. }) = test.session.poll() else { panic!("no answer") };
+    let Some(Output::Http { response, .. }) = test.poll() else { panic!("no answer") };
     assert_eq!(response.headers()["probe-modify-response"], "a:G;");
 }

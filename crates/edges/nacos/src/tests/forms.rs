@@ -169,7 +169,7 @@ fn multipart(method: &str, target: &str, parts: &[(&str, &[u8])]) -> String {
     let mut test = TestSession::new(Login::Open);
     let request = request.body(body.into()).unwrap();
     test.step(Input::Http { call: CallId(1), forwarded: None, request });
-    format_output(&test.session.poll().expect("an output"))
+    format_output(&test.poll().expect("an output"))
 }
 
 #[test]

@@ -8,7 +8,7 @@ fn run_with_headers(script: &str) -> String {
     let mut transcript = String::new();
     for line in script.lines().map(str::trim).filter(|line| !line.is_empty()) {
         test.command(line);
-        while let Some(output) = test.session.poll() {
+        while let Some(output) = test.poll() {
             if let Output::Http { response, .. } = &output {
                 for name in ["consistency", "staleness-ms", "index", "served-by"] {
                     let value = response.headers().get(format!("x-trine-{name}"));

@@ -243,7 +243,7 @@ fn ten_thousand_subscriptions_are_pushed_independently() {
         test.command(&format!("push s{n}@2"));
     }
     let sent = |test: &mut TestSession| {
-        std::iter::from_fn(|| test.session.poll())
+        std::iter::from_fn(|| test.poll())
             .filter(|output| matches!(output, Output::Stream(_)))
             .count()
     };

@@ -9,7 +9,7 @@ fn request(test: &mut TestSession, path: &str, authorization: &str) -> (u16, Str
         .body(Bytes::new());
     let call = test.next_call();
     test.step(Input::Http { call, forwarded: None, request: request.unwrap() });
-    let Some(Output::Http { response, .. }) = test.session.poll() else { panic!("no answer") };
+    let Some(Output::Http { response, .. }) = test.poll() else { panic!("no answer") };
     (response.status().as_u16(), String::from_utf8(response.body().to_vec()).unwrap())
 }
 

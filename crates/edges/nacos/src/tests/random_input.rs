@@ -209,7 +209,9 @@ fn replies_to(request: &edge::Request) -> &'static [&'static str] {
             &["published", "conflict", "too-large"]
         }
         Request::Config(Config::Remove { .. } | Config::RemoveGray { .. }) => &["removed"],
-        Request::Access(access::Request::Attempt(_)) => &["proceed", "wait"],
+        Request::Access(access::Request::Attempt(_) | access::Request::DirectoryAttempt(_)) => {
+            &["proceed", "wait"]
+        }
         Request::Access(access::Request::Attempted { .. }) => &["attempt-recorded"],
         Request::Access(access::Request::Change(_)) => &["changed", "exists"],
         Request::Host(HostRequest::Verify { .. }) => &["verified yes", "verified no"],
@@ -306,7 +308,7 @@ proptest! {
         let mut requests = BTreeMap::new();
         for step in &steps {
             execute(&mut test, &requests, step);
-            while let Some(output) = test.session.poll() {
+            while let Some(output) = test.poll() {
                 match output {
                     Output::Http { call, response } => {
                         prop_assert!(answered.insert(call), "two answers to {call:?}");

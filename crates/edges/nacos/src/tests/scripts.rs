@@ -2,13 +2,13 @@
 
 use super::{TestSession, format_output, udp::TestUdpSession};
 use base::Duration;
-use edge::{Login, Session as _};
+use edge::Login;
 use testkit::Subject;
 
 impl Subject for TestSession {
     fn run_step(&mut self, words: &[&str]) -> String {
         self.command(&words.join(" "));
-        let outputs = std::iter::from_fn(|| self.session.poll());
+        let outputs = std::iter::from_fn(|| self.poll());
         let text: String = outputs.map(|output| format_output(&output) + "\n").collect();
         // Replaces a space at the end of a line by `~`, because editors would remove the space from the script.
         text.replace(" \n", "~\n")

@@ -31,7 +31,7 @@ impl TransferDriver {
         let call = self.test.next_call();
         self.test.step(Input::Http { call, forwarded: None, request });
         loop {
-            match self.test.session.poll().expect("an answer") {
+            match self.test.poll().expect("an answer") {
                 Output::Http { response, .. } => return response,
                 Output::Request { id, request, .. } => {
                     let answer = self.answer(request);

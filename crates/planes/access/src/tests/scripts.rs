@@ -3,7 +3,7 @@
 //! * `init KEY [HASH]`, `admin HASH`, `user NAME HASH`, `password NAME HASH`, `remove NAME`
 //! * `grant USER ROLE`, `revoke USER|* ROLE`, `permit ROLE PATTERN ACTION`, `forbid ROLE PATTERN ACTION`
 //! * `namespace ID NAME`, `rename ID NAME`, `drop ID`
-//! * `attempt USER ADDRESS PASSWORD`, `right|wrong USER ADDRESS PASSWORD`
+//! * `attempt USER ADDRESS PASSWORD`, and with its result: `right|wrong USER ADDRESS PASSWORD`
 //! * `restart`
 
 use super::{connection, hash, key, namespace, permission};
@@ -27,6 +27,7 @@ impl Subject for Conversation {
             }
             [how @ ("right" | "wrong"), user, address, password] => {
                 let (attempt, right) = (attempt(user, address, password), how == "right");
+                self.ask(Request::Attempt(attempt.clone()));
                 self.ask(Request::Attempted { attempt, right });
             }
             ["restart"] => {

@@ -127,9 +127,6 @@ impl Host {
         authorization: Option<Authorization>,
         audit: Option<Box<audit::Event>>,
     ) {
-        if let Request::Access(access::Request::Attempted { attempt, right: true }) = &request {
-            self.views.credentials.remember(attempt.password);
-        }
         let input = Input::Request { from: slot.id(), id, request, authorization, audit };
         if lock(&self.lanes).push(input).is_err() {
             self.overloaded(slot, id, limits::LANE);

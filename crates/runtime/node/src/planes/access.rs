@@ -2,9 +2,9 @@
 
 use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
 use crate::Node;
-use access::{Access, Command, Input, Reply};
+use access::{Access, Command, Input, KnownAddresses, Reply};
 use base::LogIndex;
-use std::convert::Infallible;
+use std::{convert::Infallible, sync::Arc};
 
 impl Plane for Access {
     type Effect = Infallible;
@@ -59,5 +59,18 @@ impl Plane for Access {
 
     fn carry_out(_: &mut Node, effect: Infallible) {
         match effect {}
+    }
+}
+
+impl Node {
+    /// See [`Access::known_addresses`].
+    #[must_use]
+    pub fn known_addresses(&self) -> Arc<KnownAddresses> {
+        self.planes.access.known_addresses()
+    }
+
+    /// See [`Access::restore_known_addresses`].
+    pub fn restore_known_addresses(&mut self, known: Arc<KnownAddresses>) {
+        self.planes.access.restore_known_addresses(known);
     }
 }

@@ -159,7 +159,7 @@ const LIMIT_SETTINGS: &[LimitSetting] = &[
         "Different passwords of one client address that wait for verification";
         "503"; [host::limits::PASSWORD_CHECKS]; "login_flood_delays_no_other_address"),
     row!("login-failures" login_failures_max Count 1 * 1, 1_000_000 * 1;
-        "Failed logins per minute, by user and address. Each further one doubles the delay";
+        "Wrong passwords per minute, by user and address. An hour allows 6 times as many, and a user's new addresses together 3 times as many";
         "403 in the Nacos API, 429 under `/v1`"; [access::limits::LOGIN_FAILURES]; "default_passwords_are_refused_and_throttled"),
     row!("datagrams" datagrams_max Count 1 * 1, 10_000_000 * 1;
         "UDP pushes that wait to be sent";

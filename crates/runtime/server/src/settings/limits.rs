@@ -80,8 +80,7 @@ pub struct Limits {
     pub writes_pending_max: usize,
     /// Passwords per client address that wait for verification. Further ones are rejected as overloaded.
     pub password_checks_max: usize,
-    /// Failed logins per minute for one user from one address. Each further failure doubles the time until the next
-    /// attempt.
+    /// Wrong passwords per minute for one user from one address. The other limits on guesses are multiples of it.
     pub login_failures_max: u32,
     /// Minimum length of a new password, in characters. A shorter password gets status 400. The
     /// value is configured outside of `[limits]`, because it does not limit load.

@@ -10,6 +10,7 @@ mod connections;
 mod floods;
 mod grpc;
 pub mod grpc_client;
+mod guesses;
 mod heads;
 mod junk;
 mod limits;

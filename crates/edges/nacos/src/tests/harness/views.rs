@@ -20,6 +20,10 @@ pub(in crate::tests) struct TestViews {
 }
 
 impl TestViews {
+    pub(in crate::tests) fn is_verified(&self, password: access::PasswordDigest) -> bool {
+        self.verified_passwords.iter().any(|(user, right)| digest(user, right) == password)
+    }
+
     pub(in crate::tests) fn new() -> Self {
         Self {
             state: NodePhase::Ready,
@@ -188,9 +192,6 @@ impl Views for TestViews {
     }
     fn password_digest(&self, user: &str, password: &str) -> access::PasswordDigest {
         digest(user, password)
-    }
-    fn is_verified(&self, password: &access::PasswordDigest) -> bool {
-        self.verified_passwords.iter().any(|(u, p)| digest(u, p) == *password)
     }
     fn output(&self) -> &edge::OutputBudget {
         &self.output

@@ -36,13 +36,13 @@ const DEFAULTS: &[(&str, &str)] = &[
 ];
 
 /// Connects from 127.0.0.`last`, so that the limits per address do not affect other clients.
-async fn from(last: u8, address: SocketAddr) -> TcpStream {
+pub(super) async fn from(last: u8, address: SocketAddr) -> TcpStream {
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.bind(SocketAddr::from(([127, 0, 0, last], 0))).expect("an address of this machine");
     socket.connect(address).await.expect("the port is open")
 }
 
-async fn log_in(socket: &mut TcpStream, user: &str, password: &str) -> Reply {
+pub(super) async fn log_in(socket: &mut TcpStream, user: &str, password: &str) -> Reply {
     let body = format!("username={user}&password={password}");
     let request = request("POST", LOGIN, "", &body);
     socket.write_all(request.as_bytes()).await.expect("sent");
@@ -77,16 +77,6 @@ async fn old_password_locks_out_nobody_else() {
         let reply = ask(target.api, "POST", LOGIN, "username=nacos&password=old").await;
         assert_eq!((reply.status, reply.text().as_str()), (403, "user not found!"));
     }
-    for number in 0..5 {
-        let body = format!("username=nacos&password=wrong{number}");
-        assert_eq!(ask(target.api, "POST", LOGIN, &body).await.status, 403);
-    }
-    let reply = ask(target.api, "POST", LOGIN, "username=nacos&password=another").await;
-    assert!(reply.text().starts_with("too many failed logins"), "{}", reply.text());
-    // The node has cached the correct password, so it still works while guesses are throttled.
-    // Creating another user must not clear that cache.
-    let user = "username=reader&password=password-of-reader";
-    assert_eq!(target.normal("POST", "/nacos/v1/auth/users", user).await.status, 200);
     let body = format!("username=nacos&password={right}");
     for path in [LOGIN, "/nacos/v1/auth/users/login", "/nacos/v3/auth/user/login"] {
         assert_eq!(ask(target.api, "POST", path, &body).await.status, 200, "{path}");

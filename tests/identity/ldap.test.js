@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { request } from 'node:http'
+import { createServer } from 'node:net'
 import { after, before, test } from 'node:test'
 import { consoleLogin, launch, newPage } from './browser.js'
 import { ADMIN_PASSWORD, createCertificates, folder, HOST, run, start, stopAll, Trine, waitFor, write } from './support.js'
@@ -8,12 +9,13 @@ import { ADMIN_PASSWORD, createCertificates, folder, HOST, run, start, stopAll, 
 const LDAP = `ldap://${HOST}:21389`
 const LDAPS = `ldaps://${HOST}:21636`
 const PASSWORD = 'directory password'
-const DEVELOPERS = ['ann', 'bob', 'cleo', 'dan', 'eve', 'fay', 'gus', 'hal', 'ida', 'jo', 'nacos']
+const DEVELOPERS = ['ann', 'bob', 'cleo', 'dan', 'eve', 'fay', 'gus', 'hal', 'ida', 'jo', 'nacos', 'Kim', 'fleet']
 
 // With `bind_anon_dn`, a bind with an empty password succeeds, as in Active Directory.
 const CONFIG = `
 include /etc/ldap/schema/core.schema
 include /etc/ldap/schema/cosine.schema
+include /etc/ldap/schema/nis.schema
 modulepath /usr/lib/ldap
 moduleload back_mdb
 allow bind_anon_dn
@@ -56,6 +58,7 @@ test('groups decide the permissions', async () => {
   assert.deepEqual(await trine.rights((await trine.logIn('ann', PASSWORD)).token), [200, 403])
   assert.deepEqual(await trine.rights((await trine.logIn('boss', PASSWORD)).token), [200, 200])
   assert.match((await trine.logIn('visitor', PASSWORD)).why, /groups is mapped/)
+  await trine.logged(/no mapped group.*cn=guests,o=test/)
 })
 
 test('the console logs in', async (t) => {
@@ -143,6 +146,45 @@ test('a recent login does not let another address guess without limit', async ()
   for (const wrong of 'abcde') assert.equal(await guess(wrong), 401)
   assert.equal((await trine.logIn('jo', PASSWORD)).status, 200)
   assert.equal(await guess(PASSWORD), await guess('f'))
+})
+
+test('a recent login does not let its own address guess without limit', async () => {
+  await trine.logIn('jo', PASSWORD)
+  for (const wrong of 'vwxyz') assert.equal((await trine.logIn('jo', wrong)).status, 401)
+  assert.equal((await trine.logIn('jo', PASSWORD)).status, 429)
+})
+
+test('500 clients log in at once', async () => {
+  const logins = await Promise.all(Array.from({ length: 500 }, () => trine.logIn('fleet', PASSWORD)))
+  assert.deepEqual(new Set(logins.map((it) => it.status)), new Set([200]))
+})
+
+test('people with any letters in their names log in, and can be deleted', async () => {
+  await trine.cli('login', 'nacos', '--password-file', 'admin.password')
+  for (const [index, name] of ["O'Brien", 'ann+ops', '张伟', 'Émile'].entries()) {
+    modify(`${person(`p${index}`)}uid: ${name}\n`, `dn: cn=developers,o=test\nchangetype: modify\nadd: member\nmember: uid=p${index},o=test\n`)
+    const { username, token } = await trine.logIn(name, PASSWORD)
+    assert.equal(username, name.toLowerCase())
+    assert.deepEqual(await trine.rights(token), [200, 403])
+    await trine.cli('user', 'delete', username)
+    assert.deepEqual(await trine.rights(token), [401, 401])
+  }
+})
+
+test("POSIX groups are searched with the directory's spelling", async () => {
+  modify('dn: cn=posix,o=test\nobjectClass: posixGroup\ncn: posix\ngidNumber: 1\nmemberUid: Kim\n')
+  const other = await Trine.start(21852, `${settings(LDAPS).replace('cn=developers', 'cn=posix')}group_filter = "(memberUid={user})"`)
+  assert.equal((await other.logIn('kIM', PASSWORD)).username, 'kim')
+})
+
+test('logins fail over from a silent and a stopped server', async () => {
+  const silent = createServer((socket) => socket.on('error', () => {}).unref()).unref()
+  await once(silent.listen(21637, HOST), 'listening')
+  const other = await Trine.start(21853, settings(`ldaps://${HOST}:21637 ldaps://${HOST}:21638 ${LDAPS}`))
+  assert.equal((await other.logIn('ann', PASSWORD)).status, 200)
+  assert.equal((await other.logIn('ann', 'wrong')).status, 401)
+  assert.ok(await other.isUp('ldap'))
+  await other.logged(/LDAP server unavailable.*21637/)
 })
 
 test('StartTLS works, and both kinds of TLS verify the certificate', async () => {

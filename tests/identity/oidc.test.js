@@ -26,7 +26,7 @@ before(async () => {
   trine = await Trine.start(21848, settings(provider.issuer))
   browser = await launch()
 })
-afterEach(() => (provider.forge = undefined))
+afterEach(() => Object.assign(provider, { forge: undefined, secretIn: undefined }))
 after(async () => {
   stopAll()
   provider?.stop()
@@ -80,6 +80,34 @@ test('a device gets no token without approval', async () => {
   const { device_code } = await trine.send('POST', '/v1/login/oidc/device')
   assert.deepEqual(await poll(device_code), { status: 200, slow_down: false })
   assertRefused(await poll('guessed'), /rejected the code/)
+})
+
+for (const place of ['header', 'form']) {
+  test(`the provider may insist on the client secret in the ${place}`, async () => {
+    provider.secretIn = place
+    const { device_code } = await trine.send('POST', '/v1/login/oidc/device')
+    assert.equal((await trine.send('POST', '/v1/login/oidc/device/token', undefined, { device_code })).status, 200)
+    assert.equal((await logIn('ann')).username, 'ann')
+  })
+}
+
+test('a nested claim is found, and the log names it if the setting is wrong', async () => {
+  provider.forge = (claims) => signed({ ...claims, realm_access: { roles: ['developers'] } })
+  const right = await Trine.start(21851, `${settings(provider.issuer)}groups_claim = "realm_access.roles"`)
+  assert.equal((await redeem(await authorize('ann'), right)).username, 'ann')
+  const wrong = await Trine.start(21852, `${settings(provider.issuer)}groups_claim = "roles"`)
+  assertRefused(await redeem(await authorize('ann'), wrong), /groups is mapped/)
+  await wrong.logged(/roles is missing.*realm_access\.roles/)
+})
+
+test('a flood of logins is limited for each client behind a proxy', async () => {
+  const other = await Trine.start(21853, `trusted_proxies = ["127.0.0.0/8"]\n${settings(provider.issuer)}`)
+  const body = JSON.stringify({ secret: 'a', state: 'b', code: 'c' })
+  const send = async (client) => (await fetch(`${other.url}/v1/login/oidc/code`, { method: 'POST', body, headers: { 'content-type': 'application/json', 'x-forwarded-for': client } })).status
+  const statuses = []
+  for (let round = 0; round < 6; round++) statuses.push(...(await Promise.all(Array.from({ length: 50 }, () => send('10.0.0.1')))))
+  assert.deepEqual(new Set(statuses), new Set([403, 503]))
+  assert.equal(await send('10.0.0.2'), 403)
 })
 
 test('an empty or huge code does not reach the provider', async () => {

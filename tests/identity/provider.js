@@ -26,6 +26,8 @@ export async function startProvider(redirectUrl, accounts) {
   const control = {
     issuer: `https://127.0.0.1:${server.address().port}`,
     hangs: false,
+    /** If set, the only place in which the client may send its secret: `header` or `form`. */
+    secretIn: undefined,
     /** If set, makes the ID token from the true claims. */
     forge: undefined,
     stop() {
@@ -44,6 +46,12 @@ export async function startProvider(redirectUrl, accounts) {
     pkce: { required: () => true },
   })
   provider.use(async (context, next) => {
+    const secretIn = context.get('authorization') ? 'header' : 'form'
+    if (['/token', '/device/auth'].includes(context.path) && control.secretIn && control.secretIn !== secretIn) {
+      context.status = 401
+      context.body = { error: 'invalid_client' }
+      return
+    }
     await next()
     const token = context.body?.id_token
     if (token && control.forge) context.body.id_token = control.forge(JSON.parse(Buffer.from(token.split('.')[1], 'base64url')))

@@ -13,7 +13,7 @@ export const ADMIN_PASSWORD = 'local password'
 export const folder = mkdtempSync('/var/tmp/trine-identity-')
 
 const children = []
-export const stopAll = () => children.forEach((child) => child.kill('SIGKILL'))
+export const stopAll = () => children.forEach((child) => child.kill(child.stopSignal ?? 'SIGKILL'))
 process.on('SIGTERM', () => process.exit(1))
 process.on('exit', () => {
   stopAll()
@@ -28,8 +28,8 @@ export function write(name, content) {
 export const run = (program, args, input) => execFileSync(program, args, { cwd: folder, input, stdio: 'pipe', timeout: 30_000 })
 
 /** Starts a process, and collects its output in `out` and `err`. */
-export function start(program, args) {
-  const child = spawn(program, args, { cwd: folder, env: { PATH: process.env.PATH, HOME: folder }, stdio: ['ignore', 'pipe', 'pipe'] })
+export function start(program, args, env = {}) {
+  const child = spawn(program, args, { cwd: folder, env: { PATH: process.env.PATH, HOME: folder, ...env }, stdio: ['ignore', 'pipe', 'pipe'] })
   Object.assign(child, { out: '', err: '', ended: once(child, 'close') })
   child.stdout.on('data', (data) => (child.out += data))
   child.stderr.on('data', (data) => (child.err += data))
@@ -38,8 +38,8 @@ export function start(program, args) {
 }
 
 /** Waits until `probe` returns a truthy value, as long as the process runs. */
-export async function waitFor(child, probe) {
-  const deadline = Date.now() + 30_000
+export async function waitFor(child, probe, timeoutMs = 30_000) {
+  const deadline = Date.now() + timeoutMs
   let cause
   while (Date.now() < deadline && child.exitCode === null) {
     try {
@@ -97,6 +97,9 @@ export class Trine {
 
   /** The server's output and its audit log. */
   logs = async () => this.process.out + this.process.err + JSON.stringify(await this.send('GET', '/v1/audit', this.admin))
+
+  /** Waits for a line in the server's output. */
+  logged = (pattern) => waitFor(this.process, () => pattern.test(this.process.out + this.process.err))
 
   startCli = (...args) => start(process.env.TRINE_BIN, [...args, '--server', this.url])
 

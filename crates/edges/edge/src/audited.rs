@@ -124,7 +124,7 @@ fn of_host(request: &HostRequest, right: &Right) -> Option<Event> {
         | R::ReadBackup(_)
         | R::NewId
         | R::NewTokenKey
-        | R::Identity(_)
+        | R::Identity(..)
         | R::Clients { .. }
         | R::FindClients(_)
         | R::Load

@@ -172,8 +172,8 @@ pub enum HostRequest {
     Move(MoveClients),
     /// Request to the cache of this node.
     Cache(CacheRequest),
-    /// Request to an identity provider.
-    Identity(IdentityRequest),
+    /// Request to an identity provider, and the client against whose limits it counts.
+    Identity(IdentityRequest, access::ClientNetwork),
 }
 
 impl From<HostRequest> for Request {

@@ -35,7 +35,7 @@ pub fn change(change: &Change) -> Result<(), String> {
             user(name)?;
             bcrypt_hash(password_hash)
         }
-        Change::RemoveUser { name } => user(name),
+        Change::RemoveUser { name } => external_user(name),
         Change::SyncExternalUser(external) => external.check(),
         Change::CreateApiToken { name, role: of, .. } => api_token::check_name(name).and(role(of)),
         Change::RevokeApiToken { name } => api_token::check_name(name),
@@ -94,6 +94,22 @@ pub(crate) fn user(name: &str) -> Result<(), String> {
     if !is_valid || is_dots(name) {
         return Err(format!(
             "user name {}: 1 to {NAME_CHARS_MAX} characters of [0-9A-Za-z._@-] are allowed, except `.` and `..`",
+            shown(name)
+        ));
+    }
+    Ok(())
+}
+
+/// Names from an identity provider belong to people, so they may have more characters than local names.
+pub(crate) fn external_user(name: &str) -> Result<(), String> {
+    // The Hangul fillers count as letters.
+    const INVISIBLE: [char; 4] = ['\u{115f}', '\u{1160}', '\u{3164}', '\u{ffa0}'];
+    let allowed =
+        |c: char| (c.is_alphanumeric() || "._@-'+·".contains(c)) && !INVISIBLE.contains(&c);
+    let is_valid = !name.is_empty() && name.len() <= NAME_CHARS_MAX && name.chars().all(allowed);
+    if !is_valid || is_dots(name) {
+        return Err(format!(
+            "user name {}: 1 to {NAME_CHARS_MAX} bytes of letters, digits and ._@-'+· are allowed, except `.` and `..`",
             shown(name)
         ));
     }

@@ -77,7 +77,9 @@ impl ExternalUser {
     /// otherwise be a user of its own, with its own allowance of failed logins.
     #[must_use]
     pub fn canonical_name(name: &str) -> Option<Arc<str>> {
-        check::user(name).is_ok().then(|| name.to_ascii_lowercase().into())
+        // One character for each: the full mapping of `İ` would add a combining mark.
+        let lower: String = name.chars().filter_map(|c| c.to_lowercase().next()).collect();
+        check::external_user(&lower).is_ok().then(|| lower.into())
     }
 
     fn origin(&self) -> Origin {
@@ -85,7 +87,7 @@ impl ExternalUser {
     }
 
     pub(crate) fn check(&self) -> Result<(), String> {
-        check::user(&self.name)?;
+        check::external_user(&self.name)?;
         if self.subject.len() > SUBJECT_BYTES_MAX {
             return Err(format!("subject: at most {SUBJECT_BYTES_MAX} bytes are allowed"));
         }

@@ -2,16 +2,14 @@
 //!
 //! These requests use no worker thread, so a slow provider cannot delay the logins of local users.
 
-use crate::{Host, Signal, mutex::lock, session::AnySlot};
-use access::Provider;
-use base::{ConnectionId, Now, RequestId};
-use edge::{HostReply, IdentityError, IdentityReply, IdentityRequest, SessionEvent};
-use std::{collections::BTreeMap, net::IpAddr, sync::Mutex};
+mod queue;
 
-/// Maximum number of unanswered requests to one provider.
-const CALLS_MAX: usize = 256;
-/// Share of `CALLS_MAX` for one client address.
-const CALLS_PER_ADDRESS_MAX: usize = 64;
+use crate::{Host, Signal, mutex::lock, session::AnySlot};
+use access::{ClientNetwork, Provider};
+use base::{ConnectionId, Instant, Limit, Now, RequestId};
+use edge::{HostReply, IdentityError, IdentityReply, IdentityRequest, SessionEvent};
+use queue::Queue;
+use std::{collections::BTreeMap, sync::Mutex};
 
 /// Identifies a request until it is answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,18 +24,11 @@ pub struct IdentityRequests {
     pub signal: Signal,
 }
 
-#[derive(Default)]
-struct Queue {
-    new: Vec<(IdentityCall, IdentityRequest)>,
-    /// Includes the calls of closed connections, so that a client cannot evade the limits by reconnecting.
-    unanswered: BTreeMap<IdentityCall, (Provider, IpAddr)>,
-}
-
 impl IdentityRequests {
     /// Takes the new requests. `Host::identity_answered` must follow for each.
     #[must_use]
     pub fn take(&self) -> Vec<(IdentityCall, IdentityRequest)> {
-        std::mem::take(&mut lock(&self.queue).new)
+        lock(&self.queue).take_new()
     }
 
     /// Records whether a provider has passed a probe.
@@ -52,35 +43,17 @@ impl IdentityRequests {
     }
 
     /// # Errors
-    /// If too many requests wait for this provider.
+    /// The limit that the request would exceed.
     pub(crate) fn push(
         &self,
+        now: Instant,
         slot: &dyn AnySlot,
         id: RequestId,
         request: IdentityRequest,
-    ) -> Result<(), ()> {
-        let source = slot.connection().facts.source();
-        lock(&self.queue).push(IdentityCall(slot.id(), id), source, request)?;
+        client: ClientNetwork,
+    ) -> Result<(), Limit> {
+        lock(&self.queue).push(now, IdentityCall(slot.id(), id), client, request)?;
         self.signal.raise();
-        Ok(())
-    }
-}
-
-impl Queue {
-    fn push(
-        &mut self,
-        call: IdentityCall,
-        source: IpAddr,
-        request: IdentityRequest,
-    ) -> Result<(), ()> {
-        let provider = request.provider();
-        let of_provider = self.unanswered.values().filter(|(other, _)| *other == provider);
-        let of_address = of_provider.clone().filter(|(_, other)| *other == source);
-        if of_provider.count() >= CALLS_MAX || of_address.count() >= CALLS_PER_ADDRESS_MAX {
-            return Err(());
-        }
-        self.unanswered.insert(call, (provider, source));
-        self.new.push((call, request));
         Ok(())
     }
 }
@@ -91,39 +64,19 @@ impl Host {
         self.views.providers.get_or_init(|| providers);
     }
 
-    /// Passes a provider's answer to the session that waits for it.
+    /// Passes a provider's answer to the sessions that wait for it.
     pub fn identity_answered(
         &self,
         now: Now,
         call: IdentityCall,
         answer: Result<IdentityReply, IdentityError>,
     ) {
-        lock(&self.identity_requests.queue).unanswered.remove(&call);
-        let IdentityCall(session, id) = call;
-        if let Some(slot) = self.slot(session) {
+        let calls = lock(&self.identity_requests.queue).finish(call);
+        let answers = std::iter::repeat_n(answer, calls.len());
+        for (IdentityCall(session, id), answer) in calls.into_iter().zip(answers) {
+            let Some(slot) = self.slot(session) else { continue };
             slot.post(SessionEvent::Reply { id, reply: HostReply::Identity(answer).into() });
             self.run(now, &[slot]);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use base::{HybridTime, NodeId};
-
-    #[test]
-    fn provider_calls_are_limited_per_address_and_in_total() {
-        let mut queue = Queue::default();
-        let accepted = [0, 1, 2, 3, 4].map(|address: u8| {
-            let counter = u64::from(address);
-            let session = ConnectionId { node: NodeId(1), boot: HybridTime(0), counter };
-            let source = IpAddr::from([10, 0, 0, address]);
-            let calls = (0..100).map(|id| IdentityCall(session, RequestId(id)));
-            calls
-                .filter(|call| queue.push(*call, source, IdentityRequest::BeginCode).is_ok())
-                .count()
-        });
-        assert_eq!(accepted, [64, 64, 64, 64, 0]);
     }
 }

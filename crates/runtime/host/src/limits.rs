@@ -22,6 +22,8 @@ pub const LANE: Limit = Limit::new("lane");
 pub const PASSWORD_CHECKS: Limit = Limit::new("password_checks");
 /// Logins that wait for one identity provider, in total or from one client address.
 pub const PROVIDER_CALLS: Limit = Limit::new("provider_calls");
+/// Rate of the logins at one identity provider, in total or from one client address.
+pub const PROVIDER_RATE: Limit = Limit::new("provider_rate");
 /// Datagrams waiting to be sent.
 pub const DATAGRAMS: Limit = Limit::new("datagrams");
 /// Backups that a node writes at once.

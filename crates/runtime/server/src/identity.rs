@@ -5,8 +5,10 @@
 mod https;
 mod id_token;
 mod ldap;
+mod oauth;
 mod oidc;
 mod ring_verifier;
+mod warnings;
 
 use crate::{
     StartError, clock::Clock, phase::Phase, settings::identity::IdentitySettings, spawn::spawn_in,
@@ -17,18 +19,13 @@ use edge::{IdentityError, IdentityReply, IdentityRequest};
 use host::Host;
 use ldap::Directory;
 use oidc::OidcClient;
-use std::{
-    collections::BTreeMap,
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use tokio::{sync::watch, task::JoinSet};
 use tracing::Instrument;
+use warnings::Warnings;
 
 /// Time for all network calls of one request. It is shorter than the timeouts of the CLI and the console.
 const TIMEOUT: Duration = Duration::from_secs(5);
-/// Minimum time between two warnings, because anonymous clients can cause them.
-const WARNING_INTERVAL: Duration = Duration::from_secs(1);
 /// Pause between two probes of a provider.
 const PROBE_INTERVAL: Duration = Duration::from_secs(30);
 
@@ -37,6 +34,8 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(30);
 enum Failure {
     /// The client is told this.
     Login(IdentityError),
+    /// Like `Login`, with a cause that only the log gets.
+    Explained(IdentityError, String),
     /// The provider is unreachable or misconfigured. Only the log gets this text.
     Provider(String),
 }
@@ -44,6 +43,10 @@ enum Failure {
 impl Failure {
     fn invalid(why: &'static str) -> Self {
         Self::Login(IdentityError::Invalid(why))
+    }
+
+    fn invalid_because(why: &'static str, cause: String) -> Self {
+        Self::Explained(IdentityError::Invalid(why), cause)
     }
 }
 
@@ -85,11 +88,14 @@ impl Providers {
         }
         let mut tasks = JoinSet::new();
         let mut calls = BTreeMap::new();
-        let mut warned_at: Option<Instant> = None;
+        let mut warnings = Warnings::default();
         loop {
             for (call, request) in host.identity_requests.take() {
                 let provider = request.provider().label();
-                let task = spawn_in(&mut tasks, Arc::clone(&self).answer_in_time(request));
+                let task = spawn_in(
+                    &mut tasks,
+                    Arc::clone(&self).answer_in_time(request).in_current_span(),
+                );
                 calls.insert(task.id(), (call, provider));
             }
             let ended = tokio::select! {
@@ -98,20 +104,11 @@ impl Providers {
                 Some(ended) = tasks.join_next_with_id() => ended,
                 () = requested.notified() => continue,
             };
-            // The LDAP library panics on a malformed entry. The client must get an answer nevertheless.
+            // A library may panic on a malformed response. The client must get an answer nevertheless.
             let (task, answer) = ended
                 .unwrap_or_else(|error| (error.id(), Err(Failure::Provider(error.to_string()))));
             let (call, provider) = calls.remove(&task).expect("each task has a call");
-            let answer = answer.map_err(|failure| match failure {
-                Failure::Login(error) => error,
-                Failure::Provider(error) => {
-                    if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
-                        warned_at = Some(Instant::now());
-                        tracing::warn!(provider, error, "identity provider unavailable");
-                    }
-                    IdentityError::Unavailable
-                }
-            });
+            let answer = answer.map_err(|failure| warnings.report(provider, failure));
             host.identity_answered(clock.now(), call, answer);
         }
     }
@@ -121,7 +118,7 @@ impl Providers {
     async fn monitor(self: Arc<Self>, provider: Provider, host: Arc<Host>) {
         loop {
             let result = match provider {
-                Provider::Ldap => in_time(Box::pin(self.ldap().probe())).await,
+                Provider::Ldap => Box::pin(self.ldap().probe()).await,
                 Provider::Oidc => in_time(Box::pin(self.oidc().probe())).await,
             };
             host.identity_requests.record_probe(provider, result.is_ok());

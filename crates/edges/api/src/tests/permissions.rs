@@ -145,7 +145,9 @@ fn respond(mut conversation: Conversation, mut input: Input) -> http::Response<B
         let reply = match request {
             Request::Read { read, .. } => own_response(read),
             Request::Host(HostRequest::NewId) => edge::HostReply::NewId("secret".into()).into(),
-            Request::Host(HostRequest::Identity(request)) => super::fake_provider::answer(&request),
+            Request::Host(HostRequest::Identity(request, _)) => {
+                super::fake_provider::answer(&request)
+            }
             request => conversation.answer(success(&request)),
         };
         input = SessionEvent::Reply { id, reply }.into();

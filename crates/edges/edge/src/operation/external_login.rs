@@ -2,7 +2,9 @@
 
 use super::{Edge, Next, PasswordRefusal, Step, Then, VerifiedUser};
 use crate::{IdentityError, Password, Reply, Request, Views, ask};
-use access::{Change, ExternalUser, LoginAttempt, Outcome, PasswordDigest, Provider};
+use access::{
+    Change, ClientNetwork, ExternalUser, LoginAttempt, Outcome, PasswordDigest, Provider,
+};
 use std::sync::Arc;
 
 type Checked = Result<VerifiedUser, PasswordRefusal>;
@@ -53,7 +55,9 @@ impl<E: Edge> Step<E> {
         let why = match outcome {
             Outcome::Exists(_) => "another user already has this name",
             Outcome::Full { .. } => "the cluster has reached its limit of users",
-            _ if user.roles.is_empty() => "none of the user's groups is mapped to a role",
+            _ if user.roles.is_empty() => {
+                "none of the user's groups is mapped to a role; the server's log lists them"
+            }
             _ => "the user was changed during the login",
         };
         then(cx, Err(IdentityError::Refused(why)))
@@ -103,7 +107,8 @@ impl<E: Edge> Step<E> {
 
     /// An attempt without an answer stays counted: a directory may delay only its answers to wrong passwords.
     fn bind(attempt: LoginAttempt, password: Password, then: impl Then<E, Checked>) -> Next<E> {
-        let request = ask::identity::Bind { user: Arc::clone(&attempt.user), password };
+        let client = ClientNetwork::of(&attempt.address);
+        let request = ask::identity::Bind { client, user: Arc::clone(&attempt.user), password };
         Self::ask(request, move |cx, answer| match answer {
             // Recording a right password allows its reuse, so the roles must be stored first.
             Ok(user) => Self::admit_external(cx, user, move |cx, admitted| match admitted {

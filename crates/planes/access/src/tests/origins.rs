@@ -156,3 +156,16 @@ fn api_token_is_restored_from_rows_without_secret() {
     }
     assert!(restored.authenticate(&text, 0).is_ok());
 }
+
+#[test]
+fn external_name_may_have_letters_of_any_script() {
+    for (sent, name) in [("O'Brien", "o'brien"), ("a+b@c", "a+b@c"), ("张伟", "张伟"), ("İÉ", "ié")]
+    {
+        assert_eq!(ExternalUser::canonical_name(sent), Some(name.into()));
+        assert_eq!(check_change(&sync(name, "1", &["devs"])), Ok(()));
+        assert_eq!(check_change(&Change::RemoveUser { name: name.into() }), Ok(()));
+    }
+    for name in ["a b", "a:b", "a\u{202e}", "a\u{200b}", "a\u{3164}", "..", &"张".repeat(22)] {
+        assert_eq!(ExternalUser::canonical_name(name), None, "{name}");
+    }
+}

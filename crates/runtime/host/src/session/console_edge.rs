@@ -49,7 +49,7 @@ impl HostedSession for Session {
                 }
                 Output::StreamEnd(call) => host.end_stream(now, slot, StreamId::Events(call)),
                 Output::Request { id, request, authorization, audit } => {
-                    host.request(slot, id, request, authorization, audit)
+                    host.request(now, slot, id, request, authorization, audit)
                 }
                 Output::Open => host.announce(slot, state),
                 Output::Acknowledged { service, version } => {

@@ -76,7 +76,7 @@ impl HostedSession for Session {
                     host.push_chunk(now, slot, StreamId::Grpc, Chunk::Payload(payload));
                 }
                 Output::Request { id, request, authorization, audit } => {
-                    host.request(slot, id, request, authorization, audit)
+                    host.request(now, slot, id, request, authorization, audit)
                 }
                 Output::Opened { agent } => {
                     let is_slow = nacos::is_slow_to_register_again(&agent);

@@ -10,8 +10,8 @@ use crate::{
     token_keys,
     work::{Candidate, Task, WorkOwner},
 };
-use access::Authorization;
-use base::{Limit, RequestId};
+use access::{Authorization, ClientNetwork};
+use base::{Limit, Now, RequestId};
 use edge::{
     HostReply, HostRequest, IdentityError, IdentityRequest, Password, Reply, Request, SessionEvent,
     Unavailable, Views,
@@ -24,6 +24,7 @@ impl Host {
     /// reply.
     pub(super) fn request(
         &self,
+        now: Now,
         slot: &dyn AnySlot,
         id: RequestId,
         request: Request,
@@ -39,12 +40,12 @@ impl Host {
             slot.audited().begin(id, *event);
         }
         match request {
-            Request::Host(request) => self.request_host(slot, id, request),
+            Request::Host(request) => self.request_host(now, slot, id, request),
             request => self.request_node(slot, id, request, authorization, audit),
         }
     }
 
-    fn request_host(&self, slot: &dyn AnySlot, id: RequestId, request: HostRequest) {
+    fn request_host(&self, now: Now, slot: &dyn AnySlot, id: RequestId, request: HostRequest) {
         let task = match request {
             HostRequest::Verify { user, password, hash } => {
                 Task::Verify(Candidate { user, password: password.0, hash })
@@ -68,7 +69,9 @@ impl Host {
                 return slot.post(SessionEvent::Reply { id, reply: reply.into() });
             }
             HostRequest::Reload => return self.request_reload(slot, id),
-            HostRequest::Identity(request) => return self.request_identity(slot, id, request),
+            HostRequest::Identity(request, client) => {
+                return self.request_identity(now, slot, id, request, client);
+            }
             HostRequest::Cache(request) => return self.request_cache(slot, id, request),
             HostRequest::AnonymousClients => {
                 let reply = HostReply::AnonymousClients(lock(&self.anonymous_clients).list());
@@ -102,12 +105,21 @@ impl Host {
         }
     }
 
-    fn request_identity(&self, slot: &dyn AnySlot, id: RequestId, request: IdentityRequest) {
+    fn request_identity(
+        &self,
+        now: Now,
+        slot: &dyn AnySlot,
+        id: RequestId,
+        request: IdentityRequest,
+        client: ClientNetwork,
+    ) {
         if !self.views.has_provider(request.provider()) {
             let error = IdentityError::Invalid("this node is not configured for single sign-on");
             slot.post(SessionEvent::Reply { id, reply: HostReply::Identity(Err(error)).into() });
-        } else if self.identity_requests.push(slot, id, request).is_err() {
-            self.overloaded(slot, id, limits::PROVIDER_CALLS);
+        } else if let Err(limit) =
+            self.identity_requests.push(now.instant, slot, id, request, client)
+        {
+            self.overloaded(slot, id, limit);
         }
     }
 

@@ -22,11 +22,11 @@ impl HostedSession for AccountSession {
         &mut sessions.account
     }
 
-    fn carry_out(host: &Host, _: Now, slot: &Slot<Self>, state: &mut SessionState<Self>) {
+    fn carry_out(host: &Host, now: Now, slot: &Slot<Self>, state: &mut SessionState<Self>) {
         while let Some(output) = state.session.poll() {
             match output {
                 AccountOutput::Request { id, request, authorization, audit } => {
-                    host.request(slot, id, *request, authorization, audit)
+                    host.request(now, slot, id, *request, authorization, audit)
                 }
                 AccountOutput::Reply(client, reply) => {
                     slot.connection().send(Sending::Store(StoreMail::Account(client, reply)));

@@ -95,7 +95,7 @@ impl Claims {
     }
 
     pub(super) fn has(&self, claim: &str) -> bool {
-        claim == "sub" || self.others.contains_key(claim)
+        claim == "sub" || self.get(claim).is_some()
     }
 
     /// Adds the claims from the user info endpoint that the ID token lacks.
@@ -109,9 +109,7 @@ impl Claims {
         } else if self.text("email") != user_info.text("email") {
             user_info.others.remove("email_verified");
         }
-        for (claim, value) in user_info.others {
-            self.others.entry(claim).or_insert(value);
-        }
+        add_missing(&mut self.others, user_info.others);
         Ok(())
     }
 
@@ -121,12 +119,12 @@ impl Claims {
         }
         let name = self.text(claim).ok_or("the provider did not send the claim oidc.name_claim")?;
         ExternalUser::canonical_name(name)
-            .ok_or("the user name must be 1 to 64 characters of [0-9A-Za-z._@-]")
+            .ok_or("the user name must be 1 to 64 bytes of letters, digits and ._@-'+·")
     }
 
     /// The claim may be a list or a single name.
     pub(super) fn groups(&self, claim: &str) -> Vec<String> {
-        match self.others.get(claim) {
+        match self.get(claim) {
             Some(Value::Array(all)) => {
                 all.iter().filter_map(Value::as_str).map(str::to_owned).collect()
             }
@@ -135,7 +133,55 @@ impl Claims {
         }
     }
 
+    /// Says for the log whether a claim was sent. It contains no values, because they may be personal data.
+    pub(super) fn describe(&self, claim: &str) -> String {
+        let state = match self.get(claim) {
+            Some(Value::String(_)) => return format!("the claim {claim}"),
+            Some(Value::Array(all)) if all.iter().all(Value::is_string) => {
+                return format!("the claim {claim}");
+            }
+            Some(_) => "is not a name or a list of names",
+            None => "is missing",
+        };
+        format!("the claim {claim} {state}; received: {}", paths(&self.others).join(" "))
+    }
+
+    fn get(&self, claim: &str) -> Option<&Value> {
+        find(&self.others, claim)
+    }
+
     fn text(&self, claim: &str) -> Option<&str> {
-        if claim == "sub" { Some(&self.sub) } else { self.others.get(claim)?.as_str() }
+        if claim == "sub" { Some(&self.sub) } else { self.get(claim)?.as_str() }
+    }
+}
+
+/// The value at a path such as `realm_access.roles`. A name may itself contain dots, like a URL, and the longest one wins.
+fn find<'a>(claims: &'a Map<String, Value>, path: &str) -> Option<&'a Value> {
+    claims.get(path).or_else(|| {
+        path.rmatch_indices('.')
+            .find_map(|(dot, _)| find(claims.get(&path[..dot])?.as_object()?, &path[dot + 1..]))
+    })
+}
+
+fn paths(claims: &Map<String, Value>) -> Vec<String> {
+    let mut all = Vec::new();
+    for (name, value) in claims {
+        match value.as_object() {
+            Some(nested) => all.extend(paths(nested).iter().map(|path| format!("{name}.{path}"))),
+            None => all.push(name.clone()),
+        }
+    }
+    all
+}
+
+fn add_missing(claims: &mut Map<String, Value>, more: Map<String, Value>) {
+    for (name, value) in more {
+        match (claims.get_mut(&name), value) {
+            (Some(Value::Object(nested)), Value::Object(more)) => add_missing(nested, more),
+            (Some(_), _) => {}
+            (None, value) => {
+                claims.insert(name, value);
+            }
+        }
     }
 }

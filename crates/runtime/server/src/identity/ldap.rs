@@ -1,29 +1,43 @@
 //! Checks a password with an LDAP directory: finds the user's entry and groups, and then binds as that entry.
+//!
+//! The search fails over between the directory's servers. The password goes only to the one that has answered, so that a
+//! wrong one counts once toward the directory's own lockout.
 
-use super::Failure;
-use crate::settings::identity::LdapSettings;
+mod connection;
+mod entry;
+
+use super::{Failure, TIMEOUT, warnings};
+use crate::{settings::identity::LdapSettings, spawn::spawn_in};
 use access::{ExternalUser, GroupRole, Provider};
+use connection::{Connection, Person, Server};
 use edge::IdentityError;
-use ldap3::{Ldap, LdapConnAsync, LdapConnSettings, LdapError, Scope, SearchEntry, ldap_escape};
-use std::sync::Arc;
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+    time::Duration,
+};
 use tls::{TlsClient, TlsError};
+use tokio::task::JoinSet;
 
-/// Results of a bind that concern the account: `constraintViolation` (locked), `inappropriateAuthentication` (no password),
-/// `invalidCredentials` and `unwillingToPerform` (disabled).
-const ACCOUNT_REFUSED: [u32; 4] = [19, 48, 49, 53];
-/// Attributes with the permanent id of an entry: in Active Directory, in 389 Directory Server, and by RFC 4530.
-const ID_ATTRIBUTES: [&str; 3] = ["objectGUID", "nsUniqueId", "entryUUID"];
-const WRONG_PASSWORD: Failure = Failure::Login(IdentityError::WrongPassword);
+/// Time within which a search reaches all servers if none answers. Each gets an equal head start on the next.
+const FAILOVER_TIME: Duration = Duration::from_secs(2);
 
 pub(super) struct Directory {
-    settings: LdapSettings,
-    tls: TlsClient,
+    settings: Arc<LdapSettings>,
+    servers: Vec<Arc<Server>>,
+    /// Index of the server that has answered last.
+    preferred: AtomicUsize,
 }
 
 impl Directory {
     pub(super) fn new(settings: LdapSettings) -> Result<Self, TlsError> {
-        let tls = TlsClient::new(settings.authority.as_deref(), None)?;
-        Ok(Self { settings, tls })
+        let tls = Arc::new(TlsClient::new(settings.authority.as_deref(), None)?);
+        let settings = Arc::new(settings);
+        let server = |url| Arc::new(Server { url, settings: settings.clone(), tls: tls.clone() });
+        let servers = settings.urls.iter().cloned().map(server).collect();
+        Ok(Self { settings, servers, preferred: AtomicUsize::new(0) })
     }
 
     pub(super) async fn authenticate(
@@ -34,124 +48,73 @@ impl Directory {
         // A bind without a password is anonymous, and many directories report success (RFC 4513, section 5.1.2). Some end
         // the password at a zero byte.
         if password.is_empty() || password.contains('\0') {
-            return Err(WRONG_PASSWORD);
+            return Err(Failure::Login(IdentityError::WrongPassword));
         }
-        let (connection, ldap) = self.connect().await?;
-        drive(connection, Box::pin(self.verify(ldap, name, password))).await
+        let (connection, Person { dn, subject, groups, group_filter }) = self.find(&name).await?;
+        Box::pin(connection.bind(&dn, password)).await?;
+        let roles = GroupRole::roles(&self.settings.roles, Provider::Ldap, &groups);
+        let user = ExternalUser { name, provider: Provider::Ldap, subject: subject.into(), roles };
+        if user.roles.is_empty() {
+            warnings::no_mapped_group(
+                &user,
+                &groups,
+                &format!("{group_filter} below {}", self.settings.base_dn),
+            );
+        }
+        Ok(user)
     }
 
-    /// Checks that the directory is reachable, and accepts the account for searches.
+    /// Checks that at least one server is reachable, and accepts the account for searches. Logs the others.
     pub(super) async fn probe(&self) -> Result<(), Failure> {
-        let (connection, mut ldap) = self.connect().await?;
-        drive(connection, Box::pin(async move { self.bind_for_search(&mut ldap).await })).await
-    }
-
-    async fn connect(&self) -> Result<(LdapConnAsync, Ldap), Failure> {
-        // `ldaps://` ignores the option for StartTLS, and `ldap://` fails if the directory refuses it.
-        let options = LdapConnSettings::new().set_config(self.tls.config()).set_starttls(true);
-        let opened = Box::pin(LdapConnAsync::from_url_with_settings(options, &self.settings.url));
-        opened.await.map_err(failed("connect"))
-    }
-
-    async fn bind_for_search(&self, ldap: &mut Ldap) -> Result<(), Failure> {
-        if let Some((dn, secret)) = &self.settings.account {
-            let bound = ldap.simple_bind(dn, &secret.0).await;
-            bound.and_then(ldap3::LdapResult::success).map_err(failed("bind as ldap.bind_dn"))?;
+        let mut errors = Vec::new();
+        for server in &self.servers {
+            match tokio::time::timeout(TIMEOUT, Box::pin(Arc::clone(server).connect())).await {
+                Ok(Err(Failure::Provider(error))) => errors.push(error),
+                Ok(_) => {}
+                Err(_) => errors.push(format!("{}: no answer within {TIMEOUT:?}", server.url)),
+            }
+        }
+        if errors.len() == self.servers.len() {
+            return Err(Failure::Provider(errors.join("; ")));
+        }
+        for error in errors {
+            tracing::warn!(error, "LDAP server unavailable: logins use the others");
         }
         Ok(())
     }
 
-    async fn verify(
-        &self,
-        mut ldap: Ldap,
-        name: Arc<str>,
-        password: &str,
-    ) -> Result<ExternalUser, Failure> {
-        let LdapSettings { user_filter, group_filter, roles, .. } = &self.settings;
-        self.bind_for_search(&mut ldap).await?;
-        let entries = self.search(&mut ldap, &filter(user_filter, &name, "")).await?;
-        let entry = match entries.as_slice() {
-            [] => return Err(WRONG_PASSWORD),
-            [entry] => entry,
-            _ => return Err(Failure::Provider(format!("several entries match the user {name}"))),
-        };
-        // This search comes before the bind, because users often may not read groups.
-        let groups = self.search(&mut ldap, &filter(group_filter, &name, &entry.dn)).await?;
-        let bound =
-            ldap.simple_bind(&entry.dn, password).await.map_err(failed("bind as the user"))?;
-        if ACCOUNT_REFUSED.contains(&bound.rc) {
-            return Err(WRONG_PASSWORD);
+    /// Asks the preferred server, and one more after each failure or head start. A slow server may still answer first.
+    async fn find(&self, name: &Arc<str>) -> Result<(Connection, Person), Failure> {
+        let count = self.servers.len();
+        let head_start = FAILOVER_TIME / u32::try_from(count).unwrap_or(u32::MAX);
+        let preferred = self.preferred.load(Ordering::Relaxed);
+        let mut order = (preferred..count).chain(0..preferred);
+        let mut searches = JoinSet::new();
+        let mut errors = Vec::new();
+        loop {
+            if let Some(index) = order.next() {
+                let search = Box::pin(find_at(Arc::clone(&self.servers[index]), Arc::clone(name)));
+                spawn_in(&mut searches, async move { (index, search.await) });
+            }
+            let Ok(ended) = tokio::time::timeout(head_start, searches.join_next()).await else {
+                continue;
+            };
+            match ended {
+                None => return Err(Failure::Provider(errors.join("; "))),
+                // The LDAP library panics on a malformed entry.
+                Some(Err(panic)) => errors.push(panic.to_string()),
+                Some(Ok((_, Err(Failure::Provider(error))))) => errors.push(error),
+                Some(Ok((index, answer))) => {
+                    self.preferred.store(index, Ordering::Relaxed);
+                    return answer;
+                }
+            }
         }
-        bound.success().map_err(failed("bind as the user"))?;
-        let groups: Vec<String> = groups.into_iter().map(|group| group.dn).collect();
-        let roles = GroupRole::roles(roles, Provider::Ldap, &groups);
-        Ok(ExternalUser { name, provider: Provider::Ldap, subject: subject(entry).into(), roles })
-    }
-
-    /// The matching entries, with their ids. Referrals to other servers are not followed.
-    async fn search(&self, ldap: &mut Ldap, filter: &str) -> Result<Vec<SearchEntry>, Failure> {
-        let attributes = Vec::from(ID_ATTRIBUTES.map(str::to_owned));
-        let found = ldap.search(&self.settings.base_dn, Scope::Subtree, filter, attributes).await;
-        let (entries, _) =
-            found.and_then(ldap3::SearchResult::success).map_err(failed("search"))?;
-        Ok(entries.into_iter().map(SearchEntry::construct).collect())
     }
 }
 
-/// Runs the connection in this task, so that a timeout closes it. `requests` must own the handle, which ends the connection.
-async fn drive<T>(connection: LdapConnAsync, requests: impl Future<Output = T>) -> T {
-    let (_, result) = tokio::join!(Box::pin(connection.drive()), requests);
-    result
-}
-
-/// Identifies the person behind a name: an entry can have several names, and a name can pass to another entry. The DN is the
-/// last resort, because it changes when a person moves to another department.
-fn subject(entry: &SearchEntry) -> String {
-    let id = ID_ATTRIBUTES.iter().find_map(|attribute| {
-        // The library files a binary value under the texts if it happens to be valid UTF-8.
-        let text = first_value(&entry.attrs, attribute).map(String::as_bytes);
-        text.or_else(|| first_value(&entry.bin_attrs, attribute).map(Vec::as_slice))
-    });
-    id.map_or_else(|| entry.dn.clone(), |id| id.escape_ascii().to_string())
-}
-
-fn first_value<'a, T: 'a>(
-    attributes: impl IntoIterator<Item = (&'a String, &'a Vec<T>)>,
-    name: &str,
-) -> Option<&'a T> {
-    let (_, values) = attributes.into_iter().find(|(other, _)| other.eq_ignore_ascii_case(name))?;
-    values.first()
-}
-
-/// Fills in the placeholders of a filter, with escaped values (RFC 4515). A placeholder inside a value stays as it is.
-fn filter(template: &str, user: &str, dn: &str) -> String {
-    let parts = template.split("{dn}").map(|part| part.replace("{user}", &ldap_escape(user)));
-    parts.collect::<Vec<_>>().join(&*ldap_escape(dn))
-}
-
-fn failed(action: &'static str) -> impl Fn(LdapError) -> Failure {
-    move |error| Failure::Provider(format!("cannot {action}: {error}"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn ldap_subject_is_permanent_id_or_else_dn() {
-        let mut entry =
-            SearchEntry { dn: "uid=ann".to_owned(), attrs: [].into(), bin_attrs: [].into() };
-        assert_eq!(subject(&entry), "uid=ann");
-        entry.attrs.insert("entryuuid".to_owned(), vec!["1-2".to_owned()]);
-        assert_eq!(subject(&entry), "1-2");
-        entry.bin_attrs.insert("objectGUID".to_owned(), vec![vec![0xff, 0]]);
-        assert_eq!(subject(&entry), r"\xff\x00");
-    }
-
-    #[test]
-    fn ldap_filter_escapes_injected_syntax() {
-        assert_eq!(filter("(uid={user})", "*)(a=\\\0", ""), r"(uid=\2a\29\28a=\5c\00)");
-        assert_eq!(filter("(member={dn})", "ann", "cn=(*)"), r"(member=cn=\28\2a\29)");
-        assert_eq!(filter("{user} {dn}", "{dn}", "{user}"), "{dn} {user}");
-    }
+async fn find_at(server: Arc<Server>, name: Arc<str>) -> Result<(Connection, Person), Failure> {
+    let mut connection = server.connect().await?;
+    let person = connection.find(&name).await?;
+    Ok((connection, person))
 }

@@ -1,28 +1,29 @@
-//! An OIDC client: the authorization code flow with PKCE (RFC 7636), and the device flow (RFC 8628).
+//! An OIDC client: the authorization code flow and the device flow (RFC 8628), both with PKCE (RFC 7636).
 //!
 //! The node stores nothing about a login in progress, so a load balancer may send each step to another node. The browser tab
 //! keeps a random secret instead. `state`, `nonce` and the PKCE verifier are hashes of it. An attacker who reads the redirects
 //! cannot compute the secret, and one who sends a victim to the console with a foreign code cannot match the victim's.
+//! In the device flow, the secret travels as a part of the client's device code.
 //!
 //! Metadata and keys are fetched for each login, so the provider can rotate its keys at any time.
 
 use super::{
     Failure, https,
     id_token::{self, Claims, Expected, KeySet},
+    oauth::{OauthError, OauthRequest, SecretIn},
+    warnings,
 };
 use crate::{server::random_seed, settings::identity::OidcSettings};
 use access::{ExternalUser, GroupRole, Provider};
-use base64::{
-    Engine,
-    engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD},
-};
+use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use edge::{CodeLogin, DeviceLogin, DeviceState, Password};
 use serde::{Deserialize, de::DeserializeOwned};
 use sha2::{Digest, Sha256};
 use tls::{TlsClient, TlsError};
-use url::form_urlencoded;
 
 const DEVICE_GRANT: &str = "urn:ietf:params:oauth:grant-type:device_code";
+/// Separates the provider's device code from the secret of the login.
+const SECRET_MARK: &str = "~pkce~";
 /// Seconds between polls if the provider names no interval (RFC 8628, section 3.2).
 const POLL_INTERVAL_S: u32 = 5;
 
@@ -58,24 +59,6 @@ struct DeviceAuthorization {
     interval: Option<u32>,
 }
 
-/// Error response of OAuth (RFC 6749, section 5.2).
-#[derive(Deserialize)]
-struct OauthError {
-    error: String,
-}
-
-impl From<OauthError> for Failure {
-    fn from(response: OauthError) -> Self {
-        match response.error.as_str() {
-            "access_denied" => Self::invalid("the login was denied at the provider"),
-            "invalid_grant" | "expired_token" => {
-                Self::invalid("the provider has rejected the code as wrong, used or expired")
-            }
-            other => Self::Provider(format!("it answers {other:?}: check the client's settings")),
-        }
-    }
-}
-
 impl OidcClient {
     pub(super) fn new(settings: OidcSettings) -> Result<Self, TlsError> {
         let tls = TlsClient::new(settings.authority.as_deref(), None)?;
@@ -90,8 +73,7 @@ impl OidcClient {
 
     pub(super) async fn begin_code(&self) -> Result<CodeLogin, Failure> {
         let metadata = self.discover().await?;
-        let seed = random_seed().map_err(|error| Failure::Provider(error.to_string()))?;
-        let secret = URL_SAFE_NO_PAD.encode(seed);
+        let secret = new_secret()?;
         let mut url = https::parse_url(&metadata.authorization_endpoint)?;
         url.query_pairs_mut()
             .append_pair("response_type", "code")
@@ -116,13 +98,14 @@ impl OidcClient {
         }
         let metadata = self.discover().await?;
         let verifier = derive("verifier", secret);
-        let form = self.form(&[
+        let form = [
             ("grant_type", "authorization_code"),
             ("code", code),
             ("redirect_uri", self.settings.redirect_url.as_str()),
             ("code_verifier", verifier.as_str()),
-        ]);
-        let tokens: Tokens = self.post(&metadata.token_endpoint, form).await??;
+        ];
+        let tokens: Tokens =
+            self.request(&metadata.token_endpoint, &form).send(SecretIn::Header).await??;
         self.user(&metadata, &tokens, Some(&derive("nonce", secret))).await
     }
 
@@ -130,13 +113,24 @@ impl OidcClient {
         let Some(endpoint) = self.discover().await?.device_authorization_endpoint else {
             return Err(Failure::invalid("the provider does not offer the device flow"));
         };
-        let form = self.form(&[("scope", self.settings.scopes.as_str())]);
-        let device: DeviceAuthorization = self.post(&endpoint, form).await??;
+        let secret = new_secret()?;
+        let challenge = sha256(&derive("verifier", &secret));
+        let form = [
+            ("scope", self.settings.scopes.as_str()),
+            ("code_challenge", &challenge),
+            ("code_challenge_method", "S256"),
+        ];
+        // The form comes first, because Dex ignores the header here, and fails only later in the browser.
+        let device: DeviceAuthorization = self
+            .request(&endpoint, &form)
+            .send(SecretIn::Form)
+            .await?
+            .map_err(OauthError::into_misconfiguration)?;
         let page = device.verification_uri_complete.unwrap_or(device.verification_uri);
         Ok(DeviceLogin {
             url: https::parse_url(&page)?.into(),
             user_code: device.user_code,
-            device_code: Password(device.device_code),
+            device_code: Password(format!("{}{SECRET_MARK}{secret}", device.device_code)),
             interval_s: device.interval.unwrap_or(POLL_INTERVAL_S),
             expires_in_s: device.expires_in,
         })
@@ -144,8 +138,15 @@ impl OidcClient {
 
     pub(super) async fn poll_device(&self, device_code: &str) -> Result<DeviceState, Failure> {
         let metadata = self.discover().await?;
-        let form = self.form(&[("grant_type", DEVICE_GRANT), ("device_code", device_code)]);
-        match self.post::<Tokens>(&metadata.token_endpoint, form).await? {
+        // A node of an earlier release begins logins without a secret.
+        let (code, verifier) = match device_code.rsplit_once(SECRET_MARK) {
+            Some((code, secret)) => (code, Some(derive("verifier", secret))),
+            None => (device_code, None),
+        };
+        let mut form = vec![("grant_type", DEVICE_GRANT), ("device_code", code)];
+        form.extend(verifier.as_deref().map(|verifier| ("code_verifier", verifier)));
+        match self.request(&metadata.token_endpoint, &form).send::<Tokens>(SecretIn::Header).await?
+        {
             Ok(tokens) => self.user(&metadata, &tokens, None).await.map(DeviceState::Approved),
             Err(response) if response.error == "authorization_pending" => Ok(DeviceState::Pending),
             Err(response) if response.error == "slow_down" => Ok(DeviceState::SlowDown),
@@ -185,13 +186,19 @@ impl OidcClient {
             let user_info: Claims = self.get(endpoint, Some(bearer)).await?;
             claims.add(user_info).map_err(Failure::invalid)?;
         }
-        Ok(ExternalUser {
-            name: claims.user_name(name_claim).map_err(Failure::invalid)?,
+        let groups = claims.groups(groups_claim);
+        let name = claims.user_name(name_claim);
+        let user = ExternalUser {
+            name: name.map_err(|why| Failure::invalid_because(why, claims.describe(name_claim)))?,
             provider: Provider::Oidc,
             // A subject is unique only within its issuer.
             subject: format!("{issuer} {}", claims.sub).into(),
-            roles: GroupRole::roles(roles, Provider::Oidc, &claims.groups(groups_claim)),
-        })
+            roles: GroupRole::roles(roles, Provider::Oidc, &groups),
+        };
+        if user.roles.is_empty() {
+            warnings::no_mapped_group(&user, &groups, &claims.describe(groups_claim));
+        }
+        Ok(user)
     }
 
     async fn get<T: DeserializeOwned>(
@@ -202,37 +209,18 @@ impl OidcClient {
         https::send(&self.tls, url, authorization, None).await?.json()
     }
 
-    async fn post<T: DeserializeOwned>(
-        &self,
-        url: &str,
-        form: String,
-    ) -> Result<Result<T, OauthError>, Failure> {
-        let response = https::send(&self.tls, url, self.client_credentials(), Some(form)).await?;
-        if response.status.is_client_error()
-            && let Ok(error) = serde_json::from_slice(&response.body)
-        {
-            return Ok(Err(error));
-        }
-        response.json().map(Ok)
+    fn request<'a>(
+        &'a self,
+        url: &'a str,
+        parameters: &'a [(&'a str, &'a str)],
+    ) -> OauthRequest<'a> {
+        OauthRequest { settings: &self.settings, tls: &self.tls, url, parameters }
     }
+}
 
-    fn form(&self, pairs: &[(&str, &str)]) -> String {
-        let mut form = form_urlencoded::Serializer::new(String::new());
-        // A confidential client is named in its header. Some providers refuse a request that names it twice.
-        if self.settings.client_secret.is_none() {
-            form.append_pair("client_id", &self.settings.client_id);
-        }
-        form.extend_pairs(pairs).finish()
-    }
-
-    /// The header that authenticates a confidential client (RFC 6749, section 2.3.1).
-    fn client_credentials(&self) -> Option<String> {
-        let encode =
-            |text: &str| form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>();
-        let secret = self.settings.client_secret.as_ref()?;
-        let pair = format!("{}:{}", encode(&self.settings.client_id), encode(&secret.0));
-        Some(format!("Basic {}", STANDARD.encode(pair)))
-    }
+fn new_secret() -> Result<String, Failure> {
+    let seed = random_seed().map_err(|error| Failure::Provider(error.to_string()))?;
+    Ok(URL_SAFE_NO_PAD.encode(seed))
 }
 
 /// One of the independent values that follow from the secret of a login.

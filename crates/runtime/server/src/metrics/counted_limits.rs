@@ -29,6 +29,7 @@ pub(crate) const COUNTED_LIMITS: &[Limit] = &[
     naming::limits::QUERIES,
     host::limits::PASSWORD_CHECKS,
     host::limits::PROVIDER_CALLS,
+    host::limits::PROVIDER_RATE,
     access::limits::LOGIN_FAILURES,
     host::limits::DATAGRAMS,
     nacos::limits::UDP_SUBSCRIBERS,

@@ -15,7 +15,8 @@ pub struct IdentitySettings {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct LdapSettings {
-    pub(crate) url: Url,
+    /// Servers of one directory. Never empty.
+    pub(crate) urls: Vec<Url>,
     pub(crate) authority: Option<PathBuf>,
     /// DN and password for searches; `None` to search anonymously.
     pub(crate) account: Option<(String, Password)>,
@@ -64,7 +65,7 @@ fn ldap(flags: &Flags) -> Result<LdapSettings, SettingsError> {
         }
     };
     Ok(LdapSettings {
-        url: parse_url("ldap-url", &address, &["ldaps", "ldap"])?,
+        urls: ldap_urls(&address)?,
         authority: flags.ldap_ca.clone(),
         account,
         base_dn: required("ldap-base-dn", flags.ldap_base_dn.as_deref())?,
@@ -72,6 +73,14 @@ fn ldap(flags: &Flags) -> Result<LdapSettings, SettingsError> {
         group_filter: filter("ldap-group-filter", flags.ldap_group_filter(), &["{dn}", "{user}"])?,
         roles: roles("ldap-roles", flags.ldap_roles.as_deref())?,
     })
+}
+
+fn ldap_urls(text: &str) -> Result<Vec<Url>, SettingsError> {
+    let urls: Vec<&str> = text.split_whitespace().collect();
+    if urls.is_empty() || text.matches("://").count() > urls.len() {
+        return Err(invalid("ldap-url", "write one or more URLs, separated by spaces"));
+    }
+    urls.iter().map(|url| parse_url("ldap-url", url, &["ldaps", "ldap"])).collect()
 }
 
 fn oidc(flags: &Flags) -> Result<OidcSettings, SettingsError> {
@@ -171,6 +180,7 @@ pub(super) mod tests {
         for (flags, name) in [
             (Flags { ldap_url: None, ..ldap_flags() }, "--ldap-url"),
             (Flags { ldap_url: text("ldapi://socket"), ..ldap_flags() }, "--ldap-url"),
+            (Flags { ldap_url: text("ldap://a,ldap://b"), ..ldap_flags() }, "--ldap-url"),
             (Flags { ldap_roles: None, ..ldap_flags() }, "--ldap-roles"),
             (Flags { ldap_bind_dn: text("cn=a"), ..ldap_flags() }, "--ldap-bind-password-file"),
             (Flags { ldap_user_filter: text("(a={user}"), ..ldap_flags() }, "--ldap-user-filter"),

@@ -184,7 +184,7 @@ settings! {
     /// Let login tokens expire after this time, at most 5h
     session_lifetime: String = "5h", flag "TIME";
 
-    /// Check the passwords of non-local users with this directory; ldap:// uses StartTLS
+    /// Check the passwords of non-local users with these servers, separated by spaces; ldap:// uses StartTLS
     ldap_url: String, flag "URL";
     /// Trust this authority for the directory instead of the system's, in PEM
     ldap_ca: PathBuf, flag "FILE";

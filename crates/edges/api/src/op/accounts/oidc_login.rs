@@ -6,7 +6,7 @@ use crate::{
     operation::{Context, HttpRequest, Next, Plan, Step, json},
     problem::Problem,
 };
-use access::ExternalUser;
+use access::{ClientNetwork, ExternalUser};
 use api_types::{DeviceLogin, DevicePoll, DeviceResult, OidcCode, OidcLogin, Token};
 use edge::{DeviceState, IdentityError, Password, Right, VerifiedUser, ask::identity};
 use std::sync::Arc;
@@ -15,8 +15,9 @@ use std::sync::Arc;
 const FIELD_BYTES_MAX: usize = 8192;
 
 pub(crate) fn begin_code(_request: &mut HttpRequest) -> Result<Plan, Problem> {
-    Ok(Plan::new(Right::Everyone, |_| {
-        Step::ask(identity::BeginCode {}, |_, login| {
+    Ok(Plan::new(Right::Everyone, |cx| {
+        let client = ClientNetwork::of(cx.address);
+        Step::ask(identity::BeginCode { client }, |_, login| {
             let login = login.map_err(problem)?;
             json(&OidcLogin { url: login.url, secret: login.secret.0 })
         })
@@ -27,15 +28,18 @@ pub(crate) fn redeem_code(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let OidcCode { secret, state, code } =
         request.secret_json("{\"secret\": …, \"state\": …, \"code\": …}")?;
     check_lengths(&[&secret, &state, &code])?;
-    let redeem = identity::RedeemCode { secret: Password(secret), state, code: Password(code) };
-    Ok(Plan::new(Right::Everyone, |_| {
+    Ok(Plan::new(Right::Everyone, |cx| {
+        let client = ClientNetwork::of(cx.address);
+        let redeem =
+            identity::RedeemCode { client, secret: Password(secret), state, code: Password(code) };
         Step::ask(redeem, |cx, user| log_in(cx, user.map_err(problem)?, |token| json(&token)))
     }))
 }
 
 pub(crate) fn begin_device(_request: &mut HttpRequest) -> Result<Plan, Problem> {
-    Ok(Plan::new(Right::Everyone, |_| {
-        Step::ask(identity::BeginDevice {}, |_, login| {
+    Ok(Plan::new(Right::Everyone, |cx| {
+        let client = ClientNetwork::of(cx.address);
+        Step::ask(identity::BeginDevice { client }, |_, login| {
             let login = login.map_err(problem)?;
             json(&DeviceLogin {
                 url: login.url,
@@ -51,8 +55,9 @@ pub(crate) fn begin_device(_request: &mut HttpRequest) -> Result<Plan, Problem> 
 pub(crate) fn poll_device(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let DevicePoll { device_code } = request.secret_json("{\"device_code\": …}")?;
     check_lengths(&[&device_code])?;
-    let poll = identity::PollDevice { device_code: Password(device_code) };
-    Ok(Plan::new(Right::Everyone, |_| {
+    Ok(Plan::new(Right::Everyone, |cx| {
+        let client = ClientNetwork::of(cx.address);
+        let poll = identity::PollDevice { client, device_code: Password(device_code) };
         Step::ask(poll, |cx, state| match state.map_err(problem)? {
             DeviceState::Pending => json(&DeviceResult { login: None, slow_down: false }),
             DeviceState::SlowDown => json(&DeviceResult { login: None, slow_down: true }),

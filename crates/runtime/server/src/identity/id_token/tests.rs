@@ -106,3 +106,17 @@ fn verification_of_one_email_does_not_cover_another() {
         assert_eq!(claims.user_name("email").is_ok(), is_accepted, "{token}");
     }
 }
+
+#[test]
+fn nested_claim_is_found_also_if_names_contain_dots() {
+    let changes =
+        json!({ "https://a.b/groups": ["url"], "access": { "my.app": { "roles": ["app"] } } });
+    let mut claims = check(&signed(1, &changes)).expect("valid");
+    let user_info =
+        json!({ "sub": "1", "access": { "roles": ["added"], "my.app": { "roles": ["ignored"] } } });
+    claims.add(serde_json::from_value(user_info).expect("claims")).expect("the same subject");
+    let groups = ["https://a.b/groups", "access.my.app.roles", "access.roles", "access"]
+        .map(|it| claims.groups(it));
+    assert_eq!(groups.concat(), ["url", "app", "added"]);
+    assert!(claims.describe("roles").contains(" access.my.app.roles"));
+}

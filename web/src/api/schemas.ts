@@ -4,6 +4,9 @@ export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
         AccessLevel: "none" | "read" | "write";
+        AccessRevision: {
+            revision: number;
+        };
         Advice: "check-application" | "check-beats" | "check-answers" | "check-nodes" | "check-registration" | "enable" | "raise-weight" | "correct-registration" | "correct-name" | "compare-nodes" | "correct-write" | "check-callers" | "assign-slots" | "check-stores" | "check-shards" | "check-disk" | "free-memory";
         Agreement: {
             agree: boolean;
@@ -335,6 +338,21 @@ export interface components {
             count: number;
             items: components["schemas"]["ConfigSummary"][];
             offset: number;
+        };
+        Connection: {
+            address: string;
+            application: string;
+            id: string;
+            instances: number;
+            node: string;
+            sdk: string;
+            since: string;
+            users: string[];
+        };
+        Connections: {
+            items: components["schemas"]["Connection"][];
+            omitted: number;
+            silent: string[];
         };
         Counts: {
             configs: number;
@@ -882,6 +900,7 @@ export interface components {
         };
         OkToStop: {
             ok: boolean;
+            pauses?: string[];
             reasons: string[];
         };
         PairAgreement: {
@@ -941,6 +960,7 @@ export interface components {
             port: number;
             sdk?: string;
             since?: string;
+            user?: string;
             weight: number;
         };
         ProvidedInstances: {
@@ -975,12 +995,21 @@ export interface components {
         RegistrationResult: {
             expires_after_ms?: number;
         };
+        Registrations: {
+            items: components["schemas"]["UserInstance"][];
+            omitted: number;
+            silent: string[];
+        };
         Reload: {
             applied: string[];
             need_restart: string[];
         };
         Repair: {
             node: string;
+        };
+        RevocationResult: {
+            changed: boolean;
+            unconfirmed?: string[];
         };
         Role: {
             name: string;
@@ -1308,6 +1337,15 @@ export interface components {
             provider?: string;
             roles: string[];
         };
+        UserInstance: {
+            connection?: string;
+            group: string;
+            ip: string;
+            namespace: string;
+            port: number;
+            service: string;
+            users: string[];
+        };
         UserList: {
             count: number;
             items: components["schemas"]["User"][];
@@ -1347,6 +1385,7 @@ export interface components {
     pathItems: never;
 }
 export type AccessLevel = components['schemas']['AccessLevel'];
+export type AccessRevision = components['schemas']['AccessRevision'];
 export type Advice = components['schemas']['Advice'];
 export type Agreement = components['schemas']['Agreement'];
 export type AnonymousClient = components['schemas']['AnonymousClient'];
@@ -1389,6 +1428,8 @@ export type ConfigPlan = components['schemas']['ConfigPlan'];
 export type ConfigRetention = components['schemas']['ConfigRetention'];
 export type ConfigSummary = components['schemas']['ConfigSummary'];
 export type ConfigSummaryList = components['schemas']['ConfigSummaryList'];
+export type Connection = components['schemas']['Connection'];
+export type Connections = components['schemas']['Connections'];
 export type Counts = components['schemas']['Counts'];
 export type DeadNode = components['schemas']['DeadNode'];
 export type DeviceLogin = components['schemas']['DeviceLogin'];
@@ -1458,8 +1499,10 @@ export type RebalanceResult = components['schemas']['RebalanceResult'];
 export type Redundancy = components['schemas']['Redundancy'];
 export type RefusedTopic = components['schemas']['RefusedTopic'];
 export type RegistrationResult = components['schemas']['RegistrationResult'];
+export type Registrations = components['schemas']['Registrations'];
 export type Reload = components['schemas']['Reload'];
 export type Repair = components['schemas']['Repair'];
+export type RevocationResult = components['schemas']['RevocationResult'];
 export type Role = components['schemas']['Role'];
 export type RoleList = components['schemas']['RoleList'];
 export type Rollout = components['schemas']['Rollout'];
@@ -1498,6 +1541,7 @@ export type TopicEvent = components['schemas']['TopicEvent'];
 export type Trigger = components['schemas']['Trigger'];
 export type UnpublishedConfig = components['schemas']['UnpublishedConfig'];
 export type User = components['schemas']['User'];
+export type UserInstance = components['schemas']['UserInstance'];
 export type UserList = components['schemas']['UserList'];
 export type Verification = components['schemas']['Verification'];
 export type Warning = components['schemas']['Warning'];

@@ -22,6 +22,7 @@
   let unconfirmed = $state.raw<string[]>([])
 
   const affected = new Loader((signal) => get<Registrations>('v1/registrations', { ...revoked, node: undefined }, signal))
+  const { items, omitted, silent } = $derived<Registrations>(affected.data ?? { items: [], omitted: 0, silent: [] })
 
   async function revoke() {
     const response = await submit()
@@ -36,10 +37,8 @@
 {:else}
   <Dialog {title} {action} isDangerous isDisabled={!affected.data && !affected.problem} submit={revoke} close={() => unconfirmed.length || close()}>
     {@render children?.()}
-    {#if affected.data}
-      {@const { items, omitted, silent } = affected.data}
-      {#if items.length}<p class="warn" role="alert">{t('revoke.instances', { n: items.length + omitted, service: items[0].service })}</p>{/if}
-      {#if silent.length}<p class="warn">{t('revoke.silent', { nodes: silent.join(', ') })}</p>{/if}
-    {:else if affected.problem}<ProblemView problem={affected.problem} retry={affected.reload} />{/if}
+    {#if items.length}<p class="warn" role="alert">{t('revoke.instances', { n: items.length + omitted, service: items[0].service })}</p>{/if}
+    {#if silent.length}<p class="warn">{t('revoke.silent', { nodes: silent.join(', ') })}</p>{/if}
+    {#if affected.problem}<ProblemView problem={affected.problem} retry={affected.reload} />{/if}
   </Dialog>
 {/if}

@@ -89,14 +89,15 @@ fn logout_removes_all_copies_of_the_token_and_no_other() {
     let login =
         |token: &str| serde_json::json!({ "token": token, "username": "nacos", "expires_at": "" });
     let logins = serde_json::json!({
-        "http://127.0.0.1:8848": login("shared"),
-        "http://127.0.0.2:8848": login("shared"),
-        "http://127.0.0.3:8848": login("other"),
+        "http://127.0.0.1:1": login("shared"),
+        "http://127.0.0.2:1": login("shared"),
+        "http://127.0.0.3:1": login("other"),
     });
     let path = home.path("config/trine/token");
     fs::create_dir_all(home.path("config/trine")).expect("a directory");
     fs::write(&path, logins.to_string()).expect("a file");
-    run(&home, 0, "logout --server http://127.0.0.1:8848");
+    // No server listens there, so the token cannot be revoked.
+    run(&home, 6, "logout --server http://127.0.0.1:1");
     let left = fs::read_to_string(&path).expect("a file");
     assert!(!left.contains("shared") && left.contains("other"), "{left}");
 }

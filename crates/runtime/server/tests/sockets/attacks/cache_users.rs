@@ -86,8 +86,13 @@ async fn acl_user_needs_on_and_its_only_password() {
         ("resetpass >password2", "+OK", "password1", "-WRONGPASS"),
         ("", "+OK", "password2", "+OK"),
         (">password3 resetpass", "+OK", "password2", "-WRONGPASS"),
+        (">password4", "+OK", "password4", "+OK"),
     ] {
         expect(&mut administrator, &[(&format!("acl setuser bob {rules}"), reply)]).await;
+        if rules.contains("resetpass") {
+            assert_eq!(read_to_end(&mut bob).await, b"");
+            bob = connect(target.running.redis().expect("open")).await;
+        }
         expect(&mut bob, &[(&format!("auth bob {password}"), login)]).await;
     }
     expect(&mut administrator, &[("acl setuser bob off", "+OK")]).await;

@@ -45,6 +45,11 @@ impl DiskSpace {
         self.slack(used) == 0
     }
 
+    /// Whether other files have filled the disk. The log does not fail then, because growing writes are rejected before it.
+    pub(crate) fn is_full(self, used: DiskUse) -> bool {
+        self.limit_bytes <= used.files
+    }
+
     /// Whether a rewrite can succeed, if need be beyond the quota. One that fills the disk would make the log fail, too.
     pub(crate) fn fits_rewrite(self, used: DiskUse) -> bool {
         used.files + used.keys.min(used.files) <= self.limit_bytes

@@ -191,7 +191,7 @@ impl Files {
 
     pub fn disk_state(&self, store: &Store) -> DiskState {
         let Self::Open(log) = self else { return DiskState::Working };
-        if log.has_failed {
+        if log.has_failed || log.is_disk_full {
             DiskState::Failed
         } else if log.is_replacing || store.replaces_files() {
             DiskState::Replacing
@@ -262,6 +262,8 @@ pub(super) struct Log {
     wants_base: bool,
     /// Memory of the keys when the last base began, if that was in this run.
     base_memory: Option<u64>,
+    /// See [`crate::DiskSpace::is_full`].
+    is_disk_full: bool,
     /// After `FLUSHALL` on a failed disk, replies wait until this many attempts to write a base have ended.
     awaited_bases: Option<u64>,
     /// Whether the files must be replaced, but that has not begun. The worker gets no changes meanwhile.
@@ -390,6 +392,7 @@ impl Log {
             DiskUse { files: persistence.status.base_bytes + logs, keys, changes: logs + deleted };
         let space = persistence.space;
         persistence.lacks_space = space.is_exhausted(used);
+        self.is_disk_full = space.is_full(used);
         let may_retry = !persistence.status.base.has_failed || now >= self.retry_at;
         let is_early = !self.has_failed && may_retry && space.needs_rewrite(used);
         if is_early {

@@ -30,25 +30,27 @@ impl Session {
             return true;
         }
         let has_calls = !self.calls.is_empty() || self.client.instances.is_changing();
-        if self.client.logins.take_loss(has_calls) {
-            let requests = self
-                .client
-                .give_up_forbidden(&access, &ClientId::Connection(self.facts.connection));
-            let has_lost_any = !requests.is_empty();
-            for request in requests {
-                self.ask(None, request);
-            }
-            if has_lost_any && status == LoginStatus::Valid && self.client.is_streaming() {
-                self.reset(views, None);
-            }
-        }
+        let requests = if self.client.logins.take_loss(has_calls) {
+            self.client.give_up_forbidden(&access, &ClientId::Connection(self.facts.connection))
+        } else {
+            Vec::new()
+        };
         let Client { instances, ends_locks, .. } = &self.client;
-        if status == LoginStatus::Ended
-            && instances.all().is_empty()
-            && !instances.is_changing()
-            && !ends_locks
-        {
-            self.close("its token has ended");
+        let holds_nothing = instances.all().is_empty() && !instances.is_changing() && !ends_locks;
+        let has_lost_any = !requests.is_empty();
+        for request in requests {
+            self.ask(None, request);
+        }
+        match status {
+            LoginStatus::Ended if holds_nothing => self.close("its token has ended"),
+            // Not every SDK follows a request to reconnect.
+            LoginStatus::Valid if has_lost_any && holds_nothing => {
+                self.close("it has lost a permission")
+            }
+            LoginStatus::Valid if has_lost_any && self.client.is_streaming() => {
+                self.reset(views, None)
+            }
+            _ => {}
         }
         status == LoginStatus::Valid
     }

@@ -126,7 +126,9 @@ pub(crate) fn shortage(settings: &Settings) -> Option<String> {
         .saturating_mul(settings.cache.stores.into())
         / MIB;
     let memory = settings.cache_memory.bytes_max as u64 / MIB;
+    // Before its first start, the node has not yet taken its reserve, nor the first space for its log and tables.
+    let advice = room.saturating_sub(2 * storage::RESERVE_BYTES / MIB) / DISK_PER_MEMORY;
     let needed = DISK_PER_MEMORY * memory;
     (room < needed).then(|| format!("cache.max_memory of {memory} MiB needs {needed} MiB of disk space, but the cache can have only {room} MiB, so it may reject \
-             writes before its memory is full: enlarge the disk, or lower the limit to {}MiB", room / DISK_PER_MEMORY))
+             writes before its memory is full: enlarge the disk, or lower the limit to {}MiB", advice))
 }

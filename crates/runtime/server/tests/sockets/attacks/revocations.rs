@@ -199,3 +199,11 @@ async fn lost_permission_ends_what_needed_it() {
     admin(&target, "DELETE /v1/roles/apps/permissions?action=rw&resource=public:g:config/*").await;
     eve.expect_silence(target).await;
 }
+
+#[tokio::test]
+async fn connection_that_keeps_nothing_is_closed() {
+    let (target, mut eve) = Intruder::enter().await;
+    admin(&target, "DELETE /v1/roles/apps/users/eve").await;
+    soon("the connection ends", &mut eve.grpc.connection).await.unwrap();
+    eve.expect_silence(target).await;
+}

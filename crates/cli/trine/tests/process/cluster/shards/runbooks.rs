@@ -218,6 +218,10 @@ fn full_disk_is_freed_without_a_restart() {
         let mut cluster = filled(cluster, VALUE_BYTES);
         let [full, _, third] = roles(&cluster);
         disks[full].fill();
+        // The primary must hand over whether a write or a measurement finds the disk full.
+        if flags == SINGLE {
+            wait_until("the measurement", || is_raised(&cluster, full, "trine_cache_disk_failing"));
+        }
         write_keys(&cluster, "second", VALUE_BYTES);
         assert!(is_raised(&cluster, full, "trine_cache_disk_failing"));
         // The consensus log first uses up the space that it has reserved.

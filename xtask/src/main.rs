@@ -47,11 +47,10 @@ fn exit_code(task: &str, result: Result<(), String>) -> ExitCode {
 }
 
 fn report() -> ExitCode {
-    let tidy::Report { findings, counts } = tidy::run(root());
+    let findings = tidy::run(root());
     for finding in &findings {
         println!("{finding}");
     }
-    print!("{counts}");
     println!("tidy: {} violations", findings.len());
     if findings.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
@@ -64,7 +63,7 @@ fn root() -> &'static Path {
 mod tests {
     #[test]
     fn workspace_is_tidy() {
-        let findings = crate::tidy::run(crate::root()).findings;
+        let findings = crate::tidy::run(crate::root());
         let lines: Vec<String> = findings.iter().map(ToString::to_string).collect();
         assert!(findings.is_empty(), "{} found:\n{}", lines.len(), lines.join("\n"));
     }

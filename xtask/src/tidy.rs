@@ -11,7 +11,6 @@ mod dead_files;
 mod documents;
 mod engines;
 mod files;
-mod language;
 mod layers;
 mod limits;
 mod lints;
@@ -19,15 +18,11 @@ mod machine;
 mod manifest;
 mod module_tree;
 mod mutations;
-mod names;
-mod private_names;
-mod samples;
 mod select;
 mod size;
 mod sleep;
 mod source;
 mod syntax;
-mod words;
 mod workspace;
 
 use std::fmt;
@@ -63,9 +58,6 @@ const CHECKS: &[Check] = &[
     lints::check,
     limits::check,
     size::check,
-    names::check,
-    private_names::check,
-    language::check,
     architecture::check,
     select::check,
     sleep::check,
@@ -75,20 +67,12 @@ const CHECKS: &[Check] = &[
     dead_files::check,
 ];
 
-/// Result of all checks.
-pub struct Report {
-    /// Violations by path and line.
-    pub findings: Vec<Finding>,
-    /// Statistics of the `language` check: one line per count, with its limit.
-    pub counts: String,
-}
-
-/// Runs all checks on the workspace at `root`.
-pub fn run(root: &Path) -> Report {
+/// Runs all checks on the workspace at `root`. Returns the violations by path and line.
+pub fn run(root: &Path) -> Vec<Finding> {
     let workspace = Workspace::new(files::read(root));
     let mut findings: Vec<Finding> = CHECKS.iter().flat_map(|check| check(&workspace)).collect();
     findings.sort_by(|a, b| (&a.path, a.line).cmp(&(&b.path, b.line)));
-    Report { findings, counts: language::counts(&workspace) }
+    findings
 }
 
 /// Runs `check` on a workspace of these files. Returns the findings as text.

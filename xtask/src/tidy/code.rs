@@ -4,9 +4,8 @@
 //! `const` or `static` table; the arms of a dispatching `match` with one call per arm. Tables and
 //! such arms grow with the problem, and splitting them would not make the code simpler.
 
-use super::samples::doc_attribute;
 use super::source::{Lines, Source, lines_of};
-use proc_macro2::{TokenStream, TokenTree};
+use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use std::collections::BTreeSet;
 use syn::visit::{self, Visit};
 use syn::{Expr, Stmt};
@@ -190,6 +189,18 @@ impl<'ast> Visit<'ast> for Bodies {
         }
         visit::visit_trait_item_fn(self, item);
     }
+}
+
+/// The parser turns each doc comment line into `#[doc = "…"]`. If `tokens` start with such an
+/// attribute, returns its length in tokens.
+fn doc_attribute(tokens: &[TokenTree]) -> Option<usize> {
+    let TokenTree::Punct(hash) = tokens.first()? else { return None };
+    let inner = matches!(tokens.get(1)?, TokenTree::Punct(bang) if bang.as_char() == '!');
+    let at = if inner { 2 } else { 1 };
+    let TokenTree::Group(group) = tokens.get(at)? else { return None };
+    let attribute = hash.as_char() == '#' && group.delimiter() == Delimiter::Bracket;
+    let first = group.stream().into_iter().next()?;
+    (attribute && matches!(first, TokenTree::Ident(name) if name == "doc")).then_some(at + 1)
 }
 
 #[cfg(test)]

@@ -1,6 +1,5 @@
 //! A Rust file: text, tokens and syntax tree.
 
-use super::samples::Samples;
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use std::ops::RangeInclusive;
 use syn::spanned::Spanned;
@@ -22,8 +21,6 @@ pub struct Source {
     pub test: bool,
     /// Whether the file is generated. Size limits do not apply then.
     pub generated: bool,
-    /// Doc comments and test names, for the `language` check.
-    pub samples: Samples,
     /// Lines of items that are used by tests only.
     test_items: Vec<Lines>,
 }
@@ -34,8 +31,6 @@ impl Source {
         let syntax: syn::File = syn::parse2(tokens.clone())?;
         let mut items = TestItems(Vec::new());
         items.visit_file(&syntax);
-        let mut samples = Samples::default();
-        samples.add(tokens.clone());
         let generated = text.lines().take(GENERATED_LINES).any(|line| line.contains("@generated"));
         Ok(Self {
             path: path.to_owned(),
@@ -43,7 +38,6 @@ impl Source {
             syntax,
             test: false,
             generated,
-            samples,
             test_items: items.0,
         })
     }

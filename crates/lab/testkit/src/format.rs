@@ -105,7 +105,7 @@ impl<T: Debug> Format<T> {
 }
 
 const RULE: &str = "Older nodes and existing data have the recorded encoding. Change it only under a new version, and keep \
-                    reading the old one: see \"Change a format\" in CONTRIBUTING.md. If only a name in the source has \
+                    reading the old one: see \"Change a format\" in docs/contributing/formats.md. If only a name in the source has \
                     changed, correct it in the file.";
 
 fn read(text: &str) -> Vec<Record> {
@@ -127,7 +127,7 @@ fn write(path: &Path, text: &str, records: &[Record], missing: usize) {
     assert!(
         std::env::var_os("UPDATE_GOLDENFILES").is_some(),
         "{}: {missing} values are not recorded. If they are new, give them a protocol version (see \"Change a format\" in \
-         CONTRIBUTING.md), and record them with UPDATE_GOLDENFILES=1",
+         docs/contributing/formats.md), and record them with UPDATE_GOLDENFILES=1",
         path.display()
     );
     let comments = text.lines().take_while(|line| line.starts_with('#'));

@@ -26,6 +26,7 @@ mod queue;
 mod rng;
 mod row;
 mod time;
+mod units;
 
 pub use budget::{Budget, Reservation};
 pub use core::time::Duration;
@@ -45,3 +46,4 @@ pub use queue::BoundedQueue;
 pub use rng::Rng;
 pub use row::Row;
 pub use time::{Instant, Now};
+pub use units::{parse_duration, parse_size};

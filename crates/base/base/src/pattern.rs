@@ -19,6 +19,8 @@ pub fn matches_pattern(pattern: &str, text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use proptest::prelude::*;
+    use std::format;
 
     #[test]
     fn star_matches_any_characters() {
@@ -37,6 +39,25 @@ mod tests {
             ("a**c", "abc", true),
         ] {
             assert_eq!(matches_pattern(pattern, text), expected, "{pattern} {text}");
+        }
+    }
+
+    /// Recursive definition of matching, with exponential cost.
+    fn defined(pattern: &[u8], text: &[u8]) -> bool {
+        match (pattern, text) {
+            ([], []) => true,
+            ([b'*', rest @ ..], _) => (0..=text.len()).any(|taken| defined(rest, &text[taken..])),
+            ([p, pattern @ ..], [t, text @ ..]) => p == t && defined(pattern, text),
+            ([], [_, ..]) | ([_, ..], []) => false,
+        }
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+
+        #[test]
+        fn match_equals_recursive_definition(pattern in "[ab*]{0,8}", text in "[ab]{0,8}") {
+            prop_assert_eq!(matches_pattern(&pattern, &text), defined(pattern.as_bytes(), text.as_bytes()));
         }
     }
 }

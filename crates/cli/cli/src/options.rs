@@ -164,21 +164,10 @@ impl PageOptions {
 
 /// Parses `500ms`, `10s`, `2m`, `1h` or `30d`.
 pub(crate) fn duration(text: &str) -> Result<Duration, String> {
-    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-    let (number, unit) = text.split_at(digits);
-    let unit_ms = match unit {
-        "ms" => 1,
-        "s" => 1_000,
-        "m" => 60_000,
-        "h" => 3_600_000,
-        "d" => 86_400_000,
-        _ => return Err("it needs a number and a unit, e.g. 500ms, 10s or 2m".to_owned()),
-    };
-    let number: u64 = number.parse().map_err(|_| "it needs a number first, e.g. 10s".to_owned())?;
-    match number.checked_mul(unit_ms) {
-        Some(0) => Err("it must be greater than 0".to_owned()),
-        Some(ms) => Ok(Duration::from_millis(ms)),
-        None => Err("it is too long".to_owned()),
+    match base::parse_duration(text) {
+        Some(Duration::ZERO) => Err("it must be greater than 0".to_owned()),
+        Some(duration) => Ok(duration),
+        None => Err("it needs a number and a unit, e.g. 500ms, 10s or 2m".to_owned()),
     }
 }
 

@@ -86,7 +86,7 @@ impl Inventory {
 /// Whether the namespace part of the resource matches `public`, and consists of more than `*`.
 fn names_public(resource: &str) -> bool {
     let namespace = resource.split(':').next().unwrap_or_default();
-    namespace.chars().any(|c| c != '*') && access::matches_pattern(namespace, PUBLIC_NAMESPACE)
+    namespace.chars().any(|c| c != '*') && base::matches_pattern(namespace, PUBLIC_NAMESPACE)
 }
 
 #[cfg(test)]

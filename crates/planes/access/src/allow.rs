@@ -2,8 +2,8 @@
 
 use crate::{
     ADMINISTRATOR_ROLE, Action, Permission, Principal, Resource, View, cache_user::RULES_PREFIX,
-    pattern,
 };
+use base::matches_pattern;
 use std::sync::Arc;
 
 /// Resource name of all locks in Nacos.
@@ -101,8 +101,8 @@ impl View {
                     })
                 }
                 Resource::Lock(key) => self.scopes(user, action).any(|scope| match scope {
-                    Scope::Locks(it) => pattern::matches(it, key),
-                    Scope::Nacos(it) => pattern::matches(it, ALL_LOCKS),
+                    Scope::Locks(it) => matches_pattern(it, key),
+                    Scope::Nacos(it) => matches_pattern(it, ALL_LOCKS),
                     _ => false,
                 }),
                 Resource::Namespaces | Resource::Server => action == Action::Read,
@@ -186,7 +186,7 @@ fn includes(right: &Permission, action: Action) -> bool {
 fn matches_resource(right: &str, resource: &str) -> bool {
     if right.starts_with(':') {
         let without_namespace = resource.strip_prefix(crate::PUBLIC_NAMESPACE);
-        return without_namespace.is_some_and(|rest| pattern::matches(right, rest));
+        return without_namespace.is_some_and(|rest| matches_pattern(right, rest));
     }
-    pattern::matches(right, resource)
+    matches_pattern(right, resource)
 }

@@ -78,7 +78,6 @@ mod logins;
 mod model;
 mod origin;
 mod password;
-mod pattern;
 mod request;
 mod session;
 mod surface;
@@ -106,7 +105,6 @@ pub use origin::Origin;
 pub use password::{
     PASSWORD_BYTES_MAX, PASSWORD_CHARS_MIN, check_new_password, password_fingerprint,
 };
-pub use pattern::matches as matches_pattern;
 pub use request::{Change, Command, LoginAttempt, Outcome, PasswordDigest, Reply, Request};
 pub use session::{ENDED_SESSIONS_MAX, EndedSessions, LoginStatus, SessionId, VerifiedLogin};
 pub use surface::{Applied, Input, Output};

@@ -91,9 +91,9 @@ fn size(text: &str) -> Result<u64, &'static str> {
     if text == "auto" {
         return Ok(0);
     }
-    let in_unit = |unit, bytes| text.strip_suffix(unit)?.parse::<u64>().ok()?.checked_mul(bytes);
-    let bytes = in_unit("MiB", 1 << 20).or_else(|| in_unit("GiB", 1 << 30));
-    bytes.filter(|bytes| *bytes > 0).ok_or("write a size such as 512MiB or 2GiB, or `auto`")
+    base::parse_size(text)
+        .filter(|bytes| *bytes > 0)
+        .ok_or("write a size such as 512MiB or 2GiB, or `auto`")
 }
 
 #[cfg(test)]

@@ -373,22 +373,14 @@ impl LimitSetting {
 }
 
 const SIZES: &[(&str, u64)] = &[("GiB", GIB), ("MiB", MIB), ("KiB", KIB), ("B", 1)];
-const TIMES: &[(&str, u64)] = &[("h", HOUR), ("m", 60 * SECOND), ("ms", 1), ("s", SECOND)];
 
 impl Kind {
     fn parse(self, text: &str) -> Option<u64> {
-        let units = match self {
-            Self::Count => return text.parse().ok(),
-            Self::Size => SIZES,
-            // In `TIMES`, `ms` comes before `s`, because a duration in `ms` also ends with `s`.
-            Self::Time => TIMES,
-        };
-        let with_unit = units.iter().find_map(|(unit, size)| {
-            let number: u64 = text.strip_suffix(unit)?.parse().ok()?;
-            number.checked_mul(*size)
-        });
-        // Zero needs no unit.
-        with_unit.or_else(|| (text == "0").then_some(0))
+        match self {
+            Self::Count => text.parse().ok(),
+            Self::Size => base::parse_size(text),
+            Self::Time => base::parse_duration(text)?.as_millis().try_into().ok(),
+        }
     }
 
     fn expectation(self, text: &str) -> String {
@@ -397,7 +389,7 @@ impl Kind {
             Self::Size => {
                 format!("`{text}` is not a number with one of the units B, KiB, MiB, GiB")
             }
-            Self::Time => format!("`{text}` is not a number with one of the units ms, s, m, h"),
+            Self::Time => format!("`{text}` is not a number with one of the units ms, s, m, h, d"),
         }
     }
 
@@ -431,8 +423,7 @@ pub(crate) fn parse_size(text: &str, range: RangeInclusive<u64>) -> Result<u64, 
 /// # Errors
 /// If the text is not a valid duration.
 pub(crate) fn parse_time(text: &str) -> Result<Duration, String> {
-    let value = Kind::Time.parse(text).ok_or_else(|| Kind::Time.expectation(text))?;
-    Ok(Duration::from_millis(value))
+    base::parse_duration(text).ok_or_else(|| Kind::Time.expectation(text))
 }
 
 #[cfg(test)]

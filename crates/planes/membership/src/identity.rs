@@ -9,8 +9,6 @@ use std::collections::BTreeMap;
 const VERSION: u8 = 3;
 /// Version 2 lacks the engine at its start. Raft nodes still write it, so that they can return to an older release.
 const VERSION_RAFT: u8 = 2;
-/// Version 1, written by builds without clustering: a big-endian node id.
-const VERSION_ALONE: u8 = 1;
 /// Maximum size of the record in bytes.
 pub const IDENTITY_BYTES_MAX: usize = 64 << 10;
 
@@ -112,11 +110,6 @@ impl Identity {
                     None => Ok(read),
                 }
             }
-            Some((&VERSION_ALONE, rest)) => {
-                let number =
-                    rest.try_into().map_err(|_| Error::malformed(what, "it is cut off"))?;
-                Ok(Self::alone(NodeId(u64::from_be_bytes(number))))
-            }
             Some((&(VERSION | VERSION_RAFT), _)) => Err(Error::malformed(what, "it is too long")),
             Some((&found, _)) => Err(Error::Version { what, found, known: VERSION }),
             None => Err(Error::malformed(what, "it is empty")),
@@ -132,15 +125,6 @@ impl Identity {
         let protocols = if rest.is_empty() { BTreeMap::new() } else { postcard::from_bytes(rest)? };
         Ok(Self { engine, protocols, ..identity })
     }
-
-    /// Converts a record of a build without clustering: its node becomes a single-node cluster.
-    fn alone(node: NodeId) -> Self {
-        // Version 1 contains no address. Other nodes receive the address by gossip.
-        let founders = vec![Founder { node, address: None }];
-        let cluster = ClusterId::of_founders(&founders);
-        let formation = Formation::Formed { cluster, founders };
-        Self { formation, ..Self::fresh(node) }
-    }
 }
 
 #[cfg(test)]
@@ -148,13 +132,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn identity_of_version_1_is_a_single_node_cluster() {
+    fn unknown_versions_are_refused() {
         let bytes = [&[1][..], &7u64.to_be_bytes()].concat();
-        let read = Identity::decode(&bytes).expect("version 1");
-        assert_eq!(read.node, NodeId(7));
-        let Formation::Formed { founders, .. } = &read.formation else { panic!("{read:?}") };
-        assert_eq!(founders.len(), 1);
-        assert_eq!(Identity::decode(&read.encode()), Ok(read));
+        assert!(matches!(Identity::decode(&bytes), Err(Error::Version { found: 1, .. })));
         assert!(Identity::decode(&[]).is_err() && Identity::decode(&[4]).is_err());
     }
 

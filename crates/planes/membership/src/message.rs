@@ -93,7 +93,6 @@ impl Message {
             Body::Removed => Wire::Removed,
             Body::DuplicateIdentity { copy } => Wire::DuplicateIdentity { copy: *copy },
         };
-        // `sent_ms` comes last, because older builds do not know it and ignore everything after the body.
         postcard::to_extend(&(self.generation, &self.address, body, self.sent_ms), vec![VERSION])
             .expect("a message is plain data and memory does not refuse it")
     }
@@ -106,17 +105,15 @@ impl Message {
         if bytes.len() > MESSAGE_BYTES_MAX {
             return Err(Error::malformed(WHAT, "it is too long"));
         }
-        type Head = (HybridTime, Address, Wire);
-        let ((generation, address, body), rest): (Head, &[u8]) = match bytes.split_first() {
+        let (generation, address, body, sent_ms): (_, _, Wire, _) = match bytes.split_first() {
             Some((&VERSION, rest)) => {
-                postcard::take_from_bytes(rest).map_err(|why| Error::malformed(WHAT, why))?
+                postcard::from_bytes(rest).map_err(|why| Error::malformed(WHAT, why))?
             }
             Some((&found, _)) => {
                 return Err(Error::Version { what: WHAT, found, known: VERSION });
             }
             None => return Err(Error::malformed(WHAT, "it is empty")),
         };
-        let sent_ms = postcard::from_bytes(rest).unwrap_or_default();
         Ok(Self { generation, address, body: body.decode()?, sent_ms })
     }
 

@@ -24,7 +24,7 @@ const CACHE: u8 = 3;
 const NAMES: u8 = 4;
 const STORES: u8 = 5;
 const ADDRESSES: u8 = 6;
-/// Format version, the first byte of a row's value. Version 1 has no `admits`; its tokens admit any number of nodes.
+/// Format version, the first byte of a row's value.
 const VERSION: u8 = 2;
 
 /// State applied from the Raft log.
@@ -166,24 +166,15 @@ impl ReplicatedState {
             .try_into()
             .map_err(|_| Error::malformed(what, "its key is no id"))?;
         let number = u64::from_be_bytes(number);
-        let (version, rest) = match value.split_first() {
-            Some((&version, rest)) if (1..=VERSION).contains(&version) => (version, rest),
+        let rest = match value.split_first() {
+            Some((&VERSION, rest)) => rest,
             Some((&found, _)) => return Err(Error::Version { what, found, known: VERSION }),
             None => return Err(Error::malformed(what, "it is empty")),
         };
         match row.table {
             TOKENS => {
-                let read = if version == 1 {
-                    postcard::from_bytes(rest).map(|(key, expires_ms)| TokenRow {
-                        key,
-                        expires_ms,
-                        admits: Admission::All,
-                    })
-                } else {
-                    postcard::from_bytes(rest)
-                };
                 let TokenRow { key, expires_ms, admits } =
-                    read.map_err(|why| Error::malformed(what, why))?;
+                    postcard::from_bytes(rest).map_err(|why| Error::malformed(what, why))?;
                 self.tokens.insert(TokenId(number), Token { key, expires_ms, admits });
             }
             REMOVED => {

@@ -90,7 +90,7 @@ pub enum Command {
     ClaimCache(NodeId),
     /// End the claim of a node.
     ReleaseCache(NodeId),
-    /// Give a node a name; with a suffix if another node has it. Only logs of earlier builds contain this.
+    /// Give a node a name; with a suffix if another node has it. No release writes this, but later variants need their positions.
     Name { node: NodeId, name: Arc<str> },
     /// Record whether a node runs stores of a Redis Cluster.
     RunStores { node: NodeId, runs: bool },

@@ -21,11 +21,6 @@ fn row(table: u8, key: &[u8], value: &impl Serialize) -> Row {
 fn decode<T: DeserializeOwned>(row: &Row) -> Result<T, String> {
     match row.value.as_deref() {
         Some([VERSION, bytes @ ..]) => postcard::from_bytes(bytes).map_err(|it| it.to_string()),
-        // Version 2 has appended `Map::losses` and `Shard::is_frozen`, version 3 `Shard::lost_nodes`, and version 4
-        // `Shard::is_linearizable`. A zero byte is the default of each.
-        Some([1..=3, bytes @ ..]) if !bytes.is_empty() => {
-            postcard::from_bytes(&[bytes, &[0, 0, 0]].concat()).map_err(|it| it.to_string())
-        }
         Some(_) | None => Err("its version is unknown: start the build that wrote it".to_owned()),
     }
 }

@@ -14,8 +14,6 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// Format version of the tables. It increases when older versions of Trine can no longer read the files.
 pub const FORMAT_VERSION: u32 = 2;
-/// The format before large rows were split into chunks. Its files are valid in the present format.
-const FORMAT_WITHOUT_CHUNKS: u32 = 1;
 
 /// Small named records of a file.
 pub(crate) const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");
@@ -95,8 +93,7 @@ impl File {
             .ok_or(Error::corrupt(self.name, "format version"))?;
         match found {
             FORMAT_VERSION => Ok(()),
-            // From now on the file can get chunks, which an older build would take for damage.
-            FORMAT_WITHOUT_CHUNKS => self.write_format(),
+            ..FORMAT_VERSION => Err(Error::Outdated),
             _ => Err(Error::Version { file: self.name, found, known: FORMAT_VERSION }),
         }
     }

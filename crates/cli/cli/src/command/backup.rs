@@ -190,7 +190,8 @@ async fn save(
     file: &Path,
 ) -> Result<(), Failure> {
     let call = Call::get(&["v1", "backup"]).with("consistency", args.consistency.level());
-    let caches = if args.no_keys { BTreeSet::new() } else { caches(client).await? };
+    let caches =
+        if args.no_keys { BTreeSet::new() } else { owners::caches(&owners::list(client).await?) };
     let write_error = |error: io::Error| write_error(file, &error);
     let (header, keys, bytes) = if is_standard_stream(file) {
         Backup::new(client, file, &mut io::stdout().lock()).save(call, &caches).await?
@@ -216,18 +217,6 @@ async fn save(
         report.omitted.join(", ")
     ));
     Ok(())
-}
-
-async fn caches(client: &Client) -> Result<BTreeSet<String>, Failure> {
-    match owners::list(client).await {
-        Ok(owners) => Ok(owners::caches(&owners)),
-        // The node is of an earlier release.
-        Err(failure) if failure.exit == Exit::NotFound => {
-            output::message("note: this server cannot save the keys of a cache");
-            Ok(BTreeSet::new())
-        }
-        Err(failure) => Err(failure),
-    }
 }
 
 fn restore(format: Format, args: &RestoreArgs) -> Result<(), Failure> {

@@ -164,12 +164,9 @@ fn directory_of_older_build_is_refused_untouched() {
 }
 
 #[test]
-fn tables_of_the_first_format_are_marked_as_newer() {
+fn tables_of_the_first_format_are_refused() {
     let sim = SimDisk::new(rng(1));
     drop(Disk::open(Location::Simulated(sim.clone())).unwrap());
     database::pretend_format(&sim, 1);
-    let area = area::Area::open(Location::Simulated(sim)).unwrap();
-    let spec = database::FileSpec { name: "tables.redb", fresh: "", cache_bytes: 1 << 20 };
-    let file = database::File::open(&area, spec).unwrap();
-    assert_eq!(file.meta("format").unwrap(), Some(vec![2, 0, 0, 0]));
+    assert_eq!(Disk::open(Location::Simulated(sim)).unwrap_err(), Error::Outdated);
 }

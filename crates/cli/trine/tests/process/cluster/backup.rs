@@ -164,9 +164,11 @@ fn backup_under_load_contains_all_earlier_writes() {
 
 /// The backup has a row in every table, and must restore with every later build. Never make it again.
 #[test]
-fn backup_of_first_format_restores() {
-    let file =
-        concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/upgrade/backups/98c65ced.backup");
+fn backup_with_all_tables_restores() {
+    let file = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../../../tests/upgrade/backups/0.1.0-rc.1-all-tables.backup"
+    );
     let mut cluster = Cluster::on_loopback(1);
     succeed(&cluster, &format!("backup restore {file} --data {}", cluster.nodes[0].data.display()));
     cluster.start_bare(0);

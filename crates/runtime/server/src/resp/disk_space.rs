@@ -130,5 +130,5 @@ pub(crate) fn shortage(settings: &Settings) -> Option<String> {
     let advice = room.saturating_sub(2 * storage::RESERVE_BYTES / MIB) / DISK_PER_MEMORY;
     let needed = DISK_PER_MEMORY * memory;
     (room < needed).then(|| format!("cache.max_memory of {memory} MiB needs {needed} MiB of disk space, but the cache can have only {room} MiB, so it may reject \
-             writes before its memory is full: enlarge the disk, or lower the limit to {}MiB", advice))
+             writes before its memory is full: enlarge the disk, or lower the limit to {advice}MiB"))
 }

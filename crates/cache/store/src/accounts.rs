@@ -10,9 +10,10 @@ mod user_change;
 
 pub use session::{AccountInput, AccountOutput, AccountSession};
 
+use base::Rng;
 use edge::Password;
-use keyspace::ClientId;
-use std::sync::Arc;
+use keyspace::{ClientId, Rights};
+use std::{collections::VecDeque, sync::Arc};
 
 /// Default user name. `AUTH` uses it when the client sends only a password.
 pub const DEFAULT_USER: &str = "default";
@@ -86,4 +87,52 @@ pub enum AccountReply {
     Starting,
     /// The request has failed for this reason.
     Failed(String),
+}
+
+/// What a store knows about users, and what it asks its node about them.
+pub(crate) struct Accounts {
+    view: Option<Arc<access::View>>,
+    /// Logins and changes of users that have not been sent to the node yet.
+    requests: VecDeque<AccountRequest>,
+    /// Source of `ACL GENPASS`. No other reply reveals its numbers.
+    passwords: Rng,
+}
+
+impl Accounts {
+    pub fn new(passwords: Rng) -> Self {
+        Self { view: None, requests: VecDeque::new(), passwords }
+    }
+
+    /// Users and permissions, once they are known.
+    pub fn view(&self) -> Option<&Arc<access::View>> {
+        self.view.as_ref()
+    }
+
+    /// Returns false if the view is outdated. Views come from two sessions on the node, so they can overtake each other.
+    pub fn update(&mut self, view: Arc<access::View>) -> bool {
+        let is_current = self.view().is_none_or(|known| known.revision <= view.revision);
+        if is_current {
+            self.view = Some(view);
+        }
+        is_current
+    }
+
+    /// Rights of a user. `None` if the user does not exist or is disabled.
+    pub fn rights(&self, user: &str) -> Option<Arc<Rights>> {
+        edge::cache_rights(self.view()?, user)
+    }
+
+    pub fn ask_node(&mut self, request: AccountRequest) {
+        self.requests.push_back(request);
+    }
+
+    pub fn take_request(&mut self) -> Option<AccountRequest> {
+        self.requests.pop_front()
+    }
+
+    /// A random password in hexadecimal digits, with at least this many bits.
+    pub fn generate_password(&mut self, bits: usize) -> Vec<u8> {
+        let digit = |_| b"0123456789abcdef"[self.passwords.below(16) as usize];
+        (0..bits.div_ceil(4)).map(digit).collect()
+    }
 }

@@ -27,7 +27,7 @@ pub(crate) use config::{Overrides, configure};
 
 use crate::{session::Session, state::StoreState};
 use keyspace::{
-    Arguments, CommandError, Reply,
+    Arguments, Caller, ClientId, CommandError, Database, Keyspace, OwnedArguments, Reply, Rights,
     command::{self as table, Command},
 };
 use std::{collections::BTreeMap, sync::LazyLock};
@@ -111,6 +111,21 @@ pub(crate) fn resolve(args: Arguments<'_>) -> Result<&'static Command, CommandEr
         let name = command.name.to_uppercase();
         CommandError::Other(format!("ERR unknown subcommand '{sub}'. Try {name} HELP.").into())
     })
+}
+
+/// Runs a command of the store with all rights, and returns its reply.
+pub(crate) fn run_internally(
+    keyspace: &mut Keyspace,
+    database: Database,
+    words: &[&[u8]],
+) -> Vec<u8> {
+    let command = table::find(words[0]).expect("the table contains all commands");
+    let args: OwnedArguments = words.iter().copied().collect();
+    let at = keyspace.locate_first(command, args.borrow());
+    let caller = Caller { database, ..Caller::new(ClientId::default(), Rights::all()) };
+    let mut output = Vec::new();
+    keyspace.run(command, args.borrow(), at, &caller, &mut output);
+    output
 }
 
 /// Whether this crate or the store implements a command.

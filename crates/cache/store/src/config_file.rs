@@ -6,7 +6,7 @@
 use crate::{
     Facts, Notice, Store,
     cluster::ClusterRow,
-    commands::{self, Context},
+    commands::{self, Context, Overrides},
     inline,
     role::Role,
     session::Waits,
@@ -36,13 +36,46 @@ const FOOTER: &str = "# End of CONFIG REWRITE.";
 pub(crate) struct Config {
     directory: Option<Arc<dyn Directory>>,
     /// The values of the file, and those that clients have set since.
-    pub values: BTreeMap<String, String>,
+    values: BTreeMap<String, String>,
     /// Whether the role comes from the file or from a client.
-    pub has_role: bool,
-    /// Whether the size of the backlog was chosen, and must not follow the memory limit.
-    pub has_backlog_size: bool,
+    has_role: bool,
+    /// The values of the Redis settings that Trine accepts but ignores.
+    pub overrides: Overrides,
     /// Clients that have sent `CONFIG REWRITE` in this turn, each with whether it waits for its reply.
     rewriters: Vec<(ClientId, bool)>,
+}
+
+impl Config {
+    /// Records changed settings for the next `CONFIG REWRITE`.
+    pub fn record(&mut self, changed: impl IntoIterator<Item = (String, String)>) {
+        self.values.extend(changed);
+    }
+
+    /// Makes `CONFIG REWRITE` include the role, because a client has chosen it.
+    pub fn record_role(&mut self) {
+        self.has_role = true;
+    }
+
+    /// The value of a setting, if a client has chosen it.
+    pub fn recorded(&self, name: &str) -> Option<&str> {
+        self.values.get(name).map(String::as_str)
+    }
+
+    fn text(&self, role: &Role) -> String {
+        let mut text = HEADER.to_owned();
+        for (name, value) in &self.values {
+            let _ = writeln!(text, "{name} \"{}\"", value.as_bytes().escape_ascii());
+        }
+        let _ = match role {
+            _ if !self.has_role => Ok(()),
+            Role::Replica { host, port, .. } => {
+                writeln!(text, "replicaof \"{}\" {port}", host.as_bytes().escape_ascii())
+            }
+            Role::Primary => writeln!(text, "replicaof no one"),
+            Role::Leading(_) | Role::Waiting => Ok(()),
+        };
+        format!("{text}{FOOTER}\n")
+    }
 }
 
 /// Checks a line for [`crate::Setup::config`].
@@ -105,11 +138,9 @@ impl StoreState {
         }
         let text = directory.as_deref().map(read).transpose();
         let text = text.map_err(|error| format!("{CONFIG_FILE}: {error}"))?.unwrap_or_default();
-        self.config = Config {
-            directory,
-            has_backlog_size: self.config.has_backlog_size,
-            ..Config::default()
-        };
+        // The file must not repeat the operator's lines.
+        let overrides = mem::take(&mut self.config.overrides);
+        self.config = Config { directory, overrides, ..Config::default() };
         let lines = text
             .lines()
             .zip(1..)
@@ -131,32 +162,16 @@ impl StoreState {
                 let port = ([host, port] != ["no", "one"]).then(|| port.parse()).transpose();
                 let port = port.map_err(|_| "the port is no number up to 65535")?;
                 self.assign_role(Role::replica_of(port.map(|port| (host.to_owned(), port))));
-                self.config.has_role = true;
+                self.config.record_role();
             }
             [name, _] if self.bus().is_none() && ClusterRow::find(name).is_some() => {}
             [name, value] => {
                 let changed = commands::configure(self, vec![(name.to_owned(), value.to_owned())]);
-                self.config.values.extend(changed.map_err(|error| error.to_string())?);
+                self.config.record(changed.map_err(|error| error.to_string())?);
             }
             _ => return Err("expected a name and one value".to_owned()),
         }
         Ok(())
-    }
-
-    fn config_text(&self) -> String {
-        let mut text = HEADER.to_owned();
-        for (name, value) in &self.config.values {
-            let _ = writeln!(text, "{name} \"{}\"", value.as_bytes().escape_ascii());
-        }
-        let _ = match self.role.assigned() {
-            _ if !self.config.has_role => Ok(()),
-            Role::Replica { host, port, .. } => {
-                writeln!(text, "replicaof \"{}\" {port}", host.as_bytes().escape_ascii())
-            }
-            Role::Primary => writeln!(text, "replicaof no one"),
-            Role::Leading(_) | Role::Waiting => Ok(()),
-        };
-        format!("{text}{FOOTER}\n")
     }
 }
 
@@ -168,7 +183,10 @@ impl Store {
     /// Writes the file, before the replies of the turn leave. After an error, a transaction gets no reply, because its `OK`
     /// is already written.
     pub(crate) fn rewrite_config(&mut self) -> Option<Notice> {
-        let result = write(self.state.config.directory.as_deref()?, &self.state.config_text());
+        let result = write(
+            self.state.config.directory.as_deref()?,
+            &self.state.config.text(self.state.role.assigned()),
+        );
         for (client, waits) in mem::take(&mut self.state.config.rewriters) {
             if waits {
                 self.end_save(client, result.is_err());

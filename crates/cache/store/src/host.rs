@@ -105,11 +105,11 @@ impl StoreHost {
         store.limit_memory(memory_bytes_max, eviction);
         store.state.keyspace.key_bytes_max = setup.settings.key_bytes_max;
         store.configure_scripts(scripts);
-        store.limit_output(setup.output_budget.clone());
+        store.state.clients.limit_output(setup.output_budget.clone());
         store.set_primary_login(setup.primary_login.clone());
         let stopwatch = setup.stopwatch.clone();
         store.measure_time(move || stopwatch());
-        store.state.read_usage = setup.read_usage.clone();
+        store.state.statistics.measure_usage_with(setup.read_usage.clone());
         if let Some((membership, endpoint)) = &setup.cluster {
             store.join_cluster(membership.clone(), *endpoint);
         }
@@ -184,7 +184,7 @@ impl StoreHost {
                 }
                 self.forget(client);
             }
-            Input::Rejected => store.state.traffic.connections_rejected += 1,
+            Input::Rejected => store.state.statistics.count_rejected_connection(),
             // These belong to a connection that the store has asked to close.
             Input::PrimaryOpened | Input::FromPrimary(_) | Input::PrimaryClosed(_)
                 if store.has_link_request() => {}
@@ -371,14 +371,20 @@ impl StoreHost {
         let holds_replies = self.replies.holds_any();
         let disk_wait = self.replies.disk_wait(store.state.now.instant);
         let disk = self.files.disk_state(store);
-        None.or_else(|| store.state.account_requests.pop_front().map(Output::Account))
+        None.or_else(|| store.state.accounts.take_request().map(Output::Account))
             .or_else(|| store.state.audited.pop().map(Output::Audit))
             .or_else(|| store.take_node_mail(holds_replies, disk_wait, disk).map(Output::Node))
-            .or_else(|| store.take_migration().map(Output::Migrate))
+            .or_else(|| store.state.migrations.take_request().map(Output::Migrate))
             .or_else(|| store.take_link_request().map(Output::Primary))
             .or_else(|| store.take_link_output().map(Output::ToPrimary))
             .or_else(|| store.take_replication_event().map(Notice::Replication).map(Output::Notice))
-            .or_else(|| store.state.take_memory_warning().map(Output::Notice))
+            .or_else(|| {
+                store
+                    .state
+                    .statistics
+                    .take_memory_warning(&store.state.keyspace)
+                    .map(Output::Notice)
+            })
             .or_else(|| store.state.log.pop().map(Output::Notice))
     }
 
@@ -403,7 +409,7 @@ impl StoreHost {
         if new.login != old.login {
             // The new rule applies when the clients connect again.
             self.store.state.facts.login = new.login;
-            let clients: Vec<ClientId> = self.store.state.sessions.keys().copied().collect();
+            let clients: Vec<ClientId> = self.store.state.clients.select(|_| true);
             for client in clients {
                 self.forget(client);
                 self.outputs.push_back(Output::Abort(client));

@@ -150,8 +150,7 @@ impl Session {
         if bytes <= USUAL_MEMORY_BYTES {
             return;
         }
-        let budget =
-            if self.user.is_some() { &state.connection_memory } else { &state.anonymous_memory };
+        let budget = state.clients.memory_budget(self);
         self.memory =
             if bytes <= before { Some(budget.count(bytes)) } else { budget.reserve(bytes) };
         if self.memory.is_none() && !self.is_closing() {
@@ -198,7 +197,7 @@ impl Session {
         output: &mut Vec<u8>,
     ) -> usize {
         let output_bytes =
-            if state.output_budget.is_full() { TURN_BYTES_SCARCE } else { TURN_BYTES };
+            if state.clients.output_budget().is_full() { TURN_BYTES_SCARCE } else { TURN_BYTES };
         let mut rest = input;
         let output_max = output.len() + output_bytes;
         let mut started = None;

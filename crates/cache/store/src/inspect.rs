@@ -105,7 +105,7 @@ impl Store {
     fn check_operator_write(&self) -> Result<(), String> {
         let command = command::find(b"set").expect("a command of Redis");
         self.state.check_state(command, true).map_err(|error| error.to_string())?;
-        if self.state.pause.is_some() {
+        if self.state.pauses.holds_writes() {
             return Err("writes are paused by `CLIENT PAUSE`, `MIGRATE` or a failover".to_owned());
         }
         if self.state.cluster.as_ref().is_some_and(|member| member.lacks_replica()) {

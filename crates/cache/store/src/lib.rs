@@ -13,13 +13,13 @@
 
 mod accounts;
 mod auditing;
+mod clients;
 mod cluster;
 mod commands;
 mod config_file;
 mod disk_space;
 mod error_counts;
 mod host;
-mod idle;
 mod inline;
 mod input;
 mod inspect;
@@ -35,19 +35,20 @@ mod role;
 mod scripts;
 mod session;
 mod state;
+mod statistics;
 mod store;
 mod subscriptions;
 #[cfg(test)]
 mod tests;
 mod timing;
 mod tracking;
-mod trends;
 
 pub use accounts::{
     AccountInput, AccountOperation, AccountOutput, AccountReply, AccountRequest, AccountSession,
     DEFAULT_USER,
 };
 pub use auditing::Audited;
+pub use clients::LOGIN_TIMEOUT;
 pub use cluster::{
     BusHost, BusInput, BusNotice, BusOutput, BusRefusal, ClusterBus, ClusterView, LinkTraffic,
     Membership, Order, PreferredEndpoint, SEARCH_INTERVAL,
@@ -63,6 +64,7 @@ pub use lua::LogLevel;
 pub use migration::{MigrationRequest, MigrationResult};
 pub use replication::{LinkRequest, ReplicationEvent, ReplicationStatus};
 pub use scripts::ScriptSettings;
-pub use state::{Facts, LOGIN_TIMEOUT, ResourceUsage};
+pub use state::Facts;
+pub use statistics::ResourceUsage;
 
 use store::Store;

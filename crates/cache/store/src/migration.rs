@@ -6,13 +6,12 @@
 
 use crate::{
     Store,
-    commands::Context,
+    commands::{Context, run_internally},
     pause::{Pause, PauseSource},
     session::Waits,
-    state::StoreState,
 };
-use base::{Duration, Instant};
-use keyspace::{Caller, ClientId, CommandError, Database, OwnedArguments, Reply, Rights, command};
+use base::Duration;
+use keyspace::{ClientId, CommandError, Database, Keyspace, Reply, command};
 use std::collections::BTreeSet;
 
 /// Maximum size of the encoded keys of one command.
@@ -49,13 +48,37 @@ pub struct MigrationResult {
 
 /// The running `MIGRATE`. Only one runs at a time, because it pauses all writes, including other `MIGRATE` commands.
 #[derive(Debug)]
-pub(crate) struct Migration {
+struct Migration {
     client: ClientId,
     source: Database,
     keys: Vec<Box<[u8]>>,
     keeps_keys: bool,
     /// Number of setup commands (`AUTH`, `SELECT`) that are sent before the first `RESTORE`.
     setup_len: usize,
+}
+
+/// The progress of `MIGRATE` in a store.
+#[derive(Debug, Default)]
+pub(crate) struct Migrations {
+    running: Option<Migration>,
+    request: Option<MigrationRequest>,
+    deferred: Option<MigrationResult>,
+}
+
+impl Migrations {
+    pub fn is_running(&self) -> bool {
+        self.running.is_some()
+    }
+
+    /// The caller sends these commands, and passes the result to [`Store::end_migration`].
+    pub fn take_request(&mut self) -> Option<MigrationRequest> {
+        self.request.take()
+    }
+
+    /// A result that has arrived during a script, and must be handled after it.
+    pub fn take_deferred(&mut self) -> Option<MigrationResult> {
+        self.deferred.take()
+    }
 }
 
 /// Arguments of `MIGRATE`.
@@ -121,22 +144,26 @@ pub(crate) fn migrate(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     }
     commands.add(&[b"SELECT", database.to_string().as_bytes()]);
     let setup_len = commands.len;
+    let restore: &[u8] = if context.state.is_sharded() { b"RESTORE-ASKING" } else { b"RESTORE" };
     for key in &keys {
-        context.state.encode_key((source, key), replaces, &mut commands)?;
+        encode_key(&mut context.state.keyspace, restore, (source, key), replaces, &mut commands)?;
     }
     let timeout = u64::try_from(timeout).ok().filter(|timeout| *timeout > 0);
     let timeout = timeout.map_or(TIMEOUT, Duration::from_millis);
     // The pause needs no deadline: `end_migration` ends it, and the task that sends the keys always reports a result.
-    let pause = Pause { until: Instant::from_nanos(u64::MAX), only_writes: true };
-    context.state.set_pause(PauseSource::Migration, Some(pause));
-    context.state.migration = Some(Migration {
+    context.state.pauses.set(
+        PauseSource::Migration,
+        Some(Pause::WRITES),
+        &mut context.state.keyspace,
+    );
+    context.state.migrations.running = Some(Migration {
         client: context.session.caller.client,
         source,
         keys: keys.into_iter().map(Box::from).collect(),
         keeps_keys,
         setup_len,
     });
-    context.state.migration_request = Some(MigrationRequest {
+    context.state.migrations.request = Some(MigrationRequest {
         host: context.text(1),
         port,
         timeout,
@@ -163,72 +190,53 @@ impl Commands {
     }
 }
 
-impl StoreState {
-    /// Adds the command that creates a key in another store.
-    fn encode_key(
-        &mut self,
-        (source, key): (Database, &[u8]),
-        replaces: bool,
-        commands: &mut Commands,
-    ) -> Result<(), CommandError> {
-        let dump = self.run_internally(source, &[b"dump", key]);
-        // Extracts the payload from the RESP bulk string `$LENGTH\r\nPAYLOAD\r\n`.
-        let payload =
-            memchr::memchr(b'\n', &dump).and_then(|end| dump.get(end + 1..dump.len() - 2));
-        let payload = payload.filter(|_| dump.starts_with(b"$")).ok_or(CommandError::TooLong)?;
-        let lifetime = self.run_internally(source, &[b"pttl", key]);
-        let lifetime = lifetime.strip_prefix(b":").unwrap_or_default().trim_ascii_end();
-        let lifetime = if lifetime.starts_with(b"-") { b"0" } else { lifetime };
-        let restore: &[u8] = if self.is_sharded() { b"RESTORE-ASKING" } else { b"RESTORE" };
-        let mut words = vec![restore, key, lifetime, payload];
-        words.extend(replaces.then_some(&b"REPLACE"[..]));
-        commands.add(&words);
-        if commands.bytes.len() > BYTES_MAX {
-            return Err("ERR the values are longer than 1 GiB: migrate fewer keys at once".into());
-        }
-        Ok(())
+/// Adds the command that creates a key in another store.
+fn encode_key(
+    keyspace: &mut Keyspace,
+    restore: &[u8],
+    (source, key): (Database, &[u8]),
+    replaces: bool,
+    commands: &mut Commands,
+) -> Result<(), CommandError> {
+    let dump = run_internally(keyspace, source, &[b"dump", key]);
+    // Extracts the payload from the RESP bulk string `$LENGTH\r\nPAYLOAD\r\n`.
+    let payload = memchr::memchr(b'\n', &dump).and_then(|end| dump.get(end + 1..dump.len() - 2));
+    let payload = payload.filter(|_| dump.starts_with(b"$")).ok_or(CommandError::TooLong)?;
+    let lifetime = run_internally(keyspace, source, &[b"pttl", key]);
+    let lifetime = lifetime.strip_prefix(b":").unwrap_or_default().trim_ascii_end();
+    let lifetime = if lifetime.starts_with(b"-") { b"0" } else { lifetime };
+    let mut words = vec![restore, key, lifetime, payload];
+    words.extend(replaces.then_some(&b"REPLACE"[..]));
+    commands.add(&words);
+    if commands.bytes.len() > BYTES_MAX {
+        return Err("ERR the values are longer than 1 GiB: migrate fewer keys at once".into());
     }
-
-    /// Runs a command of the store with all rights, and returns its reply.
-    pub fn run_internally(&mut self, database: Database, words: &[&[u8]]) -> Vec<u8> {
-        let command = command::find(words[0]).expect("the table contains all commands");
-        let args: OwnedArguments = words.iter().copied().collect();
-        let at = self.keyspace.locate_first(command, args.borrow());
-        let caller = Caller { database, ..Caller::new(ClientId::default(), Rights::all()) };
-        let mut output = Vec::new();
-        self.keyspace.run(command, args.borrow(), at, &caller, &mut output);
-        output
-    }
+    Ok(())
 }
 
 impl Store {
-    /// Takes the request of the running `MIGRATE`. The caller sends its commands, and passes the result to `end_migration`.
-    pub fn take_migration(&mut self) -> Option<MigrationRequest> {
-        self.state.migration_request.take()
-    }
-
     /// Ends `MIGRATE`: deletes the keys that the other store has confirmed, and answers the client.
     pub fn end_migration(&mut self, result: MigrationResult) {
         if self.is_running_script() {
             // Defers the deletion until the running script has ended. A read-only script can run during `MIGRATE`, and it
             // must see the same keys from start to end.
-            self.state.migration_result = Some(result);
+            self.state.migrations.deferred = Some(result);
             return;
         }
-        let Some(migration) = self.state.migration.take() else { return };
+        let Some(migration) = self.state.migrations.running.take() else { return };
         let Migration { client, source, keys, keeps_keys, setup_len } = migration;
         let (setup, confirmed) = result.replies.split_at(setup_len.min(result.replies.len()));
         // This store may have become a replica since the request. Only a primary deletes keys.
         let is_replica = self.state.role.is_replica();
         if !keeps_keys && !is_replica && setup.iter().all(Result::is_ok) {
             for (key, _) in keys.iter().zip(confirmed).filter(|(_, reply)| reply.is_ok()) {
-                self.state.run_internally(source, &[b"unlink", key]);
+                run_internally(&mut self.state.keyspace, source, &[b"unlink", key]);
             }
             // `serve_waiting` also releases the deletions to the append-only file and the replicas. Without this call, they
             // would be sent only in a later turn.
             self.state.keyspace.serve_waiting();
         }
-        self.state.set_pause(PauseSource::Migration, None);
+        self.state.pauses.set(PauseSource::Migration, None, &mut self.state.keyspace);
         let refused = result.replies.iter().find_map(|reply| reply.as_ref().err());
         let refused = refused.map(|text| format!("ERR Target instance replied with error: {text}"));
         let failed = result.failure.as_ref();

@@ -1,13 +1,12 @@
 //! `MONITOR`: shows administrators the commands that the store runs for its clients.
 
-use crate::{
-    commands::Context, session::Session, state::StoreState, timing::count_public_arguments,
-};
+use crate::{commands::Context, session::Session, timing::count_public_arguments};
+use base::Now;
 use keyspace::{
     Arguments, ClientId, CommandError,
     command::{Command, Flag},
 };
-use std::{collections::BTreeSet, io::Write as _};
+use std::{collections::BTreeSet, io::Write as _, mem};
 
 /// Maximum size of the lines that are not in the output yet. Beyond it, the monitors are disconnected.
 const LINES_BYTES_MAX: usize = 64 << 20;
@@ -16,10 +15,10 @@ const ESCAPED_BYTES_MAX: usize = 4;
 
 #[derive(Debug, Default)]
 pub(crate) struct Monitors {
-    pub clients: BTreeSet<ClientId>,
-    pub lines: Vec<u8>,
+    clients: BTreeSet<ClientId>,
+    lines: Vec<u8>,
     /// Whether a line is missing.
-    pub has_gap: bool,
+    has_gap: bool,
 }
 
 /// `MONITOR`
@@ -33,10 +32,34 @@ pub(crate) fn begin(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-impl StoreState {
+/// The lines of one turn, and who receives them.
+pub(crate) struct MonitorOutput {
+    pub clients: BTreeSet<ClientId>,
+    pub lines: Vec<u8>,
+    /// Whether a line is missing, so that the clients must be disconnected instead.
+    pub has_gap: bool,
+}
+
+impl Monitors {
+    pub fn is_empty(&self) -> bool {
+        self.clients.is_empty()
+    }
+
+    pub fn remove(&mut self, client: ClientId) {
+        self.clients.remove(&client);
+    }
+
+    pub fn take_output(&mut self) -> Option<MonitorOutput> {
+        (!self.lines.is_empty() || self.has_gap).then(|| MonitorOutput {
+            clients: self.clients.clone(),
+            lines: mem::take(&mut self.lines),
+            has_gap: mem::take(&mut self.has_gap),
+        })
+    }
+
     /// Adds the line for a command. As in Redis, passwords and administrative commands are left out.
-    pub fn show_monitors(&mut self, session: &Session, command: &Command, args: Arguments<'_>) {
-        let Monitors { clients, lines, has_gap } = &mut self.monitors;
+    pub fn show(&mut self, session: &Session, command: &Command, args: Arguments<'_>, now: Now) {
+        let Self { clients, lines, has_gap } = self;
         if clients.is_empty() || command.has(Flag::Admin) {
             return;
         }
@@ -44,7 +67,7 @@ impl StoreState {
         if *has_gap {
             return;
         }
-        let ms = self.now.unix_ms;
+        let ms = now.unix_ms;
         let database = session.caller.database;
         let client = if session.caller.is_script { "lua" } else { &session.address };
         let _ = write!(lines, "+{}.{:03}000 [{database} {client}]", ms / 1000, ms % 1000);

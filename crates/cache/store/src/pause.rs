@@ -8,7 +8,8 @@ use crate::{
     state::StoreState,
 };
 use base::Instant;
-use keyspace::{Arguments, command::Command};
+use keyspace::{Arguments, Keyspace, command::Command};
+use std::{collections::BTreeMap, mem};
 
 /// Commands that lack the flag `write`, but may still be replicated. As in Redis, they count as
 /// writes: a write pause delays them, and read-only scripts may not call them.
@@ -22,6 +23,9 @@ pub(crate) struct Pause {
 }
 
 impl Pause {
+    /// Delays writes until its source ends it.
+    pub const WRITES: Self = Self { until: Instant::from_nanos(u64::MAX), only_writes: true };
+
     /// Combines two pauses: the later end and the stricter mode apply.
     pub fn merge(self, other: Self) -> Self {
         Self {
@@ -36,49 +40,85 @@ impl Pause {
 pub(crate) enum PauseSource {
     /// `CLIENT PAUSE`.
     Client,
-    /// A manual failover in the cluster, during which the primary pauses writes.
-    Failover,
-    /// The command `FAILOVER`.
+    /// The cluster passes the slots to a replica or to another mode, so the stream must not grow.
     Handover,
+    /// The command `FAILOVER`, outside of a cluster.
+    FailoverCommand,
     /// A primary waits for its lease, or a former primary for its successor.
     Lease,
     /// A running `MIGRATE`, which pauses writes until the target store has the keys.
     Migration,
 }
 
-impl StoreState {
+/// The pauses of a store, at most one for each source.
+#[derive(Debug, Default)]
+pub(crate) struct Pauses {
+    by_source: BTreeMap<PauseSource, Pause>,
+    /// All of them merged, because every command checks this.
+    combined: Option<Pause>,
+    must_wake: bool,
+}
+
+impl Pauses {
     /// Sets the pause of `source`, or ends it if `pause` is `None`. If several sources have a pause, the strictest mode applies.
-    pub fn set_pause(&mut self, source: PauseSource, pause: Option<Pause>) {
+    pub fn set(&mut self, source: PauseSource, pause: Option<Pause>, keyspace: &mut Keyspace) {
         match pause {
-            Some(pause) => self.pauses.insert(source, pause),
-            None => self.pauses.remove(&source),
+            Some(pause) => self.by_source.insert(source, pause),
+            None => self.by_source.remove(&source),
         };
-        self.combine_pauses();
+        self.combine(keyspace);
+    }
+
+    pub fn of(&self, source: PauseSource) -> Option<Pause> {
+        self.by_source.get(&source).copied()
+    }
+
+    pub fn has(&self, source: PauseSource) -> bool {
+        self.by_source.contains_key(&source)
+    }
+
+    /// Whether any pause is in effect, since each one delays at least the writes.
+    pub fn holds_writes(&self) -> bool {
+        self.combined.is_some()
+    }
+
+    pub fn deadline(&self) -> Option<Instant> {
+        self.by_source.values().map(|pause| pause.until).min()
     }
 
     /// Ends the pauses whose time is over.
-    pub fn end_overdue_pauses(&mut self, now: Instant) {
-        if self.pause.is_some() && self.pauses.values().any(|pause| pause.until <= now) {
-            self.pauses.retain(|_, pause| pause.until > now);
-            self.combine_pauses();
+    pub fn end_overdue(&mut self, now: Instant, keyspace: &mut Keyspace) {
+        if self.holds_writes() && self.by_source.values().any(|pause| pause.until <= now) {
+            self.by_source.retain(|_, pause| pause.until > now);
+            self.combine(keyspace);
         }
     }
 
-    fn combine_pauses(&mut self) {
-        let combined = self.pauses.values().copied().reduce(Pause::merge);
-        let before = std::mem::replace(&mut self.pause, combined);
-        self.keyspace.is_paused = combined.is_some();
-        // Any change of the pause wakes the waiting clients. If the new pause still applies to a client, that client waits again.
-        self.has_pause_ended |= before.is_some() && before != combined;
+    /// Lets the paused clients try again. Those to whom a pause still applies wait again.
+    pub fn wake_clients(&mut self) {
+        self.must_wake = true;
+    }
+
+    /// Whether the paused clients must try again now.
+    pub fn take_wake_up(&mut self) -> bool {
+        mem::take(&mut self.must_wake)
+    }
+
+    fn combine(&mut self, keyspace: &mut Keyspace) {
+        let combined = self.by_source.values().copied().reduce(Pause::merge);
+        let before = mem::replace(&mut self.combined, combined);
+        keyspace.is_paused = combined.is_some();
+        self.must_wake |= before.is_some() && before != combined;
     }
 }
 
 impl Session {
     /// If a pause applies to the request, marks the client as waiting and returns true.
     pub fn begins_pause(&mut self, args: Arguments<'_>, state: &StoreState) -> bool {
-        let is_paused = state.pause.is_some_and(|pause| self.is_paused(args, pause, state))
-            || state.scripts.gives_way && self.starts_script(args)
-            || self.is_held_by_move(args, state);
+        let is_paused =
+            state.pauses.combined.is_some_and(|pause| self.is_paused(args, pause, state))
+                || state.scripts.gives_way() && self.starts_script(args)
+                || self.is_held_by_move(args, state);
         if is_paused {
             self.waits = Some(Waits::Pause);
         }
@@ -96,7 +136,7 @@ impl Session {
     /// for its lease, which saves the replica another attempt.
     fn is_replication(&self, command: &Command, state: &StoreState) -> bool {
         self.is_replica && command.name == "replconf"
-            || self.store.is_some() && !state.pauses.contains_key(&PauseSource::Lease)
+            || self.store.is_some() && !state.pauses.has(PauseSource::Lease)
     }
 
     fn is_paused(&self, args: Arguments<'_>, pause: Pause, state: &StoreState) -> bool {

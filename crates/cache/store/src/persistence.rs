@@ -1,12 +1,12 @@
 //! State of a store's files, for commands such as `SAVE` and `INFO`. The module `host` reads and writes the files.
 //! Here, "the log" is the store's append-only file (AOF), not the Raft log.
 
-use crate::{DiskSpace, state::StoreState};
+use crate::{DiskSpace, disk_space::DiskUse, state::StoreState};
 use aof::{Progress, Recovery};
 use base::Instant;
 use edge::CacheDisk;
 use keyspace::{
-    ClientId, CommandError, Dialect,
+    ClientId, CommandError, Dialect, Keyspace,
     command::{Command, Flag},
 };
 use std::{collections::VecDeque, sync::Arc};
@@ -56,6 +56,13 @@ pub struct FilesStatus {
     pub base: SaveStatus,
 }
 
+impl FilesStatus {
+    /// Size of the base and the log.
+    pub fn bytes(&self) -> u64 {
+        self.log_bytes + self.base_bytes
+    }
+}
+
 /// The most recently started save task of one `SaveRequest` type.
 #[derive(Clone, Copy, Debug, Default)]
 struct SaveTask {
@@ -79,23 +86,91 @@ pub(crate) struct Loading {
 #[derive(Debug, Default)]
 pub(crate) struct Persistence {
     /// Policy for syncing changes to disk, as a value of Redis's setting `appendfsync`. `None` if the keys are only in memory.
-    pub sync: Option<&'static str>,
-    pub status: FilesStatus,
+    sync: Option<&'static str>,
+    status: FilesStatus,
     pub space: DiskSpace,
     /// Whether growing writes are rejected. It does not change during a script or a transaction.
-    pub lacks_space: bool,
+    lacks_space: bool,
     /// Progress of loading the keys. `None` if the store is not loading.
-    pub loading: Option<Loading>,
-    pub requests: VecDeque<SaveRequest>,
+    loading: Option<Loading>,
+    requests: VecDeque<SaveRequest>,
     /// Clients that wait for the end of `SAVE`.
-    pub waiting: Vec<ClientId>,
+    waiting: Vec<ClientId>,
     /// Value of `Keyspace::changes` when the last successful dump began. Before the first dump, the value at the end of loading.
-    pub changes_saved: u64,
+    changes_saved: u64,
     dump: SaveTask,
     base: SaveTask,
 }
 
 impl Persistence {
+    pub fn has_files(&self) -> bool {
+        self.sync.is_some()
+    }
+
+    /// The value of Redis's setting `appendfsync`.
+    pub fn sync_policy(&self) -> &'static str {
+        self.sync.unwrap_or("no")
+    }
+
+    pub fn status(&self) -> &FilesStatus {
+        &self.status
+    }
+
+    /// Records how often the store has had to wait for the disk.
+    pub fn note_delays(&mut self, delays: u64) {
+        self.status.delays = delays;
+    }
+
+    /// `None` if the store is not loading.
+    pub fn loading(&self) -> Option<Loading> {
+        self.loading
+    }
+
+    /// Begins or continues to load keys, during which most commands are refused. `None` ends it.
+    pub fn note_loading(&mut self, progress: Option<Loading>, keyspace: &mut Keyspace) {
+        self.loading = progress;
+        keyspace.is_loading = progress.is_some();
+    }
+
+    /// Number of changes that the last dump lacks.
+    pub fn unsaved_changes(&self, keyspace: &Keyspace) -> u64 {
+        keyspace.changes() - self.changes_saved
+    }
+
+    /// Asks for a dump after this turn. `waiter` receives its reply when the file is complete.
+    pub fn request_dump(&mut self, waiter: Option<ClientId>) -> Result<(), CommandError> {
+        if self.is_saving(SaveRequest::Dump) {
+            return Err("ERR Background save already in progress".into());
+        }
+        self.check_space()?;
+        self.requests.push_back(SaveRequest::Dump);
+        self.waiting.extend(waiter);
+        Ok(())
+    }
+
+    /// Asks for a new base after this turn.
+    pub fn request_rewrite(&mut self) -> Result<(), CommandError> {
+        if self.is_saving(SaveRequest::Base) {
+            return Err("ERR Background append only file rewriting already in progress".into());
+        }
+        self.requests.push_back(SaveRequest::Base);
+        Ok(())
+    }
+
+    /// Drops a rewrite that has not begun.
+    pub fn cancel_rewrite(&mut self) {
+        self.requests.retain(|request| *request != SaveRequest::Base);
+    }
+
+    /// Decides whether growing writes are rejected from now on.
+    pub fn note_disk_use(&mut self, used: DiskUse) {
+        self.lacks_space = self.space.is_exhausted(used);
+    }
+
+    pub fn lacks_space(&self) -> bool {
+        self.lacks_space
+    }
+
     /// Start time of the running task of this type. `None` if no such task is running.
     pub fn started(&self, request: SaveRequest) -> Option<Instant> {
         let (task, status) = match request {
@@ -160,8 +235,7 @@ impl crate::Store {
     /// is the value of Redis's setting `appendfsync`.
     pub fn begin_loading(&mut self, sync: &'static str) {
         self.state.persistence.sync = Some(sync);
-        self.state.persistence.loading = Some(Loading::default());
-        self.state.keyspace.is_loading = true;
+        self.state.persistence.note_loading(Some(Loading::default()), &mut self.state.keyspace);
     }
 
     /// Reads the next parts of the files, about 256 KiB. Returns false after the last one.
@@ -178,9 +252,8 @@ impl crate::Store {
     /// Ends loading. From now on, the store accepts commands and records their changes for the append-only log.
     pub fn end_loading(&mut self) {
         let StoreState { persistence, keyspace, .. } = &mut self.state;
-        persistence.loading = None;
+        persistence.note_loading(None, keyspace);
         persistence.changes_saved = keyspace.changes();
-        keyspace.is_loading = false;
         keyspace.reset_statistics();
         keyspace.record_log(true);
         self.state.adopt_slots();

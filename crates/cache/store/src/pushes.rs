@@ -5,11 +5,12 @@
 
 use crate::{
     Store,
+    monitor::MonitorOutput,
     session::Session,
     tracking::{ForgottenKeys, Invalidation},
 };
 use keyspace::{ClientId, Message, Protocol, Reply, SMALL_REPLY_BYTES_MAX, Subscription, Use};
-use std::{collections::BTreeMap, mem, ops::Range, sync::Arc};
+use std::{collections::BTreeMap, ops::Range, sync::Arc};
 
 /// A part of the output from this size on may belong to several clients; see [`Store::take_outgoing`].
 pub const SHARED_BYTES_MIN: usize = 1024;
@@ -36,33 +37,25 @@ impl Store {
             self.drop_receiver(client);
         }
         self.push_invalidations(turn);
-        if !self.state.monitors.lines.is_empty() || self.state.monitors.has_gap {
-            self.push_monitor_lines(turn);
+        if let Some(output) = self.state.monitors.take_output() {
+            self.push_monitor_lines(output, turn);
         }
     }
 
     fn push_invalidations(&mut self, turn: &mut PushTurn) {
         let script_client = self.state.scripts.client();
-        let tracking = &mut self.state.tracking;
-        tracking.enforce_limit();
-        if tracking.deferred.front().is_some_and(|first| Some(first.client) != script_client) {
-            tracking.messages.append(&mut tracking.deferred);
-        }
-        while let Some(Invalidation { client, keys }) = self.state.tracking.messages.pop_front() {
-            if Some(client) == script_client {
-                self.state.tracking.deferred.push_back(Invalidation { client, keys });
-            } else {
-                self.invalidate(client, &keys, turn);
-            }
+        self.state.tracking.begin_delivery(script_client);
+        while let Some(Invalidation { client, keys }) =
+            self.state.tracking.take_message(script_client)
+        {
+            self.invalidate(client, &keys, turn);
         }
     }
 
-    fn push_monitor_lines(&mut self, turn: &mut PushTurn) {
-        let monitors = &mut self.state.monitors;
-        let lines = mem::take(&mut monitors.lines);
-        let has_gap = mem::take(&mut monitors.has_gap);
+    fn push_monitor_lines(&mut self, output: MonitorOutput, turn: &mut PushTurn) {
+        let MonitorOutput { clients, lines, has_gap } = output;
         let mut shared: Option<Range<usize>> = None;
-        for client in monitors.clients.clone() {
+        for client in clients {
             let new_bytes = if shared.is_some() { 0 } else { lines.len() };
             if has_gap {
                 self.drop_receiver(client);
@@ -86,14 +79,16 @@ impl Store {
         following_bytes: usize,
         write: impl FnOnce(&mut Session, &mut Vec<u8>),
     ) -> bool {
-        let session = self.state.sessions.get_mut(&client).and_then(Option::as_mut);
+        let session = self.state.clients.get_mut(client);
         let Some(session) = session.filter(|it| !it.is_closing() && !it.is_replica) else {
             return false;
         };
         let start = self.output.len();
         write(session, &mut self.output);
         let end = self.output.len();
-        if end + following_bytes > SMALL_REPLY_BYTES_MAX && self.state.output_budget.is_full() {
+        if end + following_bytes > SMALL_REPLY_BYTES_MAX
+            && self.state.clients.output_budget().is_full()
+        {
             let overdraft = turn.overdrafts.entry(client).or_default();
             *overdraft += end - start + following_bytes;
             if *overdraft > SMALL_REPLY_BYTES_MAX {
@@ -144,7 +139,7 @@ impl Store {
     /// Sends an invalidation to a client that uses `CLIENT TRACKING`. If the client has set `REDIRECT`, the
     /// invalidation goes to the redirect target instead.
     fn invalidate(&mut self, client: ClientId, keys: &ForgottenKeys, turn: &mut PushTurn) {
-        let session = self.state.sessions.get(&client).and_then(Option::as_ref);
+        let session = self.state.clients.get(client);
         let Some(tracking) = session.and_then(|session| session.tracking.as_ref()) else { return };
         let Some(receiver) = tracking.redirect else {
             self.push(client, turn, 0, |session, output| {
@@ -152,7 +147,7 @@ impl Store {
             });
             return;
         };
-        if self.state.sessions.contains_key(&receiver) {
+        if self.state.clients.contains(receiver) {
             self.push(receiver, turn, 0, |session, output| {
                 write_invalidation(keys, true, session, output);
             });

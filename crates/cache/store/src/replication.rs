@@ -327,7 +327,7 @@ impl StoreState {
         self.replication.ping_interval = interval;
         // Leaves `next_ping` unchanged during a manual failover. A `PING` would raise the
         // replication offset while the replica is catching up to that offset.
-        if !self.pauses.contains_key(&PauseSource::Failover) {
+        if !self.pauses.has(PauseSource::Handover) {
             self.replication.next_ping = self.now.instant.after(interval);
         }
     }
@@ -335,7 +335,7 @@ impl StoreState {
     /// Switches the store's recording of changes on or off. Recording is on only if the append-only file or the replication
     /// stream needs the changes.
     pub(crate) fn update_recording(&mut self) {
-        let is_needed = self.persistence.sync.is_some() || self.replication.writes_stream();
+        let is_needed = self.persistence.has_files() || self.replication.writes_stream();
         self.keyspace.record_log(is_needed);
     }
 
@@ -349,7 +349,7 @@ impl StoreState {
     /// Leaves the present primary. Also disconnects the replicas, so that they reconnect and learn the new id of the stream.
     pub(crate) fn close_replication_links(&mut self) {
         self.replication.link_requests.push_back(LinkRequest::Close);
-        self.killed.extend(self.replication.replicas.keys());
+        self.clients.hang_up(self.replication.replicas.keys().copied());
         self.replication.replicas.retain(|_, replica| replica.store.is_none());
     }
 
@@ -374,8 +374,7 @@ impl StoreState {
         }
         if self.replication.replaces_files && self.keyspace.is_loading {
             self.keyspace.reset();
-            self.keyspace.is_loading = false;
-            self.persistence.loading = None;
+            self.persistence.note_loading(None, &mut self.keyspace);
         }
         self.update_recording();
     }
@@ -383,11 +382,7 @@ impl StoreState {
     /// Unblocks the clients that wait for a key (as in `BLPOP`) or for replicas (`WAIT`), because a replica cannot
     /// complete these commands.
     fn end_blocking(&mut self) {
-        let waits = |session: &&crate::session::Session| session.waits == Some(Waits::Key);
-        let sessions = self.sessions.values().flatten().map(|session| &**session);
-        let blocked: Vec<ClientId> =
-            sessions.filter(waits).map(|session| session.caller.client).collect();
-        for client in blocked {
+        for client in self.clients.select(|session| session.waits == Some(Waits::Key)) {
             self.keyspace.end_waiting(client, true);
         }
         self.replication.expire_waits();

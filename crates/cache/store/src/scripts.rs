@@ -20,7 +20,7 @@ use keyspace::{
 use lua::{Clock, Input, Interpreter, Output, ScriptId};
 use runtime::Runtime;
 use shares::{Compiled, Shares};
-use std::{collections::BTreeMap, rc::Rc, sync::Arc};
+use std::{collections::BTreeMap, mem, rc::Rc, sync::Arc};
 
 /// Default of `busy-reply-threshold`. If a script runs for this long, other clients receive `BUSY` errors.
 const BUSY_AFTER: Duration = Duration::from_secs(5);
@@ -86,18 +86,20 @@ pub(crate) struct Scripts {
     interpreter: Option<Interpreter>,
     /// The compiled function libraries.
     runtimes: BTreeMap<Owner, Runtime>,
-    pub of_primary: replay::PrimaryScripts,
-    pub clock: Clock,
+    of_primary: replay::PrimaryScripts,
+    clock: Clock,
     pub settings: ScriptSettings,
     shares: Shares,
     /// Start of the running transaction. Its scripts share one time limit.
-    pub transaction_start: Option<Instant>,
+    transaction_start: Option<Instant>,
     /// Client of the last script that has taken several turns.
-    pub last_slow_client: ClientId,
+    last_slow_client: ClientId,
     /// Whether such a script has ended in this turn. New scripts then wait for the next turn, so that a series of scripts
     /// cannot keep the store from other commands.
-    pub gives_way: bool,
-    pub running: Option<Running>,
+    gives_way: bool,
+    /// Whether a script of the present command or transaction has become overdue.
+    is_busy: bool,
+    running: Option<Running>,
     /// If a script runs for this long, other clients receive `BUSY` errors. Zero means that other clients always wait.
     pub busy_after: Duration,
 }
@@ -115,6 +117,7 @@ impl Scripts {
             transaction_start: None,
             last_slow_client: ClientId::default(),
             gives_way: false,
+            is_busy: false,
             running: None,
             busy_after: BUSY_AFTER,
         }
@@ -354,11 +357,70 @@ impl Scripts {
         };
         let limit = self.busy_after;
         running.is_overdue = limit != Duration::ZERO && now.since(running.started) >= limit;
+        self.is_busy |= running.is_overdue;
         running.is_overdue
     }
 
     /// Whether a script is running and has not reached `busy_after` yet. Other clients then wait and get no `BUSY` error.
     pub fn blocks_silently(&self) -> bool {
         self.running.as_ref().is_some_and(|running| !running.is_overdue)
+    }
+
+    pub fn is_running(&self) -> bool {
+        self.running.is_some()
+    }
+
+    pub fn running(&self) -> Option<&Running> {
+        self.running.as_ref()
+    }
+
+    pub fn running_mut(&mut self) -> Option<&mut Running> {
+        self.running.as_mut()
+    }
+
+    /// Whether a script has been running for so long that other clients receive errors.
+    pub fn is_busy(&self) -> bool {
+        self.is_busy
+    }
+
+    /// Sets the clock for the time limits.
+    pub fn use_clock(&mut self, clock: Clock) {
+        self.clock = clock;
+    }
+
+    #[cfg(test)]
+    pub fn time(&self) -> Instant {
+        (self.clock)()
+    }
+
+    /// Starts the time limit that the scripts of a transaction share.
+    pub fn begin_transaction(&mut self, now: Instant) {
+        self.transaction_start.get_or_insert(now);
+    }
+
+    pub fn end_transaction(&mut self) {
+        self.transaction_start = None;
+    }
+
+    /// Notes the end of a script that has taken several turns. No other one starts in this turn.
+    pub fn give_way(&mut self, client: ClientId) {
+        self.is_busy = false;
+        self.gives_way = true;
+        self.last_slow_client = client;
+    }
+
+    pub fn gives_way(&self) -> bool {
+        self.gives_way
+    }
+
+    /// Called at the beginning of a turn. Returns whether scripts may have waited for it.
+    pub fn stop_giving_way(&mut self) -> bool {
+        mem::take(&mut self.gives_way)
+    }
+
+    /// Rotates a sorted list of waiting clients, so that the client of the last slow script comes last.
+    pub fn order_fairly(&self, clients: &mut [ClientId]) {
+        let first = clients.partition_point(|client| *client <= self.last_slow_client);
+        clients.rotate_left(first);
     }
 }

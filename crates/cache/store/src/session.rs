@@ -1,6 +1,7 @@
 //! State of one connection.
 
 use crate::{
+    Facts,
     accounts::DEFAULT_USER,
     cluster::ClusterView,
     commands::{self, Context, Origin, hello::Greeting},
@@ -12,8 +13,8 @@ use crate::{
 };
 use base::{Instant, Now, Reservation};
 use keyspace::{
-    Arguments, Caller, ClientId, CommandError, Database, KeyLocation, OwnedArguments, Protocol,
-    Reply, ReplyRoom, Rights, Subscription,
+    Arguments, Caller, CommandError, Database, KeyLocation, OwnedArguments, Protocol, Reply,
+    ReplyRoom, Subscription,
     command::{Command, Flag},
     request::{REQUEST_BYTES_MAX, RequestLimits},
 };
@@ -149,11 +150,15 @@ pub(crate) struct Session {
 }
 
 impl Session {
-    pub fn new(client: ClientId, address: &str, local_address: &str, state: &StoreState) -> Self {
-        let facts = &state.facts;
-        let now = state.now;
+    pub fn new(
+        caller: Caller,
+        address: &str,
+        local_address: &str,
+        facts: &Facts,
+        now: Now,
+    ) -> Self {
         Self {
-            caller: first_caller(client, state),
+            caller,
             user: (!facts.login).then(|| DEFAULT_USER.into()),
             logged_in_at: base::Revision(0),
             login_due: now.instant,
@@ -233,7 +238,7 @@ impl Session {
         if args.is_empty() {
             return;
         }
-        state.traffic.commands += 1;
+        state.statistics.count_command();
         if self.is_replica {
             return self.run_for_replica(args, state);
         }
@@ -241,8 +246,8 @@ impl Session {
         if let Some(command) = command
             && command.is_built()
             && self.is_plain()
-            && !state.is_busy
-            && state.monitors.clients.is_empty()
+            && !state.scripts.is_busy()
+            && state.monitors.is_empty()
             && !state.refuses_commands()
             && (state.cluster.is_none() || self.is_served(command, at, state))
         {
@@ -272,7 +277,7 @@ impl Session {
         state.errors.observe(&output[start..]);
         let origin = if self.transaction.is_some() { Origin::Transaction } else { Origin::Client };
         state.observe_denial(self, origin, &output[start..]);
-        if state.scripts.running.is_none() {
+        if !state.scripts.is_running() {
             // A blocked command has no reply yet. `CLIENT REPLY` is applied later, when that reply
             // is written.
             if !self.is_waiting() {
@@ -402,18 +407,18 @@ impl Session {
         // A script precedes its commands, and `EXEC` follows them.
         let is_script = command.has(Flag::SkipMonitor);
         if is_script {
-            state.show_monitors(self, command, args);
+            state.monitors.show(self, command, args, state.now);
         }
         let result = self.execute_unmeasured(command, args, at, state, output);
         if !is_script {
-            state.show_monitors(self, command, args);
+            state.monitors.show(self, command, args, state.now);
         }
         if let Err(error) = result {
             output.truncate(start);
             Reply::new(output, self.protocol()).error(&error);
         }
         if self.waits == Some(Waits::Script)
-            && let Some(running) = &mut state.scripts.running
+            && let Some(running) = state.scripts.running_mut()
         {
             let started = started.unwrap_or_else(|| state.timing.time());
             running.command.get_or_insert_with(|| (command, args.into(), started));
@@ -479,7 +484,7 @@ impl Session {
             }
             let start = output.len();
             // Most of these commands have effects, so their room is that of a write.
-            let budget = state.output_budget.clone();
+            let budget = state.clients.output_budget().clone();
             let reply =
                 Reply::new(output, self.protocol()).within(Some(ReplyRoom::new(&budget, true)));
             let mut context = Context { session: self, state, args, reply };
@@ -530,7 +535,7 @@ impl Session {
 
     /// Checks whether the store can run a command in its present state.
     fn check_state(&self, command: &Command, state: &mut StoreState) -> Result<(), CommandError> {
-        if state.is_busy && !command.has(Flag::AllowBusy) {
+        if state.scripts.is_busy() && !command.has(Flag::AllowBusy) {
             return Err(state.scripts.busy_error());
         }
         if state.refuses_commands() {
@@ -588,11 +593,11 @@ impl Session {
     pub fn continue_script(&mut self, input: Input, state: &mut StoreState, output: &mut Vec<u8>) {
         let start = output.len();
         self.waits = None;
-        let command = state.scripts.running.as_mut().and_then(|running| running.command.take());
+        let command = state.scripts.running_mut().and_then(|running| running.command.take());
         continue_script(self, state, input, output);
         state.errors.observe(&output[start..]);
         if let Some((command, args, started)) = command {
-            if let Some(running) = &mut state.scripts.running {
+            if let Some(running) = state.scripts.running_mut() {
                 running.command = Some((command, args, started));
             } else {
                 self.end_timing(command, args.borrow(), started, state);
@@ -627,7 +632,7 @@ impl Session {
         self.end_tracking(state);
         state.keyspace.forget_client(client);
         if mem::take(&mut self.is_monitor) {
-            state.monitors.clients.remove(&client);
+            state.monitors.remove(client);
         }
         state.forget_replica(client);
         state.forget_importer(client);
@@ -638,13 +643,6 @@ impl Session {
             }
         }
     }
-}
-
-/// Returns the initial `Caller` of a connection. If a login is required, the connection starts without rights.
-pub(crate) fn first_caller(client: ClientId, state: &StoreState) -> Caller {
-    let output_budget = Some(state.output_budget.clone());
-    let rights = if state.facts.login { Arc::default() } else { Rights::all() };
-    Caller { may_wait: true, output_budget, ..Caller::new(client, rights) }
 }
 
 /// Whether a line belongs to an HTTP request. As in Redis, such a connection is closed before the HTTP body is read,

@@ -1,45 +1,29 @@
 //! State that all connections of one store share.
 
 use crate::{
-    accounts::{AccountRequest, DEFAULT_USER},
+    accounts::{Accounts, DEFAULT_USER},
     auditing::AuditQueue,
+    clients::Clients,
     cluster::Member,
-    commands::{Denials, Overrides},
+    commands::Denials,
     config_file::Config,
     error_counts::ErrorCounts,
-    idle::IdleTimeout,
-    migration::{Migration, MigrationRequest, MigrationResult},
+    migration::Migrations,
     monitor::Monitors,
-    pause::{Pause, PauseSource},
+    pause::Pauses,
     persistence::Persistence,
     replication::Replication,
     role::RoleState,
     scripts::{ScriptLog, Scripts},
-    session::Session,
+    statistics::Statistics,
     timing::Timing,
     tracking::Tracking,
-    trends::Trends,
 };
-use base::{Budget, Duration, Instant, Now, Rng};
+use base::{Now, Rng};
 use keyspace::{
-    ClientId, CommandError, Dialect, Keyspace, Rights, SnapshotWriter,
+    ClientId, CommandError, Dialect, Keyspace, SnapshotWriter,
     command::{Command, Flag},
 };
-use std::{
-    collections::{BTreeMap, VecDeque},
-    rc::Rc,
-    sync::Arc,
-};
-
-/// A client must log in within this time. The timeout restarts if it expires while the password is being checked.
-pub const LOGIN_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// Size of the output budget until [`crate::Store::limit_output`] replaces it.
-const OUTPUT_BYTES_DEFAULT: usize = 256 << 20;
-/// Maximum size of the waiting input of all connections without a login.
-const ANONYMOUS_MEMORY_MAX: usize = 16 << 20;
-/// Maximum size of the waiting input, transactions, subscriptions and watched keys of all other connections.
-const CONNECTION_MEMORY_MAX: usize = 1 << 30;
 
 /// Answer to a write on a replica.
 pub const READ_ONLY: &str = "READONLY You can't write against a read only replica.";
@@ -67,61 +51,29 @@ pub struct Facts {
     pub answers_as_cluster: bool,
 }
 
-/// Resources that `INFO` shows.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct ResourceUsage {
-    /// CPU time of the store's thread in the kernel.
-    pub system_time: Duration,
-    /// CPU time of the store's thread outside of the kernel.
-    pub user_time: Duration,
-    /// Resident memory of the whole process.
-    pub resident_bytes: u64,
-    /// Maximum number of connections to all ports of the node.
-    pub connections_max: usize,
-}
-
-/// Counters since the start, or since `CONFIG RESETSTAT`.
-#[derive(Debug, Default)]
-pub(crate) struct ClientTraffic {
-    pub connections_accepted: u64,
-    pub connections_rejected: u64,
-    pub commands: u64,
-    pub input_bytes: u64,
-    pub output_bytes: u64,
+impl Facts {
+    /// Whether this is the default user while authentication is disabled. It has all permissions, and needs no account.
+    pub(crate) fn is_open_user(&self, user: &str) -> bool {
+        !self.login && user == DEFAULT_USER
+    }
 }
 
 pub(crate) struct StoreState {
     pub keyspace: Keyspace,
     pub facts: Facts,
+    pub clients: Clients,
+    pub accounts: Accounts,
+    pub pauses: Pauses,
+    pub migrations: Migrations,
+    pub statistics: Statistics,
     /// Membership in a Redis Cluster. `None` if the store is not in a cluster; it then serves all slots.
     pub cluster: Option<Member>,
-    /// Users and permissions, once they are known.
-    pub access: Option<Arc<access::View>>,
-    /// All connections. An entry is `None` while the connection runs a command.
-    pub sessions: BTreeMap<ClientId, Option<Box<Session>>>,
-    /// Logins and changes of users that have not been sent to the node yet.
-    pub account_requests: VecDeque<AccountRequest>,
     /// Events for the audit log that have not been sent to the node yet.
     pub audited: AuditQueue,
-    /// Login deadlines of connections, the earliest first. A connection is closed if it has not logged in by its
-    /// deadline. An entry stays in the queue until its deadline, even if the client logs in earlier.
-    pub logins_due: VecDeque<(Instant, ClientId)>,
-    /// Connections that must be closed, for example because of `CLIENT KILL`.
-    pub killed: Vec<ClientId>,
-    pub idle: IdleTimeout,
-    pub started: Now,
-    pub traffic: ClientTraffic,
-    /// Asks the operating system for the usage of resources. In simulations, it returns zeros.
-    pub read_usage: Rc<dyn Fn() -> ResourceUsage>,
     pub errors: ErrorCounts,
     pub denials: Denials,
-    /// Source of `ACL GENPASS`. No other reply reveals its numbers.
-    pub passwords: Rng,
-    /// Values from `CONFIG SET` for the Redis settings that Trine accepts but ignores.
-    pub overrides: Overrides,
     pub config: Config,
     pub monitors: Monitors,
-    pub trends: Trends,
     pub persistence: Persistence,
     pub role: RoleState,
     pub replication: Replication,
@@ -130,27 +82,9 @@ pub(crate) struct StoreState {
     /// runs. In contrast, `keyspace.now()` does not advance during a script, so that no key expires
     /// and no write is refused in the middle of the script.
     pub now: Now,
-    /// Whether a script has been running for so long that other clients receive errors.
-    pub is_busy: bool,
-    /// The pause in effect: all entries of `pauses`, merged into one.
-    pub pause: Option<Pause>,
-    pub pauses: BTreeMap<PauseSource, Pause>,
-    /// Whether `pause` has ended or changed. If so, `Store::deliver` must wake the paused clients.
-    pub has_pause_ended: bool,
-    /// The running `MIGRATE`.
-    pub migration: Option<Migration>,
-    /// Keys that the running `MIGRATE` must send to its target. `Store::take_migration` takes the request from here.
-    pub migration_request: Option<MigrationRequest>,
-    /// Result of a `MIGRATE` that finished while a script was running. The result is handled after the script ends.
-    pub migration_result: Option<MigrationResult>,
     pub backups: crate::inspect::Backups,
     pub tracking: Tracking,
     pub timing: Timing,
-    /// The node's budget for output that clients have not read.
-    pub output_budget: Budget,
-    /// Budgets for the memory of the connections without a login, and of the others.
-    pub anonymous_memory: Budget,
-    pub connection_memory: Budget,
     /// Log lines that scripts have written.
     pub log: ScriptLog,
 }
@@ -159,50 +93,29 @@ impl StoreState {
     pub fn new(facts: Facts, now: Now, mut rng: Rng) -> Self {
         let seed = rng.next_u64();
         Self {
-            passwords: rng.fork(),
+            accounts: Accounts::new(rng.fork()),
             keyspace: Keyspace::new(now, rng),
+            clients: Clients::new(),
+            pauses: Pauses::default(),
+            migrations: Migrations::default(),
+            statistics: Statistics::new(now),
             denials: Denials::default(),
             facts,
             cluster: None,
-            access: None,
-            sessions: BTreeMap::new(),
-            account_requests: VecDeque::new(),
             audited: AuditQueue::new(),
-            logins_due: VecDeque::new(),
-            killed: Vec::new(),
-            idle: IdleTimeout::default(),
-            started: now,
-            traffic: ClientTraffic::default(),
-            read_usage: Rc::new(ResourceUsage::default),
             errors: ErrorCounts::default(),
-            overrides: Overrides::new(),
             config: Config::default(),
             monitors: Monitors::default(),
-            trends: Trends::default(),
             persistence: Persistence::default(),
             role: RoleState::default(),
             replication: Replication::new(seed),
             scripts: Scripts::new(seed),
             now,
-            is_busy: false,
-            pause: None,
-            pauses: BTreeMap::new(),
-            migration: None,
-            migration_request: None,
-            migration_result: None,
-            has_pause_ended: false,
             backups: crate::inspect::Backups::default(),
             tracking: Tracking::default(),
             timing: Timing::default(),
-            output_budget: Budget::new(OUTPUT_BYTES_DEFAULT),
-            anonymous_memory: Budget::new(ANONYMOUS_MEMORY_MAX),
-            connection_memory: Budget::new(CONNECTION_MEMORY_MAX),
             log: ScriptLog::new(),
         }
-    }
-
-    pub fn usage(&self) -> ResourceUsage {
-        (self.read_usage)()
     }
 
     /// Whether the store is in a state in which it refuses some commands. This cheap check runs for
@@ -211,6 +124,11 @@ impl StoreState {
         self.persistence.refuses_commands()
             || self.role.is_replica()
             || self.replication.guards.replicas_min > 0
+    }
+
+    /// Whether a script or `MIGRATE` has begun, and can still add changes to the stream even during a pause.
+    pub fn has_running_command(&self) -> bool {
+        self.scripts.is_running() || self.migrations.is_running()
     }
 
     /// Checks whether a command can run in the current state of the store. If `writes` is true, the command counts as a write.
@@ -252,26 +170,6 @@ impl StoreState {
     /// Creates `CLIENT TRACKING` invalidations for the keys that have changed since the last call.
     /// `client` is the client that ran the commands.
     pub fn report_changes(&mut self, client: ClientId) {
-        if !self.tracking.is_idle() {
-            let changes = std::iter::from_fn(|| self.keyspace.take_change());
-            self.tracking.invalidate(changes, client);
-        }
-    }
-
-    /// Starts the login timeout of a client. Returns the deadline.
-    pub fn expect_login(&mut self, client: ClientId) -> Instant {
-        let due = self.now.instant.after(LOGIN_TIMEOUT);
-        self.logins_due.push_back((due, client));
-        due
-    }
-
-    /// Whether this is the default user while authentication is disabled. It has all permissions, and needs no account.
-    pub fn is_open_user(&self, user: &str) -> bool {
-        !self.facts.login && user == DEFAULT_USER
-    }
-
-    /// Rights of a user. `None` if the user does not exist or is disabled.
-    pub fn rights(&self, user: &str) -> Option<Arc<Rights>> {
-        edge::cache_rights(self.access.as_ref()?, user)
+        self.tracking.report_changes(&mut self.keyspace, client);
     }
 }

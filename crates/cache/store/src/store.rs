@@ -5,18 +5,17 @@
 //! no buffers.
 
 use crate::{
-    DEFAULT_USER, Part,
+    DEFAULT_USER, LOGIN_TIMEOUT, Part,
     input::Scratch,
     scripts::ScriptSettings,
     session::{Session, Waits},
-    state::{Facts, LOGIN_TIMEOUT, StoreState},
+    state::{Facts, StoreState},
 };
-use base::{Budget, Duration, Instant, Now, Reservation, Rng};
+use base::{Duration, Instant, Now, Reservation, Rng};
 use edge::CacheStatus;
 use keyspace::{ClientId, EvictionPolicy, Reply, Rights, SMALL_REPLY_BYTES_MAX};
 use std::{
     collections::{BTreeSet, VecDeque},
-    mem,
     ops::Range,
     rc::Rc,
 };
@@ -43,7 +42,6 @@ impl Outgoing {
 /// A store and its connections.
 pub(crate) struct Store {
     pub(crate) state: StoreState,
-    last_client: u64,
     scratch: Scratch,
     /// Output of the current turn.
     pub(crate) output: Vec<u8>,
@@ -61,7 +59,6 @@ impl Store {
     pub fn new(now: Now, rng: Rng, facts: Facts) -> Self {
         Self {
             state: StoreState::new(facts, now, rng),
-            last_client: 0,
             scratch: Scratch::default(),
             output: Vec::new(),
             output_room: None,
@@ -75,8 +72,10 @@ impl Store {
     #[must_use]
     pub fn successor(&self, now: Now, rng: Rng, facts: Facts) -> Self {
         let mut next = Self::new(now, rng, facts);
-        next.last_client = self.last_client;
-        next.state.access = self.state.access.clone();
+        next.state.clients = self.state.clients.successor();
+        if let Some(view) = self.state.accounts.view() {
+            next.state.accounts.update(view.clone());
+        }
         next.continue_replication(self);
         next
     }
@@ -91,28 +90,16 @@ impl Store {
         self.state.scripts.settings = settings;
     }
 
-    /// Makes the output of new connections count against this budget, which the store shares with the rest of its node.
-    pub fn limit_output(&mut self, budget: Budget) {
-        self.state.output_budget = budget;
-    }
-
     /// Adds a connection from the client's address `remote` to the store's address `local`.
     pub fn connect(&mut self, remote: &str, local: &str) -> ClientId {
-        self.last_client += 1;
-        let client = ClientId(self.last_client);
-        let mut session = Session::new(client, remote, local, &self.state);
-        if session.user.is_none() {
-            session.login_due = self.state.expect_login(client);
-        }
-        self.state.sessions.insert(client, Some(Box::new(session)));
-        self.state.traffic.connections_accepted += 1;
-        client
+        self.state.statistics.count_connection();
+        self.state.clients.connect(remote, local, &self.state.facts, self.state.now)
     }
 
     /// Adds a connection from another store of the cluster. It needs no login.
     pub fn connect_store(&mut self, store: shards::StoreName, remote: &str) -> ClientId {
         let client = self.connect(remote, "");
-        if let Some(Some(session)) = self.state.sessions.get_mut(&client) {
+        if let Some(session) = self.state.clients.get_mut(client) {
             session.store = Some(store);
             session.user = Some(DEFAULT_USER.into());
             session.caller.rights = Rights::all();
@@ -124,11 +111,11 @@ impl Store {
     pub fn disconnect(&mut self, client: ClientId) {
         self.paused.remove(&client);
         let runs_script = self.state.scripts.client() == Some(client);
-        if runs_script && let Some(Some(session)) = self.state.sessions.get_mut(&client) {
+        if runs_script && let Some(session) = self.state.clients.get_mut(client) {
             // Keeps the session until its script ends. Stopping the script early could leave its changes half done.
             return session.is_disconnected = true;
         }
-        if let Some(mut session) = self.state.sessions.remove(&client).flatten() {
+        if let Some(mut session) = self.state.clients.remove(client) {
             session.end(&mut self.state);
         }
     }
@@ -147,16 +134,13 @@ impl Store {
             memory_bytes_max: limit.unwrap_or(0) as u64,
             eviction: eviction.name(),
             disk: self.state.persistence.disk(),
-            disk_bytes: {
-                let files = &self.state.persistence.status;
-                files.log_bytes + files.base_bytes
-            },
+            disk_bytes: self.state.persistence.status().bytes(),
             hits: lookups.hits,
             misses: lookups.misses,
             expired: keyspace.expired_keys,
             evicted: keyspace.evicted_keys,
-            commands: self.state.traffic.commands,
-            connections: self.state.sessions.len() as u64,
+            commands: self.state.statistics.traffic().commands,
+            connections: self.state.clients.len() as u64,
             slots: view.map_or(slots::SLOTS, |view| view.slots_len) as u64,
             is_cluster_down: self.state.cluster.as_ref().is_some_and(|member| member.is_down()),
             lease_end: view.map(|view| view.lease_end()),
@@ -177,18 +161,20 @@ impl Store {
     pub fn begin_turn(&mut self, now: Now) {
         self.discard_output();
         self.state.now = now;
-        self.state.follow_trends();
-        self.state.has_pause_ended |= mem::take(&mut self.state.scripts.gives_way);
-        self.state.close_idle_clients();
+        self.state.statistics.sample(now.instant, &self.state.keyspace);
+        if self.state.scripts.stop_giving_way() {
+            self.state.pauses.wake_clients();
+        }
+        self.state.clients.close_idle(now.instant, &self.state.scripts);
         self.state.follow_lease();
-        if self.state.scripts.running.is_some() {
+        if self.state.scripts.is_running() {
             self.continue_script(now);
         } else {
             self.begin_store_turn(now);
         }
-        self.state.end_overdue_pauses(now.instant);
+        self.state.pauses.end_overdue(now.instant, &mut self.state.keyspace);
         self.state.check_move();
-        self.state.end_idle_backups();
+        self.state.backups.end_idle(now.instant, &mut self.state.keyspace);
         self.end_anonymous(now.instant);
         self.begin_replication_turn(now.instant);
         self.deliver();
@@ -196,10 +182,7 @@ impl Store {
 
     /// Closes connections that have not logged in within [`LOGIN_TIMEOUT`].
     fn end_anonymous(&mut self, now: Instant) {
-        while let Some((due, client)) = self.state.logins_due.front().copied()
-            && due <= now
-        {
-            self.state.logins_due.pop_front();
+        while let Some((due, client)) = self.state.clients.take_due_login(now) {
             self.step(client, |session, state, _, output| {
                 if session.user.is_some() || session.login_due != due {
                     return;
@@ -209,7 +192,8 @@ impl Store {
                 if session.waits.as_ref().is_some_and(|it| *it != Waits::Output)
                     && age < LOGIN_WAIT_MAX
                 {
-                    return session.login_due = state.expect_login(client);
+                    return session.login_due =
+                        state.clients.expect_login(client, state.now.instant);
                 }
                 let seconds = LOGIN_TIMEOUT.as_secs();
                 session.fail(&format_args!("ERR no login within {seconds} s"), output);
@@ -224,23 +208,17 @@ impl Store {
             self.state.cluster.as_ref().is_some_and(|member| !member.lost_slots.is_empty());
         let is_behind = self.is_running_script() || self.state.tracking.is_full() || loses_keys;
         let must_report = self.state.shard().is_some_and(|shard| shard.wants_report);
-        if is_behind || self.state.scripts.gives_way || must_report {
+        if is_behind || self.state.scripts.gives_way() || must_report {
             return Some(self.state.now.instant);
         }
-        let pause = self.state.pauses.values().map(|pause| pause.until).min();
-        let login = self.state.logins_due.front().map(|(due, _)| *due);
-        let moves =
-            self.state.move_deadline().into_iter().chain(self.state.backups.deadline()).min();
-        let lease = self.state.lease_deadline();
-        let idle = self.state.idle.deadline();
         [
             self.state.keyspace.deadline(),
-            idle,
-            pause,
-            lease,
-            login,
+            self.state.clients.deadline(),
+            self.state.pauses.deadline(),
+            self.state.backups.deadline(),
+            self.state.lease_deadline(),
+            self.state.move_deadline(),
             self.replication_deadline(),
-            moves,
         ]
         .into_iter()
         .flatten()
@@ -250,7 +228,7 @@ impl Store {
     /// Whether a script is still running. Each turn runs a part of it.
     #[must_use]
     pub fn is_running_script(&self) -> bool {
-        self.state.scripts.running.is_some()
+        self.state.scripts.is_running()
     }
 
     fn begin_store_turn(&mut self, now: Now) {
@@ -267,8 +245,9 @@ impl Store {
 
     /// Sets the clock that measures the duration of commands. Without a clock, all durations are zero.
     pub fn measure_time(&mut self, clock: impl Fn() -> Instant + 'static) {
-        self.state.scripts.clock = Rc::new(clock);
-        self.state.timing.clock = Some(self.state.scripts.clock.clone());
+        let clock = Rc::new(clock);
+        self.state.scripts.use_clock(clock.clone());
+        self.state.timing.use_clock(clock);
     }
 
     /// Runs the next part of the running script. The store's clock, which decides when keys expire,
@@ -280,20 +259,17 @@ impl Store {
             session.continue_script(input, state, output)
         });
         let becomes_busy = self.state.scripts.check_time(now.instant);
-        self.state.is_busy |= becomes_busy;
         if !self.is_running_script() {
-            self.state.is_busy = false;
-            self.state.scripts.gives_way = true;
-            self.state.scripts.last_slow_client = client;
+            self.state.scripts.give_way(client);
             self.state.keyspace.serve_waiting();
             self.state.advance_role();
             // Advances the store's clock before `end_migration`, because that call runs the
             // commands that the migration has paused.
             self.begin_store_turn(now);
-            if let Some(result) = self.state.migration_result.take() {
+            if let Some(result) = self.state.migrations.take_deferred() {
                 self.end_migration(result);
             }
-            let session = self.state.sessions.get(&client).and_then(Option::as_ref);
+            let session = self.state.clients.get(client);
             if session.is_some_and(|session| session.is_disconnected) {
                 self.disconnect(client);
             }
@@ -306,15 +282,8 @@ impl Store {
     /// Runs the requests that had to wait for a script or a pause, such as `CLIENT PAUSE`. The client of the last slow script
     /// comes last, so that the scripts of all clients take turns.
     fn release_held(&mut self) {
-        let mut held: Vec<ClientId> = self
-            .state
-            .sessions
-            .iter()
-            .filter(|(_, session)| session.as_ref().is_some_and(|session| session.holds_input()))
-            .map(|(client, _)| *client)
-            .collect();
-        let first = held.partition_point(|client| *client <= self.state.scripts.last_slow_client);
-        held.rotate_left(first);
+        let mut held = self.state.clients.select(Session::holds_input);
+        self.state.scripts.order_fairly(&mut held);
         for client in held {
             self.step(client, |session, state, scratch, output| {
                 session.receive(&[], state, scratch, output);
@@ -324,7 +293,7 @@ impl Store {
 
     /// Parses the bytes received from a client, and runs the commands in them.
     pub fn receive(&mut self, client: ClientId, input: &[u8]) {
-        self.state.traffic.input_bytes += input.len() as u64;
+        self.state.statistics.count_input(input.len());
         self.step(client, |session, state, scratch, output| {
             session.last_active = state.now;
             session.receive(input, state, scratch, output);
@@ -340,7 +309,7 @@ impl Store {
         if self.is_replica(client) {
             return;
         }
-        if let Some(Some(session)) = self.state.sessions.get_mut(&client)
+        if let Some(session) = self.state.clients.get_mut(client)
             && !session.is_waiting()
         {
             session.waits = Some(Waits::Output);
@@ -398,13 +367,13 @@ impl Store {
         self.replies.extend(clients.iter().map(|client| (*client, Outgoing::CLOSE)));
     }
 
-    /// Calls `step` with the session of `client`. During the call, the session's entry in `state.sessions` is `None`.
+    /// Calls `step` with the session of `client`. It is checked out during the call.
     pub(crate) fn step(
         &mut self,
         client: ClientId,
         step: impl FnOnce(&mut Session, &mut StoreState, &mut Scratch, &mut Vec<u8>),
     ) {
-        let Some(mut session) = self.state.sessions.get_mut(&client).and_then(Option::take) else {
+        let Some(mut session) = self.state.clients.check_out(client) else {
             return;
         };
         let start = self.output.len();
@@ -421,9 +390,7 @@ impl Store {
             self.paused.insert(client);
         }
         self.state.report_changes(client);
-        if let Some(place) = self.state.sessions.get_mut(&client) {
-            *place = Some(session);
-        }
+        self.state.clients.check_in(session);
     }
 
     /// Sends a part of `output` to a client, unless the part is empty.
@@ -432,7 +399,7 @@ impl Store {
             self.replies.push_back((client, Outgoing::Range(range)));
         }
         if self.output.len() > SMALL_REPLY_BYTES_MAX {
-            let budget = &self.state.output_budget;
+            let budget = self.state.clients.output_budget();
             self.output_room.get_or_insert_with(|| budget.count(0)).resize(self.output.len());
         }
     }
@@ -453,10 +420,8 @@ impl Store {
     /// Also closes killed connections.
     pub(crate) fn deliver(&mut self) {
         self.accept_offsets();
-        if mem::take(&mut self.state.has_pause_ended) {
-            for session in self.state.sessions.values_mut().flatten() {
-                session.waits = session.waits.take().filter(|waits| *waits != Waits::Pause);
-            }
+        if self.state.pauses.take_wake_up() {
+            self.state.clients.wake_paused();
             self.release_held();
         }
         while let Some((client, reply)) = self.state.keyspace.take_reply() {
@@ -477,7 +442,7 @@ impl Store {
                 session.receive(&[], state, scratch, output);
             });
         }
-        for client in mem::take(&mut self.state.killed) {
+        for client in self.state.clients.take_killed() {
             // Ends the session now instead of when its socket is closed. Otherwise, a killed subscriber or blocked client
             // could still receive data in between.
             self.step(client, |session, state, _, _| {
@@ -511,7 +476,7 @@ impl Store {
             Outgoing::Range(range) => range.len(),
             Outgoing::Part(part) => part.bytes().len(),
         };
-        self.state.traffic.output_bytes += bytes as u64;
+        self.state.statistics.count_output(bytes);
         Some((client, outgoing))
     }
 }

@@ -96,7 +96,7 @@ pub(crate) struct LatencyEvent {
 
 pub(crate) struct Timing {
     /// Clock that measures durations. `None` in simulations, where all durations are zero.
-    pub clock: Option<lua::Clock>,
+    clock: Option<lua::Clock>,
     pub commands: Vec<CommandStatistics>,
     /// Whether every call of a fast command is measured, instead of one in `SAMPLED`.
     measures_all: bool,
@@ -177,6 +177,11 @@ impl Timing {
     /// The time now. Zero in simulations.
     pub fn time(&self) -> Instant {
         self.clock.as_ref().map_or(Instant::default(), |clock| clock())
+    }
+
+    /// Sets the clock that measures durations.
+    pub fn use_clock(&mut self, clock: lua::Clock) {
+        self.clock = Some(clock);
     }
 
     /// Records a command that has ended. Returns its duration if it belongs in the slow log.

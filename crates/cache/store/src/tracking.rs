@@ -3,7 +3,7 @@
 //! The store remembers which client has read which key, up to a limit. A client in broadcast mode instead receives the
 //! changes of all keys that begin with one of its prefixes. Broadcast mode needs no memory per key.
 
-use keyspace::{ClientId, KeyChange};
+use keyspace::{ClientId, KeyChange, Keyspace};
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     ops::Bound,
@@ -95,9 +95,9 @@ pub(crate) struct Tracking {
     pub keys_max: usize,
     /// The key that `enforce_limit` removed last. It continues with the next key in sorted order, and wraps around at the end.
     last_forgotten: Box<[u8]>,
-    pub messages: VecDeque<Invalidation>,
+    messages: VecDeque<Invalidation>,
     /// Messages for the client of the running script. They follow its reply, which the client would otherwise cache for good.
-    pub deferred: VecDeque<Invalidation>,
+    deferred: VecDeque<Invalidation>,
     /// Size of the keys that were broadcast since `messages` was empty.
     broadcast_bytes: usize,
 }
@@ -173,8 +173,34 @@ impl Tracking {
         }
     }
 
+    /// Creates invalidations for the keys that have changed since the last call. `client` has run the commands.
+    pub fn report_changes(&mut self, keyspace: &mut Keyspace, client: ClientId) {
+        if !self.is_idle() {
+            self.invalidate(std::iter::from_fn(|| keyspace.take_change()), client);
+        }
+    }
+
+    /// Adds the messages for keys beyond the limit, and those that have waited for a script that has ended.
+    pub fn begin_delivery(&mut self, script_client: Option<ClientId>) {
+        self.enforce_limit();
+        if self.deferred.front().is_some_and(|first| Some(first.client) != script_client) {
+            self.messages.append(&mut self.deferred);
+        }
+    }
+
+    /// The next message to send. Those for the client of the running script are deferred.
+    pub fn take_message(&mut self, script_client: Option<ClientId>) -> Option<Invalidation> {
+        loop {
+            let message = self.messages.pop_front()?;
+            if Some(message.client) != script_client {
+                return Some(message);
+            }
+            self.deferred.push_back(message);
+        }
+    }
+
     /// Creates invalidations for changed keys. `client` is the client whose commands changed these keys.
-    pub fn invalidate(&mut self, changes: impl Iterator<Item = KeyChange>, client: ClientId) {
+    fn invalidate(&mut self, changes: impl Iterator<Item = KeyChange>, client: ClientId) {
         let mut broadcast: BTreeMap<Box<[u8]>, bool> = BTreeMap::new();
         for KeyChange { key, is_by_command } in changes {
             let cause = is_by_command.then_some(client);
@@ -289,7 +315,7 @@ impl Tracking {
 
     /// Removes keys while the table exceeds its limit, at most `FORGOTTEN_MAX` per call. Clients that have read these
     /// keys receive invalidations.
-    pub fn enforce_limit(&mut self) {
+    fn enforce_limit(&mut self) {
         for _ in 0..FORGOTTEN_MAX {
             if !self.is_full() {
                 return;

@@ -1,14 +1,14 @@
 //! Applies account replies and user updates from the node to the connections of a store.
 
-use super::{AccountReply, STARTING, STORE_ITSELF, TOO_MANY_FAILURES};
+use super::{AccountReply, Accounts, STARTING, STORE_ITSELF, TOO_MANY_FAILURES};
 use crate::{
-    Store,
+    Facts, Store,
     session::{Session, Waits},
     state::StoreState,
 };
 use base::Revision;
 use keyspace::{ClientId, Reply, Rights};
-use std::{collections::BTreeMap, mem, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc};
 
 const WRONG_PASSWORD: &str = "WRONGPASS invalid username-password pair or user is disabled.";
 const FEWER_RIGHTS: &str = "NOPERM a subscriber or replica cannot change to a user with fewer permissions: open a new connection";
@@ -26,7 +26,7 @@ impl Store {
             let start = output.len();
             session.end_account_request(reply, state, output);
             session.suppress(start, output);
-            if session.is_revoked(state) {
+            if session.is_revoked(&state.accounts, &state.facts) {
                 return session.close();
             }
             session.receive(&[], state, scratch, output);
@@ -39,45 +39,39 @@ impl Store {
     /// If a user loses a permission, also closes those of the user's connections that are replicas,
     /// subscribers, or blocked in a command such as `BLPOP`.
     pub fn set_access(&mut self, view: Arc<access::View>) {
-        // Views arrive from two sessions on the node, so an older view can arrive after a newer one.
-        if self.state.access.as_ref().is_some_and(|known| known.revision > view.revision) {
+        let StoreState { accounts, clients, facts, .. } = &mut self.state;
+        if !accounts.update(view) {
             return;
         }
-        self.state.access = Some(view);
         let mut known: BTreeMap<Arc<str>, Option<Arc<Rights>>> = BTreeMap::new();
-        let mut sessions = mem::take(&mut self.state.sessions);
-        for session in sessions.values_mut().flatten() {
+        clients.close_where(|session| {
             let Some(user) = session.user.as_ref().filter(|_| session.store.is_none()) else {
-                continue;
+                return false;
             };
-            if self.state.is_open_user(user) {
-                continue;
+            if facts.is_open_user(user) {
+                return false;
             }
-            let rights = known.entry(user.clone()).or_insert_with(|| self.state.rights(user));
+            let rights = known.entry(user.clone()).or_insert_with(|| accounts.rights(user));
             // A client that changes its own password receives the reply first. It runs no command until then.
             let is_revoked =
-                session.is_revoked(&self.state) && session.waits != Some(Waits::SetUser);
-            match rights.as_ref().filter(|rights| !is_revoked && session.may_continue_with(rights))
-            {
-                Some(rights) => session.caller.rights = rights.clone(),
-                None => {
-                    session.close();
-                    self.state.killed.push(session.caller.client);
-                }
-            }
-        }
-        self.state.sessions = sessions;
+                session.is_revoked(accounts, facts) && session.waits != Some(Waits::SetUser);
+            let rights =
+                rights.as_ref().filter(|rights| !is_revoked && session.may_continue_with(rights));
+            let Some(rights) = rights else { return true };
+            session.caller.rights = rights.clone();
+            false
+        });
         self.deliver();
     }
 }
 
 impl Session {
     /// See [`access::LoginStatus::Revoked`]. A view from before the login proves nothing.
-    fn is_revoked(&self, state: &StoreState) -> bool {
-        let Some((user, view)) = self.user.as_ref().zip(state.access.as_ref()) else {
+    fn is_revoked(&self, accounts: &Accounts, facts: &Facts) -> bool {
+        let Some((user, view)) = self.user.as_ref().zip(accounts.view()) else {
             return false;
         };
-        !state.is_open_user(user)
+        !facts.is_open_user(user)
             && view.revision > self.logged_in_at
             && view.is_revoked(user, self.logged_in_at)
     }
@@ -105,7 +99,7 @@ impl Session {
         let mut reply = Reply::new(output, self.protocol());
         match (answer, waits) {
             (AccountReply::Right { user, revision }, waits) => {
-                let Some(rights) = rights_at_login(state, &user, revision) else {
+                let Some(rights) = rights_at_login(&state.accounts, &user, revision) else {
                     state.record_failed_login(self);
                     return reply.error(&WRONG_PASSWORD);
                 };
@@ -144,14 +138,14 @@ impl Session {
 }
 
 /// Rights of a user whose password was correct at `revision`. `None` if the user is disabled, or was removed since then.
-fn rights_at_login(state: &StoreState, user: &str, revision: Revision) -> Option<Arc<Rights>> {
+fn rights_at_login(accounts: &Accounts, user: &str, revision: Revision) -> Option<Arc<Rights>> {
     let is_disabled =
-        |view: &access::View| view.users.contains_key(user) && state.rights(user).is_none();
-    match &state.access {
-        Some(view) if view.revision >= revision || is_disabled(view) => state.rights(user),
+        |view: &access::View| view.users.contains_key(user) && accounts.rights(user).is_none();
+    match accounts.view() {
+        Some(view) if view.revision >= revision || is_disabled(view) => accounts.rights(user),
         // The store's view is older than the login, and may not contain the user yet. The login
         // still succeeds; `Store::set_access` sets the rights when the newer view arrives.
-        Some(_) | None => state
+        Some(_) | None => accounts
             .rights(user)
             .or_else(|| Some(Arc::new(Rights { user: user.into(), ..Rights::default() }))),
     }

@@ -48,7 +48,11 @@ impl StoreState {
             (LeaseWait::None, true) => {
                 let until = now.after(LEASE_WAIT);
                 shard.lease_wait = LeaseWait::Until(until);
-                self.set_pause(PauseSource::Lease, Some(Pause { until, only_writes: false }));
+                self.pauses.set(
+                    PauseSource::Lease,
+                    Some(Pause { until, only_writes: false }),
+                    &mut self.keyspace,
+                );
                 self.tracking.forget_all();
             }
             (LeaseWait::Until(until), true) if until <= now => {
@@ -59,7 +63,7 @@ impl StoreState {
             }
             (LeaseWait::Until(_) | LeaseWait::Expired, false) => {
                 shard.lease_wait = LeaseWait::None;
-                self.set_pause(PauseSource::Lease, None);
+                self.pauses.set(PauseSource::Lease, None, &mut self.keyspace);
             }
             (LeaseWait::None, false) | (LeaseWait::Until(_) | LeaseWait::Expired, true) => {}
         }

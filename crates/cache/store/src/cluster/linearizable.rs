@@ -131,7 +131,8 @@ impl StoreState {
         match request {
             CacheRequest::Key { key, .. } => {
                 member.is_paused(slots::slot(key.as_bytes()))
-                    || self.pause.is_some() && self.keyspace.key_may_have_expired(key.as_bytes())
+                    || self.pauses.holds_writes()
+                        && self.keyspace.key_may_have_expired(key.as_bytes())
             }
             CacheRequest::Keys { .. } => {
                 member.may_have_stale_slots() || member.view.slots_len > 0 && !can_commit
@@ -149,7 +150,7 @@ impl StoreState {
             return true;
         }
         if self.role.is_replica() {
-            let session = self.sessions.get(&client).and_then(Option::as_ref);
+            let session = self.clients.get(client);
             return session.is_some_and(|session| session.reads_replica);
         }
         member.add_writer(client);
@@ -162,7 +163,7 @@ impl StoreState {
         let Some(member) = self.shard().filter(|_| self.is_linearizable()) else { return false };
         self.replication.replaces_files
             && self.keyspace.is_loading
-            && self.persistence.sync.is_some()
+            && self.persistence.has_files()
             && member.shard().is_some_and(|(id, _)| member.topology.view.waiting.contains_key(&id))
     }
 }

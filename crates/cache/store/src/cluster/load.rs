@@ -33,7 +33,7 @@ impl StoreState {
         if before.is_some_and(|it| it.version == shard.version && at.since(it.at) < INTERVAL) {
             return None;
         }
-        let usage = self.usage();
+        let usage = self.statistics.usage();
         let now = Measured { at, cpu: usage.system_time + usage.user_time, version: shard.version };
         self.shard_mut()?.measured = Some(now);
         let before = before.unwrap_or(now);

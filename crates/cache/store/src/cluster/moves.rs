@@ -119,7 +119,7 @@ impl StoreState {
                 member.transfer = open.map(begin);
             }
         }
-        if self.may_change_keys() && self.scripts.running.is_none() {
+        if self.may_change_keys() && !self.scripts.is_running() {
             let arriving = open.map(|(_, it)| it.slot_set()).unwrap_or_default();
             self.drop_foreign(&(&SlotSet::all() - &arriving));
         }
@@ -133,7 +133,7 @@ impl StoreState {
     /// Drops those of the slots that are foreign.
     fn drop_foreign(&mut self, slots: &SlotSet) {
         let dropped = &self.keyspace.foreign_slots() & slots;
-        let has_files = self.persistence.sync.is_some();
+        let has_files = self.persistence.has_files();
         let position = self.position().filter(|_| has_files);
         let Some(member) = self.shard_mut().filter(|_| !dropped.is_empty()) else { return };
         let map = member.topology.view.map.clone();
@@ -172,7 +172,9 @@ impl StoreState {
     fn pause_slots(&mut self, slots: Option<SlotSet>) {
         let holds_until = Some(self.now.instant.after(HOLD_MAX));
         if let Some(member) = &mut self.cluster {
-            self.has_pause_ended |= member.paused.is_some();
+            if member.paused.is_some() {
+                self.pauses.wake_clients();
+            }
             member.paused = slots.map(|slots| Box::new(SlotPause { slots, holds_until }));
             member.restrict_expiry(&mut self.keyspace);
         }
@@ -186,7 +188,7 @@ impl StoreState {
             && pause.holds_until.is_some_and(|until| until <= now)
         {
             pause.holds_until = None;
-            self.has_pause_ended = true;
+            self.pauses.wake_clients();
             self.fail_transfer(Obstacle::Pause);
         }
         if self.transfer().is_some_and(|transfer| now.since(transfer.active_at) >= STALL_MAX) {

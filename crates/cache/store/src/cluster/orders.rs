@@ -3,6 +3,7 @@
 use super::{ClusterView, Redirect};
 use crate::{
     Store,
+    commands::run_internally,
     pause::{Pause, PauseSource},
     role::Role,
     state::StoreState,
@@ -74,14 +75,14 @@ impl Store {
             }
             Order::PauseWrites(until) => {
                 let pause = Pause { until, only_writes: true };
-                self.state.set_pause(PauseSource::Failover, Some(pause));
+                self.state.pauses.set(PauseSource::Handover, Some(pause), &mut self.state.keyspace);
                 // Delays the next `PING` to replicas, because it would raise the replication offset. During a manual failover,
                 // the offset must stay fixed so that the replica can catch up.
                 self.state.replication.delay_ping(until);
                 self.report_to_cluster();
             }
             Order::ResumeWrites => {
-                self.state.set_pause(PauseSource::Failover, None);
+                self.state.pauses.set(PauseSource::Handover, None, &mut self.state.keyspace);
                 self.report_to_cluster();
             }
             Order::Publish { publication, sharded } => {
@@ -109,9 +110,9 @@ impl Store {
         self.state.flush_log();
         let status = self.replication();
         let now = self.state.now.instant;
-        let pause = self.state.pauses.get(&PauseSource::Failover);
+        let pause = self.state.pauses.of(PauseSource::Handover);
         // While a script or `MIGRATE` is running, the offset is not final, because both can still add changes to the stream.
-        let is_final = !self.is_running_script() && self.state.migration.is_none();
+        let is_final = !self.state.has_running_command();
         let pause = pause.filter(|pause| pause.until > now && is_final);
         let Some(bus) = self.state.bus() else { return };
         bus.report(StoreReport {
@@ -185,7 +186,7 @@ impl StoreState {
     pub fn delete_keys(&mut self, slot: u16, max: usize) -> usize {
         let keys: Vec<Box<[u8]>> = self.keyspace.slot_keys(slot).take(max).map(Box::from).collect();
         for key in &keys {
-            self.run_internally(Database::FIRST, &[b"unlink", key]);
+            run_internally(&mut self.keyspace, Database::FIRST, &[b"unlink", key]);
         }
         self.keyspace.serve_waiting();
         keys.len()

@@ -15,6 +15,7 @@ use super::{
 };
 use crate::{
     Store, ToNode,
+    commands::run_internally,
     pause::{Pause, PauseSource},
     replication::{Replica, ReplicaState, Replication, Upstream},
     role::Role,
@@ -29,9 +30,6 @@ use shards::{
 };
 use std::{collections::VecDeque, fmt, mem, sync::Arc};
 
-/// The backlog takes up to this part of the memory limit, so that a replica can restart under load without a full sync.
-const BACKLOG_SHARE: usize = 16;
-const BACKLOG_BYTES: (usize, usize) = (1 << 20, 64 << 20);
 /// End of the id of every stream, which tells it from a random one.
 const ID_SUFFIX: &str = "00000000";
 
@@ -327,10 +325,7 @@ impl StoreState {
             self.replication.id = stream_id(position);
             self.replication.restart_stream(position.offset);
         }
-        let share = self.keyspace.memory_limit().0.unwrap_or(usize::MAX) / BACKLOG_SHARE;
-        if !self.config.has_backlog_size {
-            self.replication.backlog.bytes_max = share.clamp(BACKLOG_BYTES.0, BACKLOG_BYTES.1);
-        }
+        self.replication.backlog.scale_to(self.keyspace.memory_limit().0);
         self.reset_role();
     }
 
@@ -392,7 +387,7 @@ impl StoreState {
             if !self.keyspace.is_empty() {
                 self.replication.replaces_files = true;
                 self.keyspace.remove_libraries(|_| true);
-                self.run_internally(Database::FIRST, &[b"flushall", b"async"]);
+                run_internally(&mut self.keyspace, Database::FIRST, &[b"flushall", b"async"]);
             }
         }
     }
@@ -449,8 +444,7 @@ impl StoreState {
         // A new hold asks the replicas even if nothing has changed, so that only a live one becomes the successor.
         let asked = self.replication.asked_offset.filter(|_| held || !holds).unwrap_or(u64::MAX);
         self.replication.asked_offset = (holds || shard.awaits_replicas()).then_some(asked);
-        let pause = Pause { until: Instant::from_nanos(u64::MAX), only_writes: true };
-        self.set_pause(PauseSource::Failover, holds.then_some(pause));
+        self.pauses.set(PauseSource::Handover, holds.then_some(Pause::WRITES), &mut self.keyspace);
         if held && !holds {
             // A replica may have connected meanwhile.
             self.replicate_key_events();
@@ -524,7 +518,7 @@ impl Store {
         if !shard.wants_report && !holds_writes {
             return None;
         }
-        let is_busy = holds_replies || self.is_running_script() || self.state.migration.is_some();
+        let is_busy = holds_replies || self.state.has_running_command();
         // No confirmation is read during a script. Whole seconds keep the report from changing in every turn.
         let delay = disk_wait.max(self.state.scripts.running_time(self.state.now.instant));
         let delay = Duration::from_secs(delay.as_secs());

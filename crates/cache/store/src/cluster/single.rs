@@ -106,17 +106,12 @@ impl StoreState {
     /// only the primary publishes all key events. Connections that only listen to Sentinel's events stay.
     pub(super) fn close_data_clients(&mut self, is_selected: impl Fn(&Session) -> bool) {
         let runs_script = self.scripts.client();
-        for session in self.sessions.values_mut().flatten() {
-            let client = session.caller.client;
-            if session.store.is_none()
+        self.clients.close_where(|session| {
+            session.store.is_none()
                 && is_selected(session)
                 && !listens_to_sentinel(session)
-                && runs_script != Some(client)
-            {
-                session.close();
-                self.killed.push(client);
-            }
-        }
+                && runs_script != Some(session.caller.client)
+        });
     }
 }
 

@@ -216,8 +216,7 @@ impl StoreState {
     pub(super) fn note_seal(&mut self) {
         if let Some(switcher) = self.switcher_mut().filter(|it| it.state == SwitchState::Sealing) {
             switcher.state = SwitchState::Sealed;
-            let pause = Pause { until: Instant::from_nanos(u64::MAX), only_writes: true };
-            self.set_pause(PauseSource::Failover, Some(pause));
+            self.pauses.set(PauseSource::Handover, Some(Pause::WRITES), &mut self.keyspace);
         }
     }
 
@@ -241,7 +240,7 @@ impl StoreState {
         if let Some(switcher) = self.switcher_mut() {
             switcher.login_check = Some(check);
         }
-        self.account_requests.push_back(AccountRequest {
+        self.accounts.ask_node(AccountRequest {
             client: STORE_ITSELF,
             // A failure must not count against the address of a client.
             address: "0.0.0.0:0".into(),
@@ -272,7 +271,7 @@ impl StoreState {
         } else if switch.is_adoption {
             switcher.check_bus(switch)?;
         } else if let Some(shard) = self.shard() {
-            let rights = self.replication.user().and_then(|user| self.rights(user));
+            let rights = self.replication.user().and_then(|user| self.accounts.rights(user));
             if self.facts.login && !rights.is_some_and(|it| it.allow_reading_all_keys(b"psync")) {
                 return Err(Veto::NoLogin);
             }
@@ -311,8 +310,7 @@ impl Store {
                     && it.login_check.as_ref().is_none_or(|check| check.result.is_some())
         };
         self.state.switcher().is_some_and(is_due)
-            && !self.is_running_script()
-            && self.state.migration.is_none()
+            && !self.state.has_running_command()
             && self.state.cluster.as_ref().is_some_and(|member| !member.has_unconfirmed())
     }
 
@@ -368,9 +366,13 @@ impl Store {
         self.state.keyspace.own_slots(&SlotSet::all());
         self.state.follow_consistency();
         self.state.replication.asked_offset = None;
-        self.state.set_pause(PauseSource::Lease, None);
+        self.state.pauses.set(PauseSource::Lease, None, &mut self.state.keyspace);
         let pause = Pause { until: self.state.now.instant.after(LEASE_WAIT), only_writes: true };
-        self.state.set_pause(PauseSource::Failover, view.map.has_slots().then_some(pause));
+        self.state.pauses.set(
+            PauseSource::Handover,
+            view.map.has_slots().then_some(pause),
+            &mut self.state.keyspace,
+        );
         let role = if view.map.primary.is_some() { Role::Waiting } else { Role::Primary };
         self.state.assign_role(role);
         if !is_released && self.state.switcher().is_some_and(Switcher::is_unused) {

@@ -27,7 +27,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
     }),
     ("client|pause", pause),
     ("client|unpause", |context| {
-        context.state.set_pause(PauseSource::Client, None);
+        context.state.pauses.set(PauseSource::Client, None, &mut context.state.keyspace);
         context.reply.ok();
         Ok(())
     }),
@@ -119,17 +119,15 @@ fn list(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         return Err(CommandError::Syntax);
     }
     let mut lines: Vec<(ClientId, String)> = Vec::new();
-    for session in others(context).chain([&*context.session]).filter(|session| wanted(session)) {
+    for session in
+        context.state.clients.iter().chain([&*context.session]).filter(|session| wanted(session))
+    {
         lines.push((session.caller.client, describe(session, context.state.now)));
     }
     lines.sort_unstable();
     let text: String = lines.into_iter().map(|(_, line)| line).collect();
     context.reply.verbatim(&text);
     Ok(())
-}
-
-fn others<'c>(context: &'c Context<'_, '_>) -> impl Iterator<Item = &'c Session> {
-    context.state.sessions.values().flatten().map(|session| &**session)
 }
 
 fn client_type(name: &str) -> Result<&'static str, CommandError> {
@@ -258,14 +256,7 @@ fn kill(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             }
         }
     }
-    let mut killed = 0;
-    for session in
-        context.state.sessions.values_mut().flatten().filter(|session| victims.contains(session))
-    {
-        session.close();
-        context.state.killed.push(session.caller.client);
-        killed += 1;
-    }
+    let mut killed = context.state.clients.close_where(|session| victims.contains(session));
     if !victims.skips_own && victims.contains(context.session) {
         context.session.close();
         killed += 1;
@@ -273,17 +264,22 @@ fn kill(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     match (by_address, killed) {
         (true, 0) => return Err(CommandError::from("ERR No such client")),
         (true, _) => context.reply.ok(),
-        (false, killed) => context.reply.integer(killed),
+        (false, killed) => context.reply.integer(killed as i64),
     }
     Ok(())
 }
 
 /// Checks that a user has an account or a connection.
 fn known_user(context: &Context<'_, '_>, name: String) -> Result<String, CommandError> {
-    let accounts = context.state.access.as_ref();
+    let accounts = context.state.accounts.view();
     let is_known = name == DEFAULT_USER
         || accounts.is_some_and(|view| view.users.contains_key(name.as_str()))
-        || others(context).chain([&*context.session]).any(|it| it.user.as_deref() == Some(&name));
+        || context
+            .state
+            .clients
+            .iter()
+            .chain([&*context.session])
+            .any(|it| it.user.as_deref() == Some(&name));
     if is_known {
         Ok(name)
     } else {
@@ -319,12 +315,12 @@ fn pause(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let millis = u64::try_from(millis).map_err(|_| "ERR timeout is negative")?;
     let until = context.state.now.instant.after(Duration::from_millis(millis));
     let pause = Pause { until, only_writes };
-    let before = context.state.pauses.get(&PauseSource::Client);
+    let before = context.state.pauses.of(PauseSource::Client);
     let pause = before.map_or(pause, |before| before.merge(pause));
     if pause.only_writes {
         context.state.learn_function_flags();
     }
-    context.state.set_pause(PauseSource::Client, Some(pause));
+    context.state.pauses.set(PauseSource::Client, Some(pause), &mut context.state.keyspace);
     context.reply.ok();
     Ok(())
 }

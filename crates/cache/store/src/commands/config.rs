@@ -5,7 +5,7 @@ use crate::{
     cluster::{ClusterRow, Member, parse_yes_no, yes_no},
     error_counts::ErrorCounts,
     replication::KEY_EVENTS,
-    state::{ClientTraffic, StoreState},
+    state::StoreState,
     timing::SLOW_ENTRIES_MAX,
 };
 use base::Duration;
@@ -120,11 +120,8 @@ const NUMBERS: [Number; 13] = [
     Number {
         name: "repl-backlog-size",
         range: 16 * 1024..=1 << 40,
-        get: |state| state.replication.backlog.bytes_max as i64,
-        set: |state, value| {
-            state.replication.backlog.bytes_max = value as usize;
-            state.config.has_backlog_size = true;
-        },
+        get: |state| state.replication.backlog.bytes_max() as i64,
+        set: |state, value| state.replication.backlog.choose_size(value as usize),
     },
     Number {
         name: "slowlog-log-slower-than",
@@ -152,8 +149,8 @@ const NUMBERS: [Number; 13] = [
     Number {
         name: "timeout",
         range: 0..=i32::MAX as i64,
-        get: |state| state.idle.timeout.as_secs() as i64,
-        set: |state, value| state.idle.timeout = Duration::from_secs(value as u64),
+        get: |state| state.clients.idle_timeout.as_secs() as i64,
+        set: |state, value| state.clients.idle_timeout = Duration::from_secs(value as u64),
     },
     Number {
         name: "tracking-table-max-keys",
@@ -167,11 +164,11 @@ const NUMBERS: [Number; 13] = [
 fn values(state: &StoreState) -> BTreeMap<&'static str, String> {
     let mut values: BTreeMap<&'static str, String> =
         WITHOUT_EFFECT.iter().map(|(name, value)| (*name, (*value).to_owned())).collect();
-    values.extend(state.overrides.clone());
+    values.extend(state.config.overrides.clone());
     values.extend(NUMBERS.iter().map(|number| (number.name, (number.get)(state).to_string())));
     let databases = if state.is_sharded() { 1 } else { keyspace::DATABASES };
     values.insert("databases", databases.to_string());
-    values.insert("maxclients", state.usage().connections_max.to_string());
+    values.insert("maxclients", state.statistics.usage().connections_max.to_string());
     let (limit, policy) = state.keyspace.memory_limit();
     values.insert("maxmemory", limit.unwrap_or(0).to_string());
     values.insert("maxmemory-policy", policy.name().to_owned());
@@ -179,9 +176,8 @@ fn values(state: &StoreState) -> BTreeMap<&'static str, String> {
     values.insert("port", state.facts.port.to_string());
     values.insert("proto-max-bulk-len", keyspace::request::BULK_BYTES_MAX.to_string());
     values.insert("replica-serve-stale-data", yes_no(state.replication.guards.serves_stale));
-    let sync = state.persistence.sync;
-    values.insert("appendonly", yes_no(sync.is_some()));
-    values.insert("appendfsync", sync.unwrap_or("no").to_owned());
+    values.insert("appendonly", yes_no(state.persistence.has_files()));
+    values.insert("appendfsync", state.persistence.sync_policy().to_owned());
     values.insert("save", String::new());
     values.insert("cluster-enabled", yes_no(state.answers_as_cluster()));
     values.extend(state.cluster.iter().flat_map(Member::settings));
@@ -219,7 +215,7 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     }
     let changed = configure(context.state, pairs)?;
     let selects_events = changed.iter().any(|(name, _)| name == KEY_EVENTS);
-    context.state.config.values.extend(changed);
+    context.state.config.record(changed);
     if selects_events {
         context.state.replicate_key_events();
     }
@@ -244,7 +240,7 @@ pub(crate) fn configure(
     let mut events = None;
     let mut serves_stale = state.replication.guards.serves_stale;
     let mut limit = state.keyspace.memory_limit();
-    let mut overrides = state.overrides.clone();
+    let mut overrides = state.config.overrides.clone();
     let mut numbers: Vec<(&Number, i64)> = Vec::new();
     let mut cluster = state.cluster.as_ref().and_then(Member::current_settings);
     let mut changed = Vec::new();
@@ -290,7 +286,7 @@ pub(crate) fn configure(
         let selected = events.filter(|_| name == KEY_EVENTS);
         changed.push((name, selected.map_or(value, |it: EventSelection| it.text())));
     }
-    state.overrides = overrides;
+    state.config.overrides = overrides;
     state.replication.guards.serves_stale = serves_stale;
     if let (Some(settings), Some(member)) = (cluster, &state.cluster) {
         member.configure(state.now, settings);
@@ -333,7 +329,7 @@ fn parse_size(text: &str) -> Option<usize> {
 }
 
 fn reset_statistics(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    context.state.traffic = ClientTraffic::default();
+    context.state.statistics.reset();
     context.state.errors = ErrorCounts::default();
     context.state.timing.reset_statistics();
     context.state.keyspace.reset_statistics();

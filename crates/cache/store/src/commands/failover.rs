@@ -19,7 +19,7 @@ fn failover(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     } else {
         let handover = parse(context)?;
         check(context, &handover)?;
-        context.state.config.has_role = true;
+        context.state.config.record_role();
         context.state.begin_handover(handover);
     }
     context.reply.ok();
@@ -91,7 +91,7 @@ pub(super) fn promote(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     }
     // A change of role disconnects all listed replicas.
     let sender = state.replication.replicas.remove_entry(&client);
-    state.config.has_role = true;
+    state.config.record_role();
     state.assign_role(Role::Primary);
     state.replication.replicas.extend(sender);
     Ok(())

@@ -47,7 +47,7 @@ fn hello(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let name = name.map(|number| super::client::check_name(&context.args[number])).transpose()?;
     let greeting = Greeting { protocol, name };
     if let Some((user, password)) = login {
-        if !context.state.is_open_user(&user) {
+        if !context.state.facts.is_open_user(&user) {
             return login::begin(context, user, password, Waits::Hello(Box::new(greeting)));
         }
         login::become_open_user(context.session);

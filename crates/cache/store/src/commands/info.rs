@@ -2,7 +2,7 @@
 
 use super::{Context, Handler, replication};
 use crate::{
-    persistence::{Persistence, SaveRequest, SaveStatus},
+    persistence::{SaveRequest, SaveStatus},
     session::Session,
     timing::CommandStatistics,
 };
@@ -67,7 +67,7 @@ fn lines(fields: impl IntoIterator<Item = (impl Display, String)>) -> String {
 fn server(context: &Context<'_, '_>) -> Fields {
     let state = &context.state;
     let now = context.state.now;
-    let uptime = now.instant.since(state.started.instant).as_secs();
+    let uptime = now.instant.since(state.statistics.started().instant).as_secs();
     vec![
         ("redis_version", state.facts.redis_version.to_owned()),
         (
@@ -89,16 +89,16 @@ fn server(context: &Context<'_, '_>) -> Fields {
 }
 
 fn clients(context: &Context<'_, '_>) -> Fields {
-    let sessions = context.state.sessions.values().flatten();
+    let sessions = context.state.clients.iter();
     let count =
         |is_counted: fn(&Session) -> bool| sessions.clone().filter(|it| is_counted(it)).count();
     let (awaited, awaited_by_groups) = context.state.keyspace.count_awaited_keys();
     vec![
         (
             "connected_clients",
-            (context.state.sessions.len() - count(|it| it.is_replica)).to_string(),
+            (context.state.clients.len() - count(|it| it.is_replica)).to_string(),
         ),
-        ("maxclients", context.state.usage().connections_max.to_string()),
+        ("maxclients", context.state.statistics.usage().connections_max.to_string()),
         ("blocked_clients", count(Session::is_waiting).to_string()),
         ("pubsub_clients", count(|it| !it.subscriptions.is_empty()).to_string()),
         ("watching_clients", count(|it| it.watched_bytes > 0).to_string()),
@@ -111,8 +111,8 @@ fn clients(context: &Context<'_, '_>) -> Fields {
 fn memory(context: &Context<'_, '_>) -> Fields {
     let used = context.state.keyspace.heap_size();
     let (limit, policy) = context.state.keyspace.memory_limit();
-    let peak = used.max(context.state.trends.peak_bytes);
-    let resident = context.state.usage().resident_bytes as usize;
+    let peak = context.state.statistics.peak_bytes(used);
+    let resident = context.state.statistics.usage().resident_bytes as usize;
     let backlog = &context.state.replication.backlog;
     vec![
         ("used_memory", used.to_string()),
@@ -130,8 +130,8 @@ fn memory(context: &Context<'_, '_>) -> Fields {
         ("maxmemory_policy", policy.name().to_owned()),
         ("mem_fragmentation_ratio", format!("{:.2}", resident as f64 / used as f64)),
         ("mem_fragmentation_bytes", (resident as i64 - used as i64).to_string()),
-        ("mem_replication_backlog", (backlog.end - backlog.start()).to_string()),
-        ("mem_aof_buffer", context.state.persistence.status.pending_bytes.to_string()),
+        ("mem_replication_backlog", backlog.bytes().to_string()),
+        ("mem_aof_buffer", context.state.persistence.status().pending_bytes.to_string()),
         ("mem_allocator", "mimalloc".to_owned()),
         ("active_defrag_running", "0".to_owned()),
     ]
@@ -152,7 +152,8 @@ fn human(bytes: usize) -> String {
 fn persistence(context: &Context<'_, '_>) -> Fields {
     let state = &context.state;
     let now = context.state.now.instant;
-    let Persistence { sync, status, loading, changes_saved, .. } = &state.persistence;
+    let status = state.persistence.status();
+    let loading = state.persistence.loading();
     let flag = |is_set: bool| u8::from(is_set).to_string();
     let outcome = |has_failed| if has_failed { "err" } else { "ok" }.to_owned();
     let [dumping, rewriting] =
@@ -164,18 +165,22 @@ fn persistence(context: &Context<'_, '_>) -> Fields {
         |save: &SaveStatus| save.last_seconds.map_or("-1".to_owned(), |last| last.to_string());
     let dump = &status.dump;
     let base = &status.base;
-    let saved_ms = if dump.completed > 0 { dump.completed_ms } else { state.started.unix_ms };
+    let saved_ms =
+        if dump.completed > 0 { dump.completed_ms } else { state.statistics.started().unix_ms };
     let mut fields = vec![
         ("loading", flag(loading.is_some())),
         ("async_loading", "0".to_owned()),
-        ("rdb_changes_since_last_save", (state.keyspace.changes() - changes_saved).to_string()),
+        (
+            "rdb_changes_since_last_save",
+            state.persistence.unsaved_changes(&state.keyspace).to_string(),
+        ),
         ("rdb_bgsave_in_progress", flag(dumping.is_some())),
         ("rdb_last_save_time", (saved_ms / 1000).to_string()),
         ("rdb_last_bgsave_status", outcome(dump.has_failed)),
         ("rdb_last_bgsave_time_sec", last(dump)),
         ("rdb_current_bgsave_time_sec", running(dumping)),
         ("rdb_saves", dump.completed.to_string()),
-        ("aof_enabled", flag(sync.is_some())),
+        ("aof_enabled", flag(state.persistence.has_files())),
         ("aof_rewrite_in_progress", flag(rewriting.is_some())),
         ("aof_rewrite_scheduled", "0".to_owned()),
         ("aof_last_rewrite_time_sec", last(base)),
@@ -184,9 +189,9 @@ fn persistence(context: &Context<'_, '_>) -> Fields {
         ("aof_rewrites", base.completed.to_string()),
         ("aof_last_write_status", outcome(status.error.is_some())),
     ];
-    if sync.is_some() {
+    if state.persistence.has_files() {
         fields.extend([
-            ("aof_current_size", (status.log_bytes + status.base_bytes).to_string()),
+            ("aof_current_size", status.bytes().to_string()),
             ("aof_base_size", status.base_bytes.to_string()),
             ("aof_buffer_length", status.pending_bytes.to_string()),
             ("aof_delayed_fsync", status.delays.to_string()),
@@ -206,9 +211,9 @@ fn persistence(context: &Context<'_, '_>) -> Fields {
 fn statistics(context: &Context<'_, '_>) -> Fields {
     let [_, keys, items, prefixes] = context.state.tracking.counts();
     let lookups = context.state.keyspace.lookups();
-    let [commands, input, output] = context.state.trends.rates;
+    let [commands, input, output] = context.state.statistics.rates();
     let syncs = context.state.replication.counts;
-    let traffic = &context.state.traffic;
+    let traffic = context.state.statistics.traffic();
     let pubsub = &context.state.keyspace.pubsub;
     vec![
         ("total_connections_received", traffic.connections_accepted.to_string()),
@@ -245,7 +250,7 @@ fn statistics(context: &Context<'_, '_>) -> Fields {
 }
 
 fn cpu(context: &Context<'_, '_>) -> Fields {
-    let usage = context.state.usage();
+    let usage = context.state.statistics.usage();
     let seconds = |time: Duration| format!("{:.6}", time.as_secs_f64());
     vec![
         ("used_cpu_sys", seconds(usage.system_time)),

@@ -17,7 +17,7 @@ fn auth(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
             "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?",
         )),
         2 => begin(context, DEFAULT_USER.to_owned(), context.text(1), Waits::Auth),
-        3 if context.state.is_open_user(&context.text(1)) => {
+        3 if context.state.facts.is_open_user(&context.text(1)) => {
             become_open_user(context.session);
             context.reply.ok();
             Ok(())
@@ -56,11 +56,11 @@ pub(super) fn send_to_node(
     }
     let client = context.session.caller.client;
     let address = context.session.address.clone();
-    let user = context.session.user.clone().filter(|user| !context.state.is_open_user(user));
+    let user = context.session.user.clone().filter(|user| !context.state.facts.is_open_user(user));
     let authorization =
-        user.zip(context.state.access.as_ref()).map(|(user, view)| view.authorization(user));
+        user.zip(context.state.accounts.view()).map(|(user, view)| view.authorization(user));
     let request = AccountRequest { client, address, operation, authorization };
-    context.state.account_requests.push_back(request);
+    context.state.accounts.ask_node(request);
     context.session.waits = Some(waits);
     Ok(())
 }

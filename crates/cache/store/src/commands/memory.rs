@@ -79,11 +79,11 @@ fn measure(state: &StoreState) -> Vec<(String, Statistic)> {
     use Statistic::{Count, Excess, Ratio, Tables};
     let keys = state.keyspace.len();
     let used = state.keyspace.heap_size();
-    let peak = used.max(state.trends.peak_bytes);
-    let resident = state.usage().resident_bytes;
-    let backlog = (state.replication.backlog.end - state.replication.backlog.start()) as usize;
-    let clients = state.connection_memory.used() + state.anonymous_memory.used();
-    let unwritten = state.persistence.status.pending_bytes as usize;
+    let peak = state.statistics.peak_bytes(used);
+    let resident = state.statistics.usage().resident_bytes;
+    let backlog = state.replication.backlog.bytes() as usize;
+    let clients = state.clients.memory_bytes();
+    let unwritten = state.persistence.status().pending_bytes as usize;
     let parts = [
         ("peak.allocated", Count(peak)),
         ("total.allocated", Count(used)),

@@ -112,7 +112,7 @@ fn admit_store(context: &mut Context<'_, '_>, value: &str) -> Result<(), Command
     let earlier = earlier.filter(|(_, it)| it.store.is_some_and(|(other, _)| other == name));
     for client in earlier.map(|(client, _)| *client).collect::<Vec<_>>() {
         context.state.replication.replicas.remove(&client);
-        context.state.killed.push(client);
+        context.state.clients.hang_up([client]);
     }
     replica(context).store = Some((name, run));
     Ok(())
@@ -242,7 +242,7 @@ fn follow(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         let port = context.integer(2).ok().and_then(|port| u16::try_from(port).ok());
         Some((context.text(1), port.ok_or(CommandError::from("ERR Invalid master port"))?))
     };
-    context.state.config.has_role = true;
+    context.state.config.record_role();
     context.state.assign_role(Role::replica_of(primary));
     context.reply.ok();
     Ok(())
@@ -292,7 +292,7 @@ fn wait_for_disks(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     if context.integer(2)? < 0 {
         return Err("ERR value is out of range, must be positive".into());
     }
-    if stage == LogStage::Durable && context.state.persistence.sync.is_none() {
+    if stage == LogStage::Durable && !context.state.persistence.has_files() {
         return Err(
             "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.".into()
         );
@@ -387,9 +387,9 @@ pub(super) fn info(context: &Context<'_, '_>) -> Vec<(&'static str, String)> {
         ("master_repl_offset", offset),
         ("second_repl_offset", former_end),
         ("repl_backlog_active", flag(backlog.is_active)),
-        ("repl_backlog_size", backlog.bytes_max.to_string()),
+        ("repl_backlog_size", backlog.bytes_max().to_string()),
         ("repl_backlog_first_byte_offset", (backlog.start() + 1).to_string()),
-        ("repl_backlog_histlen", (backlog.end - backlog.start()).to_string()),
+        ("repl_backlog_histlen", backlog.bytes().to_string()),
     ]);
     fields
 }
@@ -411,7 +411,7 @@ mod tests {
         {
             let mut clients = Store::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
             let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
-            let session = clients.state.sessions.get_mut(&client).and_then(Option::as_mut);
+            let session = clients.state.clients.get_mut(client);
             session.expect("a session").caller.rights =
                 Arc::new(Selector::for_patterns([(pattern, usage)]).into());
             for command in ["replconf capa eof", "psync ? -1", "sync"] {

@@ -150,7 +150,7 @@ fn flush(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// Only an administrator ends the script of another user.
 fn kill(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let means_function = context.is_word(0, "function");
-    let running = context.state.scripts.running.as_mut();
+    let running = context.state.scripts.running_mut();
     let running = running.ok_or("NOTBUSY No scripts in execution right now.")?;
     if running.user != user(context.session) && !context.session.caller.rights.is_administrator {
         return Err(

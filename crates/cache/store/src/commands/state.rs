@@ -3,7 +3,7 @@
 use super::{Context, Handler, transaction::end_watches};
 use crate::{
     accounts::DEFAULT_USER,
-    session::{Asking, Replies, first_caller},
+    session::{Asking, Replies},
 };
 use keyspace::{CommandError, Database, Protocol};
 
@@ -68,10 +68,12 @@ fn reset(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     session.name = Box::default();
     session.asking = Asking::No;
     session.reads_replica = false;
-    session.caller = first_caller(session.caller.client, context.state);
+    session.caller =
+        context.state.clients.first_caller(session.caller.client, &context.state.facts);
     session.user = (!login).then(|| DEFAULT_USER.into());
     if login {
-        session.login_due = context.state.expect_login(session.caller.client);
+        session.login_due =
+            context.state.clients.expect_login(session.caller.client, context.state.now.instant);
     }
     context.reply.status("RESET");
     Ok(())

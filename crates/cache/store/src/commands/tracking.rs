@@ -53,10 +53,11 @@ fn parse(context: &Context<'_, '_>) -> Result<(Vec<Mode>, TrackingOptions), Comm
                 return Err("ERR A client can only redirect to a single other client".into());
             }
             let client = ClientId(context.integer(next)? as u64);
-            let Some(receiver) = context.state.sessions.get(&client) else {
+            if !context.state.clients.contains(client) {
                 return Err("ERR The client ID you want redirect to does not exist".into());
-            };
-            let is_foreign = receiver.as_ref().is_some_and(|it| it.user != context.session.user);
+            }
+            let receiver = context.state.clients.get(client);
+            let is_foreign = receiver.is_some_and(|it| it.user != context.session.user);
             if is_foreign && !context.session.caller.rights.is_administrator {
                 return Err("NOPERM only an administrator may redirect to another user".into());
             }

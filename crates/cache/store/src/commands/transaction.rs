@@ -52,7 +52,7 @@ fn exec(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     context.session.log_bytes_max = 2 * transaction.bytes + LOG_GROWTH_BYTES_MAX;
     context.session.may_overdraw = transaction.may_overdraw(context.state);
     context.session.executing = transaction.commands.into();
-    context.state.scripts.transaction_start.get_or_insert(context.state.now.instant);
+    context.state.scripts.begin_transaction(context.state.now.instant);
     continue_exec(context.session, context.state, context.reply.output());
     Ok(())
 }
@@ -78,7 +78,7 @@ fn continue_exec(session: &mut Session, state: &mut StoreState, output: &mut Vec
     session.caller.may_wait = false;
     session.caller.ignores_memory_limit = session.may_overdraw;
     let first = output.len();
-    let mut room = state.output_budget.count(0);
+    let mut room = state.clients.output_budget().count(0);
     let started = state.timing.time();
     while !session.is_waiting()
         && let Some((command, args)) = session.executing.pop_front()
@@ -92,7 +92,8 @@ fn continue_exec(session: &mut Session, state: &mut StoreState, output: &mut Vec
         }
         let size = output.len() - first;
         let overdraft = if command.is_write { WRITE_OVERDRAFT_BYTES } else { 0 };
-        let is_too_long = start - first > state.output_budget.max().saturating_add(overdraft);
+        let is_too_long =
+            start - first > state.clients.output_budget().max().saturating_add(overdraft);
         if size > SMALL_REPLY_BYTES_MAX
             && output.len() - start > KEPT_REPLY_BYTES_MAX
             && (is_too_long || !room.try_resize(size, overdraft))
@@ -105,8 +106,8 @@ fn continue_exec(session: &mut Session, state: &mut StoreState, output: &mut Vec
     }
     session.caller.may_wait = true;
     session.caller.ignores_memory_limit = false;
-    if state.scripts.running.is_none() {
-        state.scripts.transaction_start = None;
+    if !state.scripts.is_running() {
+        state.scripts.end_transaction();
         state.keyspace.schedule_eviction();
     }
     if !session.is_waiting() && state.role.is_pending() {

@@ -162,7 +162,7 @@ impl Files {
         let Self::Open(log) = self else { return false };
         let must_wait = log.has_appended && log.is_behind(now);
         log.delays += u64::from(must_wait && !log.is_stalled);
-        store.state.persistence.status.delays = log.delays;
+        store.state.persistence.note_delays(log.delays);
         log.is_stalled = must_wait;
         log.has_appended = must_wait;
         must_wait
@@ -318,7 +318,7 @@ impl Log {
         if self.has_failed && !bytes.is_empty() && store.state.keyspace.is_empty() {
             // Empty files may fit where the keys did not. An attempt that is running still has the keys.
             let running = u64::from(store.state.persistence.started(SaveRequest::Base).is_some());
-            self.awaited_bases = Some(store.state.persistence.status.base.ended + running + 1);
+            self.awaited_bases = Some(store.state.persistence.status().base.ended + running + 1);
             self.has_changed = true;
         }
         let was_replica = mem::replace(&mut self.is_replica, is_replica);
@@ -361,7 +361,7 @@ impl Log {
         if store.replaces_files() {
             self.retry_at = now.after(RETRY_INTERVAL);
             // The replacement is a new base. If it waited for a requested one, neither would ever begin.
-            store.state.persistence.requests.retain(|request| *request != SaveRequest::Base);
+            store.state.persistence.cancel_rewrite();
             if !store.is_saving(SaveRequest::Base) && store.begin_replacement() {
                 self.awaits_replacement = false;
                 self.has_other_keys = true;
@@ -385,15 +385,18 @@ impl Log {
     fn plan_space(&mut self, store: &mut Store, now: Instant) -> bool {
         let keys = store.state.keyspace.heap_size() as u64;
         let persistence = &mut store.state.persistence;
-        let logs = persistence.status.log_bytes + self.end - self.written;
+        let logs = persistence.status().log_bytes + self.end - self.written;
         let deleted =
-            self.base_memory.unwrap_or(persistence.status.base_bytes).saturating_sub(keys);
-        let used =
-            DiskUse { files: persistence.status.base_bytes + logs, keys, changes: logs + deleted };
+            self.base_memory.unwrap_or(persistence.status().base_bytes).saturating_sub(keys);
+        let used = DiskUse {
+            files: persistence.status().base_bytes + logs,
+            keys,
+            changes: logs + deleted,
+        };
         let space = persistence.space;
-        persistence.lacks_space = space.is_exhausted(used);
         self.is_disk_full = space.is_full(used);
-        let may_retry = !persistence.status.base.has_failed || now >= self.retry_at;
+        persistence.note_disk_use(used);
+        let may_retry = !persistence.status().base.has_failed || now >= self.retry_at;
         let is_early = !self.has_failed && may_retry && space.needs_rewrite(used);
         if is_early {
             self.retry_at = now.after(RETRY_INTERVAL);

@@ -67,7 +67,7 @@ type Copies = BTreeMap<(usize, usize), Rc<Part>>;
 
 impl<'a> Reply<'a> {
     fn of(store: &'a Store, range: Range<usize>, copies: &'a mut Copies) -> Self {
-        let budget = &store.state.output_budget;
+        let budget = store.state.clients.output_budget();
         Self(Content::Borrowed { output: &store.output, range, budget, copies })
     }
 

@@ -9,7 +9,7 @@ use crate::{state::StoreState, store::Store};
 use base::{Duration, Instant};
 use bytes::BytesMut;
 use edge::{BatchPiece, BatchResult, ExportPart, ExportRequest, KeysRefusal};
-use keyspace::{Arguments, ClientId, LogReader, SlotWriter, read_command};
+use keyspace::{Arguments, ClientId, Keyspace, LogReader, SlotWriter, read_command};
 use slots::SlotSet;
 use std::collections::BTreeMap;
 
@@ -74,6 +74,45 @@ impl Backups {
             .chain(self.batch.as_ref().map(|it| it.ends_at))
             .min()
     }
+
+    /// Drops the snapshots and the batch whose clients are silent.
+    pub fn end_idle(&mut self, now: Instant, keyspace: &mut Keyspace) {
+        if self.deadline().is_none_or(|deadline| now < deadline) {
+            return;
+        }
+        self.batch.take_if(|batch| batch.ends_at <= now);
+        let idle = self.exports.iter().filter(|(_, export)| export.ends_at <= now);
+        for id in idle.map(|(id, _)| *id).collect::<Vec<_>>() {
+            let export = self.exports.remove(&id).expect("it was just found");
+            keyspace.discard_copy(export.writer);
+        }
+    }
+
+    /// Adds a piece to its batch. Returns the batch if that is complete.
+    fn add_piece(
+        &mut self,
+        piece: &BatchPiece,
+        now: Instant,
+    ) -> Result<Option<Vec<u8>>, KeysRefusal> {
+        if self.batch.as_ref().is_some_and(|batch| batch.id != piece.id) {
+            return Err(not_serving("it takes part in another restore"));
+        }
+        let begun = self.batch.take().filter(|_| piece.offset > 0);
+        let mut commands = begun.map(|batch| batch.commands).unwrap_or_default();
+        if commands.len() != piece.offset {
+            return Err(not_serving("it lacks the earlier pieces of the batch"));
+        }
+        if piece.offset + piece.commands.len() > BATCH_BYTES_MAX {
+            return Err(KeysRefusal::Failed(format!("the batch exceeds {BATCH_BYTES_MAX} bytes")));
+        }
+        commands.extend_from_slice(&piece.commands);
+        if piece.is_last {
+            return Ok(Some(commands));
+        }
+        let ends_at = now.after(IDLE_MAX);
+        self.batch = Some(Batch { id: piece.id, commands, ends_at });
+        Ok(None)
+    }
 }
 
 impl Export {
@@ -107,19 +146,6 @@ fn keys_of<'a>(args: Arguments<'a>) -> Option<impl Iterator<Item = &'a [u8]>> {
 }
 
 impl StoreState {
-    pub fn end_idle_backups(&mut self) {
-        let now = self.now.instant;
-        if self.backups.deadline().is_none_or(|deadline| now < deadline) {
-            return;
-        }
-        self.backups.batch.take_if(|batch| batch.ends_at <= now);
-        let idle = self.backups.exports.iter().filter(|(_, export)| export.ends_at <= now);
-        for id in idle.map(|(id, _)| *id).collect::<Vec<_>>() {
-            let export = self.backups.exports.remove(&id).expect("it was just found");
-            self.keyspace.discard_copy(export.writer);
-        }
-    }
-
     /// Whether this store has all keys of a slot, and no other store can change them.
     fn serves_whole(&self, slot: u16) -> bool {
         self.cluster.as_ref().is_none_or(|it| it.view.map.serves(slot) && !it.is_paused(slot))
@@ -127,7 +153,7 @@ impl StoreState {
 
     /// The keys must not be those of half a script, or of half a file.
     fn check_idle(&self) -> Result<(), KeysRefusal> {
-        if self.scripts.running.is_some() {
+        if self.scripts.is_running() {
             return Err(not_serving("it runs a script"));
         }
         if self.keyspace.is_loading { Err(not_serving("it loads its keys")) } else { Ok(()) }
@@ -149,28 +175,6 @@ impl StoreState {
         let writer = self.keyspace.copy_slots(&slots);
         let ends_at = self.now.instant;
         Ok(Export { slots, keys, writer, unsent: BytesMut::new(), next_part: 0, ends_at })
-    }
-
-    /// Adds a piece to its batch. Returns the batch if that is complete.
-    fn add_piece(&mut self, piece: &BatchPiece) -> Result<Option<Vec<u8>>, KeysRefusal> {
-        if self.backups.batch.as_ref().is_some_and(|batch| batch.id != piece.id) {
-            return Err(not_serving("it takes part in another restore"));
-        }
-        let begun = self.backups.batch.take().filter(|_| piece.offset > 0);
-        let mut commands = begun.map(|batch| batch.commands).unwrap_or_default();
-        if commands.len() != piece.offset {
-            return Err(not_serving("it lacks the earlier pieces of the batch"));
-        }
-        if piece.offset + piece.commands.len() > BATCH_BYTES_MAX {
-            return Err(KeysRefusal::Failed(format!("the batch exceeds {BATCH_BYTES_MAX} bytes")));
-        }
-        commands.extend_from_slice(&piece.commands);
-        if piece.is_last {
-            return Ok(Some(commands));
-        }
-        let ends_at = self.now.instant.after(IDLE_MAX);
-        self.backups.batch = Some(Batch { id: piece.id, commands, ends_at });
-        Ok(None)
     }
 
     fn check_batch(&self, mut commands: &[u8]) -> Result<(), KeysRefusal> {
@@ -228,7 +232,7 @@ impl Store {
     }
 
     pub(super) fn import_keys(&mut self, piece: &BatchPiece) -> Result<BatchResult, KeysRefusal> {
-        if let Some(commands) = self.state.add_piece(piece)? {
+        if let Some(commands) = self.state.backups.add_piece(piece, self.state.now.instant)? {
             self.check_operator_write().map_err(KeysRefusal::NotServing)?;
             self.state.check_batch(&commands)?;
             // An empty batch only asks for the state, which a script does not hinder.
@@ -247,7 +251,7 @@ impl Store {
 
     /// Like a single command, a batch needs room when it begins, and can then exceed the memory limit.
     fn run_batch(&mut self, commands: &[u8]) -> Result<(), String> {
-        if self.state.persistence.lacks_space {
+        if self.state.persistence.lacks_space() {
             return Err("its disk is full".to_owned());
         }
         let keyspace = &mut self.state.keyspace;

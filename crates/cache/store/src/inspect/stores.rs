@@ -60,7 +60,7 @@ impl Store {
                 SlotState { slot, owner, is_mine: true, ..SlotState::default() }
             }
         };
-        overview.started_unix_ms = state.started.unix_ms;
+        overview.started_unix_ms = state.statistics.started().unix_ms;
         if overview.is_mine {
             overview.obstacles.extend(self.write_obstacles());
         }
@@ -77,16 +77,16 @@ impl Store {
             (!status.has_lease(state.now.instant)).then_some(WriteObstacle::NoLease),
             state.keyspace.is_loading.then_some(WriteObstacle::Loading),
             link.map(|link| WriteObstacle::Replica(format!("{}:{}", link.host, link.port))),
-            state.persistence.status.error.as_ref().map(|it| WriteObstacle::Disk(it.to_string())),
+            state.persistence.status().error.as_ref().map(|it| WriteObstacle::Disk(it.to_string())),
             state
                 .persistence
-                .lacks_space
+                .lacks_space()
                 .then(|| WriteObstacle::Disk("it has no room for more keys".to_owned())),
             state.keyspace.is_out_of_memory().then_some(WriteObstacle::Memory {
                 bytes_max: status.memory_bytes_max,
                 eviction: status.eviction,
             }),
-            state.pause.is_some().then_some(WriteObstacle::Paused),
+            state.pauses.holds_writes().then_some(WriteObstacle::Paused),
         ];
         obstacles.into_iter().flatten()
     }

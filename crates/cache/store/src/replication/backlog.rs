@@ -7,6 +7,9 @@ use std::{collections::VecDeque, mem, rc::Rc};
 
 /// Default of `repl-backlog-size`, as in Redis.
 const BYTES_MAX: usize = 1 << 20;
+/// In a shard, the backlog takes this part of the memory limit, so that a replica can restart under load without a full sync.
+const MEMORY_SHARE: usize = 16;
+const SCALED_BYTES_MAX: usize = 64 << 20;
 const BLOCK_BYTES: usize = 64 << 10;
 
 #[derive(Debug)]
@@ -16,7 +19,9 @@ pub(crate) struct Backlog {
     /// Offset of the end of the stream.
     pub end: u64,
     /// Size that is kept for replicas that reconnect.
-    pub bytes_max: usize,
+    bytes_max: usize,
+    /// Whether an operator or a client has chosen that size.
+    is_size_chosen: bool,
     /// Each has `BLOCK_BYTES`.
     blocks: VecDeque<Rc<Part>>,
     /// The bytes after the last full block.
@@ -29,6 +34,7 @@ impl Default for Backlog {
             is_active: false,
             end: 0,
             bytes_max: BYTES_MAX,
+            is_size_chosen: false,
             blocks: VecDeque::new(),
             tail: Vec::new(),
         }
@@ -36,6 +42,29 @@ impl Default for Backlog {
 }
 
 impl Backlog {
+    pub fn bytes_max(&self) -> usize {
+        self.bytes_max
+    }
+
+    /// `CONFIG SET repl-backlog-size`
+    pub fn choose_size(&mut self, bytes: usize) {
+        self.bytes_max = bytes;
+        self.is_size_chosen = true;
+    }
+
+    /// Derives the size from the memory limit, unless it was chosen.
+    pub fn scale_to(&mut self, memory_limit: Option<usize>) {
+        if !self.is_size_chosen {
+            let share = memory_limit.unwrap_or(usize::MAX) / MEMORY_SHARE;
+            self.bytes_max = share.clamp(BYTES_MAX, SCALED_BYTES_MAX);
+        }
+    }
+
+    /// Size of the part at which replicas can reconnect.
+    pub fn bytes(&self) -> u64 {
+        self.end - self.start()
+    }
+
     /// Lowest offset at which a replica can reconnect.
     pub fn start(&self) -> u64 {
         self.first_kept().max(self.end.saturating_sub(self.bytes_max as u64))
@@ -70,7 +99,13 @@ impl Backlog {
 
     /// Discards the backlog, and starts recording a new stream at `offset`.
     pub(super) fn restart(&mut self, offset: u64) {
-        *self = Self { is_active: true, end: offset, bytes_max: self.bytes_max, ..Self::default() };
+        *self = Self {
+            is_active: true,
+            end: offset,
+            bytes_max: self.bytes_max,
+            is_size_chosen: self.is_size_chosen,
+            ..Self::default()
+        };
     }
 
     /// The bytes from `offset` to the end of its block.

@@ -70,7 +70,7 @@ impl StoreState {
     fn ready_replicas(&self) -> impl Iterator<Item = (ClientId, u64)> {
         self.replication.replicas.iter().filter_map(|(client, replica)| {
             let sent = replica.sent.filter(|sent| *sent < self.replication.backlog.end)?;
-            let session = self.sessions.get(client)?.as_ref()?;
+            let session = self.clients.get(*client)?;
             (replica.state == ReplicaState::Online && !session.is_congested)
                 .then_some((*client, sent))
         })
@@ -84,7 +84,7 @@ impl StoreState {
 impl Store {
     /// Notes whether a client's socket has left some output unsent.
     pub fn set_congested(&mut self, client: ClientId, is_congested: bool) {
-        if let Some(Some(session)) = self.state.sessions.get_mut(&client) {
+        if let Some(session) = self.state.clients.get_mut(client) {
             session.is_congested = is_congested;
         }
     }

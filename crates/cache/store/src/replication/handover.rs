@@ -29,14 +29,13 @@ pub(crate) struct Handover {
 impl StoreState {
     pub(crate) fn begin_handover(&mut self, handover: Handover) {
         self.replication.handover = Some(handover);
-        let pause = Pause { until: Instant::from_nanos(u64::MAX), only_writes: true };
-        self.set_pause(PauseSource::Handover, Some(pause));
+        self.pauses.set(PauseSource::FailoverCommand, Some(Pause::WRITES), &mut self.keyspace);
     }
 
     /// Ends the handover. The store keeps its present role.
     pub(crate) fn end_handover(&mut self) {
         if self.replication.handover.take().is_some() {
-            self.set_pause(PauseSource::Handover, None);
+            self.pauses.set(PauseSource::FailoverCommand, None, &mut self.keyspace);
         }
     }
 
@@ -88,7 +87,7 @@ impl StoreState {
     /// The handover, if this store is still the primary and no command is under way.
     fn waiting_handover(&self) -> Option<&Handover> {
         let handover = self.replication.handover.as_ref()?;
-        let is_quiet = self.scripts.running.is_none() && self.migration.is_none();
+        let is_quiet = !self.has_running_command();
         (is_quiet && !self.role.is_replica()).then_some(handover)
     }
 

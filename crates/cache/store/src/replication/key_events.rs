@@ -13,7 +13,7 @@ impl StoreState {
     /// Appends the setting to the stream, if a client has chosen it. During a handover, the stream must not grow.
     pub(crate) fn replicate_key_events(&mut self) {
         let may_write = self.role.terms().is_some_and(|terms| !terms.holds_writes);
-        if may_write && let Some(value) = self.config.values.get(KEY_EVENTS) {
+        if may_write && let Some(value) = self.config.recorded(KEY_EVENTS) {
             let note = format!("{KEY_EVENTS} {value}");
             let words = [&b"PING"[..], note.as_bytes()];
             write_command(&mut self.replication.messages, words.into_iter());
@@ -27,7 +27,7 @@ impl StoreState {
             && let Some(events) = value.and_then(EventSelection::parse)
         {
             self.keyspace.select_events(events);
-            self.config.values.insert(KEY_EVENTS.to_owned(), events.text());
+            self.config.record([(KEY_EVENTS.to_owned(), events.text())]);
         }
     }
 }

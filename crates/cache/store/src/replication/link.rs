@@ -2,7 +2,7 @@
 //! in a full synchronisation.
 
 use super::{ReplicationEvent, durable::DurableOffset, transfer::Transfer};
-use crate::{Store, persistence::SaveRequest, state::StoreState};
+use crate::{Store, state::StoreState};
 use base::{Duration, Instant};
 use keyspace::{ClientId, Database, LogError, LogReader, write_command};
 use shards::{Epoch, StoreName};
@@ -327,7 +327,7 @@ impl Store {
         link.input.extend_from_slice(bytes);
         link.active_at = now;
         // Changes of the primary must not fall between the commands of a script.
-        link.is_deferred = self.state.scripts.running.is_some();
+        link.is_deferred = self.state.scripts.is_running();
         if link.is_deferred {
             return;
         }
@@ -492,7 +492,7 @@ impl StoreState {
                 let offset = offset.parse().map_err(|_| "it has sent a malformed offset")?;
                 link.state = State::Receiving(Box::new(Transfer::new(id, offset)));
                 // A full sync starts a new replication stream. Disconnects this store's replicas, so that they sync again.
-                self.killed.extend(mem::take(&mut self.replication.replicas).into_keys());
+                self.clients.hang_up(mem::take(&mut self.replication.replicas).into_keys());
             }
             (Some("+CONTINUE"), id, start) if link.can_continue => {
                 let start = start.map_or(Ok(self.replication.backlog.end), str::parse);
@@ -533,11 +533,10 @@ impl StoreState {
             keyspace.reset();
             // The old keys are deleted, so most commands must be refused until a complete RDB file is loaded. The flag is set
             // before parsing, so that it also applies if the file is invalid.
-            keyspace.is_loading = true;
-            persistence.loading = Some(transfer.progress());
+            persistence.note_loading(Some(transfer.progress()), keyspace);
             replication.replaces_files = true;
             // Drops a pending `BGREWRITEAOF`, because the store's files are rewritten anyway after the full synchronisation.
-            persistence.requests.retain(|request| *request != SaveRequest::Base);
+            persistence.cancel_rewrite();
             // Marks the store as not synchronised, because a failover must not promote it while it
             // has only a part of the keys.
             link.has_synced = false;
@@ -545,13 +544,12 @@ impl StoreState {
             link.durable = DurableOffset::default();
         }
         let is_complete = transfer.receive(keyspace, &mut link.input)?;
-        persistence.loading = Some(transfer.progress());
+        persistence.note_loading(Some(transfer.progress()), keyspace);
         if is_complete {
             let id = mem::take(&mut transfer.id);
             let offset = transfer.offset;
             replication.database = transfer.database()?;
-            scripts.of_primary = Default::default();
-            transfer.scripts().for_each(|text| scripts.of_primary.add(text.as_bytes()));
+            scripts.load_from_primary(transfer.scripts());
             self.end_transfer(id, offset);
         }
         Ok(is_complete)
@@ -559,8 +557,7 @@ impl StoreState {
 
     fn end_transfer(&mut self, id: String, offset: u64) {
         let now = self.now.instant;
-        self.keyspace.is_loading = false;
-        self.persistence.loading = None;
+        self.persistence.note_loading(None, &mut self.keyspace);
         let replication = &mut self.replication;
         replication.id = id;
         replication.former = None;
@@ -581,7 +578,7 @@ impl StoreState {
     /// Runs the received commands, and passes them on to the replicas of this store.
     fn apply_stream(&mut self) -> Result<(), Failure> {
         let confirms_after_fsync = self.is_linearizable();
-        let Self { replication, keyspace, killed, scripts, .. } = self;
+        let Self { replication, keyspace, clients, scripts, .. } = self;
         let Some(link) = &mut replication.link else { return Ok(()) };
         let State::Streaming(stream) = &mut link.state else { return Ok(()) };
         let result = stream.reader.apply_with_scripts(
@@ -603,7 +600,7 @@ impl StoreState {
         if let Some((id, start)) = stream.next_id.take_if(|(_, at)| *at <= replication.backlog.end)
         {
             replication.former = Some((mem::replace(&mut replication.id, id), start));
-            killed.extend(replication.replicas.keys());
+            clients.hang_up(replication.replicas.keys().copied());
         }
         link.input.drain(..applied);
         // The log reader stops at a comment line (`#`). Only append-only files may contain

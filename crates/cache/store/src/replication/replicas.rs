@@ -185,8 +185,8 @@ impl Store {
         state.keyspace.take_log(log);
         // Sends no `REPLCONF GETACK` during a manual failover or `CLIENT PAUSE`. The command is part of the stream,
         // so it would raise the offset while the replica is catching up to that offset.
-        let may_ask = !state.pauses.contains_key(&PauseSource::Failover)
-            && !state.pauses.contains_key(&PauseSource::Client);
+        let may_ask =
+            !state.pauses.has(PauseSource::Handover) && !state.pauses.has(PauseSource::Client);
         let replication = &mut state.replication;
         if replication.writes_stream() {
             replication.feed_log(&log[start..]);
@@ -215,7 +215,7 @@ impl Store {
     /// snapshot would contain only a part of the script's changes.
     pub fn begin_full_sync(&mut self) -> Option<FullSync> {
         let state = &mut self.state;
-        if state.replication.replicas.is_empty() || state.scripts.running.is_some() {
+        if state.replication.replicas.is_empty() || state.scripts.is_running() {
             return None;
         }
         let client = state.replication.next_full_sync()?;
@@ -290,11 +290,11 @@ impl Store {
     /// Disconnects replicas that have been inactive for longer than `TIMEOUT`. A replica is active when it sends data or reads
     /// a part of the file.
     pub(super) fn check_replicas(&mut self, now: Instant) {
-        let StoreState { replication, sessions, .. } = &mut self.state;
+        let StoreState { replication, clients, .. } = &mut self.state;
         let is_silent = |client: &ClientId, replica: &Replica| {
             // While a Redis replica loads the file, it sends only empty lines. So all received bytes count as activity, not
             // just commands.
-            let session = sessions.get(client).and_then(Option::as_ref);
+            let session = clients.get(*client);
             let received = session.map_or(now, |session| session.last_active.instant);
             // A client that uses `SYNC` may stay silent, because the old `SYNC` protocol has no offset reports.
             let may_be_silent = replica.is_tool && replica.state == ReplicaState::Online;

@@ -35,7 +35,7 @@ impl StoreState {
         let is_loading = match self.shard() {
             Some(shard) => !shard.is_loaded(),
             // A replica must be able to leave a primary whose keys never arrive.
-            None => self.persistence.loading.is_some() && !self.role.is_replica(),
+            None => self.persistence.loading().is_some() && !self.role.is_replica(),
         };
         Conditions {
             is_busy: is_loading || self.scripts.is_in_atomic_run(),

@@ -34,6 +34,12 @@ impl PrimaryScripts {
 }
 
 impl Scripts {
+    /// Replaces the scripts of the primary by those of its snapshot.
+    pub fn load_from_primary<'a>(&mut self, texts: impl Iterator<Item = &'a str>) {
+        self.of_primary = PrimaryScripts::default();
+        texts.for_each(|text| self.of_primary.add(text.as_bytes()));
+    }
+
     /// Handles `SCRIPT`, `EVAL` or `EVALSHA` of the primary.
     pub fn replay(
         &mut self,

@@ -63,12 +63,12 @@ impl TestStore {
 
     /// Makes the next command run out of time for stored libraries: each of the next five clock readings takes a second.
     fn slow_down(&mut self) {
-        let start = (self.0.state.scripts.clock)();
+        let start = self.0.state.scripts.time();
         let seconds = Cell::new(0_u64);
-        self.0.state.scripts.clock = Rc::new(move || {
+        self.0.state.scripts.use_clock(Rc::new(move || {
             seconds.set((seconds.get() + 1).min(5));
             start.after(Duration::from_secs(seconds.get()))
-        });
+        }));
     }
 
     fn output(&mut self) -> String {

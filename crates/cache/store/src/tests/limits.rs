@@ -21,7 +21,7 @@ impl Keyspace {
         let facts = Facts { login, ..Facts::default() };
         let mut clients = Store::new(Now::START, Rng::from_seed([1; 32]), facts);
         let budget = Budget::new(8 * MIB);
-        clients.limit_output(budget.clone());
+        clients.state.clients.limit_output(budget.clone());
         clients.state.keyspace.key_bytes_max = usize::MAX;
         Self { clients, budget }
     }
@@ -247,7 +247,7 @@ fn unread_replies_do_not_extend_the_time_for_a_login() {
 #[test]
 fn blocked_commands_count_as_memory_of_connections() {
     let mut keyspace = Keyspace::new(false);
-    keyspace.clients.state.connection_memory = Budget::new(4 * MIB);
+    keyspace.clients.state.clients.limit_memory(4 * MIB);
     let [first, second, third] = [(); 3].map(|()| keyspace.connect());
     let key = "k".repeat(MIB);
     assert_eq!(keyspace.ask(first, &format!("blpop {key} 0")), "");
@@ -263,7 +263,7 @@ fn blocked_commands_count_as_memory_of_connections() {
     );
     keyspace.expect(third, &format!("rpush {key} a b"), ":2");
     keyspace.expect(third, &format!("llen {key}"), ":1");
-    assert_eq!(keyspace.clients.state.connection_memory.used(), 0);
+    assert_eq!(keyspace.clients.state.clients.memory_bytes(), 0);
 }
 
 #[test]

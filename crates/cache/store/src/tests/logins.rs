@@ -10,7 +10,7 @@ fn reply_to_login(answer: AccountReply) -> String {
     clients.begin_turn(Now::START);
     let client = clients.connect("127.0.0.1:50000", "127.0.0.1:7010");
     clients.receive(client, b"HELLO 3 AUTH bob secret\r\n");
-    let request = clients.state.account_requests.pop_front().expect("a password to check");
+    let request = clients.state.accounts.take_request().expect("a password to check");
     let login = AccountOperation::Login { user: "bob".into(), password: Password("secret".into()) };
     assert_eq!(request.operation, login);
     assert!(clients.take_output().is_none());
@@ -49,6 +49,6 @@ fn default_user_needs_its_password_with_authentication() {
         let client = store.connect("127.0.0.1:50000", "127.0.0.1:7010");
         store.receive(client, command.as_bytes());
         assert_eq!(store.take_output(), None);
-        assert_eq!(store.state.account_requests.len(), 1);
+        assert_eq!(std::iter::from_fn(|| store.state.accounts.take_request()).count(), 1);
     }
 }

@@ -54,7 +54,7 @@ impl TestStore {
     /// Sends a correct password, and returns the reply.
     fn authenticate(&mut self, client: ClientId, user: &str) -> String {
         self.ask(client, &format!("HELLO 3 AUTH {user} secret"));
-        self.clients.state.account_requests.pop_front().expect("a password to check");
+        self.clients.state.accounts.take_request().expect("a password to check");
         let right = AccountReply::Right { user: user.into(), revision: Revision(0) };
         self.clients.end_account_request(client, right);
         self.take(client)
@@ -229,14 +229,14 @@ fn denials_are_logged_for_administrators() {
 #[test]
 fn acl_command_names_its_user_and_the_checked_revision() {
     let mut store = TestStore::new();
-    let mut view = View::clone(store.clients.state.access.as_ref().expect("users"));
+    let mut view = View::clone(store.clients.state.accounts.view().expect("users"));
     view.revision = Revision(7);
     view.roles.insert("bob".into(), [access::ADMINISTRATOR_ROLE.into()].into());
     store.clients.set_access(view.into());
     for command in ["ACL SETUSER app +get", "ACL DELUSER app"] {
         let client = store.log_in("bob");
         assert_eq!(store.ask(client, command), "");
-        let request = store.clients.state.account_requests.pop_front().expect("a change");
+        let request = store.clients.state.accounts.take_request().expect("a change");
         let authorization = request.authorization.expect("a user");
         assert_eq!((&*authorization.user, authorization.checked_at), ("bob", Revision(7)));
     }
@@ -331,7 +331,7 @@ fn load(name: &str, version: usize) -> String {
 #[test]
 fn only_changed_libraries_are_audited() {
     let mut store = TestStore::new();
-    let mut view = View::clone(store.clients.state.access.as_ref().expect("users"));
+    let mut view = View::clone(store.clients.state.accounts.view().expect("users"));
     view.roles.insert("bob".into(), ["ROLE_ADMIN".into()].into());
     store.clients.set_access(view.into());
     let bob = store.log_in("bob");

@@ -150,9 +150,7 @@ impl StoreState {
     /// A script or `MIGRATE` may still change the slots. Without a leader, no entry could end the pause.
     fn may_pause(&self) -> bool {
         let leading = self.shard().and_then(|member| member.leading());
-        leading.is_some_and(|leading| leading.has_leader)
-            && self.scripts.running.is_none()
-            && self.migration.is_none()
+        leading.is_some_and(|leading| leading.has_leader) && !self.has_running_command()
     }
 }
 

@@ -169,7 +169,7 @@ impl StoreState {
     /// Handles bytes from the source.
     pub fn receive_import(&mut self, bytes: &[u8]) {
         let now = self.now.instant;
-        let is_idle = self.scripts.running.is_none();
+        let is_idle = !self.scripts.is_running();
         let Some(import) = self.import() else { return };
         import.input.extend_from_slice(bytes);
         // Imported changes must not fall between the commands of a script.

@@ -47,8 +47,7 @@ pub(super) fn new_password(context: &mut Context<'_, '_>) -> Result<(), CommandE
     if !(1..=4096).contains(&bits) {
         return Err("ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to 4096".into());
     }
-    let digit = |_| b"0123456789abcdef"[context.state.passwords.below(16) as usize];
-    context.reply.bulk(&(0..bits).step_by(4).map(digit).collect::<Vec<u8>>());
+    context.reply.bulk(&context.state.accounts.generate_password(bits as usize));
     Ok(())
 }
 
@@ -112,7 +111,7 @@ pub(super) fn dry_run(context: &mut Context<'_, '_>) -> Result<(), CommandError>
             format!("ERR {kind} '{}' not found", shown(&context.args[number])).into(),
         )
     };
-    let rights = if context.state.is_open_user(&name) {
+    let rights = if context.state.facts.is_open_user(&name) {
         Rights::all()
     } else if view.users.contains_key(name.as_str()) {
         rights_if_enabled(&view, &name)
@@ -152,7 +151,7 @@ fn explain_denial(user: &str, denial: &CommandError) -> String {
 
 /// Returns the store's copy of the users and permissions.
 fn read_accounts(context: &Context<'_, '_>) -> Result<Arc<View>, CommandError> {
-    context.state.access.clone().ok_or(accounts::STARTING.into())
+    context.state.accounts.view().cloned().ok_or(accounts::STARTING.into())
 }
 
 /// Returns the rights of an existing user as Redis shows them: the user's main rules, and

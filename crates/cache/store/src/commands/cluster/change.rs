@@ -2,6 +2,7 @@
 //! change is durable.
 
 use super::{Context, member, parse_id, parse_slot};
+use crate::commands::run_internally;
 use keyspace::{Arguments, CommandError};
 use slots::{Command, FailoverMode, Keys, SlotChange, SlotSet};
 use std::{net::IpAddr, ops::Range};
@@ -31,7 +32,7 @@ fn run(context: &mut Context<'_, '_>, command: Command) -> Result<bool, CommandE
         // `CLUSTER RESET` on a replica deletes all keys. They are deleted at once, because a
         // deletion spread over several turns could also remove keys that are written after the
         // reset.
-        context.state.run_internally(keyspace::Database::FIRST, &[b"flushall"]);
+        run_internally(&mut context.state.keyspace, keyspace::Database::FIRST, &[b"flushall"]);
     }
     context.state.clear_regained_slots();
     Ok(changed)

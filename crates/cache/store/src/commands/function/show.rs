@@ -19,7 +19,7 @@ fn visible(context: &Context<'_, '_>) -> Vec<Library> {
 fn compile(context: &mut Context<'_, '_>, libraries: &[Library]) -> Result<(), CommandError> {
     let client = identity(context);
     let state = &mut *context.state;
-    if !state.scripts.settings.are_enabled || state.scripts.running.is_some() {
+    if !state.scripts.settings.are_enabled || state.scripts.is_running() {
         return Ok(());
     }
     state.scripts.admit(state.now.instant)?;
@@ -117,7 +117,7 @@ pub(super) fn stats(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// Describes the running function. Only its caller and administrators see its arguments.
 fn write_running(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let Context { session, state, reply, .. } = context;
-    let Some(running) = &state.scripts.running else {
+    let Some(running) = state.scripts.running() else {
         reply.null();
         return Ok(());
     };

@@ -3,7 +3,10 @@
 mod linearizable;
 
 use super::Machine;
-use crate::{AccountReply, BusHost, DiskOutput, Input, Membership, Persist, Setup, tests::terms};
+use crate::{
+    AccountReply, BusHost, DiskOutput, Input, Membership, Persist, Setup, commands::run_internally,
+    tests::terms,
+};
 use base::{LogIndex, NodeId, Now, Rng};
 use keyspace::ClientId;
 use shards::{
@@ -328,7 +331,11 @@ fn clients_cannot_publish_events_of_sentinel() {
 fn diverged_replica_reports_it_and_copies_all_keys() {
     let [mut primary, mut replica] = [FIRST, SECOND].map(|it| Machine::member(Mode::Single, it));
     let client = link(&mut primary, &mut replica);
-    replica.host.store.state.run_internally(keyspace::Database::FIRST, &[b"set", b"b", b"stray"]);
+    run_internally(
+        &mut replica.host.store.state.keyspace,
+        keyspace::Database::FIRST,
+        &[b"set", b"b", b"stray"],
+    );
     primary.query("lpush b x");
     replica.host.store.receive_from_primary(&primary.raw.remove(&client).expect("the write"));
     let event = replica.host.store.take_replication_event();

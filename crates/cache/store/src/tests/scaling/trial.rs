@@ -59,7 +59,7 @@ impl Trial {
         let mut store = Store::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
         store.state.keyspace.record_log(true);
         if limit == Limit::Output {
-            store.limit_output(Budget::new(128 << 10));
+            store.state.clients.limit_output(Budget::new(128 << 10));
         }
         let empty = store.state.keyspace.heap_size();
         let client = store.connect("10.0.0.9:1", "10.0.0.1:6379");

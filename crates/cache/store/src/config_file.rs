@@ -5,10 +5,10 @@
 
 use crate::{
     Facts, Notice, Store,
-    cluster::ClusterRow,
     commands::{self, Context, Overrides},
     inline,
-    role::Role,
+    replication::PrimaryAddress,
+    role::Assignment,
     session::Waits,
     state::StoreState,
 };
@@ -61,18 +61,18 @@ impl Config {
         self.values.get(name).map(String::as_str)
     }
 
-    fn text(&self, role: &Role) -> String {
+    fn text(&self, role: &Assignment) -> String {
         let mut text = HEADER.to_owned();
         for (name, value) in &self.values {
             let _ = writeln!(text, "{name} \"{}\"", value.as_bytes().escape_ascii());
         }
         let _ = match role {
             _ if !self.has_role => Ok(()),
-            Role::Replica { host, port, .. } => {
+            Assignment::Replica(PrimaryAddress { host, port, .. }) => {
                 writeln!(text, "replicaof \"{}\" {port}", host.as_bytes().escape_ascii())
             }
-            Role::Primary => writeln!(text, "replicaof no one"),
-            Role::Leading(_) | Role::Waiting => Ok(()),
+            Assignment::Primary => writeln!(text, "replicaof no one"),
+            Assignment::Leading(_) | Assignment::Waiting => Ok(()),
         };
         format!("{text}{FOOTER}\n")
     }
@@ -157,14 +157,14 @@ impl StoreState {
         let words = inline::split(line.as_bytes()).map_err(|error| error.to_string())?;
         let words: Vec<_> = words.borrow().iter_from(0).map(String::from_utf8_lossy).collect();
         match words.iter().map(|word| &**word).collect::<Vec<_>>()[..] {
-            ["replicaof", _, _] if self.cluster.is_some() => {}
+            ["replicaof", _, _] if self.cluster.assigns_roles() => {}
             ["replicaof", host, port] => {
                 let port = ([host, port] != ["no", "one"]).then(|| port.parse()).transpose();
                 let port = port.map_err(|_| "the port is no number up to 65535")?;
-                self.assign_role(Role::replica_of(port.map(|port| (host.to_owned(), port))));
+                self.assign_role(Assignment::replica_of(port.map(|port| (host.to_owned(), port))));
                 self.config.record_role();
             }
-            [name, _] if self.bus().is_none() && ClusterRow::find(name).is_some() => {}
+            [name, _] if self.cluster.ignores_setting(name) => {}
             [name, value] => {
                 let changed = commands::configure(self, vec![(name.to_owned(), value.to_owned())]);
                 self.config.record(changed.map_err(|error| error.to_string())?);
@@ -185,7 +185,7 @@ impl Store {
     pub(crate) fn rewrite_config(&mut self) -> Option<Notice> {
         let result = write(
             self.state.config.directory.as_deref()?,
-            &self.state.config.text(self.state.role.assigned()),
+            &self.state.config.text(&self.state.role.assigned()),
         );
         for (client, waits) in mem::take(&mut self.state.config.rewriters) {
             if waits {

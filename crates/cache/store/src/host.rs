@@ -43,6 +43,7 @@ pub use worker::{DiskJob, DiskOutput, DiskReport, DiskWorker, Save};
 use crate::{
     Facts, Store,
     replication::{LogStage, new_id},
+    state::StoreState,
 };
 use base::{Instant, Now, Rng};
 use files::Files;
@@ -91,11 +92,11 @@ impl StoreHost {
     pub fn restart(&mut self, now: Now, mut rng: Rng) {
         let store = self.store.successor(now, rng.fork(), facts(&self.setup, &mut rng));
         let space = self.store.state.persistence.space;
-        let role = store.state.role.assigned().clone();
+        let role = store.state.role.assigned();
         *self = Self::around(store, rng, self.setup.clone());
         self.store.state.persistence.space = space;
         // The present role is newer than that of the settings.
-        if self.setup.cluster.is_none() {
+        if !self.store.state.cluster.assigns_roles() {
             self.store.state.assign_role(role);
         }
     }
@@ -106,7 +107,7 @@ impl StoreHost {
         store.state.keyspace.key_bytes_max = setup.settings.key_bytes_max;
         store.configure_scripts(scripts);
         store.state.clients.limit_output(setup.output_budget.clone());
-        store.set_primary_login(setup.primary_login.clone());
+        store.state.replication.login = setup.primary_login.clone();
         let stopwatch = setup.stopwatch.clone();
         store.measure_time(move || stopwatch());
         store.state.statistics.measure_usage_with(setup.read_usage.clone());
@@ -120,7 +121,7 @@ impl StoreHost {
                 Err(why) => (Phase::Failed, Some(Output::Failed(aof::Error::Settings(why)))),
             };
         if setup.files.is_none() {
-            store.state.choose_authority(None);
+            store.state.cluster.choose_authority(None, &mut store.state.role, store.state.now);
             store.state.begin_at(None);
         }
         Self {
@@ -180,14 +181,14 @@ impl StoreHost {
             }
             Input::Closed { client, is_too_slow } => {
                 if is_too_slow {
-                    store.report_slow_client(client);
+                    store.state.replication.drop_replica(client);
                 }
                 self.forget(client);
             }
             Input::Rejected => store.state.statistics.count_rejected_connection(),
             // These belong to a connection that the store has asked to close.
             Input::PrimaryOpened | Input::FromPrimary(_) | Input::PrimaryClosed(_)
-                if store.has_link_request() => {}
+                if store.state.replication.has_link_request() => {}
             Input::PrimaryOpened => store.open_link(),
             Input::FromPrimary(bytes) => store.receive_from_primary(bytes),
             Input::PrimaryClosed(reason) => store.end_link(&reason),
@@ -260,7 +261,8 @@ impl StoreHost {
     /// Lag of the replicas and progress of a move, as operators see them.
     #[must_use]
     pub fn shard_progress(&self) -> edge::ShardProgress {
-        self.store.state.shard_progress()
+        let StoreState { cluster, replication, keyspace, .. } = &self.store.state;
+        cluster.progress(replication, keyspace)
     }
 
     /// Values for metrics.
@@ -278,11 +280,12 @@ impl StoreHost {
     pub fn probe(&self) -> StoreProbe<'_> {
         StoreProbe {
             replication: self.store.replication(),
-            stream: &self.store.state.replication.id,
-            lease: self.store.state.shard().and_then(|shard| shard.lease()),
-            map_version: self.store.state.shard().map(|shard| shard.map_version()),
-            pauses_slots: self.store.state.cluster.as_ref().is_some_and(|it| it.paused.is_some()),
-            replaces_files: self.store.replaces_files() || self.files.is_replacing(),
+            stream: self.store.state.replication.id(),
+            lease: self.store.state.role.leading().map(|it| (it.epoch, it.lease_end)),
+            map_version: self.store.state.cluster.map_version(),
+            pauses_slots: self.store.state.cluster.paused_slots().is_some(),
+            replaces_files: self.store.state.replication.replaces_files()
+                || self.files.is_replacing(),
         }
     }
 
@@ -294,7 +297,8 @@ impl StoreHost {
     pub fn check_invariants(&self) {
         self.files.check_invariants();
         self.replies.check_invariants();
-        self.store.state.check_invariants();
+        let state = &self.store.state;
+        state.cluster.check_invariants(&state.role, state.position());
         if self.phase == Phase::Idle {
             assert!(!self.replies.has_next(), "released replies leave within their turn");
             assert!(!self.files.is_stalled(), "a turn does not end while it waits for the disk");
@@ -328,7 +332,8 @@ impl StoreHost {
 
     /// Passes the changes of the turn to the disk and the replicas. Snapshots follow, so they match the end of the log.
     fn write(&mut self, now: Instant) {
-        if self.store.state.needs_old_files() {
+        let StoreState { cluster, replication, persistence, keyspace, .. } = &self.store.state;
+        if cluster.needs_old_files(replication, persistence, keyspace) {
             self.phase = Phase::Failed;
             return self.outputs.push_back(Output::Restart);
         }
@@ -343,27 +348,39 @@ impl StoreHost {
             return self.outputs.push_back(Output::Failed(error));
         }
         let mut sync = || self.files.flush(LogStage::Durable, &mut self.outputs);
-        self.store.sync_import(&mut sync);
+        if let Some(mut open) = self.store.state.open_move() {
+            open.sync_import(&mut sync);
+        }
         self.store.answer_switch(holds_replies, sync);
-        if let Some(stage) = self.store.follow_disk(self.files.progress()) {
+        let StoreState { replication, role, cluster, now, .. } = &mut self.store.state;
+        let log = self.files.progress();
+        if let Some(stage) =
+            replication.note_log_progress(log, role, cluster.is_linearizable(), now.instant)
+        {
             self.files.flush(stage, &mut self.outputs);
         }
         self.full_syncs.begin(&mut self.store, &mut self.outputs);
-        self.store.send_export();
+        if let Some((target, effects)) =
+            self.store.state.open_move().and_then(|mut it| it.take_effects())
+        {
+            self.store.send_to_replica(target, effects);
+        }
     }
 
     fn confirm(&mut self, now: Instant) {
         self.phase = Phase::Confirmed;
         let disk = self.files.durability();
-        self.store.confirm_import((!disk.has_failed).then_some(disk.durable));
-        self.store.confirm_switch(if disk.has_failed { 0 } else { disk.durable });
+        if let Some(mut open) = self.store.state.open_move() {
+            open.confirm_import((!disk.has_failed).then_some(disk.durable));
+        }
+        self.store.state.cluster.confirm_switch(if disk.has_failed { 0 } else { disk.durable });
         self.replies.confirm(&mut self.store, disk, now);
         self.full_syncs.send(now, &mut self.store, &mut self.replies, &mut self.outputs);
     }
 
     /// Next request of the store to its caller, or next notice.
     fn take_request(&mut self) -> Option<Output<'static>> {
-        if let Some(client) = self.store.take_dropped_replica() {
+        if let Some(client) = self.store.state.replication.take_dropped_replica() {
             self.forget(client);
             return Some(Output::Abort(client));
         }
@@ -375,9 +392,11 @@ impl StoreHost {
             .or_else(|| store.state.audited.pop().map(Output::Audit))
             .or_else(|| store.take_node_mail(holds_replies, disk_wait, disk).map(Output::Node))
             .or_else(|| store.state.migrations.take_request().map(Output::Migrate))
-            .or_else(|| store.take_link_request().map(Output::Primary))
+            .or_else(|| store.state.replication.take_link_request().map(Output::Primary))
             .or_else(|| store.take_link_output().map(Output::ToPrimary))
-            .or_else(|| store.take_replication_event().map(Notice::Replication).map(Output::Notice))
+            .or_else(|| {
+                store.state.replication.take_event().map(Notice::Replication).map(Output::Notice)
+            })
             .or_else(|| {
                 store
                     .state
@@ -401,10 +420,7 @@ impl StoreHost {
         // Keeps a limit that a client has set with `CONFIG SET`, unless the setting has changed.
         if (new.memory_bytes_max, new.eviction) != (old.memory_bytes_max, old.eviction) {
             self.store.limit_memory(new.memory_bytes_max, new.eviction);
-            if let Some(member) = &mut self.store.state.cluster {
-                member.suspended_eviction = None;
-            }
-            self.store.state.follow_consistency();
+            self.store.state.cluster.note_new_eviction(&mut self.store.state.keyspace);
         }
         if new.login != old.login {
             // The new rule applies when the clients connect again.

@@ -5,7 +5,7 @@ mod stores;
 
 pub(crate) use backup::Backups;
 
-use crate::store::Store;
+use crate::{state::StoreState, store::Store};
 use edge::{CacheKey, CacheReply, CacheRequest, HotCacheKey};
 use keyspace::{Caller, ClientId, OwnedArguments, Rights, command};
 
@@ -41,13 +41,13 @@ impl Store {
         if uses_keys && (self.is_running_script() || self.state.keyspace.is_loading) {
             return CacheReply::Unavailable;
         }
-        if let Some(redirect) = self.state.redirect_operator(&request) {
+        let StoreState { cluster, role, pauses, keyspace, now, .. } = &mut self.state;
+        if let Some(redirect) = stores::redirect(&request, cluster, keyspace, now.instant) {
             return CacheReply::Redirect(redirect);
         }
-        if self.state.rejects_operator_read(&request) {
+        if cluster.rejects_operator_read(&request, role, pauses, keyspace, now.instant) {
             return CacheReply::Unavailable;
         }
-        let keyspace = &mut self.state.keyspace;
         match request {
             // A store cannot restart itself.
             CacheRequest::Restart { .. } => CacheReply::Unavailable,
@@ -108,7 +108,7 @@ impl Store {
         if self.state.pauses.holds_writes() {
             return Err("writes are paused by `CLIENT PAUSE`, `MIGRATE` or a failover".to_owned());
         }
-        if self.state.cluster.as_ref().is_some_and(|member| member.lacks_replica()) {
+        if self.state.role.lacks_replica() {
             return Err("writes wait for a replica, and none is in sync".to_owned());
         }
         if !self.has_write_lease(self.state.now.instant) {
@@ -124,7 +124,8 @@ impl Store {
             return Err("there is no such command".to_owned());
         };
         self.check_operator_write()?;
-        if self.state.cluster.as_ref().is_some_and(|it| it.is_paused(keyspace::slot(&args[1]))) {
+        if self.state.cluster.paused_slots().is_some_and(|it| it.contains(keyspace::slot(&args[1])))
+        {
             return Err("the slot is moving to another shard".to_owned());
         }
         let keyspace = &mut self.state.keyspace;

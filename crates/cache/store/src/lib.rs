@@ -23,7 +23,6 @@ mod host;
 mod inline;
 mod input;
 mod inspect;
-mod invariants;
 mod migration;
 mod monitor;
 mod pause;

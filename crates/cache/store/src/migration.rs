@@ -144,7 +144,8 @@ pub(crate) fn migrate(context: &mut Context<'_, '_>) -> Result<(), CommandError>
     }
     commands.add(&[b"SELECT", database.to_string().as_bytes()]);
     let setup_len = commands.len;
-    let restore: &[u8] = if context.state.is_sharded() { b"RESTORE-ASKING" } else { b"RESTORE" };
+    let restore: &[u8] =
+        if context.state.cluster.is_sharded() { b"RESTORE-ASKING" } else { b"RESTORE" };
     for key in &keys {
         encode_key(&mut context.state.keyspace, restore, (source, key), replaces, &mut commands)?;
     }
@@ -242,12 +243,8 @@ impl Store {
         let failed = result.failure.as_ref();
         let error = refused.or_else(|| failed.map(|reason| format!("IOERR {reason}")));
         let error = error.or_else(|| (is_replica && !keeps_keys).then(|| NOT_DELETED.to_owned()));
-        // The reply confirms the deletion, so it needs the lease and the replicas like that of any write.
-        if let Some(member) = &mut self.state.cluster
-            && member.shard().is_some()
-            && !is_replica
-        {
-            member.add_writer(client);
+        if !is_replica {
+            self.state.cluster.note_migrated(client);
         }
         self.step(client, |session, state, scratch, output| {
             let protocol = session.protocol();

@@ -3,6 +3,7 @@
 //! As in Redis, no key expires or is evicted during a pause, so that replicas can reach the offset of their primary.
 
 use crate::{
+    cluster::may_commit_expiry,
     commands,
     session::{Session, Waits},
     state::StoreState,
@@ -118,7 +119,7 @@ impl Session {
         let is_paused =
             state.pauses.combined.is_some_and(|pause| self.is_paused(args, pause, state))
                 || state.scripts.gives_way() && self.starts_script(args)
-                || self.is_held_by_move(args, state);
+                || state.cluster.holds_for_move(self, args);
         if is_paused {
             self.waits = Some(Waits::Pause);
         }
@@ -145,12 +146,12 @@ impl Session {
             return false;
         }
         // The successor would miss a change of the key events.
-        let hands_over = state.role.terms().is_some_and(|terms| terms.holds_writes);
+        let hands_over = state.role.is_handing_over();
         let writes = |command: &Command, args: Arguments<'_>| {
             let is_script = command.runs_script() && !command.name.ends_with("_ro");
             command.is_write
                 || REPLICATED.contains(&command.name)
-                || state.may_commit_expiry(command, args)
+                || may_commit_expiry(&state.keyspace, command, args)
                 || hands_over && command.name == "config|set"
                 || is_script && !state.scripts.only_reads(command, args, state.keyspace.libraries())
         };

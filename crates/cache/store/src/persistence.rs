@@ -256,7 +256,7 @@ impl crate::Store {
         persistence.changes_saved = keyspace.changes();
         keyspace.reset_statistics();
         keyspace.record_log(true);
-        self.state.adopt_slots();
+        self.state.cluster.adopt_slots(&self.state.keyspace, self.state.now);
         self.state.advance_role();
         self.deliver();
     }

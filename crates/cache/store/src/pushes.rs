@@ -7,6 +7,7 @@ use crate::{
     Store,
     monitor::MonitorOutput,
     session::Session,
+    state::StoreState,
     tracking::{ForgottenKeys, Invalidation},
 };
 use keyspace::{ClientId, Message, Protocol, Reply, SMALL_REPLY_BYTES_MAX, Subscription, Use};
@@ -29,7 +30,8 @@ impl Store {
     pub(crate) fn deliver_pushes(&mut self) {
         let turn = &mut PushTurn::default();
         while let Some(message) = self.state.keyspace.pubsub.take_message() {
-            if self.state.admit_message(message.client, &message.content.0) {
+            let StoreState { cluster, role, clients, .. } = &mut self.state;
+            if cluster.admit_message(message.client, &message.content.0, role, clients) {
                 self.push_message(message, turn);
             }
         }

@@ -16,26 +16,34 @@
 mod backlog;
 mod delivery;
 mod durable;
+mod failover;
 mod guards;
-mod handover;
+mod info;
 mod key_events;
 mod link;
+mod position;
 mod replicas;
 mod transfer;
 
 pub(crate) use durable::{LogProgress, LogStage};
-pub(crate) use handover::Handover;
+pub(crate) use failover::{Failover, FailoverStep};
 pub(crate) use key_events::KEY_EVENTS;
 pub use link::LinkRequest;
-pub(crate) use link::Upstream;
+pub(crate) use link::{Link, LinkStatus, PrimaryAddress, Upstream};
+pub(crate) use position::{Mark, number_in};
 pub(crate) use replicas::{FullSync, Replica, ReplicaState, ReplicaWait};
 
-use crate::{Store, pause::PauseSource, session::Waits, state::StoreState};
+use crate::{
+    Store,
+    clients::Clients,
+    pause::{PauseSource, Pauses},
+    persistence::Persistence,
+    role::RoleState,
+};
 use backlog::Backlog;
 use base::{Duration, Instant, Rng};
 use guards::Guards;
-use keyspace::{ClientId, Database, write_command};
-use link::Link;
+use keyspace::{Arguments, ClientId, Database, Keyspace, write_command};
 use shards::StoreName;
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -118,50 +126,49 @@ pub(crate) struct SyncCounts {
     pub too_slow: u64,
 }
 
+/// The stream of a store, and those who receive it or wait for it. The link to a primary belongs to the role.
 #[derive(Debug)]
 pub(crate) struct Replication {
     rng: Rng,
     /// Id of the stream, with 40 hexadecimal digits.
-    pub id: String,
+    id: String,
     /// Previous id of the stream, and the offset up to which that id is still valid.
-    pub former: Option<(String, u64)>,
-    pub backlog: Backlog,
+    former: Option<(String, u64)>,
+    backlog: Backlog,
     /// The database that the stream has selected at the end of the backlog.
-    pub database: Database,
+    database: Database,
     /// End of the stream after the last turn.
     turn_end: u64,
-    /// Encoded changes that `flush_log` has already taken from the store. `Store::take_log`
+    /// Encoded changes that `flush_log` has already taken from the store. `Self::take_log`
     /// passes them to its caller, which writes them to the append-only file.
     taken: Vec<u8>,
     /// Pub/Sub messages that clients have published and that are not in the stream yet.
     messages: Vec<u8>,
-    pub replicas: BTreeMap<ClientId, Replica>,
+    replicas: BTreeMap<ClientId, Replica>,
     /// Connections of replicas that must be closed at once, without sending their remaining output.
     dropped: Vec<ClientId>,
     next_ping: Instant,
     /// Interval at which the primary writes a `PING` to the stream, so that replicas know that it is alive.
-    pub ping_interval: Duration,
+    ping_interval: Duration,
     /// Whether `SELECT 0` must precede the next command in the stream. Replicas expect a `SELECT` after the RDB file.
     needs_select: bool,
     pub guards: Guards,
-    pub handover: Option<Handover>,
+    failover: Option<Failover>,
     /// Whether the replicas must be asked for their offsets, because a client is blocked in `WAIT`.
     wants_offsets: bool,
     /// While every change must be confirmed at once: the offset after the last request.
-    pub asked_offset: Option<u64>,
-    pub waits: Vec<ReplicaWait>,
+    asked_offset: Option<u64>,
+    waits: Vec<ReplicaWait>,
     /// The files after the last turn.
     log: Option<LogProgress>,
     /// Whether replicas have sent offsets that are not handled yet.
-    pub has_offsets: bool,
-    /// Connection to the primary. `None` if this store is a primary.
-    pub link: Option<Link>,
+    has_offsets: bool,
     link_requests: VecDeque<LinkRequest>,
     /// User and password with which this store logs in to its primary.
     pub login: Option<(String, String)>,
-    /// Whether a full synchronisation has begun and the store's files on disk still contain the old keys.
-    pub replaces_files: bool,
-    pub counts: SyncCounts,
+    /// Whether the files contain other keys than the memory, as they do from the start of a full synchronisation.
+    replaces_files: bool,
+    counts: SyncCounts,
     events: VecDeque<ReplicationEvent>,
 }
 
@@ -185,13 +192,12 @@ impl Replication {
             ping_interval: PING_INTERVAL,
             needs_select: false,
             guards: Guards::default(),
-            handover: None,
+            failover: None,
             wants_offsets: false,
             asked_offset: None,
             waits: Vec::new(),
             log: None,
             has_offsets: false,
-            link: None,
             link_requests: VecDeque::new(),
             login: None,
             replaces_files: false,
@@ -200,13 +206,74 @@ impl Replication {
         }
     }
 
-    /// Whether the effects of commands must be recorded for replicas.
-    fn writes_stream(&self) -> bool {
-        self.backlog.is_active && self.link.is_none()
+    pub fn id(&self) -> &str {
+        &self.id
     }
 
-    /// Disconnects a replica that reads too slowly or has been silent for too long.
-    fn drop_replica(&mut self, client: ClientId) {
+    /// Offset up to which a primary has written the stream, or a replica has applied it.
+    pub fn offset(&self) -> u64 {
+        self.backlog.end
+    }
+
+    pub fn backlog(&self) -> &Backlog {
+        &self.backlog
+    }
+
+    /// `CONFIG SET repl-backlog-size`
+    pub fn resize_backlog(&mut self, bytes: usize) {
+        self.backlog.choose_size(bytes);
+    }
+
+    #[cfg(test)]
+    pub fn append(&mut self, bytes: &[u8]) {
+        self.backlog.push(bytes);
+    }
+
+    pub fn ping_interval(&self) -> Duration {
+        self.ping_interval
+    }
+
+    pub fn sync_counts(&self) -> SyncCounts {
+        self.counts
+    }
+
+    /// Takes the next event for the server's diagnostic log.
+    pub fn take_event(&mut self) -> Option<ReplicationEvent> {
+        self.events.pop_front()
+    }
+
+    /// Next instruction for the connection to the primary, or to the source of a move.
+    pub fn take_link_request(&mut self) -> Option<LinkRequest> {
+        self.link_requests.pop_front()
+    }
+
+    /// Whether that connection is about to be closed or replaced.
+    pub fn has_link_request(&self) -> bool {
+        !self.link_requests.is_empty()
+    }
+
+    /// Notes that the keys no longer continue the files. Nothing is appended to those until they are replaced.
+    pub fn detach_files(&mut self) {
+        self.replaces_files = true;
+    }
+
+    /// True from [`Self::detach_files`] until [`Self::begin_replacement`] returns true.
+    pub fn replaces_files(&self) -> bool {
+        self.replaces_files
+    }
+
+    /// Returns true once, when the files are detached and all keys have arrived. The caller must then write new files.
+    pub fn begin_replacement(&mut self, keyspace: &Keyspace) -> bool {
+        !keyspace.is_loading && mem::take(&mut self.replaces_files)
+    }
+
+    /// Whether the effects of commands must be recorded for replicas.
+    fn writes_stream(&self, role: &RoleState) -> bool {
+        self.backlog.is_active && !role.is_replica()
+    }
+
+    /// Disconnects a replica that reads too slowly or has been silent for too long. Ignores other clients.
+    pub fn drop_replica(&mut self, client: ClientId) {
         if let Some(replica) = self.replicas.remove(&client) {
             self.counts.too_slow += 1;
             self.events.push_back(ReplicationEvent::ReplicaTooSlow(replica.address));
@@ -236,18 +303,28 @@ impl Replication {
         self.wants_offsets = true;
     }
 
+    /// Decides whether the replicas are asked for their offsets after every turn in which the stream has grown.
+    pub fn confirm_every_write(&mut self, is_needed: bool) {
+        self.asked_offset = is_needed.then(|| self.asked_offset.unwrap_or(u64::MAX));
+    }
+
+    /// Repeats the last such request, even if the stream has not grown.
+    pub fn confirm_again(&mut self) {
+        self.asked_offset = self.asked_offset.and(Some(u64::MAX));
+    }
+
     /// Connects a primary to the source of a move.
     pub fn open_import(&mut self, source: StoreName) {
         self.link_requests.push_back(LinkRequest::ConnectStore(source));
     }
 
     /// Closes that connection, unless the store has become a replica, which has closed it.
-    pub fn close_import(&mut self) {
-        self.link_requests.extend(self.link.is_none().then_some(LinkRequest::Close));
+    pub fn close_import(&mut self, role: &RoleState) {
+        self.link_requests.extend((!role.is_replica()).then_some(LinkRequest::Close));
     }
 
     /// Starts a new stream at `offset`. Replicas of the former one, whose connections are closing, receive nothing of it.
-    pub fn restart_stream(&mut self, offset: u64) {
+    fn restart_stream(&mut self, offset: u64) {
         self.backlog.restart(offset);
         self.turn_end = offset;
         for replica in self.replicas.values_mut() {
@@ -274,7 +351,7 @@ impl Replication {
     }
 
     /// Whether a replica that reconnects can continue the stream `id` at `offset`.
-    pub fn continues_at(&self, id: &[u8], offset: u64) -> bool {
+    fn continues_at(&self, id: &[u8], offset: u64) -> bool {
         let is_former = |(former, end): &(String, u64)| id == former.as_bytes() && offset <= *end;
         let is_known = id == self.id.as_bytes() || self.former.as_ref().is_some_and(is_former);
         is_known && self.backlog.contains(offset)
@@ -286,15 +363,13 @@ impl Replication {
     }
 
     /// Whether the keys are exactly those of the stream at its present offset, as a partial synchronisation requires.
-    /// False before the first synchronisation, after an incomplete RDB file, and after damaged or unsupported data.
-    pub fn fits_stream(&self, is_loading: bool) -> bool {
-        !(self.replaces_files && is_loading) && self.link.as_ref().is_none_or(|it| it.can_continue)
+    pub fn fits_stream(&self, role: &RoleState, keyspace: &Keyspace) -> bool {
+        !self.has_partial_keys(keyspace) && role.can_continue()
     }
 
-    /// Gives the stream a new id when this store becomes a primary. The former id stays valid up to the current offset.
-    fn change_id(&mut self) {
-        let id = new_id(&mut self.rng);
-        self.former = Some((mem::replace(&mut self.id, id), self.backlog.end));
+    /// Whether a full synchronisation has deleted the old keys, and has not brought all new ones.
+    pub fn has_partial_keys(&self, keyspace: &Keyspace) -> bool {
+        self.replaces_files && keyspace.is_loading
     }
 }
 
@@ -307,85 +382,71 @@ pub(crate) fn new_id(rng: &mut Rng) -> String {
     })
 }
 
-impl StoreState {
-    /// Moves the recorded changes of all completed commands from the store to `Replication::taken`. If this store is a primary
-    /// and its backlog is active, also appends the changes to the replication stream.
-    pub(crate) fn flush_log(&mut self) {
-        let Self { replication, keyspace, .. } = self;
-        let start = replication.taken.len();
-        keyspace.take_log(&mut replication.taken);
-        if replication.writes_stream() {
-            let log = mem::take(&mut replication.taken);
-            replication.feed_log(&log[start..]);
-            replication.database = keyspace.log_database();
-            replication.taken = log;
+/// Writes the stream.
+impl Replication {
+    /// Takes the changes of all completed commands from the keyspace. A primary also appends them to its stream, so that its
+    /// offset includes them.
+    pub fn flush_log(&mut self, role: &RoleState, keyspace: &mut Keyspace) {
+        let mut log = mem::take(&mut self.taken);
+        let start = log.len();
+        keyspace.take_log(&mut log);
+        if self.writes_stream(role) {
+            self.feed_log(&log[start..]);
+            self.database = keyspace.log_database();
         }
+        self.taken = log;
     }
 
     /// Changes the interval of `PING` in the stream.
-    pub(crate) fn set_ping_interval(&mut self, interval: Duration) {
-        self.replication.ping_interval = interval;
+    pub fn set_ping_interval(&mut self, interval: Duration, pauses: &Pauses, now: Instant) {
+        self.ping_interval = interval;
         // Leaves `next_ping` unchanged during a manual failover. A `PING` would raise the
         // replication offset while the replica is catching up to that offset.
-        if !self.pauses.has(PauseSource::Handover) {
-            self.replication.next_ping = self.now.instant.after(interval);
+        if !pauses.has(PauseSource::Handover) {
+            self.next_ping = now.after(interval);
         }
     }
 
     /// Switches the store's recording of changes on or off. Recording is on only if the append-only file or the replication
     /// stream needs the changes.
-    pub(crate) fn update_recording(&mut self) {
-        let is_needed = self.persistence.has_files() || self.replication.writes_stream();
-        self.keyspace.record_log(is_needed);
+    pub fn update_recording(
+        &self,
+        role: &RoleState,
+        persistence: &Persistence,
+        keyspace: &mut Keyspace,
+    ) {
+        let is_needed = persistence.has_files() || self.writes_stream(role);
+        keyspace.record_log(is_needed);
     }
 
     /// Sends a published message to replicas.
-    pub(crate) fn replicate_message(&mut self, args: keyspace::Arguments<'_>) {
-        if self.replication.writes_stream() {
-            write_command(&mut self.replication.messages, args.iter_from(0));
+    pub fn replicate_message(&mut self, args: Arguments<'_>, role: &RoleState) {
+        if self.writes_stream(role) {
+            write_command(&mut self.messages, args.iter_from(0));
         }
     }
 
     /// Leaves the present primary. Also disconnects the replicas, so that they reconnect and learn the new id of the stream.
-    pub(crate) fn close_replication_links(&mut self) {
-        self.replication.link_requests.push_back(LinkRequest::Close);
-        self.clients.hang_up(self.replication.replicas.keys().copied());
-        self.replication.replicas.retain(|_, replica| replica.store.is_none());
-    }
-
-    /// Stops writing the stream, and begins to receive it from a primary.
-    pub(crate) fn follow_stream(&mut self, host: String, port: u16, upstream: Upstream) {
-        let replication = &mut self.replication;
-        let can_continue =
-            replication.backlog.is_active && replication.fits_stream(self.keyspace.is_loading);
-        replication.link = Some(Link::new((host, port, upstream), self.now.instant, can_continue));
-        self.end_blocking();
-        self.update_recording();
+    pub fn close_links(&mut self, clients: &mut Clients) {
+        self.link_requests.push_back(LinkRequest::Close);
+        clients.hang_up(self.replicas.keys().copied());
+        self.replicas.retain(|_, replica| replica.store.is_none());
     }
 
     /// Begins to write the stream, under a new id. Discards the keys of an incomplete full synchronisation.
-    pub(crate) fn take_over_stream(&mut self) {
-        let fits_stream = self.replication.fits_stream(self.keyspace.is_loading);
-        self.replication.link = None;
-        self.replication.change_id();
-        self.keyspace.reselect_in_log();
-        if !fits_stream {
-            self.replication.former = None;
+    pub fn take_over(
+        &mut self,
+        fits_stream: bool,
+        keyspace: &mut Keyspace,
+        persistence: &mut Persistence,
+    ) {
+        let former = mem::replace(&mut self.id, new_id(&mut self.rng));
+        self.former = fits_stream.then_some((former, self.backlog.end));
+        keyspace.reselect_in_log();
+        if self.has_partial_keys(keyspace) {
+            keyspace.reset();
+            persistence.note_loading(None, keyspace);
         }
-        if self.replication.replaces_files && self.keyspace.is_loading {
-            self.keyspace.reset();
-            self.persistence.note_loading(None, &mut self.keyspace);
-        }
-        self.update_recording();
-    }
-
-    /// Unblocks the clients that wait for a key (as in `BLPOP`) or for replicas (`WAIT`), because a replica cannot
-    /// complete these commands.
-    fn end_blocking(&mut self) {
-        for client in self.clients.select(|session| session.waits == Some(Waits::Key)) {
-            self.keyspace.end_waiting(client, true);
-        }
-        self.replication.expire_waits();
     }
 }
 
@@ -393,28 +454,15 @@ impl Store {
     /// Makes the store a replica of the server at this host and port. If `primary` is `None`, makes the store a primary.
     #[cfg(test)]
     pub fn follow(&mut self, primary: Option<(String, u16)>) {
-        self.state.assign_role(crate::role::Role::replica_of(primary));
+        self.state.assign_role(crate::role::Assignment::replica_of(primary));
         self.deliver();
-    }
-
-    /// Copies the replication role and the login from `former`. Used when this store replaces `former` after a panic.
-    pub(crate) fn continue_replication(&mut self, former: &Self) {
-        self.state.replication.login = former.state.replication.login.clone();
-        if former.state.shard().is_none() {
-            self.state.assign_role(former.state.role.assigned().clone());
-        }
-    }
-
-    /// Sets the user and password with which the store logs in to its primary.
-    pub fn set_primary_login(&mut self, login: Option<(String, String)>) {
-        self.state.replication.login = login;
     }
 
     /// Returns the state of the replication.
     #[must_use]
     pub fn replication(&self) -> ReplicationStatus {
         let replication = &self.state.replication;
-        let link = replication.link.as_ref();
+        let link = self.state.role.link_status();
         ReplicationStatus {
             offset: replication.backlog.end,
             is_replica: self.state.role.is_replica(),
@@ -423,35 +471,14 @@ impl Store {
         }
     }
 
-    /// Takes the next replication event, to be written to the server's diagnostic log.
-    pub fn take_replication_event(&mut self) -> Option<ReplicationEvent> {
-        self.state.replication.events.pop_front()
-    }
-
-    /// Whether a full synchronisation has begun, while the store's files on disk still contain the
-    /// old keys. The caller must not append changes to these files. Becomes false when
-    /// [`Self::begin_replacement`] returns true.
-    #[must_use]
-    pub fn replaces_files(&self) -> bool {
-        self.state.replication.replaces_files
-    }
-
-    /// Returns true exactly once per full synchronisation, after all keys have arrived. The caller must then rewrite the
-    /// store's files from the new keys.
-    pub fn begin_replacement(&mut self) -> bool {
-        let is_complete = self.replaces_files() && !self.state.keyspace.is_loading;
-        self.state.replication.replaces_files &= !is_complete;
-        is_complete
-    }
-
     /// Does the periodic work of the replication. Called at the beginning of each turn.
     pub(crate) fn begin_replication_turn(&mut self, now: Instant) {
-        self.state.check_handover();
+        self.state.check_failover();
         if self.state.role.is_replica() {
             self.check_link(now);
         }
         if !self.state.replication.replicas.is_empty() {
-            self.check_replicas(now);
+            self.state.replication.drop_silent_replicas(&self.state.clients, now);
         }
         if !self.state.replication.waits.is_empty() {
             self.end_waits(now);
@@ -461,14 +488,17 @@ impl Store {
     /// Time at which replication next has work to do. The store must begin a turn by then.
     pub(crate) fn replication_deadline(&self) -> Option<Instant> {
         let replication = &self.state.replication;
-        let has_listeners = replication.writes_stream() && replication.has_ping_listeners();
+        let has_listeners =
+            replication.writes_stream(&self.state.role) && replication.has_ping_listeners();
         let ping = has_listeners.then_some(replication.next_ping);
         let wait = replication.waits.iter().filter_map(|wait| wait.until).min();
-        let link = replication.link.as_ref().and_then(Link::deadline);
+        let link = self.state.role.link().and_then(Link::deadline);
         let has_work = replication.has_offsets
-            || self.state.has_stream_to_send()
+            || replication.has_stream_to_send(&self.state.clients)
             || replication.next_full_sync().is_some();
         let work = has_work.then_some(self.state.now.instant);
-        [ping, wait, link, work, self.state.handover_deadline()].into_iter().flatten().min()
+        let failover =
+            self.state.waiting_failover().and_then(|it| it.deadline(self.state.now.instant));
+        [ping, wait, link, work, failover].into_iter().flatten().min()
     }
 }

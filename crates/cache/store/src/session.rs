@@ -13,8 +13,8 @@ use crate::{
 };
 use base::{Instant, Now, Reservation};
 use keyspace::{
-    Arguments, Caller, CommandError, Database, KeyLocation, OwnedArguments, Protocol, Reply,
-    ReplyRoom, Subscription,
+    Arguments, Caller, CommandError, KeyLocation, OwnedArguments, Protocol, Reply, ReplyRoom,
+    Subscription,
     command::{Command, Flag},
     request::{REQUEST_BYTES_MAX, RequestLimits},
 };
@@ -249,7 +249,7 @@ impl Session {
             && !state.scripts.is_busy()
             && state.monitors.is_empty()
             && !state.refuses_commands()
-            && (state.cluster.is_none() || self.is_served(command, at, state))
+            && state.cluster.serves(self, command, at, &state.role, &state.keyspace)
         {
             self.last_command = command.name;
             let started = state.timing.begin(command, args.len());
@@ -304,16 +304,6 @@ impl Session {
             && self.subscriptions.is_empty()
             && self.replies == Replies::On
             && self.tracking.is_none()
-    }
-
-    /// Whether a command can use the fast path in a cluster: it has one key, and this store serves the slot of that
-    /// key. A write also needs the write lease.
-    fn is_served(&self, command: &Command, at: KeyLocation, state: &mut StoreState) -> bool {
-        let now = state.keyspace.now().instant;
-        let client = self.caller.client;
-        self.asking != Asking::Next
-            && (self.caller.database == Database::FIRST || !state.is_sharded())
-            && state.cluster.as_mut().is_some_and(|member| member.serves(client, command, at, now))
     }
 
     /// Runs or queues a request with all checks. Returns an error only if the request is refused before it runs.
@@ -400,9 +390,9 @@ impl Session {
         let started = state.timing.begin(command, args.len());
         if command.is_write
             && !self.caller.may_wait
-            && let Some(member) = &state.cluster
+            && let Some(view) = state.cluster.view()
         {
-            self.first_write_view.get_or_insert_with(|| member.view.clone());
+            self.first_write_view.get_or_insert_with(|| view.clone());
         }
         // A script precedes its commands, and `EXEC` follows them.
         let is_script = command.has(Flag::SkipMonitor);
@@ -546,7 +536,7 @@ impl Session {
             }
             let needs_keys = |(queued, _): &(&Command, _)| !queued.has(Flag::Stale);
             if command.name == "exec" && self.queued().any(needs_keys) {
-                state.replication.check_freshness()?;
+                state.replication.check_freshness(&state.role)?;
             }
         }
         // Checks the memory limit for the commands of a transaction. Outside a transaction, the
@@ -634,9 +624,10 @@ impl Session {
         if mem::take(&mut self.is_monitor) {
             state.monitors.remove(client);
         }
-        state.forget_replica(client);
-        state.forget_importer(client);
-        state.replication.waits.retain(|wait| wait.client != client);
+        state.replication.forget_client(client);
+        if let Some(mut open) = state.open_move() {
+            open.forget_importer(client);
+        }
         for kind in [Subscription::Channel, Subscription::Pattern, Subscription::Shard] {
             for name in self.subscriptions.of(kind) {
                 state.keyspace.pubsub.unsubscribe(client, kind, name);

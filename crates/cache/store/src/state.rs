@@ -4,7 +4,7 @@ use crate::{
     accounts::{Accounts, DEFAULT_USER},
     auditing::AuditQueue,
     clients::Clients,
-    cluster::Member,
+    cluster::Cluster,
     commands::Denials,
     config_file::Config,
     error_counts::ErrorCounts,
@@ -24,6 +24,7 @@ use keyspace::{
     ClientId, CommandError, Dialect, Keyspace, SnapshotWriter,
     command::{Command, Flag},
 };
+use shards::Position;
 
 /// Answer to a write on a replica.
 pub const READ_ONLY: &str = "READONLY You can't write against a read only replica.";
@@ -66,8 +67,7 @@ pub(crate) struct StoreState {
     pub pauses: Pauses,
     pub migrations: Migrations,
     pub statistics: Statistics,
-    /// Membership in a Redis Cluster. `None` if the store is not in a cluster; it then serves all slots.
-    pub cluster: Option<Member>,
+    pub cluster: Cluster,
     /// Events for the audit log that have not been sent to the node yet.
     pub audited: AuditQueue,
     pub errors: ErrorCounts,
@@ -101,7 +101,7 @@ impl StoreState {
             statistics: Statistics::new(now),
             denials: Denials::default(),
             facts,
-            cluster: None,
+            cluster: Cluster::default(),
             audited: AuditQueue::new(),
             errors: ErrorCounts::default(),
             config: Config::default(),
@@ -140,7 +140,7 @@ impl StoreState {
                 return Ok(());
             }
             if !writes && !command.is_write && !command.has(Flag::Stale) {
-                self.replication.check_freshness()?;
+                self.replication.check_freshness(&self.role)?;
             }
         }
         if writes || command.is_write {
@@ -171,5 +171,20 @@ impl StoreState {
     /// `client` is the client that ran the commands.
     pub fn report_changes(&mut self, client: ClientId) {
         self.tracking.report_changes(&mut self.keyspace, client);
+    }
+
+    /// See [`Replication::flush_log`].
+    pub fn flush_log(&mut self) {
+        self.replication.flush_log(&self.role, &mut self.keyspace);
+    }
+
+    /// See [`Replication::position`].
+    pub fn position(&self) -> Option<Position> {
+        self.replication.position(&self.role, &self.keyspace)
+    }
+
+    /// Whether `INFO` and `CLUSTER` describe a Redis Cluster.
+    pub fn answers_as_cluster(&self) -> bool {
+        self.cluster.is_sharded() || self.facts.answers_as_cluster
     }
 }

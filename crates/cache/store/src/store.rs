@@ -5,7 +5,7 @@
 //! no buffers.
 
 use crate::{
-    DEFAULT_USER, LOGIN_TIMEOUT, Part,
+    DEFAULT_USER, LOGIN_TIMEOUT, Membership, Part, PreferredEndpoint,
     input::Scratch,
     scripts::ScriptSettings,
     session::{Session, Waits},
@@ -76,13 +76,22 @@ impl Store {
         if let Some(view) = self.state.accounts.view() {
             next.state.accounts.update(view.clone());
         }
-        next.continue_replication(self);
+        next.state.replication.login.clone_from(&self.state.replication.login);
+        if self.state.cluster.keeps_role_after_restart() {
+            next.state.assign_role(self.state.role.assigned());
+        }
         next
     }
 
     /// Limits the memory of keys and values, until a client changes the limit with `CONFIG SET`.
     pub fn limit_memory(&mut self, bytes: usize, policy: EvictionPolicy) {
         self.state.keyspace.limit_memory(Some(bytes), policy);
+    }
+
+    /// Makes the store a member of a cluster.
+    pub fn join_cluster(&mut self, membership: Membership, endpoint: PreferredEndpoint) {
+        let StoreState { cluster, facts, keyspace, .. } = &mut self.state;
+        cluster.join(membership, endpoint, &facts.run_id, keyspace);
     }
 
     /// Changes the settings for scripts. A new time limit also applies to the running script.
@@ -126,7 +135,7 @@ impl Store {
         let keyspace = &self.state.keyspace;
         let lookups = keyspace.lookups();
         let (limit, eviction) = keyspace.memory_limit();
-        let view = self.state.cluster.as_ref().map(|member| &member.view);
+        let view = self.state.cluster.view();
         let replication = &self.state.replication;
         CacheStatus {
             keys: keyspace.len() as u64,
@@ -142,10 +151,10 @@ impl Store {
             commands: self.state.statistics.traffic().commands,
             connections: self.state.clients.len() as u64,
             slots: view.map_or(slots::SLOTS, |view| view.slots_len) as u64,
-            is_cluster_down: self.state.cluster.as_ref().is_some_and(|member| member.is_down()),
+            is_cluster_down: self.state.cluster.is_down(),
             lease_end: view.map(|view| view.lease_end()),
-            offset: replication.backlog.end,
-            is_link_up: replication.link.as_ref().map(|link| link.is_online()),
+            offset: replication.offset(),
+            is_link_up: self.state.role.link_status().map(|link| link.is_online),
         }
     }
 
@@ -166,14 +175,16 @@ impl Store {
             self.state.pauses.wake_clients();
         }
         self.state.clients.close_idle(now.instant, &self.state.scripts);
-        self.state.follow_lease();
+        self.state.check_lease();
         if self.state.scripts.is_running() {
             self.continue_script(now);
         } else {
             self.begin_store_turn(now);
         }
         self.state.pauses.end_overdue(now.instant, &mut self.state.keyspace);
-        self.state.check_move();
+        if let Some(mut open) = self.state.open_move() {
+            open.tick();
+        }
         self.state.backups.end_idle(now.instant, &mut self.state.keyspace);
         self.end_anonymous(now.instant);
         self.begin_replication_turn(now.instant);
@@ -204,11 +215,10 @@ impl Store {
     /// Time at which a turn must begin, even if nothing is received.
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
-        let loses_keys =
-            self.state.cluster.as_ref().is_some_and(|member| !member.lost_slots.is_empty());
-        let is_behind = self.is_running_script() || self.state.tracking.is_full() || loses_keys;
-        let must_report = self.state.shard().is_some_and(|shard| shard.wants_report);
-        if is_behind || self.state.scripts.gives_way() || must_report {
+        let is_behind = self.is_running_script()
+            || self.state.tracking.is_full()
+            || self.state.cluster.has_work();
+        if is_behind || self.state.scripts.gives_way() {
             return Some(self.state.now.instant);
         }
         [
@@ -216,8 +226,7 @@ impl Store {
             self.state.clients.deadline(),
             self.state.pauses.deadline(),
             self.state.backups.deadline(),
-            self.state.lease_deadline(),
-            self.state.move_deadline(),
+            self.state.cluster.deadline(&self.state.role, self.state.now.instant),
             self.replication_deadline(),
         ]
         .into_iter()
@@ -235,7 +244,7 @@ impl Store {
         let is_monitored = !self.state.timing.latency_after.is_zero();
         let started = is_monitored.then(|| self.state.timing.time());
         self.state.keyspace.begin_turn(now);
-        self.state.delete_lost_keys();
+        self.state.cluster.delete_lost_keys(&mut self.state.keyspace);
         if let Some(started) = started {
             let duration = self.state.timing.time().since(started);
             self.state.timing.add_event("expire-cycle", duration, now);
@@ -367,6 +376,21 @@ impl Store {
         self.replies.extend(clients.iter().map(|client| (*client, Outgoing::CLOSE)));
     }
 
+    /// Ends the writes of a turn, and returns the clients that have written. Without a lease, another store may have taken over
+    /// the slots, so these clients are disconnected without a reply.
+    pub fn confirm_writes(&mut self, has_lease: bool) -> Vec<ClientId> {
+        let writers = self.state.cluster.take_writers(&self.state.scripts);
+        if !writers.is_empty() && !has_lease {
+            self.drop_replies(&writers);
+        }
+        writers
+    }
+
+    /// Whether the store may still acknowledge writes that it has already run.
+    pub fn has_write_lease(&self, now: Instant) -> bool {
+        self.state.cluster.has_lease(now) && !self.state.role.lacks_replica()
+    }
+
     /// Calls `step` with the session of `client`. It is checked out during the call.
     pub(crate) fn step(
         &mut self,
@@ -426,14 +450,7 @@ impl Store {
         }
         while let Some((client, reply)) = self.state.keyspace.take_reply() {
             self.step(client, |session, state, scratch, output| {
-                // A blocking command such as `BLPOP` can change keys. Its reply therefore needs a valid write lease, like the
-                // reply to any write.
-                if let Some(member) = &mut state.cluster
-                    && member.view.map.has_slots()
-                    && (!reply.starts_with(b"-") || member.holds_error(&reply))
-                {
-                    member.add_writer(client);
-                }
+                state.cluster.note_unblocked(client, &reply, &state.role);
                 state.errors.observe(&reply);
                 if let Some(command) = keyspace::command::find(session.last_command.as_bytes()) {
                     state.timing.observe(command, command.arity.unsigned_abs() as usize, &reply);

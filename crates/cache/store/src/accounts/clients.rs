@@ -17,7 +17,7 @@ impl Store {
     /// Handles the reply to an `AccountRequest`, and continues with the client's next commands.
     pub fn end_account_request(&mut self, client: ClientId, reply: AccountReply) {
         if client == STORE_ITSELF {
-            return self.state.end_login_check(&reply);
+            return self.state.cluster.end_login_check(&reply);
         }
         if let AccountReply::Changed { view, .. } = &reply {
             self.set_access(view.clone());

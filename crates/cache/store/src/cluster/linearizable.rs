@@ -15,26 +15,26 @@
 //!   changes are committed in its own epoch, as with the empty entry of a new Raft leader.
 //! * Commands that show no keys never wait, so clients can always look for the primary.
 
-use super::{Member, Redirect, redirect::reads_keyspace};
-use crate::state::StoreState;
+use super::{Cluster, Member, Redirect, redirect::reads_keyspace};
+use crate::{
+    clients::Clients, pause::Pauses, persistence::Persistence, replication::Replication,
+    role::RoleState,
+};
 use base::Instant;
 use edge::CacheRequest;
 use keyspace::{Arguments, ClientId, EvictionPolicy, Keyspace, command::Command};
 use shards::Acks;
+use slots::SlotSet;
 
 /// Errors with which a blocked client is sent elsewhere.
 const REDIRECTS: [&[u8]; 3] = [b"-MOVED", b"-CLUSTERDOWN", b"-READONLY"];
 
 impl Member {
-    fn leads(&self) -> bool {
-        self.shard().is_some_and(|shard| shard.leading().is_some())
-    }
-
     /// Makes the client's reply wait for the commit. Returns false if nothing can be committed for lack of a replica.
-    pub(super) fn begin_read(&mut self, client: ClientId) -> bool {
-        let has_replica = !self.lacks_replica();
+    pub(super) fn begin_read(&mut self, client: ClientId, role: &RoleState) -> bool {
+        let has_replica = !role.lacks_replica();
         if has_replica {
-            self.add_writer(client);
+            self.writers.add(client);
         }
         has_replica
     }
@@ -44,9 +44,10 @@ impl Member {
         &mut self,
         client: ClientId,
         allows_stale: bool,
+        role: &RoleState,
         now: Instant,
     ) -> Result<(), Redirect> {
-        if !self.leads() {
+        if role.leading().is_none() {
             let is_rejected = !allows_stale && self.may_be_linearizable();
             return if is_rejected { Err(Redirect::ReplicaRead) } else { Ok(()) };
         }
@@ -56,19 +57,12 @@ impl Member {
         if !self.may_read(now) {
             return Err(Redirect::ClusterDown);
         }
-        if self.begin_read(client) { Ok(()) } else { Err(self.no_replica()) }
+        if self.begin_read(client, role) { Ok(()) } else { Err(self.no_replica()) }
     }
 
     /// Whether a read of all slots is unsafe, because the target of a move may already accept writes for the paused ones.
     pub(super) fn may_have_stale_slots(&self) -> bool {
-        self.is_linearizable && self.paused.is_some()
-    }
-
-    /// Tells the keyspace how keys may expire. Call it when the policy or the paused slots change.
-    pub(super) fn restrict_expiry(&self, keyspace: &mut Keyspace) {
-        let pause = self.paused.as_ref().filter(|_| self.is_linearizable);
-        keyspace.commits_expiry = self.is_linearizable;
-        keyspace.paused_slots = pause.map(|pause| Box::new(pause.slots.clone()));
+        self.is_linearizable && self.paused_slots().is_some()
     }
 
     /// A partitioned replica can miss the change of the policy, but its node had the setting before that.
@@ -83,56 +77,56 @@ impl Member {
     }
 
     /// Whether an error for a blocked client must wait for the commit, because it shows a change, as `WRONGTYPE` does.
-    pub fn holds_error(&self, error: &[u8]) -> bool {
-        self.is_linearizable && self.leads() && !REDIRECTS.iter().any(|it| error.starts_with(it))
+    pub fn holds_error(&self, error: &[u8], role: &RoleState) -> bool {
+        self.is_linearizable
+            && role.leading().is_some()
+            && !REDIRECTS.iter().any(|it| error.starts_with(it))
     }
 }
 
-impl StoreState {
-    pub fn is_linearizable(&self) -> bool {
-        self.cluster.as_ref().is_some_and(|member| member.is_linearizable)
-    }
-
-    /// Follows the policy in the map. During a rolling restart, it overrides the node's own eviction policy.
-    pub fn follow_consistency(&mut self) {
-        let Some(member) = &mut self.cluster else { return };
+impl Cluster {
+    /// Applies the policy in the map. During a rolling restart, it overrides the node's own eviction policy.
+    pub fn apply_policy(&mut self, keyspace: &mut Keyspace) {
+        let Some(member) = &mut self.member else { return };
         let policy = member.shard().and_then(|it| Some(it.topology.view.map.policy(it.shard()?.1)));
         member.is_linearizable = policy.is_some_and(|policy| policy.acks == Acks::Durable);
-        member.restrict_expiry(&mut self.keyspace);
-        let (limit, eviction) = self.keyspace.memory_limit();
+        restrict_expiry(keyspace, member.is_linearizable, member.paused_slots());
+        let (limit, eviction) = keyspace.memory_limit();
         if member.is_linearizable {
             if eviction != EvictionPolicy::NoEviction {
                 member.suspended_eviction = Some(eviction);
-                self.keyspace.limit_memory(limit, EvictionPolicy::NoEviction);
+                keyspace.limit_memory(limit, EvictionPolicy::NoEviction);
             }
         } else if let Some(eviction) = member.suspended_eviction.take() {
-            self.keyspace.limit_memory(limit, eviction);
+            keyspace.limit_memory(limit, eviction);
         }
     }
 
-    /// Whether a read may have to remove an expired key or field, so that a write pause applies to it.
-    pub fn may_commit_expiry(&self, command: &Command, args: Arguments<'_>) -> bool {
-        let keyspace = &self.keyspace;
-        if !keyspace.must_remove_expired() || !keyspace.may_have_expired() {
-            return false;
+    /// Must be called when the node's settings have given the keyspace a new eviction policy.
+    pub fn note_new_eviction(&mut self, keyspace: &mut Keyspace) {
+        if let Some(member) = &mut self.member {
+            member.suspended_eviction = None;
         }
-        let uses_unnamed_keys =
-            reads_keyspace(command) || command.runs_script() || command.name == "sort_ro";
-        let mut keys = command.keys_in(args).into_iter().filter_map(|(number, _)| args.get(number));
-        uses_unnamed_keys || keys.any(|key| keyspace.key_may_have_expired(key))
+        self.apply_policy(keyspace);
     }
 
     /// Whether an operator's request could show keys that are stale, or cannot be committed.
-    pub fn rejects_operator_read(&self, request: &CacheRequest) -> bool {
-        let Some(member) = self.cluster.as_ref().filter(|it| it.is_linearizable) else {
+    pub fn rejects_operator_read(
+        &self,
+        request: &CacheRequest,
+        role: &RoleState,
+        pauses: &Pauses,
+        keyspace: &Keyspace,
+        now: Instant,
+    ) -> bool {
+        let Some(member) = self.member.as_ref().filter(|it| it.is_linearizable) else {
             return false;
         };
-        let can_commit = member.may_read(self.now.instant) && !member.lacks_replica();
+        let can_commit = member.may_read(now) && !role.lacks_replica();
         match request {
             CacheRequest::Key { key, .. } => {
                 member.is_paused(slots::slot(key.as_bytes()))
-                    || self.pauses.holds_writes()
-                        && self.keyspace.key_may_have_expired(key.as_bytes())
+                    || pauses.holds_writes() && keyspace.key_may_have_expired(key.as_bytes())
             }
             CacheRequest::Keys { .. } => {
                 member.may_have_stale_slots() || member.view.slots_len > 0 && !can_commit
@@ -142,28 +136,63 @@ impl StoreState {
     }
 
     /// Returns whether a subscriber may receive a message. A keyspace event is handled like a read of its key.
-    pub fn admit_message(&mut self, client: ClientId, channel: &[u8]) -> bool {
-        let Some(member) = self.cluster.as_mut().filter(|it| it.is_linearizable) else {
+    pub fn admit_message(
+        &mut self,
+        client: ClientId,
+        channel: &[u8],
+        role: &RoleState,
+        clients: &Clients,
+    ) -> bool {
+        let Some(member) = self.member.as_mut().filter(|it| it.is_linearizable) else {
             return true;
         };
         if !channel.starts_with(b"__keyspace@") && !channel.starts_with(b"__keyevent@") {
             return true;
         }
-        if self.role.is_replica() {
-            let session = self.clients.get(client);
+        if role.is_replica() {
+            let session = clients.get(client);
             return session.is_some_and(|session| session.reads_replica);
         }
-        member.add_writer(client);
+        member.writers.add(client);
         true
     }
 
     /// Whether the shard has lost its primary during this store's full sync, and finds no other. The keys in memory are
     /// then incomplete, while the files may be the last copy.
-    pub fn needs_old_files(&self) -> bool {
+    pub fn needs_old_files(
+        &self,
+        replication: &Replication,
+        persistence: &Persistence,
+        keyspace: &Keyspace,
+    ) -> bool {
         let Some(member) = self.shard().filter(|_| self.is_linearizable()) else { return false };
-        self.replication.replaces_files
-            && self.keyspace.is_loading
-            && self.persistence.has_files()
+        replication.has_partial_keys(keyspace)
+            && persistence.has_files()
             && member.shard().is_some_and(|(id, _)| member.topology.view.waiting.contains_key(&id))
     }
+}
+
+/// Tells the keyspace how keys may expire. Call it when the policy or the paused slots change.
+pub(super) fn restrict_expiry(
+    keyspace: &mut Keyspace,
+    is_linearizable: bool,
+    paused: Option<&SlotSet>,
+) {
+    keyspace.commits_expiry = is_linearizable;
+    keyspace.paused_slots = paused.filter(|_| is_linearizable).cloned().map(Box::new);
+}
+
+/// Whether a read may have to remove an expired key or field, so that a write pause applies to it.
+pub(crate) fn may_commit_expiry(
+    keyspace: &Keyspace,
+    command: &Command,
+    args: Arguments<'_>,
+) -> bool {
+    if !keyspace.must_remove_expired() || !keyspace.may_have_expired() {
+        return false;
+    }
+    let uses_unnamed_keys =
+        reads_keyspace(command) || command.runs_script() || command.name == "sort_ro";
+    let mut keys = command.keys_in(args).into_iter().filter_map(|(number, _)| args.get(number));
+    uses_unnamed_keys || keys.any(|key| keyspace.key_may_have_expired(key))
 }

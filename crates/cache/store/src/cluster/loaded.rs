@@ -1,6 +1,6 @@
-//! What the files of a restarted store prove to an election.
+//! What the keys of a store prove to an election.
 
-use super::Mark;
+use crate::replication::Mark;
 use aof::Recovery;
 use shards::{KeyState, Position};
 
@@ -30,17 +30,54 @@ impl LoadedKeys {
         self.position
     }
 
-    /// See [`shards::Report::last_write`].
-    pub fn last_write(self) -> Position {
-        self.last_write
-    }
-
-    pub fn key_state(self) -> KeyState {
+    fn key_state(self) -> KeyState {
         if self.is_durable {
             KeyState::Durable(self.position)
         } else {
             KeyState::Restarted(self.position)
         }
+    }
+}
+
+/// Where the keys of a store have come from in this run.
+#[derive(Default)]
+pub(super) struct KeyOrigin {
+    is_loaded: bool,
+    files: Option<LoadedKeys>,
+    has_run: bool,
+}
+
+impl KeyOrigin {
+    /// Whether the store has read its files.
+    pub fn is_loaded(&self) -> bool {
+        self.is_loaded
+    }
+
+    pub fn end_loading(&mut self) {
+        self.is_loaded = true;
+    }
+
+    pub fn note_files(&mut self, files: Option<LoadedKeys>) {
+        self.files = files;
+    }
+
+    /// Notes that the store writes a stream, or has caught up with one. A restart has then taken nothing from its keys.
+    pub fn note_running(&mut self) {
+        self.has_run = true;
+    }
+
+    /// What keys at this position prove, and their [`shards::Report::last_write`].
+    pub fn describe(&self, position: Option<Position>) -> (KeyState, Option<Position>) {
+        let unchanged = self.files.filter(|keys| Some(keys.position) == position);
+        let key_state = match position {
+            _ if !self.is_loaded => KeyState::Loading,
+            Some(position) if self.has_run => KeyState::Running(position),
+            Some(position) => {
+                unchanged.map_or(KeyState::Restarted(position), LoadedKeys::key_state)
+            }
+            None => KeyState::Empty,
+        };
+        (key_state, unchanged.map(|keys| keys.last_write).or(key_state.position()))
     }
 }
 

@@ -2,6 +2,7 @@
 //! it until all slots have left.
 
 use super::{shard::ShardMember, topology::store_id};
+use crate::role::RoleState;
 use base::{Duration, Instant, LogIndex};
 use keyspace::CommandError;
 use shards::{Move, Obstacle, Purpose, Request, ShardId};
@@ -42,9 +43,10 @@ impl ShardMember {
         &mut self,
         slots: SlotSet,
         target: StoreId,
+        role: &RoleState,
         now: Instant,
     ) -> Result<(), CommandError> {
-        let (Some(leading), Some((from, source))) = (self.leading(), self.shard()) else {
+        let (Some(leading), Some((from, source))) = (role.leading(), self.shard()) else {
             return Err("ERR Slot migration can only be used on primary nodes.".into());
         };
         if !(&slots - &source.slot_set()).is_empty() {
@@ -66,14 +68,14 @@ impl ShardMember {
         let active_at = now;
         self.move_request =
             Some(MoveRequest { slots, from, to, version, active_at, failure: None });
-        self.continue_move_request(now);
+        self.continue_move_request(role, now);
         Ok(())
     }
 
     /// Asks for the next move, if that is due. Runs after each order, so at least with each renewal of the lease.
-    pub(super) fn continue_move_request(&mut self, now: Instant) {
+    pub(super) fn continue_move_request(&mut self, role: &RoleState, now: Instant) {
         let map = self.topology.view.map.clone();
-        let is_leading = self.leading().is_some();
+        let is_leading = role.leading().is_some();
         let Some(request) = self.move_request.as_mut().filter(|it| it.failure.is_none()) else {
             return;
         };
@@ -94,7 +96,7 @@ impl ShardMember {
             request.failure =
                 Some("no move has begun; `trine cache move` names the reason".to_owned());
         } else {
-            self.request = Some(Request::Move { slots, to });
+            self.outbox.ask(Request::Move { slots, to });
         }
     }
 

@@ -25,14 +25,24 @@ mod libraries;
 pub(crate) use export::CHECK;
 pub(super) use libraries::changes_libraries;
 
-use super::{last_copy::set_aside_slots, redirect::reads_keyspace};
-use crate::{session::Session, state::StoreState};
+use super::{
+    Cluster,
+    last_copy::LastCopy,
+    linearizable::restrict_expiry,
+    member::{Authority, Writers},
+    outbox::Outbox,
+    redirect::reads_keyspace,
+};
+use crate::{
+    migration::Migrations, pause::Pauses, persistence::Persistence, replication::Replication,
+    role::RoleState, scripts::Scripts, session::Session, state::StoreState, tracking::Tracking,
+};
 use base::{Duration, Instant};
 use edge::MovingKeys;
 use export::Export;
 use import::Import;
-use keyspace::{Arguments, command::Command};
-use shards::{MoveId, MoveReport, Obstacle};
+use keyspace::{Arguments, ClientId, Keyspace, command::Command};
+use shards::{Map, MoveId, MoveReport, Obstacle, ShardId};
 use slots::SlotSet;
 
 /// A move that makes no progress for this long is cancelled.
@@ -41,7 +51,7 @@ const STALL_MAX: Duration = Duration::from_secs(10);
 const HOLD_MAX: Duration = Duration::from_secs(1);
 
 /// The part of this store in an open move.
-pub(crate) struct Transfer {
+struct Transfer {
     id: MoveId,
     slots: SlotSet,
     side: Side,
@@ -59,152 +69,61 @@ enum Side {
 }
 
 /// The slots whose owner is about to change.
-pub(crate) struct SlotPause {
-    pub slots: SlotSet,
+struct SlotPause {
+    slots: SlotSet,
     /// Commands for them wait until this time. `None` afterwards.
     holds_until: Option<Instant>,
 }
 
-impl Transfer {
+/// The part of a store in moves. A shard has at most one at a time.
+#[derive(Default)]
+pub(super) struct Moves {
+    transfer: Option<Transfer>,
+    pause: Option<Box<SlotPause>>,
+}
+
+impl Moves {
+    /// The slots that no client may use, because their owner is about to change.
+    pub fn paused_slots(&self) -> Option<&SlotSet> {
+        self.pause.as_ref().map(|pause| &pause.slots)
+    }
+
+    /// Whether the target of the move is at the other end of a connection.
+    pub fn exports_to(&self, client: ClientId) -> bool {
+        let side = self.transfer.as_ref().map(|transfer| &transfer.side);
+        matches!(side, Some(Side::Source(export)) if export.client() == Some(client))
+    }
+
+    /// The result of the move for the node, once there is one.
     pub fn report(&self) -> Option<MoveReport> {
-        let result = match (self.failure, &self.side) {
+        let transfer = self.transfer.as_ref()?;
+        let result = match (transfer.failure, &transfer.side) {
             (Some(obstacle), _) => Err(obstacle),
             (None, Side::Target(import)) => Ok(import.complete_at()?),
             (None, Side::Source(_)) => return None,
         };
-        Some(MoveReport { id: self.id, result })
-    }
-}
-
-impl StoreState {
-    /// The transfer, unless this store has given up.
-    fn transfer(&mut self) -> Option<&mut Transfer> {
-        self.shard_mut()?.transfer.as_mut().filter(|transfer| transfer.failure.is_none())
+        Some(MoveReport { id: transfer.id, result })
     }
 
     /// The keys that this store has of the slots of its move.
-    pub(super) fn moving_keys(&self) -> Option<MovingKeys> {
-        let Transfer { id, slots, side, .. } = self.shard()?.transfer.as_ref()?;
+    pub fn moving_keys(&self, keyspace: &Keyspace) -> Option<MovingKeys> {
+        let Transfer { id, slots, side, .. } = self.transfer.as_ref()?;
         let (is_target, counts) = match side {
             Side::Source(_) => (false, true),
             Side::Target(import) => (true, import.has_begun()),
         };
         let slots = || slots.iter().filter(|_| counts);
-        let keys = slots().map(|slot| self.keyspace.slot_len(slot) as u64).sum();
-        let bytes = slots().map(|slot| self.keyspace.slot_bytes(slot) as u64).sum();
+        let keys = slots().map(|slot| keyspace.slot_len(slot) as u64).sum();
+        let bytes = slots().map(|slot| keyspace.slot_bytes(slot) as u64).sum();
         Some(MovingKeys { id: *id, is_target, keys, bytes })
     }
 
-    /// Begins or ends the transfer as the map says, and drops the keys that belong to other shards.
-    pub(super) fn follow_moves(&mut self) {
-        let Some(member) = self.shard() else { return };
-        let map = member.topology.view.map.clone();
-        let own = member.led_shard();
-        let open = own.and_then(|shard| map.moves.of(shard));
-        if member.transfer.as_ref().map(|transfer| transfer.id) != open.map(|(id, _)| id) {
-            self.close_transfer();
-            self.pause_slots(None);
-            let now = self.now.instant;
-            let flushes = self.keyspace.flushes();
-            let begin = |(id, it): (_, &shards::Move)| {
-                let side = match map.shards[&it.from].primary {
-                    Some(source) if own == Some(it.to) => {
-                        Side::Target(Import::new(source.store, now))
-                    }
-                    Some(_) | None => Side::Source(Export::default()),
-                };
-                Transfer { id, slots: it.slot_set(), side, active_at: now, flushes, failure: None }
-            };
-            if let Some(member) = self.shard_mut() {
-                member.transfer = open.map(begin);
-            }
-        }
-        if self.may_change_keys() && !self.scripts.is_running() {
-            let arriving = open.map(|(_, it)| it.slot_set()).unwrap_or_default();
-            self.drop_foreign(&(&SlotSet::all() - &arriving));
-        }
-    }
-
-    /// Whether the store leads, and no successor waits for its final position.
-    fn may_change_keys(&self) -> bool {
-        self.shard().and_then(|member| member.leading()).is_some_and(|it| !it.holds_writes)
-    }
-
-    /// Drops those of the slots that are foreign.
-    fn drop_foreign(&mut self, slots: &SlotSet) {
-        let dropped = &self.keyspace.foreign_slots() & slots;
-        let has_files = self.persistence.has_files();
-        let position = self.position().filter(|_| has_files);
-        let Some(member) = self.shard_mut().filter(|_| !dropped.is_empty()) else { return };
-        let map = member.topology.view.map.clone();
-        if let Some(aside) = position.and_then(|files| set_aside_slots(&map, files, &dropped)) {
-            // The deletion must not be appended to the files that are kept.
-            member.aside = Some(aside);
-            self.replication.replaces_files = true;
-        }
-        self.keyspace.drop_slots(&dropped, map.version.0);
-    }
-
-    /// Closes the connection of the transfer.
-    fn close_transfer(&mut self) {
-        match self.transfer().map(|transfer| &transfer.side) {
-            Some(Side::Source(export)) => {
-                let client = export.client();
-                self.keyspace.end_export();
-                if let Some(client) = client {
-                    self.replication.abort(client);
-                }
-            }
-            Some(Side::Target(_)) => self.replication.close_import(),
-            None => {}
-        }
-    }
-
-    /// Gives up, and asks the node to cancel the move. A pause of the slots goes on.
-    fn fail_transfer(&mut self, obstacle: Obstacle) {
-        self.close_transfer();
-        if let Some(transfer) = self.transfer() {
-            transfer.failure = Some(obstacle);
-            self.request_report();
-        }
-    }
-
-    fn pause_slots(&mut self, slots: Option<SlotSet>) {
-        let holds_until = Some(self.now.instant.after(HOLD_MAX));
-        if let Some(member) = &mut self.cluster {
-            if member.paused.is_some() {
-                self.pauses.wake_clients();
-            }
-            member.paused = slots.map(|slots| Box::new(SlotPause { slots, holds_until }));
-            member.restrict_expiry(&mut self.keyspace);
-        }
-    }
-
-    /// Does the timed work of a move, at the beginning of a turn.
-    pub fn check_move(&mut self) {
-        let now = self.now.instant;
-        let pause = self.cluster.as_mut().and_then(|member| member.paused.as_mut());
-        if let Some(pause) = pause
-            && pause.holds_until.is_some_and(|until| until <= now)
-        {
-            pause.holds_until = None;
-            self.pauses.wake_clients();
-            self.fail_transfer(Obstacle::Pause);
-        }
-        if self.transfer().is_some_and(|transfer| now.since(transfer.active_at) >= STALL_MAX) {
-            self.fail_transfer(Obstacle::Stall);
-        }
-        self.continue_import();
-    }
-
-    pub fn check_move_invariants(&self) {
-        let Some(member) = &self.cluster else { return };
-        let paused = member.paused.as_ref().map(|pause| &pause.slots);
-        let Some(transfer) = member.shard().and_then(|shard| shard.transfer.as_ref()) else {
+    pub fn check_invariants(&self, map: &Map) {
+        let paused = self.paused_slots();
+        let Some(transfer) = &self.transfer else {
             assert!(paused.is_none(), "a pause ends with its move");
             return;
         };
-        let map = &member.shard().expect("a transfer belongs to a shard").topology.view.map;
         assert!(map.moves.open.contains_key(&transfer.id), "a transfer ends with its move");
         let has_ended = match &transfer.side {
             Side::Source(export) => export.has_ended(),
@@ -217,10 +136,9 @@ impl StoreState {
         );
     }
 
-    pub fn move_deadline(&self) -> Option<Instant> {
-        let member = self.cluster.as_ref()?;
-        let hold = member.paused.as_ref().and_then(|pause| pause.holds_until);
-        let transfer = member.shard()?.transfer.as_ref().filter(|it| it.failure.is_none());
+    pub fn deadline(&self) -> Option<Instant> {
+        let hold = self.pause.as_ref().and_then(|pause| pause.holds_until);
+        let transfer = self.transfer.as_ref().filter(|it| it.failure.is_none());
         let retry = transfer.and_then(|transfer| match &transfer.side {
             Side::Target(import) => import.deadline(),
             Side::Source(_) => None,
@@ -229,14 +147,163 @@ impl StoreState {
     }
 }
 
-impl Session {
+/// The moves of a shard, with the components that they use.
+pub(crate) struct MoveHandler<'a> {
+    moves: &'a mut Moves,
+    last_copy: &'a mut LastCopy,
+    outbox: &'a mut Outbox,
+    writers: &'a mut Writers,
+    map: &'a Map,
+    is_linearizable: bool,
+    role: &'a RoleState,
+    scripts: &'a Scripts,
+    migrations: &'a Migrations,
+    persistence: &'a Persistence,
+    keyspace: &'a mut Keyspace,
+    replication: &'a mut Replication,
+    pauses: &'a mut Pauses,
+    tracking: &'a mut Tracking,
+    now: Instant,
+}
+
+impl StoreState {
+    /// `None` unless the store takes part in a move.
+    pub fn open_move(&mut self) -> Option<MoveHandler<'_>> {
+        self.cluster.shard()?.moves.transfer.as_ref()?;
+        self.move_handler()
+    }
+
+    /// `None` unless the store obeys its node.
+    pub(super) fn move_handler(&mut self) -> Option<MoveHandler<'_>> {
+        let member = self.cluster.member.as_mut()?;
+        let Authority::Node(shard) = &mut member.authority else { return None };
+        Some(MoveHandler {
+            moves: &mut shard.moves,
+            last_copy: &mut shard.last_copy,
+            outbox: &mut shard.outbox,
+            writers: &mut member.writers,
+            map: &shard.topology.view.map,
+            is_linearizable: member.is_linearizable,
+            role: &self.role,
+            scripts: &self.scripts,
+            migrations: &self.migrations,
+            persistence: &self.persistence,
+            keyspace: &mut self.keyspace,
+            replication: &mut self.replication,
+            pauses: &mut self.pauses,
+            tracking: &mut self.tracking,
+            now: self.now.instant,
+        })
+    }
+}
+
+impl MoveHandler<'_> {
+    /// The transfer, unless this store has given up.
+    fn transfer(&mut self) -> Option<&mut Transfer> {
+        self.moves.transfer.as_mut().filter(|transfer| transfer.failure.is_none())
+    }
+
+    /// Begins or ends the transfer as the map says, and drops the keys that belong to other shards.
+    /// `own` is the shard whose primary this store is.
+    pub(super) fn apply_map(&mut self, own: Option<ShardId>) {
+        let map = self.map;
+        let open = own.and_then(|shard| map.moves.of(shard));
+        if self.moves.transfer.as_ref().map(|transfer| transfer.id) != open.map(|(id, _)| id) {
+            self.close_transfer();
+            self.pause_slots(None);
+            let now = self.now;
+            let flushes = self.keyspace.flushes();
+            let begin = |(id, it): (_, &shards::Move)| {
+                let side = match map.shards[&it.from].primary {
+                    Some(source) if own == Some(it.to) => {
+                        Side::Target(Import::new(source.store, now))
+                    }
+                    Some(_) | None => Side::Source(Export::default()),
+                };
+                Transfer { id, slots: it.slot_set(), side, active_at: now, flushes, failure: None }
+            };
+            self.moves.transfer = open.map(begin);
+        }
+        if self.role.may_extend_shard() && !self.scripts.is_running() {
+            let arriving = open.map(|(_, it)| it.slot_set()).unwrap_or_default();
+            self.drop_foreign(&(&SlotSet::all() - &arriving));
+        }
+    }
+
+    /// Drops those of the slots that are foreign.
+    fn drop_foreign(&mut self, slots: &SlotSet) {
+        let dropped = &self.keyspace.foreign_slots() & slots;
+        if dropped.is_empty() {
+            return;
+        }
+        if self.persistence.has_files()
+            && let Some(files) = self.replication.position(self.role, self.keyspace)
+            && self.last_copy.before_deletion(self.map, files, &dropped)
+        {
+            // The deletion must not be appended to the files that are kept.
+            self.replication.detach_files();
+        }
+        self.keyspace.drop_slots(&dropped, self.map.version.0);
+    }
+
+    /// Closes the connection of the transfer.
+    fn close_transfer(&mut self) {
+        match self.transfer().map(|transfer| &transfer.side) {
+            Some(Side::Source(export)) => {
+                let client = export.client();
+                self.keyspace.end_export();
+                if let Some(client) = client {
+                    self.replication.abort(client);
+                }
+            }
+            Some(Side::Target(_)) => self.replication.close_import(self.role),
+            None => {}
+        }
+    }
+
+    /// Gives up, and asks the node to cancel the move. A pause of the slots goes on.
+    fn fail_transfer(&mut self, obstacle: Obstacle) {
+        self.close_transfer();
+        if let Some(transfer) = self.transfer() {
+            transfer.failure = Some(obstacle);
+            self.outbox.request_report();
+        }
+    }
+
+    fn pause_slots(&mut self, slots: Option<SlotSet>) {
+        if self.moves.pause.is_some() {
+            self.pauses.wake_clients();
+        }
+        let holds_until = Some(self.now.after(HOLD_MAX));
+        self.moves.pause = slots.map(|slots| Box::new(SlotPause { slots, holds_until }));
+        restrict_expiry(self.keyspace, self.is_linearizable, self.moves.paused_slots());
+    }
+
+    /// Does the timed work of a move, at the beginning of a turn.
+    pub fn tick(&mut self) {
+        let now = self.now;
+        if let Some(pause) = &mut self.moves.pause
+            && pause.holds_until.is_some_and(|until| until <= now)
+        {
+            pause.holds_until = None;
+            self.pauses.wake_clients();
+            self.fail_transfer(Obstacle::Pause);
+        }
+        if self.transfer().is_some_and(|transfer| now.since(transfer.active_at) >= STALL_MAX) {
+            self.fail_transfer(Obstacle::Stall);
+        }
+        self.continue_import();
+    }
+}
+
+impl Cluster {
     /// Whether a command must wait for the new owner of a slot. A write or script without keys may touch any slot.
-    pub fn is_held_by_move(&self, args: Arguments<'_>, state: &StoreState) -> bool {
-        let Some(member) = &state.cluster else { return false };
-        let pause = member.paused.as_ref();
+    pub fn holds_for_move(&self, session: &Session, args: Arguments<'_>) -> bool {
+        let Some(member) = self.shard() else { return false };
+        let pause = member.moves.pause.as_ref();
         let Some(pause) = pause.filter(|pause| pause.holds_until.is_some()) else { return false };
         let is_held = |command: &Command, args: Arguments<'_>| match command.keys_in(args).first() {
-            None if state.is_linearizable() && reads_keyspace(command) => true,
+            None if self.is_linearizable() && reads_keyspace(command) => true,
             Some((key, _)) => {
                 args.get(*key).is_some_and(|key| pause.slots.contains(slots::slot(key)))
             }
@@ -247,7 +314,7 @@ impl Session {
         crate::commands::resolve(args).is_ok_and(|command| {
             is_held(command, args)
                 || command.name == "exec"
-                    && self.queued().any(|(command, args)| is_held(command, args.borrow()))
+                    && session.queued().any(|(command, args)| is_held(command, args.borrow()))
         })
     }
 }

@@ -1,22 +1,17 @@
-//! Slot map, lease and role, as the store receives them. The store does not know who has decided them.
+//! Slot map, lease and role, as the store receives them from its bus.
 
 use super::{ClusterView, Redirect};
 use crate::{
     Store,
-    commands::run_internally,
     pause::{Pause, PauseSource},
-    role::Role,
-    state::StoreState,
+    role::Assignment,
 };
 use base::Instant;
-use keyspace::{ClientId, CommandError, Database, Reply, Subscription};
+use keyspace::{ClientId, CommandError, Reply, Subscription};
 use slots::{Publication, SlotSet, StoreId, StoreReport};
 use std::sync::Arc;
 
-/// Maximum number of keys that are deleted from lost slots in one turn.
-const DELETED_KEYS: usize = 1000;
-
-/// An instruction of the cluster to one of its stores.
+/// An instruction of the cluster bus to its store.
 #[derive(Debug)]
 pub enum Order {
     /// Use this slot map, and its lease.
@@ -58,19 +53,19 @@ impl Store {
     pub fn obey(&mut self, order: Order) {
         match order {
             Order::Reopened(view) => self.return_to_bus(view),
-            _ if self.state.shard().is_some() => {}
-            Order::Sealed => self.state.note_seal(),
-            Order::Map(view) => self.follow_slot_map(view),
+            _ if self.state.cluster.shard().is_some() => {}
+            Order::Sealed => self.note_seal(),
+            Order::Map(view) => self.apply_slot_map(view),
             Order::Follow { primary, address } => {
-                if let Some(member) = &mut self.state.cluster {
-                    member.primary = Some(primary);
+                if let Some((manual, _)) = self.state.cluster.manual_mut() {
+                    manual.primary = Some(primary);
                 }
-                self.state.assign_role(Role::replica_of(address));
+                self.state.assign_role(Assignment::replica_of(address));
             }
-            Order::Lead => self.state.assign_role(Role::Primary),
+            Order::Lead => self.state.assign_role(Assignment::Primary),
             Order::DeleteKeys(slots) => {
-                if let Some(member) = &mut self.state.cluster {
-                    member.lose_slots(&slots);
+                if let Some((manual, view)) = self.state.cluster.manual_mut() {
+                    manual.lose_slots(&slots, &view.map);
                 }
             }
             Order::PauseWrites(until) => {
@@ -86,7 +81,7 @@ impl Store {
                 self.report_to_cluster();
             }
             Order::Publish { publication, sharded } => {
-                if let Some(bus) = self.state.bus() {
+                if let Some(bus) = self.state.cluster.bus() {
                     bus.take_publication(&publication);
                 }
                 let Publication { channel, message } = publication;
@@ -95,8 +90,8 @@ impl Store {
             }
             Order::Report => self.report_to_cluster(),
             Order::CommandsDone(count) => {
-                if let Some(member) = &mut self.state.cluster {
-                    member.commands_done = count;
+                if let Some((manual, _)) = self.state.cluster.manual_mut() {
+                    manual.confirm_commands(count);
                 }
             }
         }
@@ -114,7 +109,7 @@ impl Store {
         // While a script or `MIGRATE` is running, the offset is not final, because both can still add changes to the stream.
         let is_final = !self.state.has_running_command();
         let pause = pause.filter(|pause| pause.until > now && is_final);
-        let Some(bus) = self.state.bus() else { return };
+        let Some(bus) = self.state.cluster.bus() else { return };
         bus.report(StoreReport {
             offset: status.offset,
             primary_contact: status.primary_contact,
@@ -124,14 +119,17 @@ impl Store {
 
     /// Switches to the newest slot map. Redirects blocked clients whose keys have moved, and ends the subscriptions to
     /// sharded channels whose slots have moved.
-    pub(super) fn follow_slot_map(&mut self, view: Arc<ClusterView>) {
+    pub(super) fn apply_slot_map(&mut self, view: Arc<ClusterView>) {
         // A `CLUSTER` command returns its view at once, so an older one can arrive after it.
-        if let Some(member) = self.state.cluster.as_mut().filter(|it| view.number > it.view.number)
+        if let Some(member) =
+            self.state.cluster.member.as_mut().filter(|it| view.number > it.view.number)
         {
             member.view = view;
         }
-        self.state.clear_regained_slots();
-        let Some(member) = &mut self.state.cluster else { return };
+        if let Some((manual, view)) = self.state.cluster.manual_mut() {
+            manual.clear_regained_slots(&view.map, &mut self.state.keyspace);
+        }
+        let Some(member) = self.state.cluster.member() else { return };
         let keyspace = &mut self.state.keyspace;
         let waiting: Vec<(ClientId, Redirect)> = keyspace
             .waiting_keys()
@@ -160,35 +158,5 @@ impl Store {
                 reply.integer(session.subscriptions.count(Subscription::Shard));
             });
         }
-    }
-}
-
-impl StoreState {
-    /// Deletes up to `DELETED_KEYS` keys from the slots that this store has lost.
-    pub fn delete_lost_keys(&mut self) {
-        let Some(member) = self.cluster.as_ref().filter(|_| !self.keyspace.is_loading) else {
-            return;
-        };
-        let slots = member.foreign_slots();
-        let mut left = DELETED_KEYS;
-        for slot in slots.iter() {
-            left -= self.delete_keys(slot, left);
-            if left == 0 {
-                return;
-            }
-        }
-        if let Some(member) = &mut self.cluster {
-            member.lost_slots = SlotSet::default();
-        }
-    }
-
-    /// Deletes up to `max` keys of a slot. Returns their number.
-    pub fn delete_keys(&mut self, slot: u16, max: usize) -> usize {
-        let keys: Vec<Box<[u8]>> = self.keyspace.slot_keys(slot).take(max).map(Box::from).collect();
-        for key in &keys {
-            run_internally(&mut self.keyspace, Database::FIRST, &[b"unlink", key]);
-        }
-        self.keyspace.serve_waiting();
-        keys.len()
     }
 }

@@ -113,19 +113,21 @@ impl Session {
         args: Arguments<'_>,
         state: &mut StoreState,
     ) -> Result<Option<u16>, Redirect> {
-        let Some(member) = &state.cluster else { return Ok(None) };
+        if state.cluster.member.is_none() {
+            return Ok(None);
+        }
         let mut request = Request::default();
         if command.name == "exec" {
             self.queued().for_each(|(command, args)| request.add(command, args.borrow()));
             // Even an empty transaction shows whether a watched key has changed.
-            request.uses_keys |= self.watched_bytes > 0 && state.is_linearizable();
+            request.uses_keys |= self.watched_bytes > 0 && state.cluster.is_linearizable();
         } else {
             request.add(command, args);
         }
         let is_library_change = changes_libraries(command)
             || command.name == "exec" && self.queued().any(|(it, _)| changes_libraries(it));
         if is_library_change {
-            member.check_library_change()?;
+            state.cluster.check_library_change(&state.role)?;
         }
         self.check_request(request, state)
     }
@@ -146,7 +148,8 @@ impl Session {
         mut request: Request<'_>,
         state: &mut StoreState,
     ) -> Result<Option<u16>, Redirect> {
-        let StoreState { cluster: Some(member), keyspace, .. } = state else { return Ok(None) };
+        let StoreState { cluster, keyspace, role, .. } = state;
+        let Some(member) = &mut cluster.member else { return Ok(None) };
         request.access.asking |= self.asking == Asking::Present;
         if let Some(first_view) = &self.first_write_view {
             return member.check_after_write(first_view, request, keyspace);
@@ -156,9 +159,9 @@ impl Session {
         let is_read = request.uses_keys && !request.access.writes;
         if member.is_standalone {
             let access = (request.uses_keys, request.access.writes);
-            member.check_standalone(client, access, now)?;
+            member.check_standalone(client, access, role, now)?;
             if is_read {
-                member.admit_read(client, self.reads_replica, now)?;
+                member.admit_read(client, self.reads_replica, role, now)?;
             }
             return Ok(None);
         }
@@ -178,9 +181,9 @@ impl Session {
             if slot.is_none() && member.may_have_stale_slots() {
                 return Err(Redirect::Moving);
             }
-            member.admit_read(client, self.reads_replica, now)?;
+            member.admit_read(client, self.reads_replica, role, now)?;
         }
-        if request.access.writes && member.lacks_replica() {
+        if request.access.writes && role.lacks_replica() {
             return Err(member.no_replica());
         }
         // Every write needs the write lease, even `FLUSHALL` and a write to a slot that is being
@@ -240,7 +243,7 @@ impl Member {
             request.access.several_keys = request.keys.iter().any(|key| *key != request.keys[0]);
             self.route(map, request, keyspace)?;
         }
-        let flushes = request.access.writes && self.paused.is_some();
+        let flushes = request.access.writes && self.paused_slots().is_some();
         let shows_stale_slots = request.reads_all_slots && self.may_have_stale_slots();
         if shows_stale_slots || slot.map_or(flushes, |slot| self.is_paused(slot)) {
             return Err(Redirect::Moving);

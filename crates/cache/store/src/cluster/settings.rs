@@ -1,6 +1,6 @@
 //! Settings of the cluster bus for `CONFIG GET` and `CONFIG SET`, under the names that Redis uses.
 
-use super::Member;
+use super::Cluster;
 use base::{Duration, Now};
 use slots::Settings;
 use std::collections::BTreeMap;
@@ -86,10 +86,11 @@ impl ClusterRow {
     }
 }
 
-impl Member {
+impl Cluster {
     /// Present values of all settings of the cluster.
     pub fn settings(&self) -> BTreeMap<&'static str, String> {
-        let endpoint = ("cluster-preferred-endpoint-type", self.endpoint.name().to_owned());
+        let Some(member) = self.member() else { return BTreeMap::new() };
+        let endpoint = ("cluster-preferred-endpoint-type", member.endpoint.name().to_owned());
         let mut values = BTreeMap::from([endpoint]);
         let Some(settings) = self.current_settings() else {
             values.insert("cluster-require-full-coverage", yes_no(false));
@@ -107,12 +108,12 @@ impl Member {
 
     /// `None` without a bus.
     pub fn current_settings(&self) -> Option<Settings> {
-        Some(self.bus().ok()?.read(|bus| bus.settings().clone()))
+        Some(self.bus()?.read(|bus| bus.settings().clone()))
     }
 
     /// Passes `settings` to the cluster bus if they differ from the current settings.
     pub fn configure(&self, now: Now, settings: Settings) {
-        if let Ok(bus) = self.bus()
+        if let Some(bus) = self.bus()
             && Some(&settings) != self.current_settings().as_ref()
         {
             bus.change(|bus| bus.configure(now, settings));

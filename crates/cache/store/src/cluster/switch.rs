@@ -10,20 +10,20 @@
 //! The nodes file decides where a restarted store begins: with a sealed bus, it serves nothing until its node has a current map.
 
 use super::{
-    Authority, ClusterBus, ClusterView,
-    lease::LEASE_WAIT,
-    shard::{ShardMember, run_of},
+    Cluster, ClusterBus, ClusterView, lease::LEASE_WAIT, manual::ManualMember, member::Authority,
+    shard::ShardMember,
 };
 use crate::{
     Store,
-    accounts::{AccountOperation, AccountReply, AccountRequest, STORE_ITSELF},
+    accounts::{AccountOperation, AccountReply, AccountRequest, Accounts, STORE_ITSELF},
     pause::{Pause, PauseSource},
-    role::Role,
+    replication::Replication,
+    role::{Assignment, RoleState},
     state::StoreState,
 };
 use base::{Instant, LogIndex, Now};
 use edge::Password;
-use shards::{BusMember, Consent, Mode, Order, Position, Report, StoreName, Switch, Veto};
+use shards::{BusMember, Consent, Mode, Order, Position, Report, Run, StoreName, Switch, Veto};
 use slots::{Bus, NodeDescription, NodeFlags, SlotSet};
 use std::{mem, sync::Arc};
 
@@ -40,9 +40,10 @@ enum SwitchState {
 }
 
 /// A store that has a bus, whether or not it follows it.
-pub(crate) struct Switcher {
+pub(super) struct Switcher {
     bus: Arc<ClusterBus>,
     name: StoreName,
+    run: Run,
     state: SwitchState,
     is_loaded: bool,
     /// Whether the store has obeyed the newest order.
@@ -69,12 +70,13 @@ struct Answer {
 }
 
 impl Switcher {
-    pub fn new(bus: Arc<ClusterBus>, name: StoreName) -> Self {
+    pub fn new(bus: Arc<ClusterBus>, name: StoreName, run: Run) -> Self {
         let state =
             if bus.read(Bus::sealed).is_some() { SwitchState::Map(None) } else { SwitchState::Bus };
         Self {
             bus,
             name,
+            run,
             state,
             is_loaded: false,
             has_map: false,
@@ -168,85 +170,101 @@ impl Switcher {
         let releases = self.order.as_ref()?.view.map.switches.released.values();
         releases.filter(|it| Some(it.index.0) > sealed).find_map(|it| it.nodes_file(id))
     }
-}
 
-impl StoreState {
-    pub fn switcher(&self) -> Option<&Switcher> {
-        self.cluster.as_ref()?.switcher.as_deref()
-    }
-
-    pub(super) fn switcher_mut(&mut self) -> Option<&mut Switcher> {
-        self.cluster.as_mut()?.switcher.as_deref_mut()
-    }
-
-    /// Called when the files are read. Keys with a position belong to the map, so a new bus must not claim their slots.
-    pub fn choose_authority(&mut self, position: Option<Position>) {
-        let now = self.now;
-        let Some(switcher) = self.switcher_mut() else { return };
-        switcher.is_loaded = true;
-        if position.is_some() && switcher.state == SwitchState::Bus && switcher.is_unused() {
-            switcher.bus.change(|bus| bus.seal(now, 0));
-            self.follow_map(None);
+    pub fn check_invariants(&self, obeys_node: bool) {
+        let follows_map = matches!(self.state, SwitchState::Map(_) | SwitchState::Reopening { .. });
+        assert_eq!(obeys_node, follows_map, "a store obeys either its bus or its node");
+        if matches!(self.state, SwitchState::Sealed | SwitchState::Map(_)) {
+            assert!(self.bus.read(Bus::sealed).is_some(), "a store leaves only a sealed bus");
         }
-    }
-
-    /// Keeps the slot map of the bus for redirects, but without its lease.
-    fn follow_map(&mut self, since: Option<Instant>) {
-        let member = self.cluster.as_mut().expect("only a cluster member switches");
-        let switcher = member.switcher.as_mut().expect("only a store with a bus switches");
-        switcher.state = SwitchState::Map(since);
-        member.authority =
-            Authority::Node(Box::new(ShardMember::new(switcher.name, &self.facts.run_id)));
-        member.view = ClusterView::of_map(member.view.map.clone(), member.view.number);
-        member.primary = None;
-        member.lost_slots = SlotSet::default();
-        self.role.cancel_pending();
-    }
-
-    pub fn check_switch_invariants(&self) {
-        let Some(switcher) = self.switcher() else { return };
-        let follows_map =
-            matches!(switcher.state, SwitchState::Map(_) | SwitchState::Reopening { .. });
-        assert_eq!(self.shard().is_some(), follows_map, "a store obeys either its bus or its node");
-        if matches!(switcher.state, SwitchState::Sealed | SwitchState::Map(_)) {
-            assert!(switcher.bus.read(Bus::sealed).is_some(), "a store leaves only a sealed bus");
-        }
-    }
-
-    pub(super) fn note_seal(&mut self) {
-        if let Some(switcher) = self.switcher_mut().filter(|it| it.state == SwitchState::Sealing) {
-            switcher.state = SwitchState::Sealed;
-            self.pauses.set(PauseSource::Handover, Some(Pause::WRITES), &mut self.keyspace);
-        }
-    }
-
-    /// The report of a store that follows its bus, if one is due. It has no position, so it wins no election.
-    pub(super) fn take_bus_report(&mut self) -> Option<Report> {
-        let switcher = self.cluster.as_mut()?.switcher.as_mut()?;
-        mem::take(&mut switcher.wants_report).then(|| Report {
-            run: run_of(&self.facts.run_id),
-            order: switcher.order.as_ref().map_or(0, |order| order.number),
-            switch: switcher.answer(),
-            ..Report::default()
-        })
     }
 
     /// Asks the node to check the password for primaries, once for each release.
-    fn begin_login_check(&mut self) {
-        let Some(switcher) = self.switcher().filter(|it| it.login_check.is_none()) else { return };
-        let Some(release) = switcher.question().filter(|it| !it.is_adoption) else { return };
-        let Some((user, password)) = self.replication.login.clone() else { return };
-        let check = LoginCheck { switch: release.id, result: None };
-        if let Some(switcher) = self.switcher_mut() {
-            switcher.login_check = Some(check);
+    fn begin_login_check(&mut self, replication: &Replication, accounts: &mut Accounts) {
+        if self.login_check.is_some() {
+            return;
         }
-        self.accounts.ask_node(AccountRequest {
+        let Some(release) = self.question().filter(|it| !it.is_adoption) else { return };
+        let Some((user, password)) = replication.login.clone() else { return };
+        self.login_check = Some(LoginCheck { switch: release.id, result: None });
+        accounts.ask_node(AccountRequest {
             client: STORE_ITSELF,
             // A failure must not count against the address of a client.
             address: "0.0.0.0:0".into(),
             operation: AccountOperation::Login { user, password: Password(password) },
             authorization: None,
         });
+    }
+
+    /// Describes this store for a switch, or vetoes it. `may_replicate` says whether its user could follow a primary on the bus.
+    fn consent(
+        &self,
+        switch: &Switch,
+        shard: Option<&ShardMember>,
+        role: &RoleState,
+        may_replicate: bool,
+    ) -> Result<BusMember, Veto> {
+        let NodeDescription { id, mut address, hostname, primary, mut slots, .. } = self.myself();
+        if switch.is_adoption && self.state == SwitchState::Map(None) {
+            return Err(Veto::Restarted);
+        } else if switch.is_adoption {
+            self.check_bus(switch)?;
+        } else if let Some(shard) = shard {
+            if !may_replicate {
+                return Err(Veto::NoLogin);
+            }
+            if let Some(Err(veto)) = self.login_check.as_ref().and_then(|check| check.result) {
+                return Err(veto);
+            }
+            let ip = |store: &StoreName| shard.topology.node(*store).address.ip;
+            let refused = switch.stores.iter().filter_map(ip).find(|ip| !self.bus.allows(*ip));
+            if let Some(ip) = refused {
+                return Err(Veto::NotAllowed(ip));
+            }
+            address.ip = ip(&self.name);
+            slots =
+                role.leading().and(shard.shard()).map(|(_, it)| it.slot_set()).unwrap_or_default();
+        }
+        Ok(BusMember {
+            id: id.to_bytes(),
+            ip: address.ip,
+            ports: (address.port, address.bus_port),
+            hostname,
+            primary: primary.map(slots::StoreId::to_bytes),
+            slots: slots.ranges().collect(),
+        })
+    }
+
+    /// The report of a store that follows its bus, if one is due. It has no position, so it wins no election.
+    pub fn take_report(&mut self) -> Option<Report> {
+        mem::take(&mut self.wants_report).then(|| Report {
+            run: self.run,
+            order: self.order.as_ref().map_or(0, |order| order.number),
+            switch: self.answer(),
+            ..Report::default()
+        })
+    }
+}
+
+impl Cluster {
+    /// Called when the files are read. Keys with a position belong to the map, so a new bus must not claim their slots.
+    pub fn choose_authority(&mut self, position: Option<Position>, role: &mut RoleState, now: Now) {
+        let Some(switcher) = self.switcher_mut() else { return };
+        switcher.is_loaded = true;
+        if position.is_some() && switcher.state == SwitchState::Bus && switcher.is_unused() {
+            switcher.bus.change(|bus| bus.seal(now, 0));
+            self.pass_to_node(None, role);
+        }
+    }
+
+    /// Keeps the slot map of the bus for redirects, but without its lease.
+    fn pass_to_node(&mut self, since: Option<Instant>, role: &mut RoleState) {
+        let member = self.member.as_mut().expect("only a cluster member switches");
+        let switcher = member.switcher.as_mut().expect("only a store with a bus switches");
+        switcher.state = SwitchState::Map(since);
+        member.authority = Authority::Node(Box::new(ShardMember::new(switcher.name, switcher.run)));
+        member.view = ClusterView::of_map(member.view.map.clone(), member.view.number);
+        role.cancel_pending();
     }
 
     /// Records the node's reply about the password for primaries.
@@ -263,43 +281,29 @@ impl StoreState {
         });
     }
 
-    fn consent(&self, switcher: &Switcher, switch: &Switch) -> Result<Consent, Veto> {
-        let NodeDescription { id, mut address, hostname, primary, mut slots, .. } =
-            switcher.myself();
-        if switch.is_adoption && switcher.state == SwitchState::Map(None) {
-            return Err(Veto::Restarted);
-        } else if switch.is_adoption {
-            switcher.check_bus(switch)?;
-        } else if let Some(shard) = self.shard() {
-            let rights = self.replication.user().and_then(|user| self.accounts.rights(user));
-            if self.facts.login && !rights.is_some_and(|it| it.allow_reading_all_keys(b"psync")) {
-                return Err(Veto::NoLogin);
-            }
-            if let Some(Err(veto)) = switcher.login_check.as_ref().and_then(|check| check.result) {
-                return Err(veto);
-            }
-            let ip = |store: &StoreName| shard.topology.node(*store).address.ip;
-            let refused = switch.stores.iter().filter_map(ip).find(|ip| !switcher.bus.allows(*ip));
-            if let Some(ip) = refused {
-                return Err(Veto::NotAllowed(ip));
-            }
-            address.ip = ip(&switcher.name);
-            slots =
-                shard.leading().and(shard.shard()).map(|(_, it)| it.slot_set()).unwrap_or_default();
+    /// Reports the answer if the log is durable far enough.
+    pub fn confirm_switch(&mut self, durable: u64) {
+        let Some(switcher) = self.switcher_mut() else { return };
+        let Some(answer) = &mut switcher.answer else { return };
+        if answer.awaited.is_some_and(|end| end <= durable) {
+            answer.awaited = None;
+            switcher.wants_report = true;
+            self.request_report();
         }
-        let member = BusMember {
-            id: id.to_bytes(),
-            ip: address.ip,
-            ports: (address.port, address.bus_port),
-            hostname,
-            primary: primary.map(slots::StoreId::to_bytes),
-            slots: slots.ranges().collect(),
-        };
-        Ok(Consent { member, position: self.position() })
     }
 }
 
 impl Store {
+    /// Stops writes, because the nodes file now has the seal.
+    pub(super) fn note_seal(&mut self) {
+        let StoreState { cluster, pauses, keyspace, .. } = &mut self.state;
+        if let Some(switcher) = cluster.switcher_mut().filter(|it| it.state == SwitchState::Sealing)
+        {
+            switcher.state = SwitchState::Sealed;
+            pauses.set(PauseSource::Handover, Some(Pause::WRITES), keyspace);
+        }
+    }
+
     /// Whether the next step of a switch is due, as soon as no reply waits.
     pub(crate) fn awaits_quiet(&self) -> bool {
         let is_due = |it: &Switcher| {
@@ -309,9 +313,9 @@ impl Store {
                     && it.question().is_some()
                     && it.login_check.as_ref().is_none_or(|check| check.result.is_some())
         };
-        self.state.switcher().is_some_and(is_due)
+        self.state.cluster.switcher().is_some_and(is_due)
             && !self.state.has_running_command()
-            && self.state.cluster.as_ref().is_some_and(|member| !member.has_unconfirmed())
+            && self.state.cluster.member().is_some_and(|member| !member.has_unconfirmed())
     }
 
     /// Takes the next step towards the mode of the last order. Called before the log of a turn is written.
@@ -319,7 +323,9 @@ impl Store {
         let now = self.state.now;
         let is_empty = self.state.keyspace.is_empty();
         let is_quiet = !holds_replies && self.awaits_quiet();
-        let Some(switcher) = self.state.switcher_mut().filter(|it| it.is_loaded) else { return };
+        let Some(switcher) = self.state.cluster.switcher_mut().filter(|it| it.is_loaded) else {
+            return;
+        };
         let Some(order) = &switcher.order else { return };
         let Some(mode) = order.mode else { return };
         let version = order.view.map.version;
@@ -347,25 +353,30 @@ impl Store {
     }
 
     fn leave_bus(&mut self, order: Order) {
-        self.state.follow_map(Some(self.state.now.instant));
-        self.state.continue_bus_stream();
+        let state = &mut self.state;
+        state.cluster.pass_to_node(Some(state.now.instant), &mut state.role);
+        state.flush_log();
+        state.replication.convert_bus_stream();
+        state.begin_at(None);
+        state.lease_handler().expect("the node decides now").take_over_from_bus();
         self.obey_node(order);
         self.advance_switch(false);
     }
 
     pub(super) fn return_to_bus(&mut self, view: Arc<ClusterView>) {
-        let Some(member) = &mut self.state.cluster else { return };
+        let Some(member) = &mut self.state.cluster.member else { return };
         let Some(switcher) = &mut member.switcher else { return };
         let SwitchState::Reopening { is_released } = switcher.state else { return };
         switcher.state = SwitchState::Bus;
-        member.authority = Authority::Bus(switcher.bus.clone());
-        member.view = view.clone();
+        let mut manual = ManualMember::new(switcher.bus.clone());
         if is_released && view.map.primary.is_none() {
-            member.lose_slots(&self.state.keyspace.foreign_slots());
+            manual.lose_slots(&self.state.keyspace.foreign_slots(), &view.map);
         }
+        member.authority = Authority::Bus(Box::new(manual));
+        member.view = view.clone();
         self.state.keyspace.own_slots(&SlotSet::all());
-        self.state.follow_consistency();
-        self.state.replication.asked_offset = None;
+        self.state.cluster.apply_policy(&mut self.state.keyspace);
+        self.state.replication.confirm_every_write(false);
         self.state.pauses.set(PauseSource::Lease, None, &mut self.state.keyspace);
         let pause = Pause { until: self.state.now.instant.after(LEASE_WAIT), only_writes: true };
         self.state.pauses.set(
@@ -373,39 +384,37 @@ impl Store {
             view.map.has_slots().then_some(pause),
             &mut self.state.keyspace,
         );
-        let role = if view.map.primary.is_some() { Role::Waiting } else { Role::Primary };
+        let role =
+            if view.map.primary.is_some() { Assignment::Waiting } else { Assignment::Primary };
         self.state.assign_role(role);
-        if !is_released && self.state.switcher().is_some_and(Switcher::is_unused) {
-            self.state.adopt_slots();
+        if !is_released && self.state.cluster.switcher().is_some_and(Switcher::is_unused) {
+            self.state.cluster.adopt_slots(&self.state.keyspace, self.state.now);
         }
-        self.follow_slot_map(view);
+        self.apply_slot_map(view);
     }
 
     /// Answers the open switch. Called after the log of a turn is written. `sync` makes it durable, and returns its end.
     pub(crate) fn answer_switch(&mut self, holds_replies: bool, sync: impl FnOnce() -> u64) {
-        self.state.begin_login_check();
-        let Some(switcher) = self.state.switcher() else { return };
+        if let Some(switcher) = self.state.cluster.switcher_mut() {
+            switcher.begin_login_check(&self.state.replication, &mut self.state.accounts);
+        }
+        let Some(switcher) = self.state.cluster.switcher() else { return };
         let Some(switch) = switcher.question() else { return };
         if holds_replies || !self.awaits_quiet() {
             return;
         }
-        let result = self.state.consent(switcher, switch);
+        let StoreState { cluster, role, replication, accounts, facts, .. } = &self.state;
+        let rights = replication.user().and_then(|user| accounts.rights(user));
+        let may_replicate =
+            !facts.login || rights.is_some_and(|it| it.allow_reading_all_keys(b"psync"));
+        let result = switcher
+            .consent(switch, cluster.shard(), role, may_replicate)
+            .map(|member| Consent { member, position: self.state.position() });
         let has_keys = result.as_ref().is_ok_and(|consent| consent.position.is_some());
         let end = if has_keys { sync() } else { 0 };
         let answer = Answer { switch: switch.id, result, awaited: Some(end) };
-        if let Some(switcher) = self.state.switcher_mut() {
+        if let Some(switcher) = self.state.cluster.switcher_mut() {
             switcher.answer = Some(answer);
-        }
-    }
-
-    /// Reports the answer if the log is durable far enough.
-    pub(crate) fn confirm_switch(&mut self, durable: u64) {
-        let Some(switcher) = self.state.switcher_mut() else { return };
-        let Some(answer) = &mut switcher.answer else { return };
-        if answer.awaited.is_some_and(|end| end <= durable) {
-            answer.awaited = None;
-            switcher.wants_report = true;
-            self.state.request_report();
         }
     }
 }

@@ -26,6 +26,11 @@ impl Topology {
         shards.filter_map(|(id, shard)| Some((id, shard, shard.primary?.store)))
     }
 
+    /// The primary of the only shard, by the present map.
+    pub(super) fn single_primary(&self) -> Option<StoreName> {
+        Some(self.view.single_shard(self.me.node)?.1.primary?.store)
+    }
+
     pub fn node(&self, store: StoreName) -> ShardNode {
         let node = self.view.nodes.get(&store.node);
         let shard = self.view.map.shard_of(store);

@@ -46,9 +46,9 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
 ];
 
 /// Returns the store's state as a cluster member, or an error for the client if the store is not in a cluster.
-fn member<'c>(context: &'c mut Context<'_, '_>) -> Result<&'c mut Member, CommandError> {
+fn member<'c>(context: &'c Context<'_, '_>) -> Result<&'c Member, CommandError> {
     let name = context.text(1).to_lowercase();
-    context.state.cluster.as_mut().ok_or_else(|| {
+    context.state.cluster.member().ok_or_else(|| {
         CommandError::Other(
             format!("ERR unknown command 'cluster|{name}': {}", refused::SINGLE_NODE).into(),
         )
@@ -66,8 +66,4 @@ fn parse_id(text: &[u8]) -> Result<StoreId, CommandError> {
         let text = super::shown(text);
         CommandError::Other(format!("ERR Unknown node {text}").into())
     })
-}
-
-fn refuse(error: slots::CommandError) -> CommandError {
-    CommandError::Other(format!("ERR {error}").into())
 }

@@ -2,7 +2,7 @@
 
 use super::{Context, Handler};
 use crate::{
-    cluster::{ClusterRow, Member, parse_yes_no, yes_no},
+    cluster::{ClusterRow, parse_yes_no, yes_no},
     error_counts::ErrorCounts,
     replication::KEY_EVENTS,
     state::StoreState,
@@ -114,14 +114,17 @@ const NUMBERS: [Number; 13] = [
     Number {
         name: "repl-ping-replica-period",
         range: 1..=i32::MAX as i64,
-        get: |state| state.replication.ping_interval.as_secs() as i64,
-        set: |state, value| state.set_ping_interval(Duration::from_secs(value as u64)),
+        get: |state| state.replication.ping_interval().as_secs() as i64,
+        set: |state, value| {
+            let interval = Duration::from_secs(value as u64);
+            state.replication.set_ping_interval(interval, &state.pauses, state.now.instant);
+        },
     },
     Number {
         name: "repl-backlog-size",
         range: 16 * 1024..=1 << 40,
-        get: |state| state.replication.backlog.bytes_max() as i64,
-        set: |state, value| state.replication.backlog.choose_size(value as usize),
+        get: |state| state.replication.backlog().bytes_max() as i64,
+        set: |state, value| state.replication.resize_backlog(value as usize),
     },
     Number {
         name: "slowlog-log-slower-than",
@@ -166,7 +169,7 @@ fn values(state: &StoreState) -> BTreeMap<&'static str, String> {
         WITHOUT_EFFECT.iter().map(|(name, value)| (*name, (*value).to_owned())).collect();
     values.extend(state.config.overrides.clone());
     values.extend(NUMBERS.iter().map(|number| (number.name, (number.get)(state).to_string())));
-    let databases = if state.is_sharded() { 1 } else { keyspace::DATABASES };
+    let databases = if state.cluster.is_sharded() { 1 } else { keyspace::DATABASES };
     values.insert("databases", databases.to_string());
     values.insert("maxclients", state.statistics.usage().connections_max.to_string());
     let (limit, policy) = state.keyspace.memory_limit();
@@ -180,7 +183,7 @@ fn values(state: &StoreState) -> BTreeMap<&'static str, String> {
     values.insert("appendfsync", state.persistence.sync_policy().to_owned());
     values.insert("save", String::new());
     values.insert("cluster-enabled", yes_no(state.answers_as_cluster()));
-    values.extend(state.cluster.iter().flat_map(Member::settings));
+    values.extend(state.cluster.settings());
     values
 }
 
@@ -217,7 +220,7 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let selects_events = changed.iter().any(|(name, _)| name == KEY_EVENTS);
     context.state.config.record(changed);
     if selects_events {
-        context.state.replicate_key_events();
+        context.state.replication.replicate_key_events(&context.state.role, &context.state.config);
     }
     context.reply.ok();
     Ok(())
@@ -225,7 +228,7 @@ fn set(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 fn parse_eviction(state: &StoreState, value: &str) -> Result<EvictionPolicy, &'static str> {
     let policy = EvictionPolicy::parse(value).ok_or("argument must be an eviction policy")?;
-    if policy != EvictionPolicy::NoEviction && state.is_linearizable() {
+    if policy != EvictionPolicy::NoEviction && state.cluster.is_linearizable() {
         return Err("a linearizable cache evicts no keys");
     }
     Ok(policy)
@@ -242,7 +245,7 @@ pub(crate) fn configure(
     let mut limit = state.keyspace.memory_limit();
     let mut overrides = state.config.overrides.clone();
     let mut numbers: Vec<(&Number, i64)> = Vec::new();
-    let mut cluster = state.cluster.as_ref().and_then(Member::current_settings);
+    let mut cluster = state.cluster.current_settings();
     let mut changed = Vec::new();
     for (name, value) in pairs {
         let failed = |reason: &str| set_error(&name, reason);
@@ -288,8 +291,8 @@ pub(crate) fn configure(
     }
     state.config.overrides = overrides;
     state.replication.guards.serves_stale = serves_stale;
-    if let (Some(settings), Some(member)) = (cluster, &state.cluster) {
-        member.configure(state.now, settings);
+    if let Some(settings) = cluster {
+        state.cluster.configure(state.now, settings);
     }
     for (number, value) in numbers {
         (number.set)(state, value);

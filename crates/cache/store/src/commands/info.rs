@@ -1,6 +1,6 @@
 //! `INFO`, with the sections and fields that monitoring tools read.
 
-use super::{Context, Handler, replication};
+use super::{Context, Handler};
 use crate::{
     persistence::{SaveRequest, SaveStatus},
     session::Session,
@@ -25,7 +25,9 @@ const SECTIONS: &[Section] = &[
     ("Memory", |context| lines(memory(context))),
     ("Persistence", |context| lines(persistence(context))),
     ("Stats", |context| lines(statistics(context))),
-    ("Replication", |context| lines(replication::info(context))),
+    ("Replication", |context| {
+        lines(context.state.replication.info(&context.state.role, context.state.now.instant))
+    }),
     ("CPU", |context| lines(cpu(context))),
     ("Modules", |_| String::new()),
     (COMMAND_STATISTICS, command_statistics),
@@ -113,7 +115,7 @@ fn memory(context: &Context<'_, '_>) -> Fields {
     let (limit, policy) = context.state.keyspace.memory_limit();
     let peak = context.state.statistics.peak_bytes(used);
     let resident = context.state.statistics.usage().resident_bytes as usize;
-    let backlog = &context.state.replication.backlog;
+    let backlog = context.state.replication.backlog();
     vec![
         ("used_memory", used.to_string()),
         ("used_memory_human", human(used)),
@@ -212,7 +214,7 @@ fn statistics(context: &Context<'_, '_>) -> Fields {
     let [_, keys, items, prefixes] = context.state.tracking.counts();
     let lookups = context.state.keyspace.lookups();
     let [commands, input, output] = context.state.statistics.rates();
-    let syncs = context.state.replication.counts;
+    let syncs = context.state.replication.sync_counts();
     let traffic = context.state.statistics.traffic();
     let pubsub = &context.state.keyspace.pubsub;
     vec![

@@ -81,7 +81,7 @@ fn measure(state: &StoreState) -> Vec<(String, Statistic)> {
     let used = state.keyspace.heap_size();
     let peak = state.statistics.peak_bytes(used);
     let resident = state.statistics.usage().resident_bytes;
-    let backlog = state.replication.backlog.bytes() as usize;
+    let backlog = state.replication.backlog().bytes() as usize;
     let clients = state.clients.memory_bytes();
     let unwritten = state.persistence.status().pending_bytes as usize;
     let parts = [

@@ -1,13 +1,8 @@
 //! Channels: subscriptions, messages, and `PUBSUB`.
 
 use super::{Context, Handler};
-use crate::subscriptions::check_names;
+use crate::{state::StoreState, subscriptions::check_names};
 use keyspace::{CommandError, Subscription};
-use slots::Publication;
-
-/// Maximum combined size of a channel name and a message in a cluster. Both must fit into one frame of the cluster bus,
-/// together with the frame's other fields.
-const MESSAGE_BYTES_MAX: usize = slots::PUBLISH_BYTES_MAX - (1 << 20);
 
 /// Maximum number of different patterns of a store. Each message is matched against all of them.
 const PATTERNS_MAX: usize = 65_536;
@@ -104,23 +99,11 @@ fn unsubscribe(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), 
 fn publish(context: &mut Context<'_, '_>, kind: Subscription) -> Result<(), CommandError> {
     let channel = &context.args[1];
     let message = &context.args[2];
-    context.state.check_channel(channel)?;
-    let is_member = context.state.cluster.is_some();
-    if is_member && channel.len() + message.len() > MESSAGE_BYTES_MAX {
-        return Err(
-            "ERR the message is too long for the other stores of the cluster: send at most 15 MiB"
-                .into(),
-        );
-    }
-    let receivers = context.state.keyspace.pubsub.publish(kind, channel, message);
-    if let Some(bus) = context.state.bus() {
-        let publication = Publication { channel: channel.into(), message: message.into() };
-        let now = context.state.now;
-        bus.publish(now, publication, kind == Subscription::Shard);
-    } else if let Some(shard) = context.state.shard_mut().filter(|_| kind != Subscription::Shard) {
-        shard.publish(channel, message);
-    } else {
-        context.state.replicate_message(context.args);
+    let StoreState { cluster, keyspace, replication, role, now, .. } = &mut *context.state;
+    cluster.check_publication(channel, message)?;
+    let receivers = keyspace.pubsub.publish(kind, channel, message);
+    if !cluster.forward(kind, channel, message, *now) {
+        replication.replicate_message(context.args, role);
     }
     context.reply.integer(receivers as i64);
     Ok(())

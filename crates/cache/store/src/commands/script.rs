@@ -73,14 +73,14 @@ pub(super) fn run(
         None => state.scripts.flags(script).unwrap_or_default(),
     };
     check_flags(flags, only_reads)?;
-    if flags.refuses_cluster && state.is_sharded() {
+    if flags.refuses_cluster && state.cluster.is_sharded() {
         return Err("ERR Can not run script on cluster, 'no-cluster' flag is set.".into());
     }
     if flags.are_declared && !flags.is_read_only {
         state.check_write()?;
     }
     if !flags.allows_stale {
-        state.replication.check_freshness()?;
+        state.replication.check_freshness(&state.role)?;
     }
     flags.ignores_memory_limit |= session.caller.ignores_memory_limit;
     if flags.are_declared && !flags.is_read_only && !flags.ignores_memory_limit {

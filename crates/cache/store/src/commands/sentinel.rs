@@ -35,15 +35,13 @@ struct Group {
 
 /// `None` until the cache has its first primary.
 fn group(context: &Context<'_, '_>) -> Result<Option<Group>, CommandError> {
-    let member = context.state.cluster.as_ref().filter(|it| it.is_standalone);
-    let (member, own) = member.zip(context.state.shard()).ok_or(CommandError::from(NO_SENTINEL))?;
-    let topology = &own.topology;
-    let view = &own.topology.view;
+    let (member, topology) = context.state.cluster.sentinel_group().ok_or(NO_SENTINEL)?;
+    let view = &topology.view;
     let Some((_, shard)) = view.single_shard(topology.me.node) else { return Ok(None) };
     let Some(primary) = shard.primary.map(|it| it.store) else { return Ok(None) };
     // A store that is cut off receives neither failure reports nor the map with the next primary.
     let serves = if primary == topology.me {
-        member.view.has_lease(context.state.now.instant)
+        context.state.cluster.has_lease(context.state.now.instant)
     } else {
         view.nodes.get(&primary.node).is_some_and(|node| node.is_up)
     };

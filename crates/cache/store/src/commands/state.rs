@@ -82,7 +82,7 @@ fn reset(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// `SELECT NUMBER`
 fn select(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let number = context.integer(1)?;
-    if number != 0 && context.state.is_sharded() {
+    if number != 0 && context.state.cluster.is_sharded() {
         return Err("ERR SELECT is not allowed in cluster mode".into());
     }
     context.session.caller.database = Database::new(number)?;

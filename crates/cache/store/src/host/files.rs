@@ -9,10 +9,11 @@ use super::{
 };
 use crate::{
     Store,
-    cluster::{Mark, last_copy, loaded::LoadedKeys},
+    cluster::loaded::LoadedKeys,
     disk_space::DiskUse,
     persistence::SaveRequest,
-    replication::{LogProgress, LogStage},
+    replication::{LogProgress, LogStage, Mark},
+    state::StoreState,
 };
 use aof::{Directory, Error, Recovery};
 use base::{Duration, Instant, Rng};
@@ -97,29 +98,22 @@ impl Files {
         let mark = recovery.mark().and_then(Mark::parse);
         let loaded_keys = LoadedKeys::of(&recovery);
         let position = loaded_keys.map(LoadedKeys::position);
-        // A store that has crashed right after sealing its bus has not consented, and returns to the bus.
-        let needs_mark = store.state.shard().is_some() && store.state.switcher().is_none();
-        if mark.is_none() && needs_mark && !store.state.keyspace.is_empty() {
-            return Err(Error::Unmarked);
-        }
-        store.state.check_databases()?;
+        store.state.cluster.check_files(mark.is_some(), &store.state.keyspace)?;
         let has_keys = !store.state.keyspace.is_empty();
         // An error here, such as a full disk, is not fatal: the store serves the keys that it has read, and refuses writes.
         let writer = recovery.finish(setup.rng.next_u64() as u32);
-        store.state.choose_authority(position);
+        store.state.cluster.choose_authority(position, &mut store.state.role, store.state.now);
         store.end_loading();
         store.state.begin_at(position);
-        store.state.replication.database = mark.map(|mark| mark.1).unwrap_or_default();
-        if let Some(shard) = store.state.shard_mut() {
-            shard.loaded_keys = loaded_keys;
-        }
+        store.state.replication.restore_database(mark);
+        store.state.cluster.note_loaded_keys(loaded_keys);
         store.state.advance_role();
         let keys = store.state.keyspace.len() as u64;
         outputs.push_back(Output::Notice(Notice::Loaded { keys, read_bytes, cut_bytes }));
         let is_always = setup.persist == Persist::Always;
         let mut log = Log {
             is_always,
-            mark: mark.filter(|_| store.state.shard().is_some()),
+            mark: mark.filter(|_| store.state.cluster.marks_files()),
             stored: position.filter(|_| has_keys),
             ..Log::default()
         };
@@ -193,7 +187,7 @@ impl Files {
         let Self::Open(log) = self else { return DiskState::Working };
         if log.has_failed || log.is_disk_full {
             DiskState::Failed
-        } else if log.is_replacing || store.replaces_files() {
+        } else if log.is_replacing || store.state.replication.replaces_files() {
             DiskState::Replacing
         } else if log
             .waits_since
@@ -281,9 +275,7 @@ pub(super) struct Log {
 impl Log {
     fn take_report(&mut self, store: &mut Store, report: DiskReport) {
         let DiskReport { mut status, written, durable, wants_base, last_copy } = report;
-        if let Some(member) = store.state.shard_mut() {
-            member.aside.take_if(|request| Some(request.name.as_str()) == last_copy.as_deref());
-        }
+        store.state.cluster.note_kept_copy(last_copy.as_deref());
         self.written = self.written.max(written);
         self.durable = durable;
         self.has_failed = status.error.is_some();
@@ -299,7 +291,7 @@ impl Log {
     }
 
     fn note_stored(&mut self, store: &Store) {
-        if !self.has_failed && !self.is_replacing && !store.replaces_files() {
+        if !self.has_failed && !self.is_replacing && !store.state.replication.replaces_files() {
             self.has_other_keys = false;
             let position = self.mark.and_then(|mark| mark.0).or(self.stored);
             self.stored = position.filter(|_| !store.state.keyspace.is_empty());
@@ -307,10 +299,10 @@ impl Log {
     }
 
     fn append(&mut self, store: &Store, bytes: Vec<u8>, now: Instant, outputs: &mut Outputs) {
-        self.is_linearizable = store.state.is_linearizable();
-        self.awaits_replacement = store.replaces_files();
+        self.is_linearizable = store.state.cluster.is_linearizable();
+        self.awaits_replacement = store.state.replication.replaces_files();
         let changes = store.changes();
-        let is_replica = store.replication().is_replica;
+        let is_replica = store.state.role.is_replica();
         // Added up until the turn is confirmed, because a stalled turn comes here again.
         let is_again = self.is_stalled;
         self.has_changed =
@@ -323,7 +315,8 @@ impl Log {
         }
         let was_replica = mem::replace(&mut self.is_replica, is_replica);
         self.confirms_changes = !(is_replica && was_replica) || is_again && self.confirms_changes;
-        let mark = store.state.mark();
+        let StoreState { cluster, replication, role, keyspace, .. } = &store.state;
+        let mark = cluster.marks_files().then(|| replication.mark(role, keyspace));
         let has_moved = mem::replace(&mut self.mark, mark) != mark;
         if bytes.is_empty() && !has_moved {
             return;
@@ -358,11 +351,13 @@ impl Log {
         if store.is_running_script() {
             return;
         }
-        if store.replaces_files() {
+        if store.state.replication.replaces_files() {
             self.retry_at = now.after(RETRY_INTERVAL);
             // The replacement is a new base. If it waited for a requested one, neither would ever begin.
             store.state.persistence.cancel_rewrite();
-            if !store.is_saving(SaveRequest::Base) && store.begin_replacement() {
+            if !store.is_saving(SaveRequest::Base)
+                && store.state.replication.begin_replacement(&store.state.keyspace)
+            {
                 self.awaits_replacement = false;
                 self.has_other_keys = true;
                 self.replace(store, outputs);
@@ -420,14 +415,7 @@ impl Log {
         self.unsynced.clear();
         // A retry after a disk error can write the same keys again. Then nothing is overwritten.
         let overwritten = self.stored.filter(|_| self.has_other_keys);
-        let map = store.state.shard().map(|shard| &shard.topology.view.map);
-        let aside = map.zip(overwritten).and_then(|(map, files)| last_copy::set_aside(map, files));
-        let mut dropped_slots = store.state.shard().and_then(|shard| shard.aside.clone());
-        // The last attempt may have failed at the copy of a loss that is acknowledged by now.
-        if let Some((request, map)) = dropped_slots.as_mut().zip(map) {
-            request.protected = last_copy::protected(map);
-        }
-        let aside = dropped_slots.or(aside);
+        let aside = store.state.cluster.copy_to_keep(overwritten);
         self.push(Job::Replace(Box::new(store.snapshot(SaveRequest::Base)), aside), outputs);
     }
 

@@ -76,7 +76,8 @@ impl FullSyncs {
         while let Some(FullSync { client, mut snapshot, mark }) = store.begin_full_sync() {
             begin(client, Box::new(std::iter::from_fn(move || snapshot.next_part())), mark);
         }
-        if let Some((client, slots)) = store.begin_export() {
+        if let Some((client, slots)) = store.state.open_move().and_then(|mut it| it.begin_export())
+        {
             begin(client, Box::new(slots), CHECK.to_owned());
         }
     }
@@ -119,7 +120,9 @@ impl FullSyncs {
             let mut piece = mem::take(&mut encoding.piece);
             let has_more = encoding.snapshot.is_some();
             if has_more {
-                transfer.due = now.after(store.state.export_delay(*client, piece.len()));
+                let delay =
+                    store.state.open_move().map(|mut it| it.export_delay(*client, piece.len()));
+                transfer.due = now.after(delay.unwrap_or_default());
                 store.continue_full_sync(*client);
                 outputs.push_back(Output::Encode(encoding));
             } else {

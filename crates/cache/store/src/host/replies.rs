@@ -9,7 +9,9 @@
 //! neither, so the replicas write their disks while the primary does.
 
 use super::{Output, files::Durability};
-use crate::{Store, cluster::Barrier, pushes::SHARED_BYTES_MIN, store::Outgoing};
+use crate::{
+    Store, cluster::Barrier, pushes::SHARED_BYTES_MIN, state::StoreState, store::Outgoing,
+};
 use base::{Budget, Duration, Instant, RequestId, Reservation};
 use edge::CacheReply;
 use keyspace::ClientId;
@@ -246,7 +248,8 @@ impl Replies {
 
     /// Time at which the oldest reply stops waiting for its commit.
     pub fn deadline(&self, store: &Store) -> Option<Instant> {
-        let oldest = self.behind_barrier.front().filter(|_| store.state.is_linearizable())?;
+        let oldest =
+            self.behind_barrier.front().filter(|_| store.state.cluster.is_linearizable())?;
         Some(oldest.since.after(COMMIT_WAIT_MAX))
     }
 
@@ -262,14 +265,15 @@ impl Replies {
     /// Releases the earlier replies that no longer wait. Then releases or holds the replies of this turn.
     pub fn confirm(&mut self, store: &mut Store, disk: Durability, now: Instant) {
         let has_lease = store.has_write_lease(now);
-        let barrier = store.barrier(has_lease);
+        let StoreState { cluster, role, replication, .. } = &mut store.state;
+        let barrier = cluster.barrier(has_lease, role, replication);
         if has_lease {
-            store.state.note_acknowledged(barrier.reached);
+            role.acknowledge(barrier.reached.min(replication.offset()));
         }
-        let is_linearizable = store.state.is_linearizable();
+        let is_linearizable = store.state.cluster.is_linearizable();
         let mut progress = Progress { now, disk, barrier, has_lease, is_linearizable };
         if is_linearizable || self.awaits_script {
-            self.follow_script(store, &mut progress);
+            self.hold_for_script(store, &mut progress);
         }
         if self.holds_any() || !self.barred.is_empty() {
             // The queue `log` goes first: a client's replies in it are older than its replies in `behind_barrier`.
@@ -280,7 +284,7 @@ impl Replies {
             }
         }
         let mut writers = store.confirm_writes(has_lease);
-        let barred = store.take_barred(&writers);
+        let barred = store.state.cluster.take_barred(&writers, &store.state.role);
         self.barred.extend(barred.into_iter().filter(|_| progress.bars_writes()));
         // While older replies wait, newer ones must not overtake them.
         let holds = !self.log.is_empty() || disk.awaited > 0 && !is_linearizable;
@@ -312,7 +316,7 @@ impl Replies {
     }
 
     /// Lets replies wait for the end of a script that has written, and then for the commit of its changes.
-    fn follow_script(&mut self, store: &Store, progress: &mut Progress) {
+    fn hold_for_script(&mut self, store: &Store, progress: &mut Progress) {
         if store.is_running_script() && store.state.keyspace.log_len() > 0 {
             self.awaits_script = true;
             progress.barrier.needed = AFTER_SCRIPT;

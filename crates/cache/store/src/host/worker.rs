@@ -2,9 +2,9 @@
 
 use super::{Notice, Persist};
 use crate::{
-    cluster::{Mark, loaded::durable_note},
+    cluster::loaded::durable_note,
     persistence::{FilesStatus, SaveRequest, SaveStatus},
-    replication::LogStage,
+    replication::{LogStage, Mark},
 };
 use aof::{BaseWriter, Directory, Error, LogWriter, SetAside};
 use base::{Duration, Instant, Now, Rng};

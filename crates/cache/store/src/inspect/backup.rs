@@ -5,7 +5,7 @@
 //! * A snapshot has only slots that the store serves under a valid lease when it is taken. It stays valid if they move later.
 //! * A batch runs only if the store serves all its keys. So the client can send a refused one elsewhere.
 
-use crate::{state::StoreState, store::Store};
+use crate::{cluster::Cluster, role::RoleState, scripts::Scripts, state::StoreState, store::Store};
 use base::{Duration, Instant};
 use bytes::BytesMut;
 use edge::{BatchPiece, BatchResult, ExportPart, ExportRequest, KeysRefusal};
@@ -113,6 +113,29 @@ impl Backups {
         self.batch = Some(Batch { id: piece.id, commands, ends_at });
         Ok(None)
     }
+
+    /// Takes a snapshot of those slots in a range that the store serves.
+    fn snapshot(
+        &self,
+        (first, last): (u16, u16),
+        cluster: &Cluster,
+        keyspace: &Keyspace,
+        now: Instant,
+    ) -> Result<Export, KeysRefusal> {
+        if self.exports.len() >= EXPORTS_MAX {
+            return Err(not_serving("it takes part in two other backups"));
+        }
+        if !cluster.has_lease(now) {
+            return Err(not_serving("it has no lease"));
+        }
+        let slots: SlotSet = (first..=last).filter(|slot| cluster.serves_whole(*slot)).collect();
+        if slots.is_empty() {
+            return Err(not_serving("the slots are moving, or belong to another store"));
+        }
+        let keys = slots.iter().map(|slot| keyspace.slot_len(slot) as u64).sum();
+        let writer = keyspace.copy_slots(&slots);
+        Ok(Export { slots, keys, writer, unsent: BytesMut::new(), next_part: 0, ends_at: now })
+    }
 }
 
 impl Export {
@@ -145,68 +168,46 @@ fn keys_of<'a>(args: Arguments<'a>) -> Option<impl Iterator<Item = &'a [u8]>> {
     (count > 1 || KEY_COMMANDS.iter().any(is)).then(|| args.iter_from(first).take(count))
 }
 
-impl StoreState {
-    /// Whether this store has all keys of a slot, and no other store can change them.
-    fn serves_whole(&self, slot: u16) -> bool {
-        self.cluster.as_ref().is_none_or(|it| it.view.map.serves(slot) && !it.is_paused(slot))
+/// The keys must not be those of half a script, or of half a file.
+fn check_idle(scripts: &Scripts, keyspace: &Keyspace) -> Result<(), KeysRefusal> {
+    if scripts.is_running() {
+        return Err(not_serving("it runs a script"));
     }
+    if keyspace.is_loading { Err(not_serving("it loads its keys")) } else { Ok(()) }
+}
 
-    /// The keys must not be those of half a script, or of half a file.
-    fn check_idle(&self) -> Result<(), KeysRefusal> {
-        if self.scripts.is_running() {
-            return Err(not_serving("it runs a script"));
-        }
-        if self.keyspace.is_loading { Err(not_serving("it loads its keys")) } else { Ok(()) }
-    }
-
-    fn begin_backup(&self, (first, last): (u16, u16)) -> Result<Export, KeysRefusal> {
-        self.check_idle()?;
-        if self.backups.exports.len() >= EXPORTS_MAX {
-            return Err(not_serving("it takes part in two other backups"));
-        }
-        if self.cluster.as_ref().is_some_and(|it| !it.view.has_lease(self.now.instant)) {
-            return Err(not_serving("it has no lease"));
-        }
-        let slots: SlotSet = (first..=last).filter(|slot| self.serves_whole(*slot)).collect();
-        if slots.is_empty() {
-            return Err(not_serving("the slots are moving, or belong to another store"));
-        }
-        let keys = slots.iter().map(|slot| self.keyspace.slot_len(slot) as u64).sum();
-        let writer = self.keyspace.copy_slots(&slots);
-        let ends_at = self.now.instant;
-        Ok(Export { slots, keys, writer, unsent: BytesMut::new(), next_part: 0, ends_at })
-    }
-
-    fn check_batch(&self, mut commands: &[u8]) -> Result<(), KeysRefusal> {
-        let invalid =
-            || KeysRefusal::Failed("the batch has a command that no backup has".to_owned());
-        let mut spans = Vec::new();
-        while !commands.is_empty() {
-            let (args, length) =
-                read_command(commands, &mut spans).ok().flatten().ok_or_else(invalid)?;
-            commands = &commands[length..];
-            if &args[0] == b"SELECT" && self.is_sharded() {
-                let why = "the backup has keys outside of database 0, which only the mode single can take";
-                return Err(KeysRefusal::Failed(why.to_owned()));
-            } else if &args[0] == b"SELECT" {
-                continue;
-            } else if loads_library(args) {
-                if self.cluster.as_ref().is_some_and(|it| it.check_library_change().is_err()) {
-                    return Err(not_serving("its slots are moving, or it has none"));
-                }
-                continue;
+fn check_batch(
+    mut commands: &[u8],
+    cluster: &Cluster,
+    role: &RoleState,
+) -> Result<(), KeysRefusal> {
+    let invalid = || KeysRefusal::Failed("the batch has a command that no backup has".to_owned());
+    let mut spans = Vec::new();
+    while !commands.is_empty() {
+        let (args, length) =
+            read_command(commands, &mut spans).ok().flatten().ok_or_else(invalid)?;
+        commands = &commands[length..];
+        if &args[0] == b"SELECT" && cluster.is_sharded() {
+            let why =
+                "the backup has keys outside of database 0, which only the mode single can take";
+            return Err(KeysRefusal::Failed(why.to_owned()));
+        } else if &args[0] == b"SELECT" {
+            continue;
+        } else if loads_library(args) {
+            if cluster.check_library_change(role).is_err() {
+                return Err(not_serving("its slots are moving, or it has none"));
             }
-            let mut slots = keys_of(args).ok_or_else(invalid)?.map(slots::slot);
-            let slot =
-                slots.next().filter(|first| slots.all(|it| it == *first)).ok_or_else(invalid)?;
-            if !self.serves_whole(slot) {
-                return Err(not_serving(&format!(
-                    "slot {slot} is moving, or belongs to another store"
-                )));
-            }
+            continue;
         }
-        Ok(())
+        let mut slots = keys_of(args).ok_or_else(invalid)?.map(slots::slot);
+        let slot = slots.next().filter(|first| slots.all(|it| it == *first)).ok_or_else(invalid)?;
+        if !cluster.serves_whole(slot) {
+            return Err(not_serving(&format!(
+                "slot {slot} is moving, or belongs to another store"
+            )));
+        }
     }
+    Ok(())
 }
 
 impl Store {
@@ -217,7 +218,13 @@ impl Store {
         let ExportRequest { id, part, slots } = request;
         let state = &mut self.state;
         if part == 0 && !state.backups.exports.contains_key(&id) {
-            let export = state.begin_backup(slots)?;
+            check_idle(&state.scripts, &state.keyspace)?;
+            let export = state.backups.snapshot(
+                slots,
+                &state.cluster,
+                &state.keyspace,
+                state.now.instant,
+            )?;
             state.backups.exports.insert(id, export);
         }
         let export = state.backups.exports.get_mut(&id).filter(|it| it.next_part == part);
@@ -234,10 +241,10 @@ impl Store {
     pub(super) fn import_keys(&mut self, piece: &BatchPiece) -> Result<BatchResult, KeysRefusal> {
         if let Some(commands) = self.state.backups.add_piece(piece, self.state.now.instant)? {
             self.check_operator_write().map_err(KeysRefusal::NotServing)?;
-            self.state.check_batch(&commands)?;
+            check_batch(&commands, &self.state.cluster, &self.state.role)?;
             // An empty batch only asks for the state, which a script does not hinder.
             if !commands.is_empty() {
-                self.state.check_idle()?;
+                check_idle(&self.state.scripts, &self.state.keyspace)?;
                 let before = self.state.keyspace.libraries().clone();
                 let result = self.run_batch(&commands);
                 self.state.audit_libraries(&before, &piece.user, &piece.address, "import");
@@ -245,7 +252,7 @@ impl Store {
             }
         }
         let StoreState { facts, replication, keyspace, .. } = &self.state;
-        let history = format!("{}-{}", facts.run_id, replication.id);
+        let history = format!("{}-{}", facts.run_id, replication.id());
         Ok(BatchResult { history, keys: keyspace.len() as u64 })
     }
 

@@ -1,29 +1,27 @@
 //! Describes the store, the other members of its Redis Cluster, and their hash slots for operators.
 
-use crate::{
-    cluster::{Authority, Member},
-    state::StoreState,
-    store::Store,
-};
+use crate::{Facts, cluster::Cluster, replication::LinkStatus, store::Store};
+use base::Instant;
 use edge::{
     CacheRequest, KeyOrSlot, KeyRedirect, OwnerChange, SlotState, StoreDescription, StoreHealth,
     StoreOverview, WriteObstacle,
 };
+use keyspace::Keyspace;
 use slots::{Bus, KeyAccess, KeysPresent, NodeDescription, NodeFlags, Route, SLOTS, StoreId};
 
 impl Store {
     pub(super) fn store_state(&self) -> StoreOverview {
         let status = self.status();
-        let progress = self.state.shard_progress();
-        let Some(member) = &self.state.cluster else {
+        let progress = self.state.cluster.progress(&self.state.replication, &self.state.keyspace);
+        let Some(member) = self.state.cluster.member() else {
             return StoreOverview {
                 status,
-                myself: self.state.describe_single(),
+                myself: describe_single(&self.state.facts),
                 others: Vec::new(),
                 progress,
             };
         };
-        let me = member.view.map.me;
+        let me = member.map().me;
         let nodes = member.nodes();
         let others =
             nodes.iter().filter(|node| node.id != me && !node.flags.any(NodeFlags::HANDSHAKE));
@@ -41,13 +39,11 @@ impl Store {
             KeyOrSlot::Slot(slot) => *slot,
         };
         let state = &self.state;
-        let mut overview = match &state.cluster {
-            Some(Member { authority: Authority::Bus(bus), .. }) => {
-                bus.read(|bus| slot_in_cluster(bus, slot))
-            }
-            Some(member) => {
+        let mut overview = match state.cluster.member().map(|member| (member, member.bus())) {
+            Some((_, Some(bus))) => bus.read(|bus| slot_in_cluster(bus, slot)),
+            Some((member, None)) => {
                 let owner = member.nodes().into_iter().find(|node| node.slots.contains(slot));
-                let is_mine = member.view.map.is_mine(slot);
+                let is_mine = member.map().is_mine(slot);
                 SlotState {
                     slot,
                     owner: owner.as_ref().map(describe),
@@ -56,7 +52,7 @@ impl Store {
                 }
             }
             None => {
-                let owner = Some(state.describe_single());
+                let owner = Some(describe_single(&state.facts));
                 SlotState { slot, owner, is_mine: true, ..SlotState::default() }
             }
         };
@@ -72,11 +68,12 @@ impl Store {
     fn write_obstacles(&self) -> impl Iterator<Item = WriteObstacle> {
         let state = &self.state;
         let status = self.status();
-        let link = state.replication.link.as_ref();
+        let link = state.role.link_status();
+        let primary = link.as_ref().map(LinkStatus::shown_address);
         let obstacles = [
             (!status.has_lease(state.now.instant)).then_some(WriteObstacle::NoLease),
             state.keyspace.is_loading.then_some(WriteObstacle::Loading),
-            link.map(|link| WriteObstacle::Replica(format!("{}:{}", link.host, link.port))),
+            primary.map(|(host, port)| WriteObstacle::Replica(format!("{host}:{port}"))),
             state.persistence.status().error.as_ref().map(|it| WriteObstacle::Disk(it.to_string())),
             state
                 .persistence
@@ -92,40 +89,41 @@ impl Store {
     }
 }
 
-impl StoreState {
-    /// Returns a redirect if an operator requests a key that this store does not serve. Routing is the same as for Redis clients.
-    pub(super) fn redirect_operator(&mut self, request: &CacheRequest) -> Option<KeyRedirect> {
-        let member = self.cluster.as_ref()?;
-        let (key, writes) = match request {
-            CacheRequest::Key { key, .. } => (key.as_bytes(), false),
-            CacheRequest::Set { key, .. } => (key.as_bytes(), true),
-            _ => return None,
-        };
-        let slot = slots::slot(key);
-        let is_here = self.keyspace.contains(key);
-        // An operator's request is sent to all stores. A store that is importing the key's slot
-        // answers only if the request is a read and the key has already arrived.
-        let access = KeyAccess { slot, writes, asking: is_here && !writes, ..KeyAccess::default() };
-        let present = || if is_here { KeysPresent::All } else { KeysPresent::None };
-        let other = |id| find(&member.nodes(), id);
-        match member.view.map.route(access, present) {
-            Route::Local if !member.may_read(self.now.instant) => {
-                Some(KeyRedirect::ClusterDown(slot))
-            }
-            Route::Local => None,
-            Route::Moved(owner) => Some(KeyRedirect::Moved(slot, other(owner.id))),
-            Route::Ask(target) => Some(KeyRedirect::Migrating(slot, other(target.id))),
-            Route::SlotUnassigned => Some(KeyRedirect::Unassigned(slot)),
-            Route::ClusterDown => Some(KeyRedirect::ClusterDown(slot)),
-            Route::TryAgain => unreachable!("the request has one key"),
-        }
+/// Returns a redirect if an operator requests a key that this store does not serve. Routing is the same as for Redis clients.
+pub(super) fn redirect(
+    request: &CacheRequest,
+    cluster: &Cluster,
+    keyspace: &mut Keyspace,
+    now: Instant,
+) -> Option<KeyRedirect> {
+    let member = cluster.member()?;
+    let (key, writes) = match request {
+        CacheRequest::Key { key, .. } => (key.as_bytes(), false),
+        CacheRequest::Set { key, .. } => (key.as_bytes(), true),
+        _ => return None,
+    };
+    let slot = slots::slot(key);
+    let is_here = keyspace.contains(key);
+    // An operator's request is sent to all stores. A store that is importing the key's slot
+    // answers only if the request is a read and the key has already arrived.
+    let access = KeyAccess { slot, writes, asking: is_here && !writes, ..KeyAccess::default() };
+    let present = || if is_here { KeysPresent::All } else { KeysPresent::None };
+    let other = |id| find(&member.nodes(), id);
+    match member.map().route(access, present) {
+        Route::Local if !member.may_read(now) => Some(KeyRedirect::ClusterDown(slot)),
+        Route::Local => None,
+        Route::Moved(owner) => Some(KeyRedirect::Moved(slot, other(owner.id))),
+        Route::Ask(target) => Some(KeyRedirect::Migrating(slot, other(target.id))),
+        Route::SlotUnassigned => Some(KeyRedirect::Unassigned(slot)),
+        Route::ClusterDown => Some(KeyRedirect::ClusterDown(slot)),
+        Route::TryAgain => unreachable!("the request has one key"),
     }
+}
 
-    fn describe_single(&self) -> StoreDescription {
-        let address = format!(":{}", self.facts.port);
-        let slots = vec![(0, SLOTS as u16 - 1)];
-        StoreDescription { address, slots, ..StoreDescription::default() }
-    }
+fn describe_single(facts: &Facts) -> StoreDescription {
+    let address = format!(":{}", facts.port);
+    let slots = vec![(0, SLOTS as u16 - 1)];
+    StoreDescription { address, slots, ..StoreDescription::default() }
 }
 
 fn slot_in_cluster(bus: &Bus, slot: u16) -> SlotState {

@@ -15,9 +15,9 @@ const BLOCK_BYTES: usize = 64 << 10;
 #[derive(Debug)]
 pub(crate) struct Backlog {
     /// Whether the stream is recorded. False until the store has had a replica or a primary.
-    pub is_active: bool,
+    pub(super) is_active: bool,
     /// Offset of the end of the stream.
-    pub end: u64,
+    pub(super) end: u64,
     /// Size that is kept for replicas that reconnect.
     bytes_max: usize,
     /// Whether an operator or a client has chosen that size.
@@ -42,6 +42,10 @@ impl Default for Backlog {
 }
 
 impl Backlog {
+    pub fn is_active(&self) -> bool {
+        self.is_active
+    }
+
     pub fn bytes_max(&self) -> usize {
         self.bytes_max
     }

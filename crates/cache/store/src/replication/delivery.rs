@@ -5,7 +5,7 @@
 //! stores of the same shard. The limits apply separately to the replication user, so that other users cannot lock it out.
 
 use super::{Replica, ReplicaState, Replication};
-use crate::{Store, state::StoreState};
+use crate::{Store, clients::Clients};
 use keyspace::{ClientId, CommandError};
 use std::{collections::BTreeMap, rc::Rc};
 
@@ -63,21 +63,19 @@ impl Replication {
         }
         self.turn_end = self.backlog.end;
     }
-}
 
-impl StoreState {
     /// The replicas that can take more of the stream now, each with the offset at which it continues.
-    fn ready_replicas(&self) -> impl Iterator<Item = (ClientId, u64)> {
-        self.replication.replicas.iter().filter_map(|(client, replica)| {
-            let sent = replica.sent.filter(|sent| *sent < self.replication.backlog.end)?;
-            let session = self.clients.get(*client)?;
+    fn ready_replicas(&self, clients: &Clients) -> impl Iterator<Item = (ClientId, u64)> {
+        self.replicas.iter().filter_map(|(client, replica)| {
+            let sent = replica.sent.filter(|sent| *sent < self.backlog.end)?;
+            let session = clients.get(*client)?;
             (replica.state == ReplicaState::Online && !session.is_congested)
                 .then_some((*client, sent))
         })
     }
 
-    pub(super) fn has_stream_to_send(&self) -> bool {
-        self.ready_replicas().next().is_some()
+    pub(super) fn has_stream_to_send(&self, clients: &Clients) -> bool {
+        self.ready_replicas(clients).next().is_some()
     }
 }
 
@@ -94,7 +92,9 @@ impl Store {
         self.state.replication.drop_lagging_replicas();
         // Replicas at the same offset also share an incomplete block.
         let mut parts = BTreeMap::new();
-        for (client, mut sent) in self.state.ready_replicas().collect::<Vec<_>>() {
+        for (client, mut sent) in
+            self.state.replication.ready_replicas(&self.state.clients).collect::<Vec<_>>()
+        {
             let end = self.state.replication.backlog.end.min(sent + TURN_BYTES_MAX);
             while sent < end {
                 let backlog = &self.state.replication.backlog;

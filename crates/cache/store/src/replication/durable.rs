@@ -1,7 +1,9 @@
 //! `WAIT`, `WAITAOF` and commits: how far the own disk and the disks of the replicas have come.
 
-use super::ReplicaState;
-use crate::{Store, state::StoreState};
+use super::{ReplicaState, Replication};
+use crate::role::RoleState;
+use base::Instant;
+use keyspace::Keyspace;
 use std::collections::VecDeque;
 
 /// Maximum number of turns whose offsets a replica remembers until their fsync. Further ones are confirmed together.
@@ -59,45 +61,51 @@ impl LogProgress {
     }
 }
 
-impl StoreState {
+impl Replication {
     /// Number of replicas that have the stream on disk up to an offset.
     pub(crate) fn durable_replicas(&self, offset: u64) -> usize {
-        let online =
-            self.replication.replicas.values().filter(|it| it.state == ReplicaState::Online);
+        let online = self.replicas.values().filter(|it| it.state == ReplicaState::Online);
         online.filter(|it| it.durable_offset >= Some(offset)).count()
     }
 
     /// Whether the log has reached `stage` up to `end`, or else with all writes so far.
-    pub(crate) fn has_logged(&self, stage: LogStage, end: Option<u64>) -> bool {
-        let has_news = self.keyspace.log_len() > 0 || !self.replication.taken.is_empty();
+    pub(crate) fn has_logged(
+        &self,
+        stage: LogStage,
+        end: Option<u64>,
+        keyspace: &Keyspace,
+    ) -> bool {
+        let has_news = keyspace.log_len() > 0 || !self.taken.is_empty();
         let is_enough = |log: LogProgress| {
             end.or((!has_news).then_some(log.end)).is_some_and(|end| end <= log.at(stage))
         };
-        self.replication.log.is_some_and(is_enough)
+        self.log.is_some_and(is_enough)
     }
-}
 
-impl Store {
     /// Called after the log of a turn is written. `log` is `None` while nothing can become durable. Returns the stage
     /// for which a client has begun to wait.
-    pub(crate) fn follow_disk(&mut self, log: Option<LogProgress>) -> Option<LogStage> {
-        let is_linearizable = self.state.is_linearizable();
-        let replication = &mut self.state.replication;
-        let log = log.filter(|_| !replication.replaces_files);
-        let before = std::mem::replace(&mut replication.log, log);
+    pub(crate) fn note_log_progress(
+        &mut self,
+        log: Option<LogProgress>,
+        role: &mut RoleState,
+        is_linearizable: bool,
+        now: Instant,
+    ) -> Option<LogStage> {
+        let log = log.filter(|_| !self.replaces_files);
+        let before = std::mem::replace(&mut self.log, log);
         let reached = |log: Option<LogProgress>| log.map(|it| (it.written, it.durable));
-        replication.has_offsets |= reached(before) != reached(log) && !replication.waits.is_empty();
+        self.has_offsets |= reached(before) != reached(log) && !self.waits.is_empty();
         let log = log?;
-        if let Some(link) = replication.link.as_mut().filter(|link| link.is_online()) {
-            let has_advanced = link.durable.advance(log, replication.backlog.end);
+        if let Some(link) = role.link_mut().filter(|link| link.is_online()) {
+            let has_advanced = link.durable.advance(log, self.backlog.end);
             if has_advanced && is_linearizable {
-                link.send_offset(replication.backlog.end, self.state.now.instant);
+                link.send_offset(self.backlog.end, now);
             }
         }
         let mut wanted = None;
-        for wait in replication.waits.iter_mut().filter(|wait| wait.log_end.is_none()) {
+        for wait in self.waits.iter_mut().filter(|wait| wait.log_end.is_none()) {
             wait.log_end = Some(log.end);
-            replication.has_offsets = true;
+            self.has_offsets = true;
             wanted = wanted.max(Some(wait.stage));
         }
         wanted

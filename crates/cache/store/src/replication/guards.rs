@@ -1,7 +1,7 @@
 //! Settings that make a store refuse commands while it has too few replicas, or no connection to its primary.
 
 use super::{ReplicaState, Replication};
-use crate::state::NO_REPLICAS;
+use crate::{role::RoleState, state::NO_REPLICAS};
 use base::{Duration, Instant};
 use keyspace::CommandError;
 
@@ -40,8 +40,8 @@ impl Replication {
     }
 
     /// Refuses a command if this store is a replica without a connection to its primary, and `serves_stale` is false.
-    pub fn check_freshness(&self) -> Result<(), CommandError> {
-        if self.guards.serves_stale || self.link.as_ref().is_none_or(|link| link.is_online()) {
+    pub fn check_freshness(&self, role: &RoleState) -> Result<(), CommandError> {
+        if self.guards.serves_stale || !role.is_stale() {
             return Ok(());
         }
         Err("MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'."

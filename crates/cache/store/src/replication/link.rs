@@ -1,10 +1,17 @@
 //! The connection from a replica to its primary. Here, "the file" is the RDB file with all keys that the primary sends
 //! in a full synchronisation.
 
-use super::{ReplicationEvent, durable::DurableOffset, transfer::Transfer};
-use crate::{Store, state::StoreState};
+mod handler;
+
+use super::{Replication, ReplicationEvent, durable::DurableOffset, transfer::Transfer};
+use crate::{
+    Store,
+    cluster::{Identity, MoveHandler},
+    state::StoreState,
+};
 use base::{Duration, Instant};
-use keyspace::{ClientId, Database, LogError, LogReader, write_command};
+use handler::LinkHandler;
+use keyspace::{ClientId, Database, LogReader, write_command};
 use shards::{Epoch, StoreName};
 use slots::StoreId;
 use std::mem;
@@ -20,8 +27,6 @@ const RETRY_UNSUPPORTED: Duration = Duration::from_secs(60);
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Interval at which a replica reports its offset to the primary. As in Redis.
 const OFFSET_INTERVAL: Duration = Duration::from_secs(1);
-/// Maximum length of a reply during the handshake with the primary.
-const LINE_BYTES_MAX: usize = 64 * 1024;
 /// Version that the replica announces in `REPLCONF version`. A Valkey 9 primary sends hashes with expiring fields only
 /// to replicas that announce at least this version.
 const VALKEY_VERSION: &[u8] = b"9.0.0";
@@ -44,8 +49,46 @@ pub(crate) enum Upstream {
     Address,
     /// Its node. It must lead this epoch.
     Store(StoreName, Epoch),
-    /// There is no primary yet.
-    None,
+}
+
+/// The primary of a replica.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct PrimaryAddress {
+    /// Host at which clients reach it.
+    pub host: String,
+    pub port: u16,
+    pub upstream: Upstream,
+}
+
+/// What operators see of a replica. [`Link`] describes the fields.
+#[derive(Clone, Copy)]
+pub(crate) struct LinkStatus<'a> {
+    pub primary: Option<&'a PrimaryAddress>,
+    pub state: &'static str,
+    pub is_online: bool,
+    pub is_receiving_keys: bool,
+    pub has_synced: bool,
+    pub contact: Option<Instant>,
+    pub down_since: Instant,
+}
+
+impl LinkStatus<'_> {
+    pub fn without_primary(down_since: Instant) -> Self {
+        Self {
+            primary: None,
+            state: "connect",
+            is_online: false,
+            is_receiving_keys: false,
+            has_synced: false,
+            contact: None,
+            down_since,
+        }
+    }
+
+    /// Host and port for replies, in which Redis has no way to say that a replica has no primary.
+    pub fn shown_address(&self) -> (&str, u16) {
+        self.primary.map_or(("", 0), |primary| (&primary.host, primary.port))
+    }
 }
 
 /// A handshake command that the replica has sent to the primary, and whose reply has not arrived yet.
@@ -98,11 +141,10 @@ impl std::fmt::Debug for Stream {
     }
 }
 
+/// The connection of a replica to its primary, across reconnects.
 #[derive(Debug)]
 pub(crate) struct Link {
-    pub host: String,
-    pub port: u16,
-    pub upstream: Upstream,
+    primary: PrimaryAddress,
     state: State,
     /// Whether `input` waits for the end of a script.
     is_deferred: bool,
@@ -115,28 +157,22 @@ pub(crate) struct Link {
     pub(super) durable: DurableOffset,
     /// Time at which the store last received a part of the replication stream. `None` until the store has all keys of
     /// the primary.
-    pub contact: Option<Instant>,
+    contact: Option<Instant>,
     /// Time at which the replication stream was last interrupted, or at which this link was created.
-    pub down_since: Instant,
+    down_since: Instant,
     /// Whether the store has received all keys of this primary.
-    pub has_synced: bool,
+    has_synced: bool,
     /// Whether the store can request a partial synchronisation, because its keys match a known offset of the stream.
-    pub can_continue: bool,
+    can_continue: bool,
     /// Reason why the connection last ended. It is kept so that a repeated failure is reported only once.
     last_failure: String,
 }
 
 impl Link {
-    pub fn new(
-        (host, port, upstream): (String, u16, Upstream),
-        now: Instant,
-        can_continue: bool,
-    ) -> Self {
+    pub fn new(primary: PrimaryAddress, now: Instant, can_continue: bool) -> Self {
         Self {
-            host,
-            port,
-            upstream,
-            state: if upstream == Upstream::None { State::Stopped } else { State::Waiting(now) },
+            primary,
+            state: State::Waiting(now),
             is_deferred: false,
             input: Vec::new(),
             output: Vec::new(),
@@ -151,6 +187,45 @@ impl Link {
         }
     }
 
+    pub fn primary(&self) -> &PrimaryAddress {
+        &self.primary
+    }
+
+    /// Whether this link stays when the store is told to follow `primary`.
+    pub fn continues_with(&self, primary: &PrimaryAddress) -> bool {
+        match self.primary.upstream {
+            // Repeating `REPLICAOF` is how an operator restarts a link that has stopped.
+            Upstream::Address => self.primary == *primary && !matches!(self.state, State::Stopped),
+            Upstream::Store(..) => self.primary.upstream == primary.upstream,
+        }
+    }
+
+    /// Notes the address at which clients now reach the same primary.
+    pub fn readdress(&mut self, primary: PrimaryAddress) {
+        self.primary = primary;
+    }
+
+    pub fn can_continue(&self) -> bool {
+        self.can_continue
+    }
+
+    #[cfg(test)]
+    pub fn stop(&mut self) {
+        self.state = State::Stopped;
+    }
+
+    pub fn status(&self) -> LinkStatus<'_> {
+        LinkStatus {
+            primary: Some(&self.primary),
+            state: self.state_name(),
+            is_online: self.is_online(),
+            is_receiving_keys: self.is_receiving_keys(),
+            has_synced: self.has_synced,
+            contact: self.contact,
+            down_since: self.down_since,
+        }
+    }
+
     pub fn deadline(&self) -> Option<Instant> {
         match self.state {
             State::Stopped => None,
@@ -161,7 +236,7 @@ impl Link {
     }
 
     /// State as `ROLE` shows it.
-    pub fn state_name(&self) -> &'static str {
+    fn state_name(&self) -> &'static str {
         match self.state {
             State::Waiting(_) | State::Stopped => "connect",
             State::Connecting => "connecting",
@@ -180,20 +255,16 @@ impl Link {
         matches!(&self.state, State::Streaming(stream) if offset >= stream.first_end)
     }
 
-    pub fn has_stopped(&self) -> bool {
-        matches!(self.state, State::Stopped)
-    }
-
-    pub fn is_receiving_keys(&self) -> bool {
+    fn is_receiving_keys(&self) -> bool {
         matches!(self.state, State::Receiving(_))
     }
 
     fn endpoint(&self) -> String {
-        format!("{}:{}", self.host, self.port)
+        format!("{}:{}", self.primary.host, self.primary.port)
     }
 
     fn retry_interval(&self, now: Instant) -> Duration {
-        if self.upstream == Upstream::Address {
+        if self.primary.upstream == Upstream::Address {
             return RETRY_INTERVAL;
         }
         (now.since(self.down_since) / 2).clamp(RETRY_INTERVAL_MIN, RETRY_INTERVAL)
@@ -213,19 +284,123 @@ impl Link {
             None => self.ask(&[b"REPLCONF", b"ACK", offset.as_bytes()]),
         }
     }
-}
 
-/// Removes the next line from the input and returns it. Skips empty lines, which a primary sends while it prepares the RDB file.
-fn take_line(input: &mut Vec<u8>) -> Result<Option<String>, Failure> {
-    let blanks = input.iter().take_while(|byte| **byte == b'\n').count();
-    input.drain(..blanks);
-    let Some(length) = memchr::memchr(b'\n', input) else {
-        let is_too_long = input.len() > LINE_BYTES_MAX;
-        return if is_too_long { Err("its reply is too long".into()) } else { Ok(None) };
-    };
-    let line = String::from_utf8_lossy(&input[..length]).trim_end().to_owned();
-    input.drain(..=length);
-    Ok(Some(line))
+    /// Starts the replication handshake. Called after the connection to the primary was opened.
+    fn greet(
+        &mut self,
+        identity: Option<Identity>,
+        login: Option<&(String, String)>,
+        port: u16,
+        now: Instant,
+    ) {
+        self.input.clear();
+        let mut questions =
+            vec![Question::Ping, Question::Option, Question::Option, Question::Option];
+        let run = identity.and_then(|it| it.run);
+        if let (Upstream::Store(_, epoch), Some(run)) = (self.primary.upstream, run) {
+            questions.insert(0, Question::Ping);
+            self.ask(&[b"REPLCONF", b"follow", format!("{}:{run}", epoch.0).as_bytes()]);
+        } else if let Some((user, password)) = login {
+            questions.insert(0, Question::Login);
+            // Redis 5 knows no users.
+            let user = Some(user.as_bytes()).filter(|_| user != crate::accounts::DEFAULT_USER);
+            self.ask(&[&[&b"AUTH"[..]], user.as_slice(), &[password.as_bytes()]].concat());
+        }
+        self.ask(&[b"PING"]);
+        self.ask(&[b"REPLCONF", b"listening-port", port.to_string().as_bytes()]);
+        self.ask(&[b"REPLCONF", b"capa", b"eof", b"capa", b"psync2"]);
+        self.ask(&[b"REPLCONF", b"version", VALKEY_VERSION]);
+        if let Some(identity) = identity {
+            questions.push(Question::Option);
+            let id = identity.id.to_string();
+            self.ask(&[b"REPLCONF", b"set-cluster-node-id", id.as_bytes()]);
+        }
+        if let Some(primary) = identity.and_then(|it| it.primary) {
+            questions.push(Question::Id(primary));
+            self.ask(&[b"CLUSTER", b"MYID"]);
+        }
+        questions.reverse();
+        self.state = State::Greeting(questions);
+        self.active_at = now;
+    }
+
+    /// Closes the connection, and decides when to try again. Returns whether the keys differ from those of the shard.
+    fn fail(
+        &mut self,
+        failure: Failure,
+        replication: &mut Replication,
+        is_loading: bool,
+        now: Instant,
+    ) -> bool {
+        if self.is_online() {
+            self.down_since = now;
+        }
+        // A primary of the same shard has no data that this store cannot load, so a full synchronisation repairs the keys.
+        let has_diverged =
+            failure.is_refusal && matches!(self.primary.upstream, Upstream::Store(..));
+        // After unsupported data or an incomplete RDB file, the keys do not match any offset of the stream. The next
+        // connection then needs a full synchronisation.
+        self.can_continue &= !(failure.is_unsupported || self.is_receiving_keys() && is_loading);
+        self.state = if has_diverged {
+            State::Waiting(now.after(RETRY_INTERVAL))
+        } else if failure.is_refusal {
+            State::Stopped
+        } else if failure.is_unsupported {
+            State::Waiting(now.after(RETRY_UNSUPPORTED))
+        } else {
+            State::Waiting(now.after(self.retry_interval(now)))
+        };
+        self.input.clear();
+        self.output.clear();
+        replication.link_requests.push_back(LinkRequest::Close);
+        if self.last_failure != failure.reason {
+            self.last_failure.clone_from(&failure.reason);
+            let primary = self.endpoint();
+            let reason = failure.reason;
+            replication.events.push_back(if has_diverged {
+                ReplicationEvent::Diverged { primary, reason }
+            } else if failure.is_refusal {
+                ReplicationEvent::Stopped { primary, reason }
+            } else {
+                ReplicationEvent::Lost { primary, reason }
+            });
+        }
+        has_diverged
+    }
+
+    /// Does the timed work of the link: reconnects, reports the offset to the primary, or fails after
+    /// `TIMEOUT` without data.
+    fn tick(
+        &mut self,
+        replication: &mut Replication,
+        is_loading: bool,
+        now: Instant,
+    ) -> Result<(), Failure> {
+        let reads_disk = is_loading && !replication.replaces_files;
+        let may_be_silent = self.is_online() && self.primary.upstream != Upstream::Address;
+        match self.state {
+            State::Waiting(until) if until <= now && !reads_disk => {
+                self.state = State::Connecting;
+                self.active_at = now;
+                replication.link_requests.push_back(match self.primary.upstream {
+                    Upstream::Store(store, _) => LinkRequest::ConnectStore(store),
+                    Upstream::Address => {
+                        LinkRequest::Connect(self.primary.host.clone(), self.primary.port)
+                    }
+                });
+            }
+            State::Waiting(_) | State::Stopped => {}
+            _ if now.since(self.active_at) >= TIMEOUT && !may_be_silent => {
+                let seconds = TIMEOUT.as_secs();
+                return Err(format!("it has sent nothing for {seconds} s").into());
+            }
+            State::Streaming(_) if now.since(self.offset_sent_at) >= OFFSET_INTERVAL => {
+                self.send_offset(replication.backlog.end, now);
+            }
+            _ => {}
+        }
+        Ok(())
+    }
 }
 
 /// Reason for the end of a connection.
@@ -251,375 +426,92 @@ impl Failure {
     }
 }
 
-/// Functions for the caller, which owns the socket to the primary.
+/// Functions for the caller, which owns the socket to the primary. A primary uses that socket for the source of a move.
 impl Store {
-    /// Next instruction for the connection to the primary.
-    pub fn take_link_request(&mut self) -> Option<LinkRequest> {
-        self.state.replication.link_requests.pop_front()
-    }
-
-    /// Whether the connection to the primary is about to be closed or replaced.
-    pub fn has_link_request(&self) -> bool {
-        !self.state.replication.link_requests.is_empty()
-    }
-
     /// New output for the primary.
     pub fn take_link_output(&mut self) -> Option<Vec<u8>> {
-        let Some(link) = &mut self.state.replication.link else {
-            return self.state.take_import_output();
+        let output = match self.state.role.link_mut() {
+            Some(link) => mem::take(&mut link.output),
+            None => self.importer()?.take_import_output()?,
         };
-        Some(mem::take(&mut link.output)).filter(|output| !output.is_empty())
+        Some(output).filter(|output| !output.is_empty())
     }
 
-    /// Starts the replication handshake. Called after the connection to the primary was opened.
+    /// Starts the handshake on a connection that has just opened.
     pub fn open_link(&mut self) {
-        let StoreState { replication, facts, now, cluster, .. } = &mut self.state;
-        let Some(link) = &mut replication.link else { return self.state.ask_for_slots() };
-        link.input.clear();
-        let mut questions =
-            vec![Question::Ping, Question::Option, Question::Option, Question::Option];
-        let run = cluster.as_ref().and_then(|member| Some(member.shard()?.run));
-        if let (Upstream::Store(_, epoch), Some(run)) = (link.upstream, run) {
-            questions.insert(0, Question::Ping);
-            link.ask(&[b"REPLCONF", b"follow", format!("{}:{run}", epoch.0).as_bytes()]);
-        } else if let Some((user, password)) = &replication.login {
-            questions.insert(0, Question::Login);
-            // Redis 5 knows no users.
-            let user = Some(user.as_bytes()).filter(|_| user != crate::accounts::DEFAULT_USER);
-            link.ask(&[&[&b"AUTH"[..]], user.as_slice(), &[password.as_bytes()]].concat());
+        let StoreState { role, replication, cluster, facts, now, .. } = &mut self.state;
+        if let Some(link) = role.link_mut() {
+            link.greet(cluster.identity(), replication.login.as_ref(), facts.port, now.instant);
+        } else if let Some(mut importer) = self.importer() {
+            importer.ask_for_slots();
         }
-        link.ask(&[b"PING"]);
-        link.ask(&[b"REPLCONF", b"listening-port", facts.port.to_string().as_bytes()]);
-        link.ask(&[b"REPLCONF", b"capa", b"eof", b"capa", b"psync2"]);
-        link.ask(&[b"REPLCONF", b"version", VALKEY_VERSION]);
-        if let Some(member) = cluster {
-            questions.push(Question::Option);
-            let id = member.view.map.me.to_string();
-            link.ask(&[b"REPLCONF", b"set-cluster-node-id", id.as_bytes()]);
-        }
-        if let Some(primary) = cluster.as_ref().and_then(|member| member.primary) {
-            questions.push(Question::Id(primary));
-            link.ask(&[b"CLUSTER", b"MYID"]);
-        }
-        questions.reverse();
-        link.state = State::Greeting(questions);
-        link.active_at = now.instant;
     }
 
     /// Handles the end of the connection, or of an attempt to connect.
     pub fn end_link(&mut self, reason: &str) {
-        if let Some(source) = self.state.note_import_failure(reason) {
+        if let Some(source) = self.state.open_move().and_then(|mut it| it.end_import_link(reason)) {
             let event = ReplicationEvent::ImportFailed { source, reason: reason.to_owned() };
             self.state.replication.events.push_back(event);
         }
-        self.state.lose_source();
         self.fail_link(reason.into());
         self.deliver();
     }
 
     /// Handles bytes from the primary.
     pub fn receive_from_primary(&mut self, bytes: &[u8]) {
-        let now = self.state.now.instant;
-        let Some(link) = &mut self.state.replication.link else {
-            self.state.receive_import(bytes);
+        let Some(link) = self.state.role.link_mut() else {
+            if let Some(mut importer) = self.importer() {
+                importer.receive_import(bytes);
+            }
             return self.deliver();
         };
         link.input.extend_from_slice(bytes);
-        link.active_at = now;
+        link.active_at = self.state.now.instant;
         // Changes of the primary must not fall between the commands of a script.
         link.is_deferred = self.state.scripts.is_running();
         if link.is_deferred {
             return;
         }
-        let result = self.state.handle_link_input();
-        if let Some(link) = self.state.replication.link.as_mut().filter(|link| link.is_online()) {
-            link.contact = Some(now);
-        }
-        if let Err(failure) = result {
+        if let Some(Err(failure)) = self.state.link_handler().map(LinkHandler::receive) {
             self.fail_link(failure);
         }
-        self.state.follow_lease();
+        self.state.check_lease();
         self.state.keyspace.serve_waiting();
         self.state.report_changes(ClientId::default());
         self.deliver();
     }
 
-    fn fail_link(&mut self, failure: Failure) {
-        let now = self.state.now.instant;
-        let is_loading = self.state.keyspace.is_loading;
-        let replication = &mut self.state.replication;
-        let Some(link) = &mut replication.link else { return };
-        if link.is_online() {
-            link.down_since = now;
-        }
-        // A primary of the same shard has no data that this store cannot load, so a full synchronisation repairs the keys.
-        let has_diverged = failure.is_refusal && matches!(link.upstream, Upstream::Store(..));
-        // After unsupported data or an incomplete RDB file, the keys do not match any offset of the stream. The next
-        // connection then needs a full synchronisation.
-        link.can_continue &= !(failure.is_unsupported || link.is_receiving_keys() && is_loading);
-        link.state = if has_diverged {
-            State::Waiting(now.after(RETRY_INTERVAL))
-        } else if failure.is_refusal {
-            State::Stopped
-        } else if failure.is_unsupported {
-            State::Waiting(now.after(RETRY_UNSUPPORTED))
-        } else {
-            State::Waiting(now.after(link.retry_interval(now)))
-        };
-        link.input.clear();
-        link.output.clear();
-        replication.link_requests.push_back(LinkRequest::Close);
-        if link.last_failure != failure.reason {
-            link.last_failure.clone_from(&failure.reason);
-            let primary = link.endpoint();
-            let reason = failure.reason;
-            replication.events.push_back(if has_diverged {
-                ReplicationEvent::Diverged { primary, reason }
-            } else if failure.is_refusal {
-                ReplicationEvent::Stopped { primary, reason }
-            } else {
-                ReplicationEvent::Lost { primary, reason }
-            });
-        }
-        if has_diverged && let Some(shard) = self.state.shard_mut() {
-            // The node must learn at once that the store has no position, and cannot be promoted.
-            shard.wants_report = true;
-        }
-        self.state.fail_handover(failure.denies_sync);
+    /// The open move, if the socket is free for it.
+    fn importer(&mut self) -> Option<MoveHandler<'_>> {
+        if self.state.role.is_replica() { None } else { self.state.open_move() }
     }
 
-    /// Does the timed work of the link: reconnects, reports the offset to the primary, or closes the connection after
-    /// `TIMEOUT` without data.
+    fn fail_link(&mut self, failure: Failure) {
+        let StoreState { role, replication, keyspace, cluster, now, .. } = &mut self.state;
+        let Some(link) = role.link_mut() else { return };
+        let step =
+            replication.failover.as_ref().and_then(|it| it.after_failure(failure.denies_sync));
+        let has_diverged = link.fail(failure, replication, keyspace.is_loading, now.instant);
+        if has_diverged {
+            // The node must learn at once that the store has no position, and cannot be promoted.
+            cluster.request_report();
+        }
+        if let Some(step) = step {
+            self.state.take_failover_step(step);
+        }
+    }
+
+    /// Applies the input that has waited for a script, and does the timed work of the link.
     pub(super) fn check_link(&mut self, now: Instant) {
-        if self.state.replication.link.as_ref().is_some_and(|link| link.is_deferred) {
+        if self.state.role.link().is_some_and(|link| link.is_deferred) {
             self.receive_from_primary(&[]);
         }
-        let replication = &mut self.state.replication;
-        let reads_disk = self.state.keyspace.is_loading && !replication.replaces_files;
-        let Some(link) = &mut replication.link else { return };
-        let may_be_silent = link.is_online() && link.upstream != Upstream::Address;
-        match link.state {
-            State::Waiting(until) if until <= now && !reads_disk => {
-                link.state = State::Connecting;
-                link.active_at = now;
-                replication.link_requests.push_back(match link.upstream {
-                    Upstream::Store(store, _) => LinkRequest::ConnectStore(store),
-                    Upstream::Address | Upstream::None => {
-                        LinkRequest::Connect(link.host.clone(), link.port)
-                    }
-                });
-            }
-            State::Waiting(_) | State::Stopped => {}
-            _ if now.since(link.active_at) >= TIMEOUT && !may_be_silent => {
-                let seconds = TIMEOUT.as_secs();
-                self.fail_link(format!("it has sent nothing for {seconds} s").into());
-            }
-            State::Streaming(_) if now.since(link.offset_sent_at) >= OFFSET_INTERVAL => {
-                link.send_offset(replication.backlog.end, now);
-            }
-            _ => {}
-        }
-    }
-}
-
-impl StoreState {
-    /// Handles the received bytes as far as possible.
-    fn handle_link_input(&mut self) -> Result<(), Failure> {
-        loop {
-            let Some(link) = &mut self.replication.link else { return Ok(()) };
-            match &mut link.state {
-                State::Waiting(_) | State::Stopped | State::Connecting => return Ok(()),
-                State::Greeting(questions) => {
-                    let Some(question) = questions.last().copied() else { return Ok(()) };
-                    let Some(line) = take_line(&mut link.input)? else { return Ok(()) };
-                    self.accept_reply(question, &line)?;
-                }
-                State::Receiving(_) => {
-                    if !self.receive_file()? {
-                        return Ok(());
-                    }
-                }
-                State::Streaming(_) => return self.apply_stream(),
-            }
-        }
-    }
-
-    /// Handles a reply during the handshake. After the last reply, requests the stream.
-    fn accept_reply(&mut self, question: Question, line: &str) -> Result<(), Failure> {
-        let Some(link) = &mut self.replication.link else { return Ok(()) };
-        match question {
-            Question::Sync => return self.begin_sync(line),
-            Question::Option => {}
-            // The reply has two lines. Skips the first line, which contains only the length of the id.
-            Question::Id(_) if line.starts_with('$') => return Ok(()),
-            // `NOPERM` is accepted, because the replication user may lack the permission for `CLUSTER MYID`.
-            Question::Id(id) if line == id.to_string() || line.starts_with("-NOPERM") => {}
-            Question::Id(id) => return Err(format!("it is not the store {id}, but {line}").into()),
-            Question::Login if line.starts_with('+') => {}
-            Question::Login => return Err(format!("it refuses the login: {line}").into()),
-            Question::Ping if line.starts_with("-NOAUTH") => {
-                return Err("it needs a login: set `primary_user` and `primary_password_file` in the section `cache`".into());
-            }
-            // `NOPERM` is accepted, because the replication user may lack the permission for `PING`.
-            Question::Ping if line.starts_with('+') || line.starts_with("-NOPERM") => {}
-            // A primary with a failed disk rejects `PING`, but needs its replica to hand over.
-            Question::Ping
-                if line.starts_with("-MISCONF") && link.upstream != Upstream::Address => {}
-            Question::Ping => return Err(format!("it is not ready: {line}").into()),
-        }
-        let State::Greeting(questions) = &mut link.state else { return Ok(()) };
-        questions.pop();
-        if questions.is_empty() {
-            questions.push(Question::Sync);
-            let next = (self.replication.backlog.end + 1).to_string();
-            let known = (self.replication.id.as_bytes(), next.as_bytes());
-            let (id, next) = if link.can_continue { known } else { (&b"?"[..], &b"-1"[..]) };
-            if let Some(handover) = &mut self.replication.handover {
-                handover.promotions += 1;
-                link.ask(&[b"PSYNC", id, next, b"FAILOVER"]);
-            } else {
-                link.ask(&[b"PSYNC", id, next]);
-            }
-        }
-        Ok(())
-    }
-
-    fn begin_sync(&mut self, line: &str) -> Result<(), Failure> {
-        let mut words = line.split(' ');
-        let Some(link) = &mut self.replication.link else { return Ok(()) };
-        match (words.next(), words.next(), words.next()) {
-            (Some("+FULLRESYNC"), Some(id), Some(offset)) if id.len() == 40 => {
-                let offset = offset.parse().map_err(|_| "it has sent a malformed offset")?;
-                link.state = State::Receiving(Box::new(Transfer::new(id, offset)));
-                // A full sync starts a new replication stream. Disconnects this store's replicas, so that they sync again.
-                self.clients.hang_up(mem::take(&mut self.replication.replicas).into_keys());
-            }
-            (Some("+CONTINUE"), id, start) if link.can_continue => {
-                let start = start.map_or(Ok(self.replication.backlog.end), str::parse);
-                let start = start.map_err(|_| "it has sent a malformed offset")?;
-                let first_end = words.next().map_or(Ok(0), str::parse);
-                let first_end = first_end.map_err(|_| "it has sent a malformed offset")?;
-                let next_id =
-                    id.filter(|id| *id != self.replication.id).map(|id| (id.to_owned(), start));
-                let event = ReplicationEvent::Continued(link.endpoint());
-                link.state = State::Streaming(Box::new(Stream {
-                    next_id,
-                    first_end,
-                    ..Stream::new(self.replication.database)
-                }));
-                link.has_synced = true;
-                // The primary knows no durable offset of this connection yet.
-                link.durable = DurableOffset::default();
-                link.last_failure.clear();
-                self.replication.events.push_back(event);
-            }
-            _ => {
-                let reason = format!("it cannot send its keys now: {line}");
-                return Err(Failure { denies_sync: true, ..reason.into() });
-            }
-        }
-        self.end_handover();
-        Ok(())
-    }
-
-    /// Loads the next part of the primary's RDB file. Returns true if the file is complete.
-    fn receive_file(&mut self) -> Result<bool, Failure> {
-        let Self { replication, keyspace, persistence, scripts, .. } = self;
-        let Some(link) = &mut replication.link else { return Ok(false) };
-        let State::Receiving(transfer) = &mut link.state else { return Ok(false) };
-        if !transfer.has_begun() {
-            let Some(line) = take_line(&mut link.input)? else { return Ok(false) };
-            transfer.begin(&line)?;
-            keyspace.reset();
-            // The old keys are deleted, so most commands must be refused until a complete RDB file is loaded. The flag is set
-            // before parsing, so that it also applies if the file is invalid.
-            persistence.note_loading(Some(transfer.progress()), keyspace);
-            replication.replaces_files = true;
-            // Drops a pending `BGREWRITEAOF`, because the store's files are rewritten anyway after the full synchronisation.
-            persistence.cancel_rewrite();
-            // Marks the store as not synchronised, because a failover must not promote it while it
-            // has only a part of the keys.
-            link.has_synced = false;
-            link.contact = None;
-            link.durable = DurableOffset::default();
-        }
-        let is_complete = transfer.receive(keyspace, &mut link.input)?;
-        persistence.note_loading(Some(transfer.progress()), keyspace);
-        if is_complete {
-            let id = mem::take(&mut transfer.id);
-            let offset = transfer.offset;
-            replication.database = transfer.database()?;
-            scripts.load_from_primary(transfer.scripts());
-            self.end_transfer(id, offset);
-        }
-        Ok(is_complete)
-    }
-
-    fn end_transfer(&mut self, id: String, offset: u64) {
-        let now = self.now.instant;
-        self.persistence.note_loading(None, &mut self.keyspace);
-        let replication = &mut self.replication;
-        replication.id = id;
-        replication.former = None;
-        replication.restart_stream(offset);
-        if let Some(link) = &mut replication.link {
-            link.has_synced = true;
-            link.can_continue = true;
-            link.last_failure.clear();
-            link.state = State::Streaming(Box::new(Stream::new(replication.database)));
-            link.send_offset(offset, now);
-            let primary = link.endpoint();
-            let keys = self.keyspace.len();
-            replication.events.push_back(ReplicationEvent::Synced { primary, keys });
-        }
-        self.update_recording();
-    }
-
-    /// Runs the received commands, and passes them on to the replicas of this store.
-    fn apply_stream(&mut self) -> Result<(), Failure> {
-        let confirms_after_fsync = self.is_linearizable();
-        let Self { replication, keyspace, clients, scripts, .. } = self;
-        let Some(link) = &mut replication.link else { return Ok(()) };
-        let State::Streaming(stream) = &mut link.state else { return Ok(()) };
-        let result = stream.reader.apply_with_scripts(
-            keyspace,
-            &link.input[stream.read..],
-            &mut |keyspace, caller, args| scripts.replay(keyspace, caller, args),
-        );
-        let applied = (stream.reader.offset() - stream.applied) as usize;
-        if let Ok(read) = result {
-            stream.read += read;
-            stream.read -= applied;
-        }
-        stream.applied = stream.reader.offset();
-        replication.database = stream.reader.database();
-        let wants_offset = stream.reader.take_offset_request();
-        let note = stream.reader.take_note();
-        let rest = stream.read;
-        replication.backlog.push(&link.input[..applied]);
-        if let Some((id, start)) = stream.next_id.take_if(|(_, at)| *at <= replication.backlog.end)
+        let StoreState { role, replication, keyspace, .. } = &mut self.state;
+        if let Some(link) = role.link_mut()
+            && let Err(failure) = link.tick(replication, keyspace.is_loading, now)
         {
-            replication.former = Some((mem::replace(&mut replication.id, id), start));
-            clients.hang_up(replication.replicas.keys().copied());
+            self.fail_link(failure);
         }
-        link.input.drain(..applied);
-        // The log reader stops at a comment line (`#`). Only append-only files may contain
-        // comments, so a comment in the replication stream is an error.
-        let has_comment = link.input.get(rest) == Some(&b'#');
-        if wants_offset && !confirms_after_fsync {
-            link.send_offset(replication.backlog.end, keyspace.now().instant);
-        }
-        if let Some(note) = note {
-            self.adopt_key_events(&note);
-        }
-        result.map_err(|error| Failure {
-            is_refusal: matches!(error, LogError::Refused { .. }),
-            ..Failure::unsupported(&error)
-        })?;
-        if has_comment {
-            return Err(Failure::unsupported(&"it has sent a comment instead of a command"));
-        }
-        Ok(())
     }
 }
 

@@ -1,17 +1,22 @@
 //! The replicas of this store. Here, "the file" is the RDB file with all keys that a replica receives in a full synchronisation.
 
-use super::{LogStage, ReplicationEvent, new_id, transfer::STREAM_DATABASE};
-use crate::{Store, pause::PauseSource, state::StoreState};
+use super::{LogStage, Replication, ReplicationEvent, new_id, transfer::STREAM_DATABASE};
+use crate::{
+    Store,
+    clients::Clients,
+    pause::{PauseSource, Pauses},
+    persistence::Persistence,
+    role::RoleState,
+    session::Session,
+    state::StoreState,
+};
 use base::{Duration, Instant};
-use keyspace::{ClientId, Database, Dialect, Reply, SnapshotWriter, write_command};
+use keyspace::{ClientId, Database, Dialect, Keyspace, Reply, SnapshotWriter, write_command};
+use shards::StoreName;
 use std::mem;
 
 /// A replica is disconnected after it has been inactive for this long, as in Redis.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// Assumed maximum growth of a replication stream, in bytes per millisecond. In a cluster, a new
-/// stream starts at the offset `unix_ms * STREAM_BYTES_PER_MS`. No earlier stream has grown faster,
-/// so offsets after a restart are higher than all offsets before it.
-const STREAM_BYTES_PER_MS: u64 = 1 << 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ReplicaState {
@@ -32,29 +37,29 @@ pub(crate) enum ReplicaState {
 
 #[derive(Debug)]
 pub(crate) struct Replica {
-    pub state: ReplicaState,
+    pub(super) state: ReplicaState,
     pub address: String,
     pub port: u16,
     /// Id of the replica in a Redis Cluster, if it has sent one.
     pub id: Option<slots::StoreId>,
     /// Name and run of the replica, if it is a store of the mode `auto`.
-    pub store: Option<(shards::StoreName, shards::Run)>,
+    pub store: Option<(StoreName, shards::Run)>,
     /// Whether it has logged in as the user with which this store would follow a primary.
     pub is_replication_user: bool,
     pub dialect: Dialect,
     /// Whether the replica has sent `SYNC` instead of `PSYNC`, as tools like `redis-cli --rdb` do. If so, the file is
     /// sent without a preceding `FULLRESYNC` reply.
-    pub is_tool: bool,
+    pub(super) is_tool: bool,
     /// Whether the replica has sent `REPLCONF capa eof`. If so, the primary does not announce the file's length. Instead, it
     /// sends a random string, the *mark*, before and after the file.
     pub accepts_mark: bool,
     /// Offset up to which the replica has applied the stream.
-    pub offset: u64,
+    pub(super) offset: u64,
     /// Offset up to which it has the stream on disk, if it reports that.
-    pub durable_offset: Option<u64>,
-    pub last_message: Instant,
+    pub(super) durable_offset: Option<u64>,
+    pub(super) last_message: Instant,
     /// Offset up to which the stream was sent, or is part of the file. The backlog keeps the rest.
-    pub sent: Option<u64>,
+    pub(super) sent: Option<u64>,
 }
 
 impl Replica {
@@ -81,6 +86,12 @@ impl Replica {
         let host = self.address.rsplit_once(':').map_or(&*self.address, |(host, _)| host);
         (host.trim_matches(['[', ']']), self.port)
     }
+
+    /// `SYNC`: queues a full synchronisation for a tool.
+    pub fn request_copy(&mut self) {
+        self.is_tool = true;
+        self.state = ReplicaState::Requested;
+    }
 }
 
 /// A client that waits until replicas have received its changes, see `WAIT`.
@@ -99,28 +110,31 @@ pub(crate) struct ReplicaWait {
 }
 
 impl ReplicaWait {
-    fn count(&self, state: &StoreState) -> usize {
+    fn count(&self, replication: &Replication, keyspace: &Keyspace) -> usize {
         // A primary that restarts without a write takes it from its replicas too, by the full sync.
-        if state.replication.log.is_some() && !state.has_logged(LogStage::Written, self.log_end) {
+        if replication.log.is_some()
+            && !replication.has_logged(LogStage::Written, self.log_end, keyspace)
+        {
             0
         } else if self.counts_disks {
-            state.durable_replicas(self.offset)
+            replication.durable_replicas(self.offset)
         } else {
-            state.replicas_at(self.offset)
+            replication.replicas_at(self.offset)
         }
     }
 
-    pub fn is_met(&self, state: &StoreState) -> bool {
-        self.count(state) >= self.replicas
-            && (self.stage != LogStage::Durable || state.has_logged(self.stage, self.log_end))
+    pub fn is_met(&self, replication: &Replication, keyspace: &Keyspace) -> bool {
+        self.count(replication, keyspace) >= self.replicas
+            && (self.stage != LogStage::Durable
+                || replication.has_logged(self.stage, self.log_end, keyspace))
     }
 
-    pub fn reply(&self, state: &StoreState, reply: &mut Reply<'_>) {
+    pub fn reply(&self, replication: &Replication, keyspace: &Keyspace, reply: &mut Reply<'_>) {
         if self.counts_disks {
             reply.array(2);
-            reply.integer(state.has_logged(LogStage::Durable, self.log_end).into());
+            reply.integer(replication.has_logged(LogStage::Durable, self.log_end, keyspace).into());
         }
-        reply.integer(self.count(state) as i64);
+        reply.integer(self.count(replication, keyspace) as i64);
     }
 }
 
@@ -134,39 +148,165 @@ pub struct FullSync {
     pub mark: String,
 }
 
-impl StoreState {
-    /// Forgets a replica after the end of its connection.
-    pub(crate) fn forget_replica(&mut self, client: ClientId) {
-        let replica = self.replication.replicas.remove(&client);
+impl Replication {
+    /// Forgets a replica or a waiting client after the end of its connection.
+    pub fn forget_client(&mut self, client: ClientId) {
+        self.waits.retain(|wait| wait.client != client);
+        let replica = self.replicas.remove(&client);
         if let Some(replica) = replica.filter(|replica| replica.state == ReplicaState::Online) {
             let event = ReplicationEvent::ReplicaLost(replica.address);
-            self.replication.events.push_back(event);
+            self.events.push_back(event);
         }
     }
 
     /// Number of replicas that have applied the stream up to an offset.
-    pub(crate) fn replicas_at(&self, offset: u64) -> usize {
-        let replicas = self.replication.replicas.values();
+    fn replicas_at(&self, offset: u64) -> usize {
+        let replicas = self.replicas.values();
         replicas.filter(|it| it.state == ReplicaState::Online && it.offset >= offset).count()
     }
 
     /// Registers a client that is blocked in `WAIT`. The replicas are asked for their offsets at the end of this turn.
-    pub(crate) fn wait_for_replicas(&mut self, wait: ReplicaWait) {
-        self.replication.wants_offsets = true;
-        self.replication.waits.push(wait);
+    pub fn wait_for_replicas(&mut self, wait: ReplicaWait) {
+        self.wants_offsets = true;
+        self.waits.push(wait);
     }
 
-    /// Starts recording the replication stream, unless it is already being recorded.
-    pub(crate) fn begin_stream(&mut self) {
-        self.flush_log();
-        if !self.replication.backlog.is_active {
-            // In a cluster, the first offset is derived from the clock, so offsets keep growing across restarts. A failover
-            // promotes the replica with the highest offset, and this must be the replica with the newest data.
-            let is_member = self.cluster.is_some();
-            let start = if is_member { self.now.unix_ms * STREAM_BYTES_PER_MS } else { 0 };
-            self.replication.restart_stream(start);
-            self.update_recording();
+    /// Appends the changes of the turn to `log`. A primary also appends them to its stream, with a `PING` and a request for
+    /// offsets if they are due.
+    fn take_log(
+        &mut self,
+        log: &mut Vec<u8>,
+        role: &RoleState,
+        pauses: &Pauses,
+        keyspace: &mut Keyspace,
+    ) {
+        let taken = mem::take(&mut self.taken);
+        if log.is_empty() && !taken.is_empty() {
+            *log = taken;
+        } else {
+            log.extend(taken);
         }
+        let start = log.len();
+        keyspace.take_log(log);
+        // Sends no `REPLCONF GETACK` during a manual failover or `CLIENT PAUSE`. The command is part of the stream,
+        // so it would raise the offset while the replica is catching up to that offset.
+        let may_ask = !pauses.has(PauseSource::Handover) && !pauses.has(PauseSource::Client);
+        if self.writes_stream(role) {
+            self.feed_log(&log[start..]);
+            self.database = keyspace.log_database();
+            // Uses the store's clock, which does not advance during a script. So, as in Redis, no
+            // `PING` becomes due while a script runs.
+            let now = keyspace.now().instant;
+            if now >= self.next_ping && self.has_ping_listeners() {
+                self.next_ping = now.after(self.ping_interval);
+                self.backlog.push(b"*1\r\n$4\r\nPING\r\n");
+            }
+            let must_ask = self.asked_offset.is_some_and(|it| it != self.backlog.end);
+            if may_ask && mem::take(&mut self.wants_offsets) || must_ask {
+                let mut request = Vec::new();
+                write_command(&mut request, [&b"REPLCONF"[..], b"GETACK", b"*"].into_iter());
+                self.backlog.push(&request);
+                self.asked_offset = self.asked_offset.and(Some(self.backlog.end));
+            }
+        }
+    }
+
+    /// Takes the next replica that was dropped. The caller must close its connection at once.
+    pub fn take_dropped_replica(&mut self) -> Option<ClientId> {
+        self.dropped.pop()
+    }
+
+    /// Disconnects replicas that have been inactive for longer than `TIMEOUT`. A replica is active when it sends data or reads
+    /// a part of the file.
+    pub(super) fn drop_silent_replicas(&mut self, clients: &Clients, now: Instant) {
+        let is_silent = |client: &ClientId, replica: &Replica| {
+            // While a Redis replica loads the file, it sends only empty lines. So all received bytes count as activity, not
+            // just commands.
+            let session = clients.get(*client);
+            let received = session.map_or(now, |session| session.last_active.instant);
+            // A client that uses `SYNC` may stay silent, because the old `SYNC` protocol has no offset reports.
+            let may_be_silent = replica.is_tool && replica.state == ReplicaState::Online;
+            !matches!(replica.state, ReplicaState::Greeting | ReplicaState::Requested)
+                && !may_be_silent
+                && now.since(replica.last_message.max(received)) > TIMEOUT
+        };
+        let replicas = self.replicas.iter();
+        let silent = replicas.filter(|(client, replica)| is_silent(client, replica));
+        let silent: Vec<ClientId> = silent.map(|(client, _)| *client).collect();
+        silent.into_iter().for_each(|client| self.drop_replica(client));
+    }
+
+    /// Starts recording the stream at this offset, unless it is already being recorded.
+    pub fn begin_stream(
+        &mut self,
+        offset: u64,
+        role: &RoleState,
+        persistence: &Persistence,
+        keyspace: &mut Keyspace,
+    ) {
+        self.flush_log(role, keyspace);
+        if !self.backlog.is_active {
+            self.restart_stream(offset);
+            self.update_recording(role, persistence, keyspace);
+        }
+    }
+
+    pub fn replicas(&self) -> impl Iterator<Item = &Replica> + Clone {
+        self.replicas.values()
+    }
+
+    /// The replica on this connection, which its handshake describes. It is created on first use.
+    pub fn greet(&mut self, session: &Session, now: Instant) -> &mut Replica {
+        self.replicas
+            .entry(session.caller.client)
+            .or_insert_with(|| Replica::new(&session.address, now))
+    }
+
+    /// Closes the earlier connections of a store, which may still look alive.
+    pub fn disconnect_store(&mut self, store: StoreName, clients: &mut Clients) {
+        self.replicas.retain(|client, replica| {
+            let is_earlier = replica.store.is_some_and(|(name, _)| name == store);
+            clients.hang_up(is_earlier.then_some(*client));
+            !is_earlier
+        });
+    }
+
+    /// Continues the stream `id` for a replica that has it up to `offset`, and returns the reply to its `PSYNC`. If that is
+    /// impossible, queues a full synchronisation.
+    pub fn resume_replica(
+        &mut self,
+        session: &Session,
+        id: &[u8],
+        offset: Option<u64>,
+        now: Instant,
+    ) -> Option<String> {
+        let Some(offset) = offset.filter(|offset| self.continues_at(id, *offset)) else {
+            self.counts.refused += u64::from(id != b"?");
+            self.greet(session, now).state = ReplicaState::Requested;
+            return None;
+        };
+        self.counts.partial += 1;
+        let replica = self.greet(session, now);
+        replica.state = ReplicaState::Online;
+        replica.offset = offset;
+        replica.sent = Some(offset);
+        // Another store also learns where the id begins. Until then its position belongs to the former epoch.
+        // The present end tells a restarted store when it has regained the writes that it had confirmed.
+        let start = self.former.as_ref().map_or(offset, |(_, start)| *start);
+        let offsets = session.store.map(|_| format!(" {start} {}", self.backlog.end));
+        Some(format!("CONTINUE {}{}", self.id, offsets.unwrap_or_default()))
+    }
+
+    /// Records how far a replica has applied the stream, and how far it has it on disk.
+    pub fn confirm(&mut self, client: ClientId, offset: u64, durable: Option<u64>, now: Instant) {
+        let Some(replica) = self.replicas.get_mut(&client) else { return };
+        replica.offset = offset;
+        replica.durable_offset = durable;
+        replica.last_message = now;
+        if replica.state == ReplicaState::Loading {
+            replica.state = ReplicaState::Loaded;
+        }
+        self.has_offsets = true;
     }
 }
 
@@ -174,39 +314,8 @@ impl Store {
     /// Appends the new log records to `log`, which the caller writes to disk. Also sends these records to the replicas.
     /// Must be called at the end of each turn, before the output of the turn is sent.
     pub fn take_log(&mut self, log: &mut Vec<u8>) {
-        let Self { state, .. } = self;
-        let taken = mem::take(&mut state.replication.taken);
-        if log.is_empty() && !taken.is_empty() {
-            *log = taken;
-        } else {
-            log.extend(taken);
-        }
-        let start = log.len();
-        state.keyspace.take_log(log);
-        // Sends no `REPLCONF GETACK` during a manual failover or `CLIENT PAUSE`. The command is part of the stream,
-        // so it would raise the offset while the replica is catching up to that offset.
-        let may_ask =
-            !state.pauses.has(PauseSource::Handover) && !state.pauses.has(PauseSource::Client);
-        let replication = &mut state.replication;
-        if replication.writes_stream() {
-            replication.feed_log(&log[start..]);
-            replication.database = state.keyspace.log_database();
-            // Uses the store's clock, which does not advance during a script. So, as in Redis, no
-            // `PING` becomes due while a script runs.
-            let now = state.keyspace.now().instant;
-            if now >= replication.next_ping && replication.has_ping_listeners() {
-                replication.next_ping = now.after(replication.ping_interval);
-                replication.backlog.push(b"*1\r\n$4\r\nPING\r\n");
-            }
-            let must_ask = replication.asked_offset.is_some_and(|it| it != replication.backlog.end);
-            if may_ask && mem::take(&mut replication.wants_offsets) || must_ask {
-                let mut request = Vec::new();
-                write_command(&mut request, [&b"REPLCONF"[..], b"GETACK", b"*"].into_iter());
-                replication.backlog.push(&request);
-                replication.asked_offset =
-                    replication.asked_offset.and(Some(replication.backlog.end));
-            }
-        }
+        let StoreState { replication, role, pauses, keyspace, .. } = &mut self.state;
+        replication.take_log(log, role, pauses, keyspace);
         self.send_stream();
     }
 
@@ -249,7 +358,9 @@ impl Store {
 
     /// Records that a replica has read a part of its file, which restarts the replica's timeout.
     pub fn continue_full_sync(&mut self, client: ClientId) {
-        self.state.continue_export(client, false);
+        if let Some(mut open) = self.state.open_move() {
+            open.continue_export(client, false);
+        }
         if let Some(replica) = self.state.replication.replicas.get_mut(&client) {
             replica.last_message = self.state.now.instant;
         }
@@ -257,7 +368,9 @@ impl Store {
 
     /// Records that the caller has sent the whole file to a replica, including the end mark if there is one.
     pub fn end_full_sync(&mut self, client: ClientId) {
-        self.state.continue_export(client, true);
+        if let Some(mut open) = self.state.open_move() {
+            open.continue_export(client, true);
+        }
         if let Some(replica) = self.state.replication.replicas.get_mut(&client) {
             // After a file with an end mark, the stream must wait until the replica has loaded the file. After a file with an
             // announced length, the stream can follow at once.
@@ -268,58 +381,32 @@ impl Store {
         }
     }
 
-    /// Reports that a connection is being closed because its client has not read its output. If the client is a
-    /// replica, it is removed and counted as too slow. Other clients are ignored.
-    pub fn report_slow_client(&mut self, client: ClientId) {
-        self.state.replication.drop_replica(client);
-    }
-
-    /// Takes the next replica that was dropped. The caller must close its connection at once.
-    pub fn take_dropped_replica(&mut self) -> Option<ClientId> {
-        self.state.replication.dropped.pop()
-    }
-
     /// Whether a connection belongs to a replica, or to the target of a move.
     #[must_use]
     pub fn is_replica(&self, client: ClientId) -> bool {
         let replica = self.state.replication.replicas.get(&client);
         replica.is_some_and(|it| it.state != ReplicaState::Greeting)
-            || self.state.exports_to(client)
-    }
-
-    /// Disconnects replicas that have been inactive for longer than `TIMEOUT`. A replica is active when it sends data or reads
-    /// a part of the file.
-    pub(super) fn check_replicas(&mut self, now: Instant) {
-        let StoreState { replication, clients, .. } = &mut self.state;
-        let is_silent = |client: &ClientId, replica: &Replica| {
-            // While a Redis replica loads the file, it sends only empty lines. So all received bytes count as activity, not
-            // just commands.
-            let session = clients.get(*client);
-            let received = session.map_or(now, |session| session.last_active.instant);
-            // A client that uses `SYNC` may stay silent, because the old `SYNC` protocol has no offset reports.
-            let may_be_silent = replica.is_tool && replica.state == ReplicaState::Online;
-            !matches!(replica.state, ReplicaState::Greeting | ReplicaState::Requested)
-                && !may_be_silent
-                && now.since(replica.last_message.max(received)) > TIMEOUT
-        };
-        let replicas = replication.replicas.iter();
-        let silent = replicas.filter(|(client, replica)| is_silent(client, replica));
-        let silent: Vec<ClientId> = silent.map(|(client, _)| *client).collect();
-        silent.into_iter().for_each(|client| replication.drop_replica(client));
+            || self.state.cluster.exports_to(client)
     }
 
     /// Answers the clients in `WAIT` whose changes have reached enough replicas, or whose timeout has expired.
     pub(super) fn end_waits(&mut self, now: Instant) {
         let waits = mem::take(&mut self.state.replication.waits);
         for wait in waits {
-            if !wait.is_met(&self.state) && wait.until.is_none_or(|until| until > now) {
+            if !wait.is_met(&self.state.replication, &self.state.keyspace)
+                && wait.until.is_none_or(|until| until > now)
+            {
                 self.state.replication.waits.push(wait);
                 continue;
             }
             self.step(wait.client, |session, state, scratch, output| {
                 let protocol = session.protocol();
                 session.end_wait(output, |output| {
-                    wait.reply(state, &mut Reply::new(output, protocol))
+                    wait.reply(
+                        &state.replication,
+                        &state.keyspace,
+                        &mut Reply::new(output, protocol),
+                    )
                 });
                 session.receive(&[], state, scratch, output);
             });
@@ -343,10 +430,10 @@ impl Store {
             }
         }
         if has_new_replica {
-            self.state.replicate_key_events();
+            self.state.replication.replicate_key_events(&self.state.role, &self.state.config);
         }
         self.end_waits(now);
-        self.state.check_handover();
+        self.state.check_failover();
     }
 }
 

@@ -1,11 +1,15 @@
 //! Carries out role changes. No other code makes a store a primary or a replica.
 
-use super::{Conditions, Role, Transition};
-use crate::{replication::Upstream, state::StoreState};
+use super::{Assignment, Conditions, Role, Transition};
+use crate::{
+    commands::run_internally, replication::Replication, session::Waits, state::StoreState,
+};
+use keyspace::{Database, Keyspace};
+use shards::{Position, Succession};
 
 impl StoreState {
     /// Assigns a role. The store takes it at once, unless it is busy.
-    pub fn assign_role(&mut self, role: Role) {
+    pub fn assign_role(&mut self, role: Assignment) {
         self.role.assign(role);
         self.advance_role();
     }
@@ -15,52 +19,64 @@ impl StoreState {
         if self.role.is_pending() {
             // The position must include the last commands.
             self.flush_log();
-            match self.role.advance(self.role_conditions()) {
-                Some(Transition::Update) => self.update_primary_address(),
-                Some(Transition::Change) => self.enter_role(),
-                None => {}
+            let conditions = self.role_conditions();
+            let fits_stream = self.replication.fits_stream(&self.role, &self.keyspace);
+            if self.role.advance(conditions) == Some(Transition::Change) {
+                self.enter_role(fits_stream, conditions.position);
             }
         }
-        self.follow_terms();
+        self.apply_role_to_shard();
     }
 
     /// Begins to wait for the node's orders, whatever the role was. A role that the node has already assigned stays pending.
     pub fn reset_role(&mut self) {
         self.flush_log();
-        self.role.present = Role::Waiting;
-        self.enter_role();
+        self.role.present = Role::new(Assignment::Waiting, self.role_conditions());
+        self.enter_role(false, None);
     }
 
     fn role_conditions(&self) -> Conditions {
-        let is_loading = match self.shard() {
-            Some(shard) => !shard.is_loaded(),
-            // A replica must be able to leave a primary whose keys never arrive.
-            None => self.persistence.loading().is_some() && !self.role.is_replica(),
-        };
+        let Self { cluster, role, replication, keyspace, .. } = self;
         Conditions {
-            is_busy: is_loading || self.scripts.is_in_atomic_run(),
-            has_link_stopped: self.replication.link.as_ref().is_some_and(|it| it.has_stopped()),
+            is_busy: cluster.is_loading(&self.persistence, role) || self.scripts.is_in_atomic_run(),
+            can_continue: replication.backlog().is_active()
+                && replication.fits_stream(role, keyspace),
+            now: self.now.instant,
             position: self.position(),
         }
     }
 
-    fn update_primary_address(&mut self) {
-        if let Role::Replica { host, port, .. } = &self.role.present {
-            let link = self.replication.link.as_mut().expect("a replica has a link");
-            link.host.clone_from(host);
-            link.port = *port;
+    /// The arguments describe the keys that a new primary inherits from its former role.
+    fn enter_role(&mut self, fits_stream: bool, position: Option<Position>) {
+        assert!(!self.scripts.is_in_atomic_run(), "the role changes only between commands");
+        let Self { cluster, role, replication, keyspace, persistence, clients, .. } = self;
+        replication.close_links(clients);
+        keyspace.is_replica = role.is_replica();
+        if role.is_replica() {
+            // A replica can complete neither `BLPOP` and its relatives nor `WAIT`.
+            for client in clients.select(|session| session.waits == Some(Waits::Key)) {
+                keyspace.end_waiting(client, true);
+            }
+            replication.expire_waits();
+        } else {
+            replication.take_over(fits_stream, keyspace, persistence);
+        }
+        replication.update_recording(role, persistence, keyspace);
+        let Some(leading) = role.leading() else { return };
+        if let Some(offset) = replication.begin_epoch(leading, position) {
+            cluster.record(Succession::Continued { epoch: leading.epoch, offset });
+        } else {
+            replication.update_recording(role, persistence, keyspace);
+            discard_keys(keyspace, replication);
         }
     }
+}
 
-    fn enter_role(&mut self) {
-        assert!(!self.scripts.is_in_atomic_run(), "the role changes only between commands");
-        self.close_replication_links();
-        self.keyspace.is_replica = self.role.is_replica();
-        match self.role.present.clone() {
-            Role::Primary => self.take_over_stream(),
-            Role::Leading(terms) => self.begin_epoch(&terms),
-            Role::Replica { host, port, upstream } => self.follow_stream(host, port, upstream),
-            Role::Waiting => self.follow_stream(String::new(), 0, Upstream::None),
-        }
+/// Deletes the keys of another shard. Their files may be the last copy, so the deletion is not appended to them.
+fn discard_keys(keyspace: &mut Keyspace, replication: &mut Replication) {
+    if !keyspace.is_empty() {
+        replication.detach_files();
+        keyspace.remove_libraries(|_| true);
+        run_internally(keyspace, Database::FIRST, &[b"flushall", b"async"]);
     }
 }

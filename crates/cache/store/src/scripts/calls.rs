@@ -137,7 +137,7 @@ fn admit(
     if command.is_write && state.role.is_replica() {
         return Err(READ_ONLY.into());
     }
-    if !command.has(Flag::Stale) && state.replication.check_freshness().is_err() {
+    if !command.has(Flag::Stale) && state.replication.check_freshness(&state.role).is_err() {
         return Err("ERR Can not execute the command on a stale replica".into());
     }
     let Some(running) = &state.scripts.running else { return Ok(command) };

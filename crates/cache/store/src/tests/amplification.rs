@@ -210,7 +210,7 @@ fn replicas_and_their_snapshots_are_limited() {
 #[test]
 fn readers_cannot_take_the_places_of_the_replication_user() {
     let mut fixture = Fixture::new();
-    fixture.store.set_primary_login(Some(("replica".to_owned(), "secret".to_owned())));
+    fixture.store.state.replication.login = Some(("replica".to_owned(), "secret".to_owned()));
     for user in ["reader", "replica"] {
         for number in 0..=32 {
             let (client, _) = fixture.connect("ping");
@@ -256,9 +256,9 @@ fn replica_that_lags_too_far_is_dropped() {
     fixture.store.set_congested(replica, true);
     let write = vec![0; MIB];
     let writes = (0..300).position(|_| {
-        fixture.store.state.replication.backlog.push(&write);
+        fixture.store.state.replication.append(&write);
         fixture.log();
-        fixture.store.take_dropped_replica() == Some(replica)
+        fixture.store.state.replication.take_dropped_replica() == Some(replica)
     });
     assert_eq!(writes, Some(256));
 }

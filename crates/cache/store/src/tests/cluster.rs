@@ -37,7 +37,8 @@ impl TestStore {
         let bus = Bus::new(settings, Some(&file.expect("valid")), Now::START, rng);
         let allowed = vec!["127.0.0.1".parse().expect("a network")];
         let bus = BusHost::new(Now::START.instant, bus, allowed, Waker::noop().clone());
-        let mut clients = Store::new(Now::START, Rng::from_seed([9; 32]), Facts::default());
+        let facts = Facts { run_id: "0".repeat(40), ..Facts::default() };
+        let mut clients = Store::new(Now::START, Rng::from_seed([9; 32]), facts);
         clients.join_cluster(
             crate::Membership::Bus(bus.shared().clone(), super::NAME),
             PreferredEndpoint::Ip,

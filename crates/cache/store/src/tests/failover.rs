@@ -15,12 +15,15 @@ impl Primary {
         let mut store = Store::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
         let replica = store.connect("10.0.0.2:9", "");
         let greeting =
-            format!("replconf listening-port 7\r\npsync {} 1\r\n", store.state.replication.id);
+            format!("replconf listening-port 7\r\npsync {} 1\r\n", store.state.replication.id());
         store.receive(replica, greeting.as_bytes());
         let mut primary = Self { store, replica };
         assert_eq!(primary.ask(&format!("incr a\r\n{command}\r\nincr a")), ":1\r\n+OK\r\n");
         primary.wait(1);
-        assert_eq!(primary.store.state.handover_state(), "waiting-for-sync");
+        assert_eq!(
+            primary.store.state.replication.failover_state(&primary.store.state.role),
+            "waiting-for-sync"
+        );
         primary
     }
 

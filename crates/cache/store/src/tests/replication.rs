@@ -100,7 +100,7 @@ impl Pair {
             self.primary.ask(command);
         }
         self.replica.clients.begin_turn(self.now);
-        while let Some(request) = self.replica.clients.take_link_request() {
+        while let Some(request) = self.replica.clients.state.replication.take_link_request() {
             self.cut();
             if let LinkRequest::Connect(..) = request {
                 self.link = Some(self.primary.clients.connect("10.0.0.2:9", "10.0.0.1:6379"));
@@ -322,18 +322,18 @@ fn unsupported_command_stops_replication() {
     pair.replica.clients.follow(primary.clone());
     pair.turn(&["set a 1".to_owned()]);
     pair.catch_up();
-    while pair.replica.clients.take_replication_event().is_some() {}
+    while pair.replica.clients.state.replication.take_event().is_some() {}
     pair.replica
         .clients
         .receive_from_primary(b"*5\r\n$4\r\nVADD\r\n$1\r\ns\r\n$1\r\n*\r\n$1\r\na\r\n$1\r\nb\r\n");
-    let event = pair.replica.clients.take_replication_event();
+    let event = pair.replica.clients.state.replication.take_event();
     let Some(ReplicationEvent::Stopped { reason, .. }) = event else { panic!("{event:?}") };
     assert_eq!(reason, "'VADD s' failed: the cache does not support this command");
     let clients = &mut pair.replica.clients;
-    assert_eq!(clients.take_link_request(), Some(LinkRequest::Close));
+    assert_eq!(clients.state.replication.take_link_request(), Some(LinkRequest::Close));
     pair.now = pair.now.after(Duration::from_secs(3600));
     clients.begin_turn(pair.now);
-    assert_eq!(clients.take_link_request(), None);
+    assert_eq!(clients.state.replication.take_link_request(), None);
     assert_eq!(pair.replica.ask("get a"), "$1\r\n1\r\n");
     pair.replica.clients.follow(primary);
     pair.catch_up();
@@ -349,7 +349,7 @@ fn keys_of_refused_file_are_never_served() {
     let greeting = format!("+PONG\r\n+OK\r\n+OK\r\n+OK\r\n+FULLRESYNC {} 0\r\n", "a".repeat(40));
     store.clients.receive_from_primary(greeting.as_bytes());
     store.clients.receive_from_primary(b"$100\r\nREDIS0010\x00\x01a\x011\x07\x06events\x00");
-    let event = store.clients.take_replication_event();
+    let event = store.clients.state.replication.take_event();
     let Some(ReplicationEvent::Lost { reason, .. }) = event else { panic!("{event:?}") };
     assert!(reason.contains("events"), "{reason}");
     for command in ["get a", "dbsize", "save"] {
@@ -470,7 +470,7 @@ fn replica_without_progress_is_disconnected() {
     let mut is_dropped_after_40_s = |clients: &mut Store| {
         now = now.after(Duration::from_secs(40));
         clients.begin_turn(now);
-        clients.take_dropped_replica() == Some(replica)
+        clients.state.replication.take_dropped_replica() == Some(replica)
     };
     assert!(!is_dropped_after_40_s(&mut store.clients));
     store.clients.continue_full_sync(replica);

@@ -1,9 +1,8 @@
 //! The source of a move.
 
-use super::Side;
-use crate::{Store, state::StoreState};
+use super::{MoveHandler, Side};
 use base::Duration;
-use keyspace::{ClientId, CommandError, SlotWriter};
+use keyspace::{ClientId, SlotWriter};
 use shards::{MoveId, Obstacle, StoreName};
 use std::mem;
 
@@ -78,7 +77,7 @@ impl Export {
     }
 }
 
-impl StoreState {
+impl MoveHandler<'_> {
     fn export(&mut self) -> Option<&mut Export> {
         match &mut self.transfer()?.side {
             Side::Source(export) => Some(export),
@@ -89,14 +88,8 @@ impl StoreState {
     /// The export to this client. Notes that it makes progress.
     fn active_export(&mut self, client: ClientId) -> Option<&mut Export> {
         self.export().filter(|export| export.client == Some(client))?;
-        self.transfer()?.active_at = self.now.instant;
+        self.transfer()?.active_at = self.now;
         self.export()
-    }
-
-    /// Whether the target of a move is at the other end of a connection.
-    pub fn exports_to(&self, client: ClientId) -> bool {
-        let side = self.shard().and_then(|member| Some(&member.transfer.as_ref()?.side));
-        matches!(side, Some(Side::Source(export)) if export.client == Some(client))
     }
 
     /// `REPLCONF IMPORT ID`. Only the primary of the target shard may send it, and only once. Returns the size of the slots.
@@ -104,17 +97,14 @@ impl StoreState {
         &mut self,
         (client, store): (ClientId, StoreName),
         id: MoveId,
-    ) -> Result<usize, CommandError> {
-        let is_target =
-            self.shard().filter(|member| member.leading().is_some()).is_some_and(|it| {
-                let map = &it.topology.view.map;
-                map.moves.open.get(&id).is_some_and(|open| map.shards[&open.to].is_primary(store))
-            });
+    ) -> Option<usize> {
+        let open = self.role.leading().and(self.map.moves.open.get(&id));
+        let is_target = open.is_some_and(|open| self.map.shards[&open.to].is_primary(store));
         let is_known = is_target && self.transfer().is_some_and(|transfer| transfer.id == id);
         let export = self.export().filter(|export| is_known && export.client.is_none());
-        export.ok_or("ERR this store does not export these slots")?.client = Some(client);
+        export?.client = Some(client);
         let slots = self.transfer().map(|transfer| transfer.slots.clone()).unwrap_or_default();
-        Ok(slots.iter().map(|slot| self.keyspace.slot_bytes(slot)).sum())
+        Some(slots.iter().map(|slot| self.keyspace.slot_bytes(slot)).sum())
     }
 
     /// `REPLCONF IMPORTED`, which answers a check.
@@ -134,7 +124,7 @@ impl StoreState {
     /// Time between a piece of this size and the next one. Zero for a replica, because its shard lacks a copy meanwhile.
     pub fn export_delay(&mut self, client: ClientId, bytes: usize) -> Duration {
         let waiting = self.keyspace.exported().map_or(0, |effects| effects.len());
-        if !self.exports_to(client) || waiting > PACED_WAITING_BYTES_MAX {
+        if !self.moves.exports_to(client) || waiting > PACED_WAITING_BYTES_MAX {
             return Duration::ZERO;
         }
         Duration::from_micros(bytes as u64 * 1_000_000 / SNAPSHOT_BYTES_PER_SECOND)
@@ -149,62 +139,60 @@ impl StoreState {
 
     /// A script or `MIGRATE` may still change the slots. Without a leader, no entry could end the pause.
     fn may_pause(&self) -> bool {
-        let leading = self.shard().and_then(|member| member.leading());
-        leading.is_some_and(|leading| leading.has_leader) && !self.has_running_command()
+        self.role.leading().is_some_and(|leading| leading.has_leader)
+            && !self.scripts.is_running()
+            && !self.migrations.is_running()
     }
-}
 
-impl Store {
     /// Returns the snapshot, if the target has just asked for it.
     pub fn begin_export(&mut self) -> Option<(ClientId, SlotWriter)> {
-        let export = self.state.export().filter(|export| export.phase == Phase::Waiting)?;
+        let export = self.export().filter(|export| export.phase == Phase::Waiting)?;
         let client = export.client?;
         export.phase = Phase::Snapshot;
-        let flushes = self.state.keyspace.flushes();
-        let transfer = self.state.transfer()?;
+        let flushes = self.keyspace.flushes();
+        let transfer = self.transfer()?;
         transfer.flushes = flushes;
         let slots = transfer.slots.clone();
-        Some((client, self.state.keyspace.begin_export(&slots)))
+        Some((client, self.keyspace.begin_export(&slots)))
     }
 
-    /// Sends the effects of this turn, and begins the pause when the target has almost caught up.
-    pub fn send_export(&mut self) {
-        let state = &mut self.state;
-        let Some(waiting) = state.keyspace.exported().map(|effects| effects.len()) else { return };
-        let flushes = state.keyspace.flushes();
-        let may_pause = state.may_pause();
-        let Some(transfer) = state.transfer() else { return };
-        let Side::Source(export) = &mut transfer.side else { return };
-        let Some(client) = export.client else { return };
+    /// Returns the effects of this turn for the target, and begins the pause when the target has almost caught up.
+    pub fn take_effects(&mut self) -> Option<(ClientId, Vec<u8>)> {
+        let waiting = self.keyspace.exported()?.len();
+        let flushes = self.keyspace.flushes();
+        let may_pause = self.may_pause();
+        let transfer = self.transfer()?;
+        let Side::Source(export) = &mut transfer.side else { return None };
+        let client = export.client?;
         if flushes != transfer.flushes {
-            return state.fail_transfer(Obstacle::Flush);
+            self.fail_transfer(Obstacle::Flush);
+            return None;
         }
         if waiting > WAITING_BYTES_MAX {
-            return state.fail_transfer(Obstacle::Writes);
+            self.fail_transfer(Obstacle::Writes);
+            return None;
         }
         if export.phase == Phase::Snapshot {
-            return;
+            return None;
         }
         export.unconfirmed += waiting;
         let marker = export.next_marker(may_pause);
         let paused = (marker == END).then(|| transfer.slots.clone());
-        let mut bytes = mem::take(state.keyspace.exported().expect("the export is still open"));
+        let mut bytes = mem::take(self.keyspace.exported().expect("the export is still open"));
         if marker == END {
             // No library changes during the pause, so these stay current until the target owns the slots.
-            state.keyspace.libraries().write_offer(&mut bytes);
+            self.keyspace.libraries().write_offer(&mut bytes);
         }
         bytes.extend_from_slice(marker.as_bytes());
         if paused.is_some() {
-            state.keyspace.end_export();
-            state.pause_slots(paused);
+            self.keyspace.end_export();
+            self.pause_slots(paused);
             // The end leaves like the reply to a write, behind all earlier ones. So the two stores never acknowledge
             // writes of a slot at the same time. Without the replica that writes need, none is acknowledged anyway.
-            if let Some(member) = &mut state.cluster
-                && !member.lacks_replica()
-            {
-                member.add_writer(client);
+            if !self.role.lacks_replica() {
+                self.writers.add(client);
             }
         }
-        self.send_to_replica(client, bytes);
+        Some((client, bytes))
     }
 }

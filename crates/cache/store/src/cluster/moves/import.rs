@@ -1,10 +1,9 @@
 //! The target of a move. It uses the connection that a replica has to its primary.
 
 use super::{
-    Side,
+    MoveHandler, Side,
     export::{CHECK, END},
 };
-use crate::{Store, state::StoreState};
 use base::{Duration, Instant};
 use keyspace::{ClientId, LogError, LogReader, parse_integer, write_command};
 use shards::{Obstacle, Position, StoreName};
@@ -106,7 +105,7 @@ fn obstacle(error: LogError) -> Obstacle {
     }
 }
 
-impl StoreState {
+impl MoveHandler<'_> {
     fn import(&mut self) -> Option<&mut Import> {
         match &mut self.transfer()?.side {
             Side::Target(import) => Some(import),
@@ -116,7 +115,7 @@ impl StoreState {
 
     /// Connects when that is due, and applies the input that has waited for a script.
     pub(super) fn continue_import(&mut self) {
-        let now = self.now.instant;
+        let now = self.now;
         let is_leading = !self.role.is_replica();
         let Some(import) = self.import() else { return };
         match import.phase {
@@ -144,22 +143,28 @@ impl StoreState {
     }
 
     /// Returns the source if the import still needs the connection, and it has not ended for this reason before.
-    pub fn note_import_failure(&mut self, reason: &str) -> Option<StoreName> {
+    fn note_import_failure(&mut self, reason: &str) -> Option<StoreName> {
         let import =
             self.import().filter(|it| matches!(it.phase, Phase::Asking | Phase::Receiving(_)))?;
         let is_new = import.last_failure.replace(reason.to_owned()).as_deref() != Some(reason);
         is_new.then_some(import.source)
     }
 
-    /// Handles the end of the connection.
-    pub fn lose_source(&mut self) {
-        let retry = self.now.instant.after(RETRY_INTERVAL);
+    /// Handles the end of the connection. Returns the source if the failure is worth reporting.
+    pub fn end_import_link(&mut self, reason: &str) -> Option<StoreName> {
+        let source = self.note_import_failure(reason);
+        self.lose_source();
+        source
+    }
+
+    fn lose_source(&mut self) {
+        let retry = self.now.after(RETRY_INTERVAL);
         let Some(import) = self.import() else { return };
         match import.phase {
             Phase::Asking => {
                 let last_failure = import.last_failure.take();
                 *import = Import { last_failure, ..Import::new(import.source, retry) };
-                self.replication.close_import();
+                self.replication.close_import(self.role);
             }
             Phase::Receiving(_) => self.fail_transfer(Obstacle::Connection),
             Phase::Waiting(_) | Phase::Ended | Phase::Complete(_) => {}
@@ -168,7 +173,7 @@ impl StoreState {
 
     /// Handles bytes from the source.
     pub fn receive_import(&mut self, bytes: &[u8]) {
-        let now = self.now.instant;
+        let now = self.now;
         let is_idle = !self.scripts.is_running();
         let Some(import) = self.import() else { return };
         import.input.extend_from_slice(bytes);
@@ -193,7 +198,7 @@ impl StoreState {
             self.fail_transfer(obstacle);
         }
         self.keyspace.serve_waiting();
-        self.report_changes(ClientId::default());
+        self.tracking.report_changes(self.keyspace, ClientId::default());
     }
 
     /// An earlier move of the same slots may have left keys.
@@ -205,7 +210,7 @@ impl StoreState {
         if let Some(import) = self.import() {
             import.phase = Phase::Receiving(Box::default());
         }
-        if self.may_change_keys() {
+        if self.role.may_extend_shard() {
             self.drop_foreign(&slots);
         }
     }
@@ -218,9 +223,9 @@ impl StoreState {
     }
 
     fn apply_import(&mut self) -> Result<(), Obstacle> {
-        let may_change = self.may_change_keys();
-        let Self { cluster, keyspace, replication, persistence, .. } = self;
-        let transfer = cluster.as_mut().and_then(|member| member.shard_mut()?.transfer.as_mut());
+        let may_change = self.role.may_extend_shard();
+        let Self { moves, keyspace, replication, persistence, .. } = self;
+        let transfer = moves.transfer.as_mut();
         let Some(super::Transfer { side: Side::Target(import), flushes, slots, .. }) = transfer
         else {
             return Ok(());
@@ -252,18 +257,16 @@ impl StoreState {
 
     /// New output for the source.
     pub fn take_import_output(&mut self) -> Option<Vec<u8>> {
-        Some(mem::take(&mut self.import()?.output)).filter(|output| !output.is_empty())
+        Some(mem::take(&mut self.import()?.output))
     }
-}
 
-impl Store {
     /// If a marker has arrived in this turn, calls `sync`, which must make the log durable and return its end.
     pub fn sync_import(&mut self, sync: impl FnOnce() -> u64) {
         let has_new_marker =
-            self.state.import().is_some_and(|import| matches!(import.check, Some(Check::New)));
+            self.import().is_some_and(|import| matches!(import.check, Some(Check::New)));
         if has_new_marker
-            && let Some(position) = self.state.position()
-            && let Some(import) = self.state.import()
+            && let Some(position) = self.replication.position(self.role, self.keyspace)
+            && let Some(import) = self.import()
         {
             import.check = Some(Check::Awaiting(sync(), position));
         }
@@ -272,19 +275,18 @@ impl Store {
     /// Answers a marker once the disk and the replicas have everything before it. The log is durable up to `durable`, which
     /// is `None` if the disk has failed.
     pub fn confirm_import(&mut self, durable: Option<u64>) {
-        let state = &mut self.state;
-        let check = state.import().and_then(|import| import.check);
+        let check = self.import().and_then(|import| import.check);
         let Some(Check::Awaiting(end, position)) = check else { return };
-        let Some(durable) = durable else { return state.fail_transfer(Obstacle::Disk) };
-        let replicated = state.shard().and_then(|shard| shard.replicated(&state.replication));
+        let Some(durable) = durable else { return self.fail_transfer(Obstacle::Disk) };
+        let replicated = self.replication.replicated(self.role);
         if durable < end || replicated.is_some_and(|offset| offset < position.offset) {
             return;
         }
-        let import = state.import().expect("a check belongs to an import");
+        let import = self.import().expect("a check belongs to an import");
         import.check = None;
         if matches!(import.phase, Phase::Ended) {
             import.phase = Phase::Complete(position);
-            state.request_report();
+            self.outbox.request_report();
         } else {
             write_command(&mut import.output, [&b"REPLCONF"[..], b"imported", b"*"].into_iter());
         }

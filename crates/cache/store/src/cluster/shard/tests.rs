@@ -1,6 +1,7 @@
 use super::*;
 use crate::{Facts, Membership, PreferredEndpoint};
 use base::{NodeId, Now, Rng};
+use shards::KeyState;
 
 #[test]
 fn restarted_replica_counts_as_restarted_until_it_has_caught_up() {
@@ -13,7 +14,8 @@ fn restarted_replica_counts_as_restarted_until_it_has_caught_up() {
     let duty = Duty::Follow(primary, LogIndex(2));
     store.obey_node(Order { number: 1, run: 0, view: Arc::default(), duty, mode: None });
     store.open_link();
-    let greeting = format!("{}+CONTINUE {} 0 114\r\n", "+OK\r\n".repeat(6), stream_id(at(0)));
+    let greeting =
+        format!("{}+CONTINUE {} 0 114\r\n", "+OK\r\n".repeat(6), store.state.replication.id());
     store.receive_from_primary(greeting.as_bytes());
     assert_eq!(
         store.report(false, Duration::ZERO, DiskState::Working).unwrap().key_state,

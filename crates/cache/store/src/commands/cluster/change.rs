@@ -2,43 +2,22 @@
 //! change is durable.
 
 use super::{Context, member, parse_id, parse_slot};
-use crate::commands::run_internally;
+use crate::state::StoreState;
 use keyspace::{Arguments, CommandError};
-use slots::{Command, FailoverMode, Keys, SlotChange, SlotSet};
+use slots::{Command, FailoverMode, SlotChange, SlotSet};
 use std::{net::IpAddr, ops::Range};
 
 /// If `CLUSTER MEET` gives no bus port, the bus port is the client port plus this offset.
 const BUS_PORT_OFFSET: u16 = 10_000;
 
-/// Runs a command on the cluster bus. For `BumpEpoch`, returns whether the epoch was raised. Other commands return `true`.
+/// Runs a command. For `BumpEpoch`, returns whether the epoch was raised. Other commands return `true`.
 fn run(context: &mut Context<'_, '_>, command: Command) -> Result<bool, CommandError> {
-    let keyspace = &context.state.keyspace;
-    let in_slot = if let Command::SetSlot(slot, _) = command { keyspace.slot_len(slot) } else { 0 };
-    let keys = Keys { total: keyspace.len() as u64, in_slot: in_slot as u64 };
-    let now = context.state.now;
-    let client = context.session.caller.client;
-    let is_reset = matches!(command, Command::Reset { .. });
-    let member = member(context)?;
-    // An import brings the present keys of a slot. Those that the store has kept after a refused claim are outdated.
-    let outdated = match command {
-        Command::SetSlot(slot, SlotChange::Importing(_)) => {
-            member.bus()?.read(|bus| bus.keeps_keys_of(slot)).then_some(slot)
-        }
-        _ => None,
-    };
-    let changed = member.run(client, now, command, keys)?;
-    member.lost_slots = &member.lost_slots | &SlotSet::from_iter(outdated);
-    if is_reset {
-        // `CLUSTER RESET` on a replica deletes all keys. They are deleted at once, because a
-        // deletion spread over several turns could also remove keys that are written after the
-        // reset.
-        run_internally(&mut context.state.keyspace, keyspace::Database::FIRST, &[b"flushall"]);
-    }
-    context.state.clear_regained_slots();
-    Ok(changed)
+    member(context)?;
+    let StoreState { cluster, keyspace, now, .. } = &mut *context.state;
+    cluster.run(context.session.caller.client, command, keyspace, *now)
 }
 
-/// Runs a command on the cluster bus, and replies `OK`.
+/// Runs a command, and replies `OK`.
 fn confirm(context: &mut Context<'_, '_>, command: Command) -> Result<(), CommandError> {
     run(context, command)?;
     context.reply.ok();
@@ -179,11 +158,6 @@ pub(super) fn fail_over(context: &mut Context<'_, '_>) -> Result<(), CommandErro
         3 if context.is_word(2, "takeover") => FailoverMode::Takeover,
         _ => return Err(CommandError::Syntax),
     };
-    if mode == FailoverMode::Coordinated && context.state.shard().is_some() {
-        context.state.request_handover()?;
-        context.reply.ok();
-        return Ok(());
-    }
     confirm(context, Command::Failover(mode))
 }
 

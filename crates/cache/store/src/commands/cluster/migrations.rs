@@ -4,12 +4,10 @@ use super::{Context, change::parse_ranges, member, parse_id};
 use crate::cluster::SlotMigration;
 use keyspace::CommandError;
 
-const NOT_AUTO: &str =
-    "ERR whole slots move only in the mode auto: use CLUSTER SETSLOT and MIGRATE";
-
 /// `CLUSTER MIGRATESLOTS SLOTSRANGE FIRST LAST... NODE ID`
 pub(super) fn begin(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    member(context)?.shard().ok_or(NOT_AUTO)?;
+    member(context)?;
+    context.state.cluster.check_moves()?;
     let args = context.args;
     let now = context.state.now.instant;
     let node = (5..args.len() - 1).step_by(2).find(|number| context.is_word(*number, "node"));
@@ -24,14 +22,15 @@ pub(super) fn begin(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     }
     let slots = parse_ranges(args, 3..node)?;
     let target = parse_id(&args[node + 1])?;
-    member(context)?.shard_mut().ok_or(NOT_AUTO)?.request_move(slots, target, now)?;
+    context.state.cluster.request_move(slots, target, &context.state.role, now)?;
     context.reply.ok();
     Ok(())
 }
 
 /// `CLUSTER GETSLOTMIGRATIONS`
 pub(super) fn list(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let migrations = member(context)?.shard().ok_or(NOT_AUTO)?.migrations();
+    member(context)?;
+    let migrations = context.state.cluster.slot_migrations()?;
     context.reply.array(migrations.len());
     for SlotMigration { index, is_export, slots, stores, state, message } in migrations {
         let ranges: Vec<String> =

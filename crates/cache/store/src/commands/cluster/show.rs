@@ -1,14 +1,14 @@
 //! `CLUSTER` commands that describe the cluster.
 
-use super::{Context, member, parse_id, refuse, single};
-use crate::cluster::{Authority, PreferredEndpoint, ip};
+use super::{Context, member, parse_id, single};
+use crate::cluster::{Member, PreferredEndpoint, ip};
 use keyspace::{CommandError, Reply};
 use slots::{ClusterInfo, MessageCount, NodeDescription, Shard, ShardNode};
 use std::fmt::Write as _;
 
 /// `CLUSTER INFO`
 pub(super) fn info(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let Some(member) = &context.state.cluster else { return single::info(context) };
+    let Some(member) = context.state.cluster.member() else { return single::info(context) };
     let info = member.info();
     let mut text = format!("cluster_state:{}\r\n", if info.cluster_ok { "ok" } else { "fail" });
     for (name, value) in numbers(&info) {
@@ -42,7 +42,7 @@ fn numbers(info: &ClusterInfo) -> [(&'static str, u64); 8] {
 
 /// `CLUSTER NODES`
 pub(super) fn nodes(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let Some(member) = &context.state.cluster else { return single::nodes(context) };
+    let Some(member) = context.state.cluster.member() else { return single::nodes(context) };
     let nodes = member.nodes();
     let text: String = nodes.iter().map(|node| format!("{node}\n")).collect();
     context.reply.verbatim(&text);
@@ -52,10 +52,7 @@ pub(super) fn nodes(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// `CLUSTER REPLICAS ID`
 pub(super) fn replicas(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let id = parse_id(&context.args[2])?;
-    let nodes = match &member(context)?.authority {
-        Authority::Bus(bus) => bus.read(|bus| bus.replicas(id)).map_err(refuse)?,
-        Authority::Node(shard) => shard.topology.replicas(id)?,
-    };
+    let nodes = member(context)?.replicas(id)?;
     context.reply.array(nodes.len());
     let lines = nodes.iter().map(NodeDescription::to_string);
     lines.for_each(|line| context.reply.bulk(line.as_bytes()));
@@ -65,38 +62,29 @@ pub(super) fn replicas(context: &mut Context<'_, '_>) -> Result<(), CommandError
 /// `CLUSTER COUNT-FAILURE-REPORTS ID`
 pub(super) fn failure_reports(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let id = parse_id(&context.args[2])?;
-    let count = match &member(context)?.authority {
-        Authority::Bus(bus) => bus.read(|bus| bus.count_failure_reports(id)).map_err(refuse)?,
-        Authority::Node(shard) => shard.topology.failure_reports(id)?,
-    };
+    let count = member(context)?.failure_reports(id)?;
     context.reply.integer(count as i64);
     Ok(())
 }
 
 /// `CLUSTER MYID`
 pub(super) fn my_id(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let Some(member) = &context.state.cluster else { return single::my_id(context) };
-    context.reply.bulk(member.view.map.me.to_string().as_bytes());
+    let Some(member) = context.state.cluster.member() else { return single::my_id(context) };
+    context.reply.bulk(member.map().me.to_string().as_bytes());
     Ok(())
 }
 
-/// `CLUSTER MYSHARDID`. Version 1 of the bus has no ids of shards, so there it is the id of the primary.
+/// `CLUSTER MYSHARDID`
 pub(super) fn my_shard_id(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let Some(member) = &context.state.cluster else { return single::my_id(context) };
-    let map = &member.view.map;
-    let lineage = member
-        .shard()
-        .and_then(|it| Some(it.topology.view.map.shard_of(it.topology.me)?.1.lineage));
-    let id = lineage
-        .map_or_else(|| map.primary.unwrap_or(map.me).to_string(), |it| format!("{it:040x}"));
-    context.reply.bulk(id.as_bytes());
+    let Some(member) = context.state.cluster.member() else { return single::my_id(context) };
+    context.reply.bulk(member.shard_id().as_bytes());
     Ok(())
 }
 
 /// `CLUSTER LINKS`
 pub(super) fn links(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let Context { state, reply, .. } = context;
-    let Some(bus) = state.bus() else {
+    let Some(bus) = state.cluster.member().and_then(Member::bus) else {
         reply.array(0);
         return Ok(());
     };
@@ -127,8 +115,8 @@ pub(super) fn links(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// `CLUSTER SLOTS`
 pub(super) fn slots(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let Some(member) = &context.state.cluster else { return single::slots(context) };
-    let ranges = member.view.map.ranges();
+    let Some(member) = context.state.cluster.member() else { return single::slots(context) };
+    let ranges = member.map().ranges();
     let reply = &mut context.reply;
     reply.array(ranges.len());
     for range in ranges {
@@ -137,7 +125,7 @@ pub(super) fn slots(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         reply.integer(range.first.into());
         reply.integer(range.last.into());
         let nodes = std::iter::once(&owner.primary).chain(&owner.replicas);
-        nodes.for_each(|node| show_endpoint(node, member.endpoint, reply));
+        nodes.for_each(|node| show_endpoint(node, member.endpoint(), reply));
     }
     Ok(())
 }
@@ -161,13 +149,8 @@ fn show_endpoint(node: &ShardNode, preferred: PreferredEndpoint, reply: &mut Rep
 
 /// `CLUSTER SHARDS`
 pub(super) fn shards(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let Some(member) = &context.state.cluster else { return single::shards(context) };
-    let mut shards = member.shards();
-    for (store, offset) in context.state.known_offsets() {
-        let nodes = shards.iter_mut().flat_map(|shard| &mut shard.nodes);
-        let id = slots::StoreId::from_bytes(store.id());
-        nodes.filter(|node| node.id == id).for_each(|node| node.offset = offset);
-    }
+    let Some(member) = context.state.cluster.member() else { return single::shards(context) };
+    let shards = member.shards(&context.state.replication);
     let reply = &mut context.reply;
     reply.array(shards.len());
     for Shard { slots, nodes, .. } in shards {
@@ -181,7 +164,7 @@ pub(super) fn shards(context: &mut Context<'_, '_>) -> Result<(), CommandError> 
         }
         reply.bulk(b"nodes");
         reply.array(nodes.len());
-        nodes.iter().for_each(|node| show_node(node, member.endpoint, reply));
+        nodes.iter().for_each(|node| show_node(node, member.endpoint(), reply));
     }
     Ok(())
 }

@@ -5,7 +5,6 @@
 
 use super::{Context, parse_slot};
 use keyspace::{CommandError, SLOTS};
-use slots::SlotSet;
 use std::cmp::Reverse;
 
 const UNKNOWN_FORM: &str =
@@ -14,8 +13,7 @@ const UNKNOWN_FORM: &str =
 /// `CLUSTER SLOT-STATS SLOTSRANGE FIRST LAST` and `CLUSTER SLOT-STATS ORDERBY key-count [LIMIT COUNT] [ASC|DESC]`
 pub(super) fn run(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let Context { state, args, reply, .. } = context;
-    let member = state.cluster.as_ref();
-    let slots = member.map_or_else(SlotSet::all, |member| member.view.map.shard_slots());
+    let slots = state.cluster.shard_slots();
     let mut counts: Vec<(u16, usize)> =
         slots.iter().map(|slot| (slot, state.keyspace.slot_len(slot))).collect();
     let words: Vec<&[u8]> = (2..args.len()).map(|number| &args[number]).collect();

@@ -338,7 +338,7 @@ fn diverged_replica_reports_it_and_copies_all_keys() {
     );
     primary.query("lpush b x");
     replica.host.store.receive_from_primary(&primary.raw.remove(&client).expect("the write"));
-    let event = replica.host.store.take_replication_event();
+    let event = replica.host.store.state.replication.take_event();
     assert!(matches!(event, Some(crate::ReplicationEvent::Diverged { .. })), "{event:?}");
     replica.step(Input::Wake);
     assert_eq!(replica.report.key_state, shards::KeyState::Empty, "it must not be promoted");
@@ -457,7 +457,7 @@ fn acknowledged_copy_makes_room_for_dropped_slots() {
         assert_eq!(copy(0).exists(), !is_acknowledged);
         let replica = machine.host.connect_store(machine.now, SECOND, "10.0.0.2:1");
         machine.ask(replica, "replconf follow 2:1");
-        let is_admitted = !machine.host.store.state.replication.replicas.is_empty();
+        let is_admitted = machine.host.store.state.replication.replicas().next().is_some();
         assert_eq!(is_admitted, is_acknowledged, "replicas wait for the new copy");
         machine.pass(6000);
     }

@@ -11,7 +11,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "linear-reads-do-not-wait",
         edits: &[Edit {
             file: "crates/cache/store/src/cluster/linearizable.rs",
-            text: "self.add_writer(client);",
+            text: "self.writers.add(client);",
             replacement: "",
         }],
         test: Sim("linearizable", "partitioned_primary_shows_no_uncommitted_write"),
@@ -31,14 +31,14 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "linear-commit-without-replica",
         edits: &[
             Edit {
-                file: "crates/cache/store/src/cluster/shard.rs",
+                file: "crates/cache/store/src/role.rs",
                 text: "!it.has_replica",
                 replacement: "false",
             },
             Edit {
-                file: "crates/cache/store/src/cluster/member.rs",
-                text: "shard.replicated(replication).unwrap_or(0)",
-                replacement: "shard.replicated(replication).unwrap_or(u64::MAX)",
+                file: "crates/cache/store/src/cluster/mode.rs",
+                text: "replication.replicated(role).unwrap_or(0)",
+                replacement: "replication.replicated(role).unwrap_or(u64::MAX)",
             },
         ],
         test: Sim("linearizable", "last_replica_replaces_a_lost_disk"),
@@ -58,8 +58,8 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "linear-listed-before-durable",
         edits: &[Edit {
             file: "crates/cache/store/src/cluster/shard.rs",
-            text: "shard.confirmations(replication).collect()",
-            replacement: "online(replication).map(|(store, run, it)| (store, ReplicaReport { run, offset: it.offset })).collect()",
+            text: "replication.confirmations(role).collect()",
+            replacement: "replication.confirmations(&RoleState::default()).collect()",
         }],
         test: Sim("linearizable", "replica_is_listed_only_with_a_durable_copy"),
         finding: ANOMALY,

@@ -64,7 +64,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "promotion-lost",
         edits: &[Edit {
             file: "crates/cache/store/src/cluster/orders.rs",
-            text: "Order::Lead => self.state.assign_role(Role::Primary),",
+            text: "Order::Lead => self.state.assign_role(Assignment::Primary),",
             replacement: "Order::Lead => {}",
         }],
         test: FAILOVER,
@@ -74,8 +74,8 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "demotion-lost",
         edits: &[Edit {
             file: "crates/cache/store/src/cluster/orders.rs",
-            text: "self.state.assign_role(Role::replica_of(address));",
-            replacement: "if self.state.keyspace.len() == 0 { self.state.assign_role(Role::replica_of(address)); }",
+            text: "self.state.assign_role(Assignment::replica_of(address));",
+            replacement: "if self.state.keyspace.len() == 0 { self.state.assign_role(Assignment::replica_of(address)); }",
         }],
         test: FAILOVER,
         finding: "not within",
@@ -113,8 +113,8 @@ pub const MUTATIONS: &[Mutation] = &[
     Mutation {
         name: "files-not-replaced",
         edits: &[Edit {
-            file: "crates/cache/store/src/replication/link.rs",
-            text: "replication.replaces_files = true;",
+            file: "crates/cache/store/src/replication/link/handler.rs",
+            text: "replication.detach_files();",
             replacement: "",
         }],
         test: FULL_SYNC,

@@ -37,7 +37,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "move-pause-ends-by-timeout",
         edits: &[Edit {
             file: STORE,
-            text: "self.has_pause_ended = true;",
+            text: "pause.holds_until = None;",
             replacement: "self.pause_slots(None);",
         }],
         test: Sim("cache_moves", "source_stays_paused_while_it_is_cut_off"),
@@ -75,7 +75,7 @@ pub const MUTATIONS: &[Mutation] = &[
     },
     Mutation {
         name: "move-drops-keys-before-leading",
-        edits: &[Edit { file: STORE, text: "self.may_change_keys() && ", replacement: "" }],
+        edits: &[Edit { file: STORE, text: "self.role.may_extend_shard() && ", replacement: "" }],
         test: Sim("cache_moves", "moved_keys_survive_a_power_loss_of_all_nodes"),
         finding: "violation",
     },

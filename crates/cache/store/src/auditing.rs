@@ -4,7 +4,7 @@ mod libraries;
 
 pub(crate) use libraries::change_libraries;
 
-use crate::{commands::shown, rate_limit::RateWindow, session::Session, state::StoreState};
+use crate::{commands::shown, rate_limit::RateWindow, session::Session};
 use access::{Denial, DeniedRequest};
 use audit::{Category, Event, Outcome};
 use keyspace::{
@@ -85,6 +85,8 @@ pub enum Audited {
 /// The events of a turn, until they are sent to the node.
 #[derive(Debug)]
 pub(crate) struct AuditQueue {
+    /// Client port of the store, which names it in events.
+    port: u16,
     /// Changes and denials, oldest first.
     ordered: VecDeque<Audited>,
     /// The counts of [`Audited::Repeatable`].
@@ -94,9 +96,9 @@ pub(crate) struct AuditQueue {
 }
 
 impl AuditQueue {
-    pub(crate) fn new() -> Self {
+    pub(crate) fn new(port: u16) -> Self {
         let library_changes = RateWindow::new(libraries::WINDOW);
-        Self { ordered: VecDeque::new(), repeatable: BTreeMap::new(), library_changes }
+        Self { port, ordered: VecDeque::new(), repeatable: BTreeMap::new(), library_changes }
     }
 
     /// Checks that the event of a command fits, so that no command runs without one.
@@ -131,38 +133,39 @@ pub(crate) fn ip_of(address: &str) -> String {
     parsed.map_or_else(|_| address.to_owned(), |address| address.ip().to_canonical().to_string())
 }
 
-impl StoreState {
-    pub fn audit_login(&mut self, session: &Session, user: &str) {
+/// Records events.
+impl AuditQueue {
+    pub fn record_login(&mut self, session: &Session, user: &str) {
         let event =
             Event::login(user, ip_of(&session.address), &request_name(session.last_command));
-        self.audited.count(event, Outcome::Ok);
+        self.count(event, Outcome::Ok);
     }
 
     #[cold]
-    pub fn audit_failed_login(&mut self, session: &Session, why: Denial) {
-        if self.audited.ordered.len() >= FAILED_LOGINS_MAX {
+    pub fn record_failed_login(&mut self, session: &Session, why: Denial) {
+        if self.ordered.len() >= FAILED_LOGINS_MAX {
             return;
         }
         let command = request_name(session.last_command);
         let request =
             DeniedRequest::new(why, &session.login_name, &ip_of(&session.address), &command);
-        self.audited.ordered.push_back(Audited::Denied(request.of_login()));
+        self.ordered.push_back(Audited::Denied(request.of_login()));
     }
 
     /// The event names no key, because keys can be secrets, such as the ids of sessions.
     #[cold]
-    pub fn audit_denial(&mut self, session: &Session, why: Denial, command: &str) {
-        if self.audited.ordered.len() >= DENIALS_MAX {
+    pub fn record_denial(&mut self, session: &Session, why: Denial, command: &str) {
+        if self.ordered.len() >= DENIALS_MAX {
             return;
         }
         let user = session.user.as_deref().unwrap_or_default();
         let request =
             DeniedRequest::new(why, user, &ip_of(&session.address), &request_name(command));
-        self.audited.ordered.push_back(Audited::Denied(request));
+        self.ordered.push_back(Audited::Denied(request));
     }
 
     #[cold]
-    pub fn audit_command(
+    pub fn record_command(
         &mut self,
         session: &Session,
         command: &Command,
@@ -181,13 +184,13 @@ impl StoreState {
         let action = format!("redis.{}", command.name.replace('|', "."));
         // In a refused command, a password can be at any position.
         let detail = if is_ok { public_arguments(command, args) } else { String::new() };
-        let event = Event::new(category, &action, format_args!("port {}", self.facts.port));
+        let event = Event::new(category, &action, format_args!("port {}", self.port));
         let user = session.user.as_deref().unwrap_or_default();
         let event = event.by(user, ip_of(&session.address)).with(detail);
         if is_ok && !is_export {
-            self.audited.ordered.push_back(Audited::Change(event, outcome));
+            self.ordered.push_back(Audited::Change(event, outcome));
         } else {
-            self.audited.count(event, outcome);
+            self.count(event, outcome);
         }
     }
 }

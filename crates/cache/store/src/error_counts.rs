@@ -9,13 +9,21 @@ const CODE_BYTES_MAX: usize = 32;
 
 #[derive(Debug, Default)]
 pub(crate) struct ErrorCounts {
-    pub total: u64,
-    pub by_code: BTreeMap<String, u64>,
+    total: u64,
+    by_code: BTreeMap<String, u64>,
     /// The last error that a command has returned to the running script, or empty. This error has not been counted yet.
     script_error: Vec<u8>,
 }
 
 impl ErrorCounts {
+    pub fn total(&self) -> u64 {
+        self.total
+    }
+
+    pub fn by_code(&self) -> &BTreeMap<String, u64> {
+        &self.by_code
+    }
+
     /// Counts an encoded reply if it is an error.
     #[inline]
     pub fn observe(&mut self, reply: &[u8]) {

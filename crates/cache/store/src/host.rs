@@ -203,10 +203,7 @@ impl StoreHost {
             Input::Disk(report) => self.files.take_report(store, report),
             Input::DiskSpace(space) => store.state.persistence.space = space,
             Input::Encoded(encoding) => self.full_syncs.add(encoding, &mut self.outputs),
-            Input::TurnTook(cpu) => {
-                let longest = &mut store.state.timing.longest_turn;
-                *longest = cpu.max(*longest);
-            }
+            Input::TurnTook(cpu) => store.state.timing.add_turn(cpu),
         }
     }
 
@@ -271,7 +268,7 @@ impl StoreHost {
         StoreStatus {
             cache: self.store.status(),
             is_busy: self.store.is_running_script() || self.files.is_stalled(),
-            longest_turn: self.store.state.timing.longest_turn,
+            longest_turn: self.store.state.timing.longest_turn(),
         }
     }
 
@@ -389,22 +386,12 @@ impl StoreHost {
         let disk_wait = self.replies.disk_wait(store.state.now.instant);
         let disk = self.files.disk_state(store);
         None.or_else(|| store.state.accounts.take_request().map(Output::Account))
-            .or_else(|| store.state.audited.pop().map(Output::Audit))
+            .or_else(|| store.state.audit.pop().map(Output::Audit))
             .or_else(|| store.take_node_mail(holds_replies, disk_wait, disk).map(Output::Node))
             .or_else(|| store.state.migrations.take_request().map(Output::Migrate))
             .or_else(|| store.state.replication.take_link_request().map(Output::Primary))
             .or_else(|| store.take_link_output().map(Output::ToPrimary))
-            .or_else(|| {
-                store.state.replication.take_event().map(Notice::Replication).map(Output::Notice)
-            })
-            .or_else(|| {
-                store
-                    .state
-                    .statistics
-                    .take_memory_warning(&store.state.keyspace)
-                    .map(Output::Notice)
-            })
-            .or_else(|| store.state.log.pop().map(Output::Notice))
+            .or_else(|| take_notice(&mut store.state).map(Output::Notice))
     }
 
     fn forget(&mut self, client: ClientId) {
@@ -436,4 +423,11 @@ impl StoreHost {
 
 fn facts(setup: &Setup, rng: &mut Rng) -> Facts {
     Facts { run_id: new_id(rng), login: setup.settings.login, ..setup.facts.clone() }
+}
+
+fn take_notice(state: &mut StoreState) -> Option<Notice> {
+    let event = state.replication.take_event().map(Notice::Replication);
+    event
+        .or_else(|| state.statistics.take_memory_warning(&state.keyspace))
+        .or_else(|| state.scripts.take_log_line())
 }

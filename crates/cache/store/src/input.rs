@@ -201,7 +201,7 @@ impl Session {
         let mut rest = input;
         let output_max = output.len() + output_bytes;
         let mut started = None;
-        let measured_max = state.timing.measured + TURN_TIME;
+        let measured_max = state.timing.measured() + TURN_TIME;
         while !rest.is_empty() && !self.is_closing() {
             let handled = input.len() - rest.len();
             // The clock is first read after one batch, so that a single command does not pay for it.
@@ -211,7 +211,7 @@ impl Session {
             };
             if handled > TURN_BYTES
                 || output.len() > output_max
-                || state.timing.measured > measured_max
+                || state.timing.measured() > measured_max
                 || handled > 0 && (is_crowded(&state.keyspace) || is_late())
             {
                 self.waits.get_or_insert(Waits::Output);
@@ -273,7 +273,7 @@ impl Session {
             first = end;
             handled = bytes;
             let is_full = output.len() > output_max
-                || state.timing.measured > measured_max
+                || state.timing.measured() > measured_max
                 || is_crowded(&state.keyspace);
             if self.is_waiting() || self.is_closing() || is_full {
                 break;

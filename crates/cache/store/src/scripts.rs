@@ -8,16 +8,16 @@ mod replay;
 mod runtime;
 mod shares;
 
+use crate::Notice;
+use base::{Duration, Instant};
 pub(crate) use calls::continue_script;
 pub(crate) use flags::{ScriptFlags, split_shebang};
-pub(crate) use log::ScriptLog;
-pub(crate) use runtime::Function;
-
-use base::{Duration, Instant};
 use keyspace::{
-    Arguments, ClientId, CommandError, Libraries, OwnedArguments, Owner, command::Command,
+    Arguments, ClientId, CommandError, Libraries, OwnedArguments, Owner, Rights, command::Command,
 };
+use log::ScriptLog;
 use lua::{Clock, Input, Interpreter, Output, ScriptId};
+pub(crate) use runtime::Function;
 use runtime::Runtime;
 use shares::{Compiled, Shares};
 use std::{collections::BTreeMap, mem, rc::Rc, sync::Arc};
@@ -49,33 +49,35 @@ impl ScriptSettings {
     }
 }
 
+/// A command such as `EVAL`, with its arguments and start time.
+type StartingCommand = (&'static Command, OwnedArguments, Instant);
+
 /// State of the running script.
 #[derive(Debug)]
 pub(crate) struct Running {
-    pub client: ClientId,
+    client: ClientId,
     pub user: Arc<str>,
     /// The function that runs. `None` for a script of `EVAL`.
     pub function: Option<Rc<Function>>,
     /// Start of the script, or of the transaction that contains it.
     started: Instant,
     /// Whether the script has run for at least `busy_after`, so that other clients receive `BUSY` errors instead of waiting.
-    pub is_overdue: bool,
+    is_overdue: bool,
     /// Whether the script has called a command that writes. Such a script cannot be killed.
-    pub has_written: bool,
-    pub is_killed: bool,
-    pub is_read_only: bool,
-    pub ignores_memory_limit: bool,
+    has_written: bool,
+    is_killed: bool,
+    is_read_only: bool,
+    ignores_memory_limit: bool,
     /// Slot of the first key that the script has used. Only set in a cluster.
-    pub slot: Option<u16>,
+    slot: Option<u16>,
     /// The database of its last command. A `SELECT` in a script does not affect its client.
-    pub database: Option<keyspace::Database>,
+    database: Option<keyspace::Database>,
     /// Whether the script may use keys of several slots.
-    pub allows_slots: bool,
+    allows_slots: bool,
     /// Next input for the interpreter: the reply to the script's last command.
-    pub next: Option<Input>,
-    /// The command that started the script, such as `EVAL`, with its arguments and start time.
+    next: Option<Input>,
     /// Only set if the script runs for more than one turn.
-    pub command: Option<(&'static Command, OwnedArguments, Instant)>,
+    pub command: Option<StartingCommand>,
 }
 
 /// The interpreter and its scripts.
@@ -90,6 +92,7 @@ pub(crate) struct Scripts {
     clock: Clock,
     pub settings: ScriptSettings,
     shares: Shares,
+    log: ScriptLog,
     /// Start of the running transaction. Its scripts share one time limit.
     transaction_start: Option<Instant>,
     /// Client of the last script that has taken several turns.
@@ -113,6 +116,7 @@ impl Scripts {
             clock: Rc::new(Instant::default),
             settings: ScriptSettings::default(),
             shares: Shares::default(),
+            log: ScriptLog::new(),
             of_primary: replay::PrimaryScripts::default(),
             transaction_start: None,
             last_slow_client: ClientId::default(),
@@ -374,10 +378,6 @@ impl Scripts {
         self.running.as_ref()
     }
 
-    pub fn running_mut(&mut self) -> Option<&mut Running> {
-        self.running.as_mut()
-    }
-
     /// Whether a script has been running for so long that other clients receive errors.
     pub fn is_busy(&self) -> bool {
         self.is_busy
@@ -422,5 +422,40 @@ impl Scripts {
     pub fn order_fairly(&self, clients: &mut [ClientId]) {
         let first = clients.partition_point(|client| *client <= self.last_slow_client);
         clients.rotate_left(first);
+    }
+
+    /// Ends the running script at the start of its next turn, if this user may do so and it has not written.
+    pub fn kill(
+        &mut self,
+        user: &str,
+        rights: &Rights,
+        means_function: bool,
+    ) -> Result<(), CommandError> {
+        let running = self.running.as_mut();
+        let running = running.ok_or("NOTBUSY No scripts in execution right now.")?;
+        if &*running.user != user && !rights.is_administrator {
+            return Err(
+                "NOPERM only a user with the role ROLE_ADMIN may kill the script of another user"
+                    .into(),
+            );
+        }
+        if running.has_written {
+            return Err("UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.".into());
+        }
+        if running.function.is_some() != means_function {
+            return Err(self.busy_error());
+        }
+        running.is_killed = true;
+        Ok(())
+    }
+
+    /// The place for the command that has started the running script, which is measured when the script ends.
+    pub fn starting_command(&mut self) -> Option<&mut Option<StartingCommand>> {
+        self.running.as_mut().map(|running| &mut running.command)
+    }
+
+    /// The next line of `redis.log`.
+    pub fn take_log_line(&mut self) -> Option<Notice> {
+        self.log.pop()
     }
 }

@@ -269,7 +269,7 @@ impl Session {
                 state.timing.count_rejection(command);
                 // Replicas and health checks send `PING` before their login.
                 if self.user.is_none() && !command.has(Flag::NoAuth) && command.name != "ping" {
-                    state.audit_denial(self, access::Denial::NoCredential, command.name);
+                    state.audit.record_denial(self, access::Denial::NoCredential, command.name);
                 }
             }
             Reply::new(output, self.protocol()).error(&error);
@@ -408,10 +408,10 @@ impl Session {
             Reply::new(output, self.protocol()).error(&error);
         }
         if self.waits == Some(Waits::Script)
-            && let Some(running) = state.scripts.running_mut()
+            && let Some(starting) = state.scripts.starting_command()
         {
             let started = started.unwrap_or_else(|| state.timing.time());
-            running.command.get_or_insert_with(|| (command, args.into(), started));
+            starting.get_or_insert_with(|| (command, args.into(), started));
             return;
         }
         if let Some(started) = started {
@@ -470,7 +470,7 @@ impl Session {
             // The stores of the cluster synchronize all the time.
             let is_audited = crate::auditing::is_audited(command) && self.store.is_none();
             if is_audited {
-                state.audited.check_room()?;
+                state.audit.check_room()?;
             }
             let start = output.len();
             // Most of these commands have effects, so their room is that of a write.
@@ -481,7 +481,7 @@ impl Session {
             let result = handler(&mut context).and(context.reply.finish());
             if is_audited {
                 let is_ok = result.is_ok() && output.get(start) != Some(&b'-');
-                state.audit_command(self, command, args, is_ok);
+                state.audit.record_command(self, command, args, is_ok);
             }
             return result;
         }
@@ -583,12 +583,12 @@ impl Session {
     pub fn continue_script(&mut self, input: Input, state: &mut StoreState, output: &mut Vec<u8>) {
         let start = output.len();
         self.waits = None;
-        let command = state.scripts.running_mut().and_then(|running| running.command.take());
+        let command = state.scripts.starting_command().and_then(Option::take);
         continue_script(self, state, input, output);
         state.errors.observe(&output[start..]);
         if let Some((command, args, started)) = command {
-            if let Some(running) = state.scripts.running_mut() {
-                running.command = Some((command, args, started));
+            if let Some(starting) = state.scripts.starting_command() {
+                *starting = Some((command, args, started));
             } else {
                 self.end_timing(command, args.borrow(), started, state);
                 state.timing.observe(command, args.borrow().len(), &output[start..]);

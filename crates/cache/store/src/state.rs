@@ -1,4 +1,4 @@
-//! State that all connections of one store share.
+//! The components of a store. The README of the crate shows what each one owns.
 
 use crate::{
     accounts::{Accounts, DEFAULT_USER},
@@ -8,13 +8,14 @@ use crate::{
     commands::Denials,
     config_file::Config,
     error_counts::ErrorCounts,
+    inspect::Backups,
     migration::Migrations,
     monitor::Monitors,
     pause::Pauses,
     persistence::Persistence,
     replication::Replication,
     role::RoleState,
-    scripts::{ScriptLog, Scripts},
+    scripts::Scripts,
     statistics::Statistics,
     timing::Timing,
     tracking::Tracking,
@@ -59,62 +60,70 @@ impl Facts {
     }
 }
 
+/// Holds the components, so that a function can borrow several at once. Its methods only connect them.
 pub(crate) struct StoreState {
-    pub keyspace: Keyspace,
     pub facts: Facts,
-    pub clients: Clients,
-    pub accounts: Accounts,
-    pub pauses: Pauses,
-    pub migrations: Migrations,
-    pub statistics: Statistics,
-    pub cluster: Cluster,
-    /// Events for the audit log that have not been sent to the node yet.
-    pub audited: AuditQueue,
-    pub errors: ErrorCounts,
-    pub denials: Denials,
-    pub config: Config,
-    pub monitors: Monitors,
-    pub persistence: Persistence,
-    pub role: RoleState,
-    pub replication: Replication,
-    pub scripts: Scripts,
     /// Start of the current turn. Timeouts use this time, because it advances even while a script
     /// runs. In contrast, `keyspace.now()` does not advance during a script, so that no key expires
     /// and no write is refused in the middle of the script.
     pub now: Now,
-    pub backups: crate::inspect::Backups,
+
+    // Who may write.
+    pub cluster: Cluster,
+    pub role: RoleState,
+    pub pauses: Pauses,
+
+    // Where writes go.
+    pub keyspace: Keyspace,
+    pub replication: Replication,
+    pub persistence: Persistence,
+
+    // Who is connected.
+    pub clients: Clients,
+    pub accounts: Accounts,
     pub tracking: Tracking,
+    pub monitors: Monitors,
+
+    // What takes several turns.
+    pub scripts: Scripts,
+    pub migrations: Migrations,
+    pub backups: Backups,
+
+    // What operators see.
+    pub config: Config,
+    pub statistics: Statistics,
     pub timing: Timing,
-    /// Log lines that scripts have written.
-    pub log: ScriptLog,
+    pub errors: ErrorCounts,
+    pub audit: AuditQueue,
+    pub denials: Denials,
 }
 
 impl StoreState {
     pub fn new(facts: Facts, now: Now, mut rng: Rng) -> Self {
         let seed = rng.next_u64();
+        let passwords = rng.fork();
         Self {
-            accounts: Accounts::new(rng.fork()),
-            keyspace: Keyspace::new(now, rng),
-            clients: Clients::new(),
+            cluster: Cluster::default(),
+            role: RoleState::default(),
             pauses: Pauses::default(),
+            keyspace: Keyspace::new(now, rng),
+            replication: Replication::new(seed),
+            persistence: Persistence::default(),
+            clients: Clients::new(),
+            accounts: Accounts::new(passwords),
+            tracking: Tracking::default(),
+            monitors: Monitors::default(),
+            scripts: Scripts::new(seed),
             migrations: Migrations::default(),
+            backups: Backups::default(),
+            config: Config::default(),
             statistics: Statistics::new(now),
+            timing: Timing::default(),
+            errors: ErrorCounts::default(),
+            audit: AuditQueue::new(facts.port),
             denials: Denials::default(),
             facts,
-            cluster: Cluster::default(),
-            audited: AuditQueue::new(),
-            errors: ErrorCounts::default(),
-            config: Config::default(),
-            monitors: Monitors::default(),
-            persistence: Persistence::default(),
-            role: RoleState::default(),
-            replication: Replication::new(seed),
-            scripts: Scripts::new(seed),
             now,
-            backups: crate::inspect::Backups::default(),
-            tracking: Tracking::default(),
-            timing: Timing::default(),
-            log: ScriptLog::new(),
         }
     }
 
@@ -163,7 +172,7 @@ impl StoreState {
         let state = [("redis-ver", self.facts.redis_version), ("redis-bits", "64")];
         let snapshot = self.keyspace.snapshot(dialect, &[&state, about].concat());
         self.keyspace.reselect_in_log();
-        self.timing.latest_snapshot = self.timing.time().since(started);
+        self.timing.end_snapshot(started);
         snapshot
     }
 

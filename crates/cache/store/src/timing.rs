@@ -97,23 +97,23 @@ pub(crate) struct LatencyEvent {
 pub(crate) struct Timing {
     /// Clock that measures durations. `None` in simulations, where all durations are zero.
     clock: Option<lua::Clock>,
-    pub commands: Vec<CommandStatistics>,
+    commands: Vec<CommandStatistics>,
     /// Whether every call of a fast command is measured, instead of one in `SAMPLED`.
     measures_all: bool,
     /// Minimum duration of a command that is added to the slow log. `None` switches the slow log off.
     slow_after: Option<Duration>,
     slow_entries_max: usize,
-    pub slow_commands: VecDeque<SlowCommand>,
+    slow_commands: VecDeque<SlowCommand>,
     last_slow: u64,
     /// Minimum duration of an event that the latency monitor records. Zero switches the monitor off.
     pub latency_after: Duration,
-    pub events: BTreeMap<&'static str, LatencyEvent>,
+    events: BTreeMap<&'static str, LatencyEvent>,
     /// Total duration of the measured calls, which include all that can be slow.
-    pub measured: Duration,
+    measured: Duration,
     /// CPU time of the longest turn of the thread.
-    pub longest_turn: Duration,
+    longest_turn: Duration,
     /// Time for which the store was blocked while it took the latest snapshot.
-    pub latest_snapshot: Duration,
+    latest_snapshot: Duration,
 }
 
 impl Default for Timing {
@@ -257,6 +257,54 @@ impl Timing {
     pub fn reset_statistics(&mut self) {
         self.commands.fill(CommandStatistics::default());
         self.longest_turn = Duration::ZERO;
+    }
+
+    /// The statistics of all commands, by `Command::number`.
+    pub fn commands(&self) -> &[CommandStatistics] {
+        &self.commands
+    }
+
+    /// The slow log, newest first.
+    pub fn slow_commands(&self) -> &VecDeque<SlowCommand> {
+        &self.slow_commands
+    }
+
+    pub fn reset_slow_log(&mut self) {
+        self.slow_commands.clear();
+    }
+
+    pub fn events(&self) -> &BTreeMap<&'static str, LatencyEvent> {
+        &self.events
+    }
+
+    /// Forgets these latency events, or all if none is named. Returns their number.
+    pub fn reset_events(&mut self, names: &[String]) -> usize {
+        let before = self.events.len();
+        self.events.retain(|name, _| !names.is_empty() && !names.iter().any(|reset| reset == name));
+        before - self.events.len()
+    }
+
+    /// Total duration of the measured calls.
+    pub fn measured(&self) -> Duration {
+        self.measured
+    }
+
+    /// Records the CPU time of a turn.
+    pub fn add_turn(&mut self, cpu: Duration) {
+        self.longest_turn = self.longest_turn.max(cpu);
+    }
+
+    pub fn longest_turn(&self) -> Duration {
+        self.longest_turn
+    }
+
+    /// Records for how long a snapshot has blocked the store.
+    pub fn end_snapshot(&mut self, started: Instant) {
+        self.latest_snapshot = self.time().since(started);
+    }
+
+    pub fn latest_snapshot(&self) -> Duration {
+        self.latest_snapshot
     }
 }
 

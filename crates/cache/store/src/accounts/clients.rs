@@ -104,11 +104,11 @@ impl Session {
                     return reply.error(&WRONG_PASSWORD);
                 };
                 if !self.may_continue_with(&rights) {
-                    state.audit_failed_login(self, access::Denial::NoRight);
+                    state.audit.record_failed_login(self, access::Denial::NoRight);
                     return self.fail(&FEWER_RIGHTS, output);
                 }
                 self.caller.rights = rights;
-                state.audit_login(self, &user);
+                state.audit.record_login(self, &user);
                 self.user = Some(user);
                 self.logged_in_at = revision;
                 if let Some(Waits::Hello(greeting)) = waits {
@@ -128,7 +128,7 @@ impl Session {
             (AccountReply::Starting, _) => reply.error(&STARTING),
             (AccountReply::Failed(reason), Some(Waits::Auth | Waits::Hello(_))) => {
                 if reason.starts_with(TOO_MANY_FAILURES) {
-                    state.audit_failed_login(self, access::Denial::TooManyFailures);
+                    state.audit.record_failed_login(self, access::Denial::TooManyFailures);
                 }
                 reply.error(&format_args!("ERR the password cannot be checked: {reason}"));
             }

@@ -3,11 +3,8 @@
 //! They come from comparing the libraries before and after a request. So they name what has changed even if the request
 //! does not, or fails halfway. An application that loads the same code at each start causes no event.
 
-use super::{Audited, ip_of, request_name};
-use crate::{
-    commands::{Context, Handler, shown},
-    state::StoreState,
-};
+use super::{AuditQueue, Audited, ip_of, request_name};
+use crate::commands::{Context, Handler, shown};
 use audit::{Category, Event, Outcome};
 use base::Duration;
 use keyspace::{CommandError, Libraries, Library};
@@ -25,8 +22,8 @@ pub(crate) fn change_libraries(
 ) -> Result<(), CommandError> {
     let now = context.state.now.instant;
     let user = context.session.user.clone().unwrap_or_default();
-    context.state.audited.check_room()?;
-    let recent = *context.state.audited.library_changes.used(now, user.clone());
+    context.state.audit.check_room()?;
+    let recent = *context.state.audit.library_changes.used(now, user.clone());
     if recent >= CHANGES_MAX && !context.session.caller.rights.is_administrator {
         return Err(format!(
             "ERR this user has reached the limit of {CHANGES_MAX} library changes per minute: try again later"
@@ -37,21 +34,22 @@ pub(crate) fn change_libraries(
     let result = handler(context);
     let request = request_name(&format!("function {}", shown(&context.args[1])));
     let address = ip_of(&context.session.address);
-    let count = context.state.audit_libraries(&before, &user, &address, &request);
-    *context.state.audited.library_changes.used(now, user) += count;
+    let after = context.state.keyspace.libraries();
+    let count = context.state.audit.record_libraries(&before, after, &user, &address, &request);
+    *context.state.audit.library_changes.used(now, user) += count;
     result
 }
 
-impl StoreState {
+impl AuditQueue {
     /// Records the libraries that differ from `before`, and returns their number.
-    pub fn audit_libraries(
+    pub fn record_libraries(
         &mut self,
         before: &Libraries,
+        after: &Libraries,
         user: &str,
         address: &str,
         request: &str,
     ) -> usize {
-        let after = self.keyspace.libraries();
         let is_deleted = |old: &&Library| after.get(old.name().as_bytes()).is_none();
         let deleted: Vec<_> = before.iter().filter(is_deleted).collect();
         let loaded: Vec<_> = after.iter().filter(|new| !before.contains(new)).collect();
@@ -60,8 +58,8 @@ impl StoreState {
                 let names = audit::list(chunk.iter().map(|it| shown(it.name().as_bytes())));
                 let event = Event::new(Category::Cache, action, names)
                     .by(user, address)
-                    .with(format_args!("{request}, port {}", self.facts.port));
-                self.audited.ordered.push_back(Audited::Change(event, Outcome::Ok));
+                    .with(format_args!("{request}, port {}", self.port));
+                self.ordered.push_back(Audited::Change(event, Outcome::Ok));
             }
         }
         deleted.len() + loaded.len()

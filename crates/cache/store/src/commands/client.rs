@@ -318,7 +318,7 @@ fn pause(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let before = context.state.pauses.of(PauseSource::Client);
     let pause = before.map_or(pause, |before| before.merge(pause));
     if pause.only_writes {
-        context.state.learn_function_flags();
+        context.state.scripts.learn_function_flags(context.state.keyspace.libraries());
     }
     context.state.pauses.set(PauseSource::Client, Some(pause), &mut context.state.keyspace);
     context.reply.ok();

@@ -179,7 +179,13 @@ fn install(
     if !new.is_empty() {
         let kept: Vec<_> =
             state.keyspace.libraries().iter().filter(|it| !is_removed(it)).cloned().collect();
-        state.check_libraries(&new, &kept, globals)?;
+        state.scripts.check_libraries(
+            state.keyspace.libraries(),
+            &new,
+            &kept,
+            globals,
+            state.now.instant,
+        )?;
     }
     // The old versions go first, or a Redis replica would reject a function that moves to another library.
     state.keyspace.remove_libraries(is_removed);

@@ -150,21 +150,11 @@ fn flush(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// Only an administrator ends the script of another user.
 fn kill(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let means_function = context.is_word(0, "function");
-    let running = context.state.scripts.running_mut();
-    let running = running.ok_or("NOTBUSY No scripts in execution right now.")?;
-    if running.user != user(context.session) && !context.session.caller.rights.is_administrator {
-        return Err(
-            "NOPERM only a user with the role ROLE_ADMIN may kill the script of another user"
-                .into(),
-        );
-    }
-    if running.has_written {
-        return Err("UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.".into());
-    }
-    if running.function.is_some() != means_function {
-        return Err(context.state.scripts.busy_error());
-    }
-    running.is_killed = true;
+    context.state.scripts.kill(
+        &user(context.session),
+        &context.session.caller.rights,
+        means_function,
+    )?;
     context.reply.ok();
     Ok(())
 }

@@ -10,11 +10,11 @@ use keyspace::{
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
     ("slowlog|get", get),
     ("slowlog|len", |context| {
-        context.reply.integer(context.state.timing.slow_commands.len() as i64);
+        context.reply.integer(context.state.timing.slow_commands().len() as i64);
         Ok(())
     }),
     ("slowlog|reset", |context| {
-        context.state.timing.slow_commands.clear();
+        context.state.timing.reset_slow_log();
         context.reply.ok();
         Ok(())
     }),
@@ -41,7 +41,7 @@ fn get(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         _ => return Err(CommandError::Syntax),
     };
     let reply = &mut context.reply;
-    let entries = &context.state.timing.slow_commands;
+    let entries = context.state.timing.slow_commands();
     reply.array(count.min(entries.len()));
     for entry in entries.iter().take(count) {
         reply.array(6);
@@ -58,7 +58,7 @@ fn get(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 fn latest(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let reply = &mut context.reply;
-    let events = &context.state.timing.events;
+    let events = context.state.timing.events();
     reply.array(events.len());
     for (name, event) in events {
         let (second, millis) = event.samples.back().copied().unwrap_or_default();
@@ -70,7 +70,7 @@ fn latest(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 }
 
 fn event<'c>(context: &'c Context<'_, '_>) -> Option<&'c LatencyEvent> {
-    context.state.timing.events.get(context.text(2).as_str())
+    context.state.timing.events().get(context.text(2).as_str())
 }
 
 /// `LATENCY HISTORY EVENT`
@@ -89,10 +89,7 @@ fn history(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 fn reset(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let names: Vec<String> =
         (2..context.args.len()).map(|number| context.text(number).to_lowercase()).collect();
-    let events = &mut context.state.timing.events;
-    let before = events.len();
-    events.retain(|name, _| !names.is_empty() && !names.iter().any(|reset| reset == name));
-    let forgotten = before - events.len();
+    let forgotten = context.state.timing.reset_events(&names);
     context.reply.integer(forgotten as i64);
     Ok(())
 }
@@ -124,10 +121,10 @@ fn doctor(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     let mut text = String::new();
     if timing.latency_after.is_zero() {
         text += "The latency monitor is off. Switch it on: CONFIG SET latency-monitor-threshold <milliseconds>\n";
-    } else if timing.events.is_empty() {
+    } else if timing.events().is_empty() {
         text += "No event was longer than the threshold.\n";
     }
-    for (name, event) in &timing.events {
+    for (name, event) in timing.events() {
         let seconds = event.samples.len();
         let longest = event.longest;
         text += &format!(
@@ -140,7 +137,7 @@ fn doctor(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 
 /// `LATENCY HISTOGRAM [COMMAND...]`
 fn histogram(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
-    let all = &context.state.timing.commands;
+    let all = context.state.timing.commands();
     let mut shown: Vec<(&Command, &CommandStatistics)> = Vec::new();
     let has_calls = |command: &&Command| all[command.number].measured > 0;
     if context.args.len() == 2 {

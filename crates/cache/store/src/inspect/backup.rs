@@ -247,7 +247,14 @@ impl Store {
                 check_idle(&self.state.scripts, &self.state.keyspace)?;
                 let before = self.state.keyspace.libraries().clone();
                 let result = self.run_batch(&commands);
-                self.state.audit_libraries(&before, &piece.user, &piece.address, "import");
+                let after = self.state.keyspace.libraries();
+                self.state.audit.record_libraries(
+                    &before,
+                    after,
+                    &piece.user,
+                    &piece.address,
+                    "import",
+                );
                 result.map_err(KeysRefusal::Failed)?;
             }
         }

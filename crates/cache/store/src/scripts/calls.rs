@@ -40,7 +40,7 @@ pub(crate) fn continue_script(
             }
             Output::CheckRights(command) => Input::Reply(check_rights(session, command.borrow())),
             Output::Log(level, line) => {
-                state.log.push(state.now.instant, level, &line);
+                state.scripts.log.push(state.now.instant, level, &line);
                 Input::Continue
             }
             Output::Pause => return session.waits = Some(Waits::Script),

@@ -5,7 +5,6 @@ use super::{
     runtime::{self, Compiled, Function, LoadLimits, Runtime},
     shares::{self, SHARE_BYTES_MAX},
 };
-use crate::state::StoreState;
 use base::{Duration, Instant};
 use keyspace::{CommandError, Libraries, Library, Owner};
 use lua::{Globals, Interpreter};
@@ -157,14 +156,13 @@ impl Scripts {
     }
 }
 
-impl StoreState {
+/// Compiles ahead of a call.
+impl Scripts {
     /// Compiles the stored libraries as far as possible, so that the flags of their functions are known.
-    pub fn learn_function_flags(&mut self) {
-        if self.scripts.settings.are_enabled && self.scripts.running.is_none() {
-            let libraries = self.keyspace.libraries();
+    pub fn learn_function_flags(&mut self, libraries: &Libraries) {
+        if self.settings.are_enabled && self.running.is_none() {
             let all: Vec<_> = libraries.iter().cloned().collect();
-            self.scripts
-                .prepare_where_possible(libraries, &all, |_| false)
+            self.prepare_where_possible(libraries, &all, |_| false)
                 .expect("only a required owner causes an error");
         }
     }
@@ -173,26 +171,27 @@ impl StoreState {
     /// exceeds the share. They run in a scratch interpreter, so a failure leaves no trace.
     pub fn check_libraries(
         &mut self,
+        stored: &Libraries,
         new: &[Library],
         kept: &[Library],
         globals: Globals,
+        now: Instant,
     ) -> Result<(), CommandError> {
-        self.scripts.admit(self.now.instant)?;
+        self.admit(now)?;
         // A name that is missed among other users' functions is never called in place of a new one.
-        self.scripts.prepare_where_possible(self.keyspace.libraries(), kept, |owner| {
+        self.prepare_where_possible(stored, kept, |owner| {
             *owner == Owner::Administrator || new.iter().any(|library| library.owner() == owner)
         })?;
         let mut names = BTreeSet::new();
         let mut used_bytes = BTreeMap::<&Owner, usize>::new();
         for library in kept {
-            let compiled = self.scripts.compiled(library).and_then(|it| it.as_ref().ok());
+            let compiled = self.compiled(library).and_then(|it| it.as_ref().ok());
             *used_bytes.entry(library.owner()).or_default() +=
                 compiled.map_or(library.text().len(), |compiled| compiled.bytes);
-            names
-                .extend(self.scripts.functions_of(library).iter().map(|it| it.name.to_lowercase()));
+            names.extend(self.functions_of(library).iter().map(|it| it.name.to_lowercase()));
         }
-        let mut scratch = self.scripts.new_runtime();
-        let limits = self.scripts.load_limits(NEW_SLICES_MAX);
+        let mut scratch = self.new_runtime();
+        let limits = self.load_limits(NEW_SLICES_MAX);
         let started = (limits.clock)();
         for library in new {
             if limits.settings.is_over(started, (limits.clock)()) {
@@ -202,7 +201,7 @@ impl StoreState {
             }
             shares::check_size(library.text().len())?;
             let compiled = scratch.compile(library, globals, &limits, &mut |level, line| {
-                self.log.push(self.now.instant, level, &line);
+                self.log.push(now, level, &line);
             })?;
             for function in &compiled.functions {
                 if !names.insert(function.name.to_lowercase()) {

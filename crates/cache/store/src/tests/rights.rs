@@ -265,7 +265,7 @@ fn logins_and_denials_are_audited_without_keys() {
 }
 
 fn take_audited(store: &mut Store) -> Vec<crate::Audited> {
-    std::iter::from_fn(|| store.state.audited.pop()).collect()
+    std::iter::from_fn(|| store.state.audit.pop()).collect()
 }
 
 /// Runs the commands in one turn of a new store. Returns it, and a line for each audit event.

@@ -5,6 +5,7 @@ use crate::{
     session::Session,
     state::StoreState,
 };
+use base::Now;
 use keyspace::CommandError;
 use std::collections::VecDeque;
 
@@ -46,34 +47,12 @@ pub(crate) struct Denials {
     next_id: u64,
 }
 
-impl StoreState {
-    /// Records an encoded reply if it is `NOPERM`.
-    #[inline]
-    pub fn observe_denial(&mut self, session: &Session, origin: Origin, reply: &[u8]) {
-        if let Some((reason, object)) = CommandError::denied_object(reply) {
-            let command =
-                if reason == "command" { shown(object) } else { session.last_command.to_owned() };
-            self.audit_denial(session, access::Denial::NoRight, &command);
-            let user = session.user.as_deref().unwrap_or_default().to_owned();
-            self.record_denial(session, Denial { reason, origin, object: shown(object), user });
-        }
-    }
-
-    pub fn record_failed_login(&mut self, session: &Session) {
-        self.audit_failed_login(session, access::Denial::WrongPassword);
-        let object = session.last_command.to_uppercase();
-        let user = session.login_name.to_string();
-        self.record_denial(
-            session,
-            Denial { reason: "auth", origin: Origin::Client, object, user },
-        );
-    }
-
+impl Denials {
     #[cold]
-    fn record_denial(&mut self, session: &Session, denial: Denial) {
-        let Denials { entries, next_id } = &mut self.denials;
-        let updated_ms = self.now.unix_ms;
-        let client = client::describe(session, self.now).trim_end().to_owned();
+    fn record(&mut self, session: &Session, denial: Denial, now: Now) {
+        let Self { entries, next_id } = self;
+        let updated_ms = now.unix_ms;
+        let client = client::describe(session, now).trim_end().to_owned();
         let is_equal =
             |it: &Entry| it.denial == denial && updated_ms <= it.updated_ms + GROUPING_MS;
         let entry = match entries.iter().position(is_equal).and_then(|it| entries.remove(it)) {
@@ -92,6 +71,36 @@ impl StoreState {
         };
         entries.push_front(entry);
         entries.truncate(ENTRIES_MAX);
+    }
+}
+
+/// Each denial goes to both `ACL LOG` and the audit log.
+impl StoreState {
+    /// Records an encoded reply if it is `NOPERM`.
+    #[inline]
+    pub fn observe_denial(&mut self, session: &Session, origin: Origin, reply: &[u8]) {
+        if let Some((reason, object)) = CommandError::denied_object(reply) {
+            let command =
+                if reason == "command" { shown(object) } else { session.last_command.to_owned() };
+            self.audit.record_denial(session, access::Denial::NoRight, &command);
+            let user = session.user.as_deref().unwrap_or_default().to_owned();
+            self.denials.record(
+                session,
+                Denial { reason, origin, object: shown(object), user },
+                self.now,
+            );
+        }
+    }
+
+    pub fn record_failed_login(&mut self, session: &Session) {
+        self.audit.record_failed_login(session, access::Denial::WrongPassword);
+        let object = session.last_command.to_uppercase();
+        let user = session.login_name.to_string();
+        self.denials.record(
+            session,
+            Denial { reason: "auth", origin: Origin::Client, object, user },
+            self.now,
+        );
     }
 }
 

@@ -17,7 +17,7 @@ impl Transaction {
             state.scripts.admit(state.now.instant)?;
         }
         if state.keyspace.is_out_of_memory() && self.iter().any(|(it, _)| it.name == "fcall") {
-            state.learn_function_flags();
+            state.scripts.learn_function_flags(state.keyspace.libraries());
         }
         let scripts =
             if self.may_overdraw(state) { self.growing_scripts(state) } else { Vec::new() };

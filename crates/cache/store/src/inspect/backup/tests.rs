@@ -102,7 +102,7 @@ fn library_of_a_failed_batch_is_audited() {
     let mut store = store();
     let lines = ["FUNCTION LOAD REPLACE #!lua\tname=evil\nreturn", "FUNCTION LOAD REPLACE damaged"];
     assert!(import(&mut store, &lines).is_err());
-    let Some(crate::Audited::Change(event, _)) = store.state.audited.pop() else {
+    let Some(crate::Audited::Change(event, _)) = store.state.audit.pop() else {
         panic!("no event")
     };
     assert_eq!((&*event.action, &*event.resource), ("function.load", "evil"));

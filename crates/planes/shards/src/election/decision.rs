@@ -1,21 +1,30 @@
 //! The decision of an election, as a pure function of the stores' answers. The first row that applies wins.
 //!
-//! | answers | decision |
-//! |---|---|
-//! | the map was recovered, and so proves nothing | promote with a loss on the conditions below, or wait |
-//! | a store certainly has every acknowledged write | promote the best eligible store |
-//! | a store is loading, or is silent and may still answer | wait |
-//! | the shard is new | promote its first store |
-//! | the shard is linearizable, and a store is eligible | promote the eligible store that is furthest ahead, and record the skipped stores |
-//! | all listed and removed stores have answered, and the primary's files seem complete | promote the store that is furthest ahead |
-//! | an operator accepts the loss, or all stores have answered and the shard is not linearizable | the same, and record a loss |
-//! | after 30 s: the primary has restarted with files that were synced at each write | the same, and record the skipped stores |
-//! | after 30 s: `acks` is `primary`, and a store is eligible | the same, and report a loss until the skipped stores refute it |
-//! | the shard is not linearizable, and a listed store has lost keys | take it off the in-sync list |
-//! | anything else | wait for the silent stores |
+//! | row | answers | decision |
+//! |---|---|---|
+//! | 1 | no store has answered | wait |
+//! | 2 | the map was recovered, and so proves nothing | as in row 8 if that applies and row 4 does not; otherwise wait |
+//! | 3 | a store certainly has every acknowledged write | promote the best eligible store |
+//! | 4 | a store is loading, or is silent and may still answer | wait |
+//! | 5 | the shard is new | promote its first store |
+//! | 6 | the shard is linearizable, and a store is eligible | promote the eligible store that is furthest ahead, and record the skipped stores |
+//! | 7 | all listed and removed stores have answered, and the primary's files seem complete | promote the store that is furthest ahead |
+//! | 8 | an operator accepts the loss, or all stores have answered and the shard is not linearizable | the same, and record a loss |
+//! | 9 | the shard is linearizable | wait |
+//! | 10 | after 30 s: the primary has restarted with files that were synced at each write | as in row 7, and record the skipped stores |
+//! | 11 | after 30 s: `acks` is `primary`, and a store is eligible | as in row 7, and report a loss until the skipped stores refute it |
+//! | 12 | a listed store has lost keys | take it off the in-sync list |
+//! | 13 | anything else | wait for the silent stores |
+//!
+//! Two rules change the result of a row:
+//!
+//! * Without a loss, the map accepts only an eligible store. If row 7, 10 or 11 chooses another one, the decision is to put it
+//!   on the in-sync list, and the next election promotes it.
+//! * A loss is recorded in place of the skipped stores if an operator accepts it (row 6), or if the primary has returned
+//!   without its keys, so that nobody can refute it (row 11).
 //!
 //! A restarted store cannot know how many writes its files lack: its disk may have failed, or may still hold the keys from
-//! before a full sync. That is why the sixth row needs the answers of the others, and a replica's files alone prove nothing.
+//! before a full sync. That is why row 7 needs the answers of the others, and a replica's files alone prove nothing.
 //! In a linearizable shard they do, because a store has confirmed only what its files have, unless they are damaged.
 //! The record of the skipped stores brings such damage to light: see `loss.rs`.
 
@@ -40,6 +49,7 @@ pub(super) struct Ballot<'a> {
     pub accepts_loss: bool,
 }
 
+#[derive(Debug, PartialEq, Eq)]
 pub(super) enum Decision {
     Promote(Candidate, Cause),
     /// A failover that rests on the files of a restarted store.
@@ -222,3 +232,6 @@ pub(super) fn candidates(
     };
     shard.stores.iter().enumerate().filter_map(candidate).collect()
 }
+
+#[cfg(test)]
+mod tests;

@@ -33,7 +33,7 @@ mod traffic;
 pub use bus::{ClusterBus, ClusterView};
 pub use bus_host::{BusHost, BusInput, BusNotice, BusOutput, BusRefusal, SEARCH_INTERVAL};
 pub use member::{Membership, PreferredEndpoint};
-pub use orders::Order;
+pub use orders::BusOrder;
 pub use traffic::LinkTraffic;
 
 pub(crate) use linearizable::may_commit_expiry;

@@ -196,7 +196,7 @@ impl StoreHost {
             Input::Access(view) => store.set_access(view),
             Input::Settings(settings) => self.configure(settings),
             Input::Request(id, request) => replies.add_answer(id, store.answer(request)),
-            Input::Cluster(order) => store.obey(order),
+            Input::Cluster(order) => store.obey_bus(order),
             Input::Order(order) => store.obey_node(*order),
             Input::Published(publications, _room) => store.deliver_publications(&publications),
             Input::Migrated(result) => store.end_migration(result),

@@ -49,8 +49,8 @@ pub use accounts::{
 pub use auditing::Audited;
 pub use clients::LOGIN_TIMEOUT;
 pub use cluster::{
-    BusHost, BusInput, BusNotice, BusOutput, BusRefusal, ClusterBus, ClusterView, LinkTraffic,
-    Membership, Order, PreferredEndpoint, SEARCH_INTERVAL,
+    BusHost, BusInput, BusNotice, BusOrder, BusOutput, BusRefusal, ClusterBus, ClusterView,
+    LinkTraffic, Membership, PreferredEndpoint, SEARCH_INTERVAL,
 };
 pub use commands::command_table;
 pub use config_file::{CONFIG_FILE, check_config};

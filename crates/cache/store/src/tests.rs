@@ -17,8 +17,8 @@ mod web_pages;
 
 pub(crate) const NAME: shards::StoreName = shards::StoreName { node: base::NodeId(1), number: 1 };
 
-/// The terms of a new shard's first primary, whose lease begins with the test.
-pub(crate) fn terms() -> shards::Leading {
+/// The role of a new shard's first primary, whose lease begins with the test.
+pub(crate) fn first_epoch() -> shards::Leading {
     shards::Leading {
         lineage: 1,
         epoch: base::LogIndex(2),

@@ -2,7 +2,7 @@
 //!
 //! Each node requests the name of its settings in the Raft log. So all nodes show the same names, also for members that
 //! are down. If another node has the name, the requester gets a suffix: `web-2`. It asks again when the name is
-//! free, for example after the removal of its former self. A node without a name is shown by its id.
+//! free, for example after the removal of its predecessor. A node without a name is shown by its id.
 
 use crate::{Cluster, Command, Output};
 use base::NodeId;

@@ -9,7 +9,7 @@ use crate::{
     primary::PROPOSE_AGAIN,
 };
 use base::{Duration, Instant, LogIndex, Now};
-use decision::{Ballot, Candidate, Decision, candidates};
+use decision::{Answers, Candidate, Decision, candidates};
 use std::collections::BTreeMap;
 
 /// Time for the stores to answer.
@@ -112,7 +112,7 @@ impl Election {
         self.awaited = stores().filter(|store| is_silent(store) || is_loading(store)).collect();
         // Waiting for the other stores costs nothing at first, because the voters wait as long.
         let is_early = now.instant.since(self.since) < SILENCE && !self.accepts_loss;
-        let ballot = Ballot {
+        let answers = Answers {
             shard,
             acks,
             may_skip: !members.has_outdated && now.instant.since(self.began) >= SKIP_AFTER,
@@ -122,7 +122,7 @@ impl Election {
             expects_answer: self.awaited.iter().any(is_loading) || has_silent && is_early,
             accepts_loss: self.accepts_loss,
         };
-        let decision = ballot.decide();
+        let decision = answers.decide();
         self.is_undecided = shard.is_linearizable && matches!(decision, Decision::Wait);
         let primary = |Candidate { store, run, position, .. }, cause| Primary {
             store,

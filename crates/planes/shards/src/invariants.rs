@@ -1,6 +1,6 @@
 //! Assertions on the state of one node. The numbers refer to the invariants in `lib.rs`.
 
-use crate::{Acks, Duty, LEASE, Map, SLOTS, Shard, Shards, StoreName, stores::LocalStore};
+use crate::{Acks, AssignedRole, LEASE, Map, SLOTS, Shard, Shards, StoreName, stores::LocalStore};
 use std::collections::BTreeSet;
 
 impl Shards {
@@ -30,24 +30,29 @@ impl Shards {
             assert_eq!(leadership.epoch, shard.epoch, "a leadership ends with its epoch (2)");
             assert_eq!(primary, Some((name, order.run)), "an epoch belongs to one run (1)");
         }
-        assert!(self.is_caught_up || order.duty == Duty::Wait, "an old map assigns no role");
-        match &order.duty {
-            Duty::Wait => {}
-            Duty::Follow(primary, _) => assert_ne!(*primary, name, "no store follows itself"),
-            Duty::Lead(terms) => {
+        assert!(
+            self.is_caught_up || order.role == AssignedRole::Wait,
+            "an old map assigns no role"
+        );
+        match &order.role {
+            AssignedRole::Wait => {}
+            AssignedRole::Follow(primary, _) => {
+                assert_ne!(*primary, name, "no store follows itself")
+            }
+            AssignedRole::Lead(leading) => {
                 let leadership = store.leadership.as_ref().expect("only a primary leads (1)");
                 let shard = &self.map.shards[&leadership.shard];
-                let are_awaited = shard.in_sync.iter().all(|it| terms.awaited.contains(it));
-                assert_eq!(terms.epoch, leadership.epoch, "a store leads the current epoch (1)");
+                let are_awaited = shard.in_sync.iter().all(|it| leading.awaited.contains(it));
+                assert_eq!(leading.epoch, leadership.epoch, "a store leads the current epoch (1)");
                 assert_eq!(
-                    Some(terms.lease_end),
+                    Some(leading.lease_end),
                     leadership.lease.end(),
                     "voters grant leases (2)"
                 );
-                assert!(terms.lease_end <= self.now.instant.after(LEASE), "a lease is short (2)");
+                assert!(leading.lease_end <= self.now.instant.after(LEASE), "a lease is short (2)");
                 assert!(are_awaited, "writes wait for every replica that is in sync (4)");
                 assert!(
-                    !shard.is_frozen || !terms.has_replica,
+                    !shard.is_frozen || !leading.has_replica,
                     "a frozen shard takes no write (3)"
                 );
             }

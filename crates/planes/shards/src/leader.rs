@@ -1,4 +1,4 @@
-//! The duties of the consensus leader: it keeps the list of voters current, and carries out the planner's steps.
+//! The tasks of the consensus leader: it keeps the list of voters current, and carries out the planner's steps.
 
 use crate::{
     Action, Command, Effect, Map, Notice, SILENCE, Shards, Step,

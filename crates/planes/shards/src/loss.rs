@@ -118,7 +118,7 @@ impl Map {
 
     /// The entry with the next finding of a store whose keys no longer change.
     pub(crate) fn next_finding(&self, store: StoreName, report: &Report) -> Option<Command> {
-        if report.key_state == KeyState::Loading || report.is_on_duty {
+        if report.key_state == KeyState::Loading || report.is_active {
             return None;
         }
         let loss = self.losses.iter().find(|loss| loss.awaits(store, report))?;

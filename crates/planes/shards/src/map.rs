@@ -208,7 +208,7 @@ pub struct Shard {
     /// The nodes that `trine cluster recover` has removed since the last promotion. They may have changed the shard in any
     /// way that this map has missed, so each of them may have its newest keys.
     pub lost_nodes: BTreeSet<NodeId>,
-    /// Whether [`Acks::Durable`] is in force: the floor lies beyond all writes that were acknowledged on weaker terms. An
+    /// Whether [`Acks::Durable`] is in force: the floor lies beyond all writes that were acknowledged under a weaker policy. An
     /// eligible store then has every acknowledged write, even if it has restarted.
     pub is_linearizable: bool,
 }

@@ -20,14 +20,14 @@ pub struct Order {
     /// The map, and the addresses of all stores.
     pub view: Arc<View>,
     /// The role of the store.
-    pub duty: Duty,
+    pub role: AssignedRole,
     /// The mode of its cache. `None` until the node knows that its map is current.
     pub mode: Option<Mode>,
 }
 
 /// Role of a store.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Duty {
+pub enum AssignedRole {
     /// Keep the keys as they are.
     #[default]
     Wait,
@@ -37,7 +37,7 @@ pub enum Duty {
     Lead(Leading),
 }
 
-/// The terms on which a store leads.
+/// The epoch, lease and replicas with which a store leads.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Leading {
     /// The shard of the stream.
@@ -119,7 +119,7 @@ pub struct Report {
     /// If it leads: no write beyond this position has been acknowledged.
     pub acknowledged: Option<Position>,
     /// Whether it leads, or receives the stream of its primary.
-    pub is_on_duty: bool,
+    pub is_active: bool,
     /// Whether it has refused to lead, because it has lost keys since it was chosen.
     pub has_refused: bool,
     /// Whether it holds writes, and has replied to all earlier ones.
@@ -147,7 +147,7 @@ pub struct ReplicaReport {
 
 /// What a primary has learned about the writes of its predecessor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Succession {
+pub enum PromotionEvent {
     /// It has begun to lead. It can have more of the stream than when it was chosen.
     Continued {
         /// Its epoch.

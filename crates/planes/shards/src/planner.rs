@@ -76,7 +76,7 @@ impl Cluster<'_> {
         let Some(policy) = self.map.caches.get(cache) else {
             return Vec::from_iter(self.create(cache));
         };
-        if let Some(step) = self.follow_settings(cache, *policy) {
+        if let Some(step) = self.plan_policy_change(cache, *policy) {
             return vec![step];
         }
         let mut spares = self.spares(cache);
@@ -129,7 +129,7 @@ impl Cluster<'_> {
     }
 
     /// A setting changes when a rolling restart has brought it to the last node.
-    fn follow_settings(&self, cache: &Arc<str>, present: Policy) -> Option<Step> {
+    fn plan_policy_change(&self, cache: &Arc<str>, present: Policy) -> Option<Step> {
         // A node that has only just started may not know yet that its stores have several databases.
         let is_informed =
             |node: &&Node<'_>| !present.is_single || node.is_up && node.age >= START_TIME;

@@ -112,7 +112,7 @@ impl Leadership {
         leading: &Leading,
         it: &Report,
     ) {
-        if let Some(position) = it.key_state.position().filter(|_| it.is_on_duty) {
+        if let Some(position) = it.key_state.position().filter(|_| it.is_active) {
             self.in_sync.observe(now, view, shard, (it, position.offset), &leading.awaited);
             if self.proposals.is_freezing && !leading.has_replica {
                 self.proposals.frozen_at = it.acknowledged;
@@ -226,8 +226,8 @@ impl Leadership {
         is_durable.then_some(ShardChange::Linearize(start.position))
     }
 
-    /// The terms for the store. `None` until the lease has begun.
-    pub(crate) fn terms(&self, map: &Map, shard: &Shard, has_leader: bool) -> Option<Leading> {
+    /// What the store needs to lead. `None` until the lease has begun.
+    pub(crate) fn leading(&self, map: &Map, shard: &Shard, has_leader: bool) -> Option<Leading> {
         let listed = shard.in_sync.iter().chain(&self.proposals.listed).copied();
         Some(Leading {
             lineage: shard.lineage,

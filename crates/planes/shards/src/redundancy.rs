@@ -34,7 +34,7 @@ impl Shards {
             return false;
         };
         self.map.shards[&id].is_listed(StoreName { node: self.me, number })
-            && report.is_on_duty
+            && report.is_active
             && report.disk == DiskState::Working
             && matches!(report.key_state, KeyState::Running(_))
     }
@@ -59,7 +59,7 @@ impl Shards {
     /// Whether a new node can stand in for a lost one. With a broken store it cannot, and the next node may lose its files too.
     fn has_taken_its_place(&self) -> bool {
         let voters = &self.map.voters;
-        // Gossip does not tell a new node the addresses of dead members, so any of them may be its former self.
+        // Gossip does not tell a new node the addresses of dead members, so any of them may be its predecessor.
         // It gets no vote before the leader has settled that.
         let is_settled = self.members.voters.contains(&self.me)
             || self.peers.values().all(|peer| peer.is_up)

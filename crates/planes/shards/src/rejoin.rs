@@ -1,8 +1,8 @@
 //! A node that returns with a new id, after it has lost its log or after `trine cluster recover`.
 //!
-//! The map still names the stores of its former self, and its own stores are spares. They may hold the last copy of a shard.
+//! The map still names the stores of its predecessor, and its own stores are spares. They may hold the last copy of a shard.
 //! So the node withholds its spares from the planner until each has read its files, and those with such keys have joined
-//! their shards. From then on, it answers for its former self: whatever it has not brought does not exist any more.
+//! their shards. From then on, it answers for its predecessor: whatever it has not brought does not exist any more.
 
 use crate::{
     Command, KeyState, Shard, ShardChange, ShardId, Shards, StoreName, announcement::Announcement,

@@ -196,7 +196,7 @@ impl Shards {
             Input::Report(store, report) => self.take_report(store, report),
             Input::Damage(store, reason) => self.set_damage(store, reason),
             Input::Load(store, load) => self.report_load(store, load),
-            Input::Succession(store, it) => return self.note_succession(store, it),
+            Input::Promotion(store, it) => return self.note_promotion_event(store, it),
             Input::Publish(store, publications) => return self.publish(store, publications),
             Input::Request { from, id, request } => {
                 let reply = self.answer(request);

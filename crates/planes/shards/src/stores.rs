@@ -1,8 +1,8 @@
 //! The stores of this node: their reports, and their orders.
 
 use crate::{
-    DiskState, Duty, Effect, Epoch, KeyState, NodeStores, Notice, Order, Report, Shard, ShardId,
-    Shards, StoreName, StoreSet, Succession, View,
+    AssignedRole, DiskState, Effect, Epoch, KeyState, NodeStores, Notice, Order, PromotionEvent,
+    Report, Shard, ShardId, Shards, StoreName, StoreSet, View,
     message::{Body, Claim},
     primary::Leadership,
     shards::TICK,
@@ -65,7 +65,12 @@ impl LocalStore {
     }
 
     /// Begins or ends the leadership, as the map says.
-    fn follow_map(&mut self, now: Instant, name: StoreName, shard: Option<(ShardId, &Shard)>) {
+    fn update_leadership(
+        &mut self,
+        now: Instant,
+        name: StoreName,
+        shard: Option<(ShardId, &Shard)>,
+    ) {
         let is_mine = |it: crate::Primary| (it.store, it.run) == (name, self.report.run);
         let led = shard.filter(|(_, shard)| shard.primary.is_some_and(is_mine));
         let epoch = led.map(|(_, shard)| shard.epoch);
@@ -79,16 +84,18 @@ impl LocalStore {
         }
     }
 
-    /// The duty of a store that does not lead.
-    fn replica_duty(&self, name: StoreName, shard: &Shard) -> Duty {
+    /// The role of a store that does not lead.
+    fn replica_role(&self, name: StoreName, shard: &Shard) -> AssignedRole {
         match shard.primary {
-            Some(primary) if primary.store != name => Duty::Follow(primary.store, shard.epoch),
+            Some(primary) if primary.store != name => {
+                AssignedRole::Follow(primary.store, shard.epoch)
+            }
             // Until it has its votes, the old primary may acknowledge writes that wait for this store.
-            Some(_) => match self.order.as_ref().map(|order| &order.duty) {
-                Some(duty @ Duty::Follow(..)) if self.leadership.is_some() => duty.clone(),
-                Some(_) | None => Duty::Wait,
+            Some(_) => match self.order.as_ref().map(|order| &order.role) {
+                Some(role @ AssignedRole::Follow(..)) if self.leadership.is_some() => role.clone(),
+                Some(_) | None => AssignedRole::Wait,
             },
-            None => Duty::Wait,
+            None => AssignedRole::Wait,
         }
     }
 }
@@ -114,14 +121,14 @@ impl Shards {
             *store = LocalStore::default();
         }
         let answered = store.order.as_ref().filter(|order| order.number == report.order);
-        if let Some(Duty::Lead(leading)) = answered.map(|order| &order.duty)
+        if let Some(AssignedRole::Lead(leading)) = answered.map(|order| &order.role)
             && let (Some(leadership), Some((_, shard))) =
                 (&mut store.leadership, self.map.shard_of(name))
         {
             leadership.observe(now, &self.view, shard, leading, &report);
         }
         let is_waiting =
-            self.is_caught_up && answered.is_some_and(|order| order.duty == Duty::Wait);
+            self.is_caught_up && answered.is_some_and(|order| order.role == AssignedRole::Wait);
         let finding = self.map.next_finding(name, &report).filter(|_| is_waiting);
         let Report { run, order: obeyed, .. } = report;
         let key_state = match report.key_state {
@@ -162,10 +169,10 @@ impl Shards {
         Some(own)
     }
 
-    pub(crate) fn note_succession(&mut self, number: u8, succession: Succession) {
+    pub(crate) fn note_promotion_event(&mut self, number: u8, event: PromotionEvent) {
         let primary = self.name(number);
         if let Some((shard, _)) = self.map.shard_of(primary) {
-            self.effect(Effect::Notice(Notice::Succeeded { shard, primary, succession }));
+            self.effect(Effect::Notice(Notice::AfterPromotion { shard, primary, event }));
         }
     }
 
@@ -204,18 +211,18 @@ impl Shards {
         let mut stores = std::mem::take(&mut self.stores);
         let mode = self.mode();
         for (number, store) in &mut stores {
-            let duty = self.duty(self.name(*number), store);
+            let role = self.role(self.name(*number), store);
             let is_known = |order: &Order| {
-                order.duty == duty && order.mode == mode && Arc::ptr_eq(&order.view, &self.view)
+                order.role == role && order.mode == mode && Arc::ptr_eq(&order.view, &self.view)
             };
             if !store.needs_report && store.order.as_ref().is_some_and(is_known) {
                 continue;
             }
             let next = store.next_order();
-            let holds_writes = matches!(&duty, Duty::Lead(leading) if leading.holds_writes);
+            let holds_writes = matches!(&role, AssignedRole::Lead(leading) if leading.holds_writes);
             store.held_from = store.held_from.or(Some(next)).filter(|_| holds_writes);
             let order =
-                Order { number: next, run: store.report.run, view: self.view.clone(), duty, mode };
+                Order { number: next, run: store.report.run, view: self.view.clone(), role, mode };
             self.effect(Effect::Order(*number, Box::new(order.clone())));
             store.order = Some(order);
             store.needs_report = false;
@@ -223,14 +230,14 @@ impl Shards {
         self.stores = stores;
     }
 
-    fn duty(&mut self, name: StoreName, store: &mut LocalStore) -> Duty {
+    fn role(&mut self, name: StoreName, store: &mut LocalStore) -> AssignedRole {
         let map = self.map.clone();
         let now = self.now;
         // With an old map, the store could follow a replaced primary, whose keys would then replace newer ones.
         let id = self.local_shards.get(&name.number).filter(|_| self.is_caught_up);
         let shard = id.map(|id| (*id, &*map.shards[id]));
-        store.follow_map(now.instant, name, shard);
-        let Some((_, shard)) = shard else { return Duty::Wait };
+        store.update_leadership(now.instant, name, shard);
+        let Some((_, shard)) = shard else { return AssignedRole::Wait };
         if let Some(leadership) = &mut store.leadership {
             let has_failed_disk = store.report.disk == DiskState::Failed && self.leader.is_some();
             if (self.is_stopping() || has_failed_disk) && self.view.has_successor(shard) {
@@ -244,13 +251,13 @@ impl Shards {
             if let Some(command) = leadership.end_move(now, &map, store.report.moved) {
                 self.propose(command);
             }
-            if let Some(leading) = leadership.terms(&map, shard, self.leader.is_some()) {
-                return Duty::Lead(leading);
+            if let Some(leading) = leadership.leading(&map, shard, self.leader.is_some()) {
+                return AssignedRole::Lead(leading);
             }
         } else if map.awaits_finding(name, &store.report) {
-            return Duty::Wait;
+            return AssignedRole::Wait;
         }
-        store.replica_duty(name, shard)
+        store.replica_role(name, shard)
     }
 
     /// Whether a stopping node must still wait for one of its primaries.

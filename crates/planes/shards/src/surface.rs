@@ -1,8 +1,8 @@
 //! Inputs and outputs of the plane.
 
 use crate::{
-    Command, EndedMove, Epoch, Load, Message, Order, Primary, Publication, Reply, Report, Request,
-    ShardId, Step, StoreName, Succession, View,
+    Command, EndedMove, Epoch, Load, Message, Order, Primary, PromotionEvent, Publication, Reply,
+    Report, Request, ShardId, Step, StoreName, View,
 };
 use base::{ConnectionId, Duration, HybridTime, NodeId, RequestId, Row};
 use std::{
@@ -38,7 +38,7 @@ pub enum Input {
     /// The load of the store with this number, which is a primary.
     Load(u8, Load),
     /// The store with this number, which is a primary, has learned this.
-    Succession(u8, Succession),
+    Promotion(u8, PromotionEvent),
     /// Clients of the store with this number have published these messages.
     Publish(u8, Arc<[Publication]>),
     /// A request of an operator.
@@ -134,13 +134,13 @@ pub enum Notice {
         reported_by: BTreeSet<NodeId>,
     },
     /// A primary on this node has learned something about the writes of its predecessor.
-    Succeeded {
+    AfterPromotion {
         /// Number of the shard.
         shard: ShardId,
         /// The new primary.
         primary: StoreName,
         /// The facts.
-        succession: Succession,
+        event: PromotionEvent,
     },
     /// A shard stays without a primary, because only these stores can have its keys.
     Waiting {

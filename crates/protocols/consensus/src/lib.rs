@@ -132,6 +132,7 @@
 mod codec;
 mod consensus;
 mod content;
+mod early_election;
 mod error;
 mod fields;
 mod heartbeats;
@@ -147,7 +148,6 @@ mod raft;
 mod reads;
 mod replica;
 mod settings;
-mod succession;
 mod surface;
 mod window;
 mod writes;

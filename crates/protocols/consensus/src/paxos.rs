@@ -53,13 +53,12 @@ pub(crate) use acceptor::HardState;
 pub(crate) use message::Message;
 
 use crate::{
-    Error, Inspection, MessageFault, Settings,
+    Error, Inspection, MessageFault, Settings, early_election,
     heartbeats::ReadRound,
     log::{Entry, Log, records},
     message::{Body, OTHER_ENGINE},
     protocol::Protocol,
     replica::{Leadership, Replica},
-    succession,
 };
 use acceptor::Ballots;
 use base::{LogIndex, NodeId, Now, RecoveredLog};
@@ -215,7 +214,7 @@ impl Protocol for Paxos {
 
     fn leader_ended(&mut self, leader: NodeId) {
         self.election.forget_leader();
-        succession::begin(self, leader);
+        early_election::begin(self, leader);
     }
 
     fn transfer_leadership(&mut self, to: NodeId) {

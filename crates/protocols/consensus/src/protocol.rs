@@ -3,9 +3,9 @@
 use crate::{
     Input, Inspection, Message, MessageFault, Output, Refusal,
     content::Content,
+    early_election,
     proposals::admit,
     replica::{Leadership, Replica},
-    succession,
     writes::CompletedWrite,
 };
 use base::{Instant, LogIndex, NodeId, Now, ProposalId, RequestId};
@@ -186,7 +186,7 @@ fn wake(engine: &mut dyn Protocol) {
             break;
         }
         engine.tick();
-        succession::tick(engine);
+        early_election::tick(engine);
         let replica = engine.replica_mut();
         replica.next_tick = replica.next_tick.after(tick);
     }

@@ -50,12 +50,11 @@ pub use wire::{Message, MessageKind};
 
 use crate::{
     APPEND_BYTES_MAX, APPENDS_IN_FLIGHT_MAX, APPLY_BYTES_MAX, Error, Inspection, MessageFault,
-    Refusal, Settings,
+    Refusal, Settings, early_election,
     message::{Body, OTHER_ENGINE},
     protocol::Protocol,
     replica::{Leadership, Replica, mix},
     settings::{DOUBLINGS_MAX, backed_off},
-    succession,
     writes::CompletedWrite,
 };
 use base::{Instant, LogIndex, NodeId, Now, RecoveredLog};
@@ -156,7 +155,7 @@ impl Protocol for Raft {
 
     fn leader_ended(&mut self, leader: NodeId) {
         self.raw.raft.leader_id = raft::INVALID_ID;
-        succession::begin(self, leader);
+        early_election::begin(self, leader);
     }
 
     fn transfer_leadership(&mut self, to: NodeId) {

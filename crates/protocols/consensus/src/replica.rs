@@ -2,9 +2,9 @@
 
 use crate::{
     Data, HaltReason, Members, Message, MessageFault, Output, Settings, WriteId,
+    early_election::EarlyElection,
     proposals::Proposals,
     reads::{Reads, RoundName},
-    succession::Succession,
     writes::{TermAndCommit, Writes},
 };
 use base::{Instant, LogIndex, NodeId, Now, ProposalId, Term};
@@ -63,7 +63,7 @@ pub(crate) struct Replica {
     pub(crate) reported: u64,
     /// Last leadership that the driver has received.
     pub(crate) leadership: Leadership,
-    pub(crate) succession: Option<Succession>,
+    pub(crate) early_election: Option<EarlyElection>,
     pub(crate) is_halted: bool,
 }
 
@@ -91,7 +91,7 @@ impl Replica {
             applied,
             reported: applied,
             leadership: Leadership::default(),
-            succession: None,
+            early_election: None,
             is_halted: false,
             settings,
         };

@@ -2,7 +2,7 @@
 
 use crate::{
     Address, Change, Event, Generation, Gossip, Incarnation, Member, NUMBER_MAX, Output, State,
-    Update, suspicion::Terms,
+    Update, suspicion::Parameters,
 };
 use alloc::sync::Arc;
 use base::{Duration, Instant, NodeId, Now};
@@ -127,7 +127,7 @@ impl Gossip {
         let known = self.table.get(node).expect("checked by the caller").clone();
         let suspected = Member { incarnation, state: State::Suspect, ..known.clone() };
         let min = self.settings.suspicion_min(self.present_len());
-        let terms = Terms {
+        let parameters = Parameters {
             generation: known.generation(),
             incarnation,
             min,
@@ -138,7 +138,7 @@ impl Gossip {
                 .confirmations
                 .min(self.present_len().saturating_sub(2)),
         };
-        self.suspicions.begin(now.instant, node, terms, by);
+        self.suspicions.begin(now.instant, node, parameters, by);
         self.update(now, &known, suspected);
     }
 

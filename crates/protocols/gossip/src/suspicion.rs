@@ -62,7 +62,7 @@ pub(crate) struct Suspicions {
 
 /// Parameters of a new suspicion.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Terms {
+pub(crate) struct Parameters {
     pub(crate) generation: Generation,
     pub(crate) incarnation: Incarnation,
     pub(crate) min: Duration,
@@ -84,9 +84,9 @@ impl Suspicions {
     }
 
     /// Starts a suspicion, replacing one of an earlier incarnation.
-    pub(crate) fn begin(&mut self, now: Instant, node: NodeId, terms: Terms, by: NodeId) {
+    pub(crate) fn begin(&mut self, now: Instant, node: NodeId, parameters: Parameters, by: NodeId) {
         self.end(node);
-        let Terms { generation, incarnation, min, max, confirmations_max } = terms;
+        let Parameters { generation, incarnation, min, max, confirmations_max } = parameters;
         let due = now.after(timeout(min, max, 0, confirmations_max));
         self.by_due.insert((due, node));
         let by = Vec::from([by]);

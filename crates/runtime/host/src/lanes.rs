@@ -158,7 +158,7 @@ fn lane(input: &Input) -> Lane {
         | Input::IdentityKept
         | Input::StoreReport(..)
         | Input::StoreLoad(..)
-        | Input::StoreSuccession(..)
+        | Input::StorePromotion(..)
         | Input::StoreDamage(..)
         | Input::Wake => Lane::Vital,
         Input::PeerUp { .. }

@@ -71,7 +71,7 @@ impl Host {
         let input = match mail {
             ToNode::Report(report) => Input::StoreReport(store, Box::new(report)),
             ToNode::Load(load) => Input::StoreLoad(store, Box::new(load)),
-            ToNode::Succession(succession) => Input::StoreSuccession(store, succession),
+            ToNode::PromotionEvent(event) => Input::StorePromotion(store, event),
             ToNode::Publish(publications) => Input::Published(store, publications),
             ToNode::Request(request) => {
                 let request = edge::Request::Shards(request);

@@ -297,7 +297,7 @@ impl Node {
             Input::StoreReport(store, it) => self.step_shards(shards::Input::Report(store, *it)),
             Input::StoreLoad(store, it) => self.step_shards(shards::Input::Load(store, *it)),
             Input::StoreDamage(at, it) => self.step_shards(shards::Input::Damage(at, it)),
-            Input::StoreSuccession(at, it) => self.step_shards(shards::Input::Succession(at, it)),
+            Input::StorePromotion(at, it) => self.step_shards(shards::Input::Promotion(at, it)),
             Input::Published(store, it) => self.step_shards(shards::Input::Publish(store, it)),
             Input::DiskFull(full) => self.set_disk_full(full),
             Input::TablesDamaged => self.set_tables_damaged(),

@@ -218,7 +218,7 @@ impl Node {
     }
 
     /// Advances the hybrid clock beyond the time of a received message, so effects sort after causes.
-    fn follow_clock(&mut self, from: NodeId, at: HybridTime) {
+    fn advance_clock(&mut self, from: NodeId, at: HybridTime) {
         if self.planes.naming.observe(self.now, at) {
             return;
         }
@@ -239,7 +239,7 @@ impl Node {
         PeerMessage { time, payload }: PeerMessage,
     ) {
         self.cause = Cause::Peer(from);
-        self.follow_clock(from, time);
+        self.advance_clock(from, time);
         self.step_proposals(proposals::Input::Received(from, time));
         self.peer_activity(from, payload.lane());
         match payload {

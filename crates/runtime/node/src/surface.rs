@@ -163,7 +163,7 @@ pub enum Input {
     /// Load of the store with this number.
     StoreLoad(u8, Box<shards::Load>),
     /// The store with this number has learned this about the writes of its predecessor.
-    StoreSuccession(u8, shards::Succession),
+    StorePromotion(u8, shards::PromotionEvent),
     /// See [`shards::Input::Damage`].
     StoreDamage(u8, Option<Arc<str>>),
     /// Whether the disk is too full for writes.

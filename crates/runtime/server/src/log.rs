@@ -83,7 +83,7 @@ pub(crate) async fn run_notices(host: Arc<Host>, phase: watch::Receiver<Phase>) 
 }
 
 /// Adds the current name of the node to `span`, until the node has stopped.
-pub(crate) async fn follow_name(
+pub(crate) async fn track_name(
     host: Arc<Host>,
     state_changed: Arc<Notify>,
     span: tracing::Span,
@@ -176,11 +176,11 @@ fn log_shards(notice: shards::Notice, names: &Names) {
                 ),
             }
         }
-        shards::Notice::Succeeded { shard, primary, succession } => match succession {
-            shards::Succession::Continued { epoch, offset } => {
+        shards::Notice::AfterPromotion { shard, primary, event } => match event {
+            shards::PromotionEvent::Continued { epoch, offset } => {
                 tracing::info!(shard, %epoch, primary = name(primary), offset, "stream continued");
             }
-            shards::Succession::Discarded { store, offset, bytes } => tracing::warn!(
+            shards::PromotionEvent::Discarded { store, offset, bytes } => tracing::warn!(
                 shard,
                 store = name(store),
                 offset,

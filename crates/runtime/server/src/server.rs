@@ -328,7 +328,7 @@ impl RunningServer {
             spawn(run_timer(host(), self.clock, phase.clone())),
             spawn(machine_load::run(host(), phase.clone())),
             spawn(health_checks::run(host(), self.clock, phase.clone())),
-            spawn(log::follow_name(
+            spawn(log::track_name(
                 host(),
                 self.state_changed.clone(),
                 self.span.clone(),

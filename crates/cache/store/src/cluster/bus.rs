@@ -184,7 +184,7 @@ impl ClusterBus {
     }
 
     /// Runs a client's `CLUSTER` command. Returns the result and the command's sequence number. The caller must hold back the
-    /// reply until `Order::CommandsDone` has reached this number.
+    /// reply until `BusOrder::CommandsDone` has reached this number.
     pub(crate) fn run(
         &self,
         now: Now,

@@ -7,7 +7,7 @@
 //!   claim is durable before another store, or the own one, learns of it.
 //! * No connection is accepted or opened, and no primary is followed, outside of the allowed networks.
 
-use super::{ClusterBus, Order};
+use super::{BusOrder, ClusterBus};
 use base::{Duration, Instant, Network, Now};
 use slots::{Bus, LinkId, LogLevel, Message, NodeAddress, Output, StoreId};
 use std::{
@@ -59,7 +59,7 @@ pub enum BusOutput {
     /// Send a message, and report it to [`ClusterBus::traffic`] when it has left.
     Send(LinkId, Arc<[u8]>),
     /// Pass this to the store, in order.
-    Order(Order),
+    Order(BusOrder),
     /// Look up the addresses of the nodes of the Trine cluster. Lost stores may run there.
     FindNodes,
     /// Write a line to the log.
@@ -207,10 +207,10 @@ impl BusHost {
     /// `commands` is the number of `CLUSTER` commands whose outputs have all left.
     fn take_request(&mut self, commands: u64) -> Option<BusOutput> {
         if std::mem::replace(&mut self.commands_done, commands) < commands {
-            return Some(BusOutput::Order(Order::CommandsDone(commands)));
+            return Some(BusOutput::Order(BusOrder::CommandsDone(commands)));
         }
         if std::mem::take(&mut self.wants_report) {
-            return Some(BusOutput::Order(Order::Report));
+            return Some(BusOutput::Order(BusOrder::Report));
         }
         std::mem::take(&mut self.wants_nodes).then_some(BusOutput::FindNodes)
     }
@@ -242,7 +242,7 @@ impl BusHost {
                 BusOutput::Disconnect(link)
             }
             Output::Log(level, text) => BusOutput::Notice(BusNotice::Line(level, text)),
-            Output::SlotMapChanged => BusOutput::Order(Order::Map(self.bus.publish_slot_map())),
+            Output::SlotMapChanged => BusOutput::Order(BusOrder::Map(self.bus.publish_slot_map())),
             Output::Follow { primary, address } => match address.ip {
                 Some(ip) if !self.bus.allows(ip) => {
                     let address = NodeAddress { ip: None, ..address };
@@ -251,19 +251,19 @@ impl BusHost {
                 }
                 ip => {
                     let address = ip.map(|ip| (ip.to_string(), address.port));
-                    BusOutput::Order(Order::Follow { primary, address })
+                    BusOutput::Order(BusOrder::Follow { primary, address })
                 }
             },
-            Output::Sealed => BusOutput::Order(Order::Sealed),
-            Output::Reopened => BusOutput::Order(Order::Reopened(self.bus.publish_slot_map())),
-            Output::Lead => BusOutput::Order(Order::Lead),
-            Output::DeleteKeys(slots) => BusOutput::Order(Order::DeleteKeys(slots)),
-            Output::PauseWrites(until) => BusOutput::Order(Order::PauseWrites(until)),
-            Output::ResumeWrites => BusOutput::Order(Order::ResumeWrites),
+            Output::Sealed => BusOutput::Order(BusOrder::Sealed),
+            Output::Reopened => BusOutput::Order(BusOrder::Reopened(self.bus.publish_slot_map())),
+            Output::Lead => BusOutput::Order(BusOrder::Lead),
+            Output::DeleteKeys(slots) => BusOutput::Order(BusOrder::DeleteKeys(slots)),
+            Output::PauseWrites(until) => BusOutput::Order(BusOrder::PauseWrites(until)),
+            Output::ResumeWrites => BusOutput::Order(BusOrder::ResumeWrites),
             Output::Publish { publication, sharded }
                 if self.bus.admit_publication(&publication) =>
             {
-                BusOutput::Order(Order::Publish { publication, sharded })
+                BusOutput::Order(BusOrder::Publish { publication, sharded })
             }
             Output::Publish { .. } => BusOutput::Notice(BusNotice::PublicationDropped),
         })

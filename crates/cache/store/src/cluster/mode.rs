@@ -33,7 +33,7 @@ use edge::ShardProgress;
 use keyspace::{
     ClientId, CommandError, Database, KeyLocation, Keyspace, Subscription, command::Command,
 };
-use shards::{Epoch, Position, Run, StoreName, Succession};
+use shards::{Epoch, Position, PromotionEvent, Run, StoreName};
 use slots::{FailoverMode, Publication, ReplicaLogin, SLOTS, SlotSet, StoreId};
 use std::sync::Arc;
 
@@ -457,7 +457,7 @@ impl Cluster {
     }
 
     /// Sends an event to the journal, if the store obeys its node.
-    pub fn record(&mut self, event: Succession) {
+    pub fn record(&mut self, event: PromotionEvent) {
         if let Some(shard) = self.shard_mut() {
             shard.outbox.record(event);
         }

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// An instruction of the cluster bus to its store.
 #[derive(Debug)]
-pub enum Order {
+pub enum BusOrder {
     /// Use this slot map, and its lease.
     Map(Arc<ClusterView>),
     /// Replicate a primary. Repeated if its address changes.
@@ -50,25 +50,25 @@ pub enum Order {
 
 impl Store {
     /// Carries out an order.
-    pub fn obey(&mut self, order: Order) {
+    pub fn obey_bus(&mut self, order: BusOrder) {
         match order {
-            Order::Reopened(view) => self.return_to_bus(view),
+            BusOrder::Reopened(view) => self.return_to_bus(view),
             _ if self.state.cluster.shard().is_some() => {}
-            Order::Sealed => self.note_seal(),
-            Order::Map(view) => self.apply_slot_map(view),
-            Order::Follow { primary, address } => {
+            BusOrder::Sealed => self.note_seal(),
+            BusOrder::Map(view) => self.apply_slot_map(view),
+            BusOrder::Follow { primary, address } => {
                 if let Some((manual, _)) = self.state.cluster.manual_mut() {
                     manual.primary = Some(primary);
                 }
                 self.state.assign_role(Assignment::replica_of(address));
             }
-            Order::Lead => self.state.assign_role(Assignment::Primary),
-            Order::DeleteKeys(slots) => {
+            BusOrder::Lead => self.state.assign_role(Assignment::Primary),
+            BusOrder::DeleteKeys(slots) => {
                 if let Some((manual, view)) = self.state.cluster.manual_mut() {
                     manual.lose_slots(&slots, &view.map);
                 }
             }
-            Order::PauseWrites(until) => {
+            BusOrder::PauseWrites(until) => {
                 let pause = Pause { until, only_writes: true };
                 self.state.pauses.set(PauseSource::Handover, Some(pause), &mut self.state.keyspace);
                 // Delays the next `PING` to replicas, because it would raise the replication offset. During a manual failover,
@@ -76,11 +76,11 @@ impl Store {
                 self.state.replication.delay_ping(until);
                 self.report_to_cluster();
             }
-            Order::ResumeWrites => {
+            BusOrder::ResumeWrites => {
                 self.state.pauses.set(PauseSource::Handover, None, &mut self.state.keyspace);
                 self.report_to_cluster();
             }
-            Order::Publish { publication, sharded } => {
+            BusOrder::Publish { publication, sharded } => {
                 if let Some(bus) = self.state.cluster.bus() {
                     bus.take_publication(&publication);
                 }
@@ -88,8 +88,8 @@ impl Store {
                 let kind = if sharded { Subscription::Shard } else { Subscription::Channel };
                 self.state.keyspace.pubsub.publish(kind, &channel, &message);
             }
-            Order::Report => self.report_to_cluster(),
-            Order::CommandsDone(count) => {
+            BusOrder::Report => self.report_to_cluster(),
+            BusOrder::CommandsDone(count) => {
                 if let Some((manual, _)) = self.state.cluster.manual_mut() {
                     manual.confirm_commands(count);
                 }

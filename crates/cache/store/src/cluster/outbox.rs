@@ -1,7 +1,7 @@
 //! The messages of a store to its node, in the mode `auto`.
 
 use crate::ToNode;
-use shards::{PUBLISHED_BYTES_MAX, Publication, Report, Request, Succession};
+use shards::{PUBLISHED_BYTES_MAX, PromotionEvent, Publication, Report, Request};
 use std::{collections::VecDeque, sync::Arc};
 
 /// Collects messages until the end of the turn.
@@ -11,9 +11,9 @@ pub(super) struct Outbox {
     /// Size of the messages that were published in this turn.
     published_bytes: usize,
     /// Events for the journal.
-    events: VecDeque<Succession>,
+    events: VecDeque<PromotionEvent>,
     /// The last store that has returned with lost writes. It asks again if its full sync fails.
-    last_discarded: Option<Succession>,
+    last_discarded: Option<PromotionEvent>,
     request: Option<Request>,
     /// `None` if the node must receive a report even if nothing has changed.
     last_report: Option<Report>,
@@ -43,8 +43,8 @@ impl Outbox {
     }
 
     /// Queues an event for the journal. The same discarded writes are reported only once.
-    pub fn record(&mut self, event: Succession) {
-        let is_repeated = matches!(event, Succession::Discarded { .. })
+    pub fn record(&mut self, event: PromotionEvent) {
+        let is_repeated = matches!(event, PromotionEvent::Discarded { .. })
             && self.last_discarded.replace(event) == Some(event);
         if !is_repeated {
             self.events.push_back(event);
@@ -60,7 +60,7 @@ impl Outbox {
     pub fn pop(&mut self) -> Option<ToNode> {
         self.take_publications()
             .map(ToNode::Publish)
-            .or_else(|| self.events.pop_front().map(ToNode::Succession))
+            .or_else(|| self.events.pop_front().map(ToNode::PromotionEvent))
             .or_else(|| self.request.take().map(ToNode::Request))
     }
 

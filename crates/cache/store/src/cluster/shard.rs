@@ -19,7 +19,9 @@ use crate::{
 };
 use base::{Duration, LogIndex};
 use keyspace::{ClientId, CommandError, Subscription};
-use shards::{DiskState, Duty, Order, Position, Publication, Report, Request, Run, StoreName};
+use shards::{
+    AssignedRole, DiskState, Order, Position, Publication, Report, Request, Run, StoreName,
+};
 use std::{mem, sync::Arc};
 
 /// The state that a store has only while its node decides.
@@ -67,11 +69,11 @@ impl ShardMember {
         shard.primary.filter(|it| (it.store, it.run) == (self.topology.me, self.run)).map(|_| id)
     }
 
-    fn role_for(&self, duty: Duty) -> Assignment {
-        match duty {
-            Duty::Wait => Assignment::Waiting,
-            Duty::Lead(leading) => Assignment::Leading(leading),
-            Duty::Follow(store, epoch) => {
+    fn assignment(&self, role: AssignedRole) -> Assignment {
+        match role {
+            AssignedRole::Wait => Assignment::Waiting,
+            AssignedRole::Lead(leading) => Assignment::Leading(leading),
+            AssignedRole::Follow(store, epoch) => {
                 let node = self.topology.node(store);
                 let upstream = Upstream::Store(store, epoch);
                 Assignment::Replica(PrimaryAddress {
@@ -156,7 +158,7 @@ impl Store {
         }
         let now = self.state.now.instant;
         let applies = self.state.cluster.switcher_mut().is_none_or(|it| it.take_order(&order, now));
-        let Order { number, view, duty, .. } = order;
+        let Order { number, view, role, .. } = order;
         let position = self.state.position();
         let StoreState { cluster, keyspace, tracking, clients, scripts, .. } = &mut self.state;
         let Some(member) = &mut cluster.member else { return };
@@ -169,7 +171,7 @@ impl Store {
         }
         let is_new =
             !Arc::ptr_eq(&mem::replace(&mut shard.topology.view, view), &shard.topology.view);
-        let role = shard.role_for(duty);
+        let role = shard.assignment(role);
         let own = shard.shard().map(|(_, shard)| shard.clone());
         // Below the floor, it may lack slots that have moved to its shard.
         let floor = own.as_ref().and_then(|shard| shard.floor);
@@ -178,7 +180,6 @@ impl Store {
             let view =
                 ClusterView::of_map(shard.topology.slot_map(has_keys), member.view.number + 1);
             keyspace.own_slots(&own.map(|shard| shard.slot_set()).unwrap_or_default());
-
             tracking.report_changes(keyspace, ClientId::default());
             member.announce_primary(primary, keyspace, clients, scripts);
             self.apply_slot_map(view);
@@ -240,7 +241,7 @@ impl Store {
             last_write,
             disk,
             acknowledged: role.acknowledged(),
-            is_on_duty: role.leading().is_some() || role.link().is_some_and(Link::is_online),
+            is_active: role.leading().is_some() || role.link().is_some_and(Link::is_online),
             has_refused: role.has_refused(),
             is_final,
             has_databases: other_database(keyspace).is_some(),

@@ -104,7 +104,7 @@ impl Switcher {
         Some(Box::new((answer.switch, answer.result.clone())))
     }
 
-    /// Keeps an order. Returns whether its map and duty apply.
+    /// Keeps an order. Returns whether its map and role apply.
     pub fn take_order(&mut self, order: &Order, now: Instant) -> bool {
         let map = &order.view.map;
         self.answer.take_if(|it| map.switches.open().is_none_or(|open| open.id != it.switch));

@@ -2,9 +2,9 @@
 
 use super::{DiskJob, DiskReport, DiskWorker, Encoding, Reply};
 use crate::{
-    AccountReply, AccountRequest, Facts, LinkRequest, LogLevel, Membership, MigrationRequest,
-    MigrationResult, Order, PreferredEndpoint, ReplicationEvent, ReplicationStatus, ResourceUsage,
-    ScriptSettings,
+    AccountReply, AccountRequest, BusOrder, Facts, LinkRequest, LogLevel, Membership,
+    MigrationRequest, MigrationResult, PreferredEndpoint, ReplicationEvent, ReplicationStatus,
+    ResourceUsage, ScriptSettings,
 };
 use aof::Directory;
 use base::{Budget, Duration, Instant, RequestId, Reservation};
@@ -136,7 +136,7 @@ pub enum Input<'a> {
     /// Request of an operator, whose rights are checked. [`Output::Answer`] follows.
     Request(RequestId, CacheRequest),
     /// Slot map, lease or role.
-    Cluster(Order),
+    Cluster(BusOrder),
     /// Slot map, lease and role in the mode `auto`. A [`ToNode::Report`] follows.
     Order(Box<shards::Order>),
     /// Messages that clients of other stores have published, and their room in the queue to this store.
@@ -204,7 +204,7 @@ pub enum ToNode {
     /// Memory and CPU time of the slots of a primary.
     Load(shards::Load),
     /// A primary has learned this about the writes of its predecessor.
-    Succession(shards::Succession),
+    PromotionEvent(shards::PromotionEvent),
     /// Messages for the subscribers of the other stores.
     Publish(Arc<[shards::Publication]>),
     /// A client has sent `CLUSTER FAILOVER` or `CLUSTER MIGRATESLOTS`.

@@ -7,7 +7,7 @@ use super::{Replica, ReplicaState, Replication};
 use crate::role::RoleState;
 use base::LogIndex;
 use keyspace::{Database, Keyspace};
-use shards::{Acks, Epoch, Leading, Position, ReplicaReport, Run, StoreName, Succession};
+use shards::{Acks, Epoch, Leading, Position, PromotionEvent, ReplicaReport, Run, StoreName};
 use std::fmt;
 
 /// End of the id of every stream, which tells it from a random one.
@@ -108,9 +108,9 @@ impl Replication {
     }
 
     /// The writes that a store loses because its offset lies beyond the end of the former stream.
-    pub fn divergence(&self, store: StoreName, id: &[u8], offset: u64) -> Option<Succession> {
+    pub fn divergence(&self, store: StoreName, id: &[u8], offset: u64) -> Option<PromotionEvent> {
         let (former, end) = self.former.as_ref()?;
-        (id == former.as_bytes() && offset > *end).then(|| Succession::Discarded {
+        (id == former.as_bytes() && offset > *end).then(|| PromotionEvent::Discarded {
             store,
             offset: *end,
             bytes: offset - end,

@@ -5,7 +5,7 @@ use crate::{
     commands::run_internally, replication::Replication, session::Waits, state::StoreState,
 };
 use keyspace::{Database, Keyspace};
-use shards::{Position, Succession};
+use shards::{Position, PromotionEvent};
 
 impl StoreState {
     /// Assigns a role. The store takes it at once, unless it is busy.
@@ -64,7 +64,7 @@ impl StoreState {
         replication.update_recording(role, persistence, keyspace);
         let Some(leading) = role.leading() else { return };
         if let Some(offset) = replication.begin_epoch(leading, position) {
-            cluster.record(Succession::Continued { epoch: leading.epoch, offset });
+            cluster.record(PromotionEvent::Continued { epoch: leading.epoch, offset });
         } else {
             replication.update_recording(role, persistence, keyspace);
             discard_keys(keyspace, replication);

@@ -1,7 +1,7 @@
 use super::*;
 use crate::{
     replication::PrimaryAddress,
-    tests::{NAME, terms},
+    tests::{NAME, first_epoch},
 };
 use base::{Instant, LogIndex};
 
@@ -32,15 +32,15 @@ fn busy_store_takes_only_the_last_role_afterwards() {
 #[test]
 fn busy_primary_renews_and_loses_its_lease_at_once() {
     let mut state = RoleState::default();
-    assign(&mut state, Assignment::Leading(terms()), IDLE);
-    let renewed = Leading { lease_end: Instant::from_nanos(u64::MAX), ..terms() };
+    assign(&mut state, Assignment::Leading(first_epoch()), IDLE);
+    let renewed = Leading { lease_end: Instant::from_nanos(u64::MAX), ..first_epoch() };
     assert_eq!(
         assign(&mut state, Assignment::Leading(renewed.clone()), BUSY),
         Some(Transition::Update)
     );
     assert_eq!(state.leading(), Some(&renewed));
     for next in
-        [Assignment::Waiting, Assignment::Leading(Leading { epoch: LogIndex(9), ..terms() })]
+        [Assignment::Waiting, Assignment::Leading(Leading { epoch: LogIndex(9), ..first_epoch() })]
     {
         assert_eq!(assign(&mut state, next, BUSY), None);
         assert_eq!(state.leading(), None);
@@ -50,13 +50,13 @@ fn busy_primary_renews_and_loses_its_lease_at_once() {
 #[test]
 fn store_that_lost_keys_refuses_only_that_epoch() {
     let at = |offset| Some(Position { lineage: 1, epoch: LogIndex(1), offset });
-    let elected = Assignment::Leading(Leading { start: at(100), ..terms() });
+    let elected = Assignment::Leading(Leading { start: at(100), ..first_epoch() });
     for position in [None, at(99)] {
         let mut state = RoleState::default();
         assign(&mut state, elected.clone(), Conditions { position, ..IDLE });
         assert_eq!(assign(&mut state, elected.clone(), IDLE), None);
         assert!(state.has_refused() && state.is_replica());
-        let next = Leading { epoch: LogIndex(9), start: position, ..terms() };
+        let next = Leading { epoch: LogIndex(9), start: position, ..first_epoch() };
         assign(&mut state, Assignment::Leading(next), Conditions { position, ..IDLE });
         assert!(!state.has_refused() && state.leading().is_some());
     }
@@ -80,9 +80,9 @@ fn stopped_link_restarts_only_by_address() {
 #[test]
 fn acknowledged_position_survives_a_renewal_only() {
     let mut state = RoleState::default();
-    assign(&mut state, Assignment::Leading(terms()), IDLE);
+    assign(&mut state, Assignment::Leading(first_epoch()), IDLE);
     state.acknowledge(7);
-    assign(&mut state, Assignment::Leading(terms()), IDLE);
+    assign(&mut state, Assignment::Leading(first_epoch()), IDLE);
     assert_eq!(state.acknowledged().map(|it| it.offset), Some(7));
     assign(&mut state, Assignment::Waiting, BUSY);
     assert_eq!(state.acknowledged(), None);

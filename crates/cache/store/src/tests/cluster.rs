@@ -1,6 +1,6 @@
 //! Redirects of clients, and commands that move slots. Two stores form a cluster in memory.
 
-use crate::{BusHost, BusInput, BusOutput, Facts, Order, PreferredEndpoint, Store};
+use crate::{BusHost, BusInput, BusOrder, BusOutput, Facts, PreferredEndpoint, Store};
 use base::{Duration, Now, Rng};
 use keyspace::ClientId;
 use slots::{Bus, LinkId, Message, NodeAddress, NodesFile, Publication, Settings, StoreId};
@@ -74,7 +74,7 @@ impl Cluster {
             self.now = self.now.after(Duration::from_millis(100));
             for number in 0..2 {
                 self.stores[number].clients.begin_turn(self.now);
-                self.stores[number].clients.obey(Order::Report);
+                self.stores[number].clients.obey_bus(BusOrder::Report);
                 self.stores[number].bus.step(self.now, BusInput::Wake);
             }
             self.exchange();
@@ -106,7 +106,7 @@ impl Cluster {
                 self.stores[other].bus.step(now, BusInput::Received(end, message));
             }
             BusOutput::Save { .. } => self.stores[number].bus.step(now, BusInput::Saved),
-            BusOutput::Order(order) => self.stores[number].clients.obey(order),
+            BusOutput::Order(order) => self.stores[number].clients.obey_bus(order),
             BusOutput::Disconnect(_) | BusOutput::FindNodes | BusOutput::Notice(_) => {}
         }
     }
@@ -260,7 +260,7 @@ fn store_changes_its_role_after_the_transaction() {
     let primary = StoreId::parse(IDS[1].as_bytes()).expect("an id");
     let address = Some((ADDRESS.to_string(), 2));
     let clients = &mut cluster.stores[0].clients;
-    clients.obey(Order::Follow { primary, address });
+    clients.obey_bus(BusOrder::Follow { primary, address });
     assert!(clients.is_running_script() && !clients.replication().is_replica);
     while cluster.stores[0].clients.is_running_script() {
         cluster.stores[0].clients.begin_turn(cluster.now);
@@ -292,7 +292,7 @@ fn publications_beyond_limit_are_dropped() {
     let publication = Publication { channel: b"news".to_vec(), message: vec![0; 20 << 20] };
     let admitted = [(); 4].map(|()| bus.shared().admit_publication(&publication));
     assert_eq!(admitted, [true, true, true, false]);
-    clients.obey(Order::Publish { publication: publication.clone(), sharded: false });
+    clients.obey_bus(BusOrder::Publish { publication: publication.clone(), sharded: false });
     assert!(bus.shared().admit_publication(&publication), "the store has taken one");
 }
 
@@ -324,7 +324,7 @@ fn replica_synchronises_only_with_the_id_of_its_primary() {
         let primary = StoreId::parse(IDS[1].as_bytes()).expect("an id");
         let address = Some((ADDRESS.to_string(), 2));
         let clients = &mut cluster.stores[0].clients;
-        clients.obey(Order::Follow { primary, address });
+        clients.obey_bus(BusOrder::Follow { primary, address });
         clients.open_link();
         clients.receive_from_primary(
             format!("+PONG\r\n+OK\r\n+OK\r\n+OK\r\n$40\r\n{id}\r\n").as_bytes(),

@@ -123,7 +123,7 @@ pub(super) async fn serve(mut settings: Vec<Settings>, has_demo: bool) -> ExitCo
         let running: Vec<_> = nodes.running().collect();
         let _demo = if has_demo { Some(start_demo(&running).await?) } else { None };
         banner::dev(&settings, &running, password.as_deref(), lab, started.elapsed());
-        nodes.follow_orders(&hangup).await.map_err(|halt| fail_halted(&halt))
+        nodes.run_orders(&hangup).await.map_err(|halt| fail_halted(&halt))
     };
     tokio::select! {
         biased;

@@ -1,4 +1,4 @@
-//! The mode `auto`: the mail between a node and its stores, and the checks of leases and successions.
+//! The mode `auto`: the mail between a node and its stores, and the checks of leases and promotions.
 
 use super::{
     LogDamage, SimDirectory,
@@ -80,7 +80,7 @@ impl World {
 
     pub(crate) fn pass_orders(&mut self, machine: usize, host: &Host) {
         if self.cache.layout.auto.is_some() {
-            self.cache.laws.follow_map(&host.shards().map);
+            self.cache.laws.note_moved_slots(&host.shards().map);
         }
         let announced = self.machines[machine]
             .cluster_settings()

@@ -7,7 +7,7 @@ use super::{
 };
 use crate::world::{Tapped, World};
 use slots::Message;
-use store::{BusInput, BusOutput, Input, Order};
+use store::{BusInput, BusOrder, BusOutput, Input};
 
 impl World {
     pub(super) fn run_bus(&mut self, store: usize) {
@@ -87,7 +87,7 @@ impl World {
                     self.send_packet_from(store, link, Packet::Bytes(frame.to_vec()));
                 }
                 BusOutput::Order(order) => {
-                    if let Order::Lead = order {
+                    if let BusOrder::Lead = order {
                         self.cache.laws.promotions.insert(store, self.now);
                     }
                     self.mail(store, Input::Cluster(order));

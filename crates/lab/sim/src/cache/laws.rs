@@ -193,7 +193,7 @@ impl Laws {
     }
 
     /// Notes the keys whose slots have moved. Their writes no longer bind the stores that had them.
-    pub fn follow_map(&mut self, map: &Map) {
+    pub fn note_moved_slots(&mut self, map: &Map) {
         if map.version <= self.owners.0 {
             return;
         }
@@ -224,7 +224,7 @@ impl Laws {
             let is_due =
                 has_floor && it.stream.is_empty() || since.is_some_and(|since| it.time >= since);
             if self.lost.insert(it.write.number) && is_due {
-                return Err(format!("succession: store {store} leads without {it:?}"));
+                return Err(format!("promotion: store {store} leads without {it:?}"));
             }
         }
         Ok(())

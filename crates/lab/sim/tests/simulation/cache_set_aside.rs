@@ -5,8 +5,8 @@
 use aof::Directory;
 use base::{Duration, LogIndex, NodeId, Now};
 use shards::{
-    Acks, Cause, Duty, Leading, Loss, Map, NodeStores, NodeView, Order, Policy, Position, Primary,
-    Run, Shard, StoreName, View,
+    Acks, AssignedRole, Cause, Leading, Loss, Map, NodeStores, NodeView, Order, Policy, Position,
+    Primary, Run, Shard, StoreName, View,
 };
 use sim::{DirectoryFault, SimDirectory, seeded};
 use std::{mem, sync::Arc};
@@ -103,7 +103,7 @@ impl Machine {
         directory.restart();
         let mut machine = Self::start(directory, Some(Membership::Shards(STORE)));
         let epoch = LogIndex(epoch);
-        let duty = Duty::Lead(Leading {
+        let role = AssignedRole::Lead(Leading {
             lineage: 1,
             epoch,
             start: None,
@@ -115,7 +115,7 @@ impl Machine {
             has_leader: true,
         });
         let view = Arc::new(view(epoch, machine.run));
-        let order = Order { number: 1, run: machine.run, view, duty, mode: None };
+        let order = Order { number: 1, run: machine.run, view, role, mode: None };
         machine.turn(Input::Order(Box::new(order)));
         machine
     }

@@ -1,4 +1,4 @@
-//! A node returns with an empty disk, and replaces its former self.
+//! A node returns with an empty disk, and replaces its predecessor.
 
 use crate::three_nodes::{call, cluster, leader_first, secs};
 use base::Engine;

@@ -35,7 +35,7 @@ use std::{
 };
 
 /// Everything that one round has found out.
-pub(super) struct Ballot<'a> {
+pub(super) struct Answers<'a> {
     pub shard: &'a Shard,
     pub acks: Acks,
     /// Whether the election has waited long enough to go on without the silent stores.
@@ -73,7 +73,7 @@ pub(super) struct Candidate {
     is_durable: bool,
 }
 
-impl Ballot<'_> {
+impl Answers<'_> {
     pub fn decide(&self) -> Decision {
         let Some(furthest) = self.furthest(|_| true) else { return Decision::Wait };
         let needs_consent = self.shard.is_linearizable || !self.awaited.is_empty();
@@ -187,7 +187,7 @@ impl Ballot<'_> {
         self.members.removed.contains(&store.node)
     }
 
-    /// Whether the map lists a store, or the store of its node's former self.
+    /// Whether the map lists a store, or the store of its node's predecessor.
     fn is_listed(&self, store: StoreName) -> bool {
         let mut listed = self.shard.stores.iter().filter(|it| self.shard.is_listed(**it));
         listed.any(|it| self.stands_for(store, *it))

@@ -2,8 +2,8 @@
 
 use super::{node::Clock, world::World};
 use crate::{
-    Acks, Duty, Epoch, KeyState, Leading, Lineage, Order, Position, ReplicaReport, Report, Run,
-    StoreName, View,
+    Acks, AssignedRole, Epoch, KeyState, Leading, Lineage, Order, Position, ReplicaReport, Report,
+    Run, StoreName, View,
 };
 use base::{Duration, Instant};
 use std::{
@@ -42,7 +42,7 @@ pub struct Store {
     pub lag: Duration,
     received: Instant,
     pub inbox: Option<Order>,
-    order: (u64, Duty),
+    order: (u64, AssignedRole),
     view: Arc<View>,
     leading: Option<Leading>,
     refused: Option<Epoch>,
@@ -81,7 +81,7 @@ impl Store {
         self.keys.lost.contains(&write)
     }
 
-    /// Its terms, if its own clock allows it to acknowledge a write at this real time.
+    /// Its lease, if its own clock allows it to acknowledge a write at this real time.
     pub fn lease(&self, now: Instant) -> Option<&Leading> {
         self.leading.as_ref().filter(|leading| self.clock.read(now) < leading.lease_end)
     }
@@ -96,15 +96,15 @@ impl Store {
 
     /// Takes the role of the last order. Returns the epoch that it has begun, if any.
     fn obey(&mut self) -> Option<(Lineage, Epoch)> {
-        if let Some(Order { number, view, duty, .. }) = self.inbox.take_if(|it| it.run == self.run)
+        if let Some(Order { number, view, role, .. }) = self.inbox.take_if(|it| it.run == self.run)
         {
-            self.is_online &= duty == self.order.1;
-            self.order = (number, duty);
+            self.is_online &= role == self.order.1;
+            self.order = (number, role);
             self.view = view;
             self.wants_report = true;
         }
         let led = self.leading.take().map(|leading| leading.epoch);
-        let Duty::Lead(leading) = self.order.1.clone() else {
+        let AssignedRole::Lead(leading) = self.order.1.clone() else {
             self.replicas.clear();
             return None;
         };
@@ -143,8 +143,8 @@ impl Store {
 
     /// Replies to the writes that need not wait any longer. Returns the last one that has succeeded.
     fn reply(&mut self, now: Instant) -> Option<(Lineage, Acks, Write)> {
-        let terms = self.lease(now).filter(|it| it.acks == Acks::Primary || it.has_replica);
-        let Some(&Leading { lineage, epoch, acks, ref awaited, .. }) = terms else {
+        let leading = self.lease(now).filter(|it| it.acks == Acks::Primary || it.has_replica);
+        let Some(&Leading { lineage, epoch, acks, ref awaited, .. }) = leading else {
             self.replied = self.end();
             return None;
         };
@@ -198,8 +198,8 @@ impl Store {
                 Some(position) => KeyState::Restarted(position),
                 None => KeyState::Empty,
             },
-            is_on_duty: self.leading.is_some() || self.is_online,
-            has_refused: matches!(&self.order.1, Duty::Lead(it) if Some(it.epoch) == self.refused),
+            is_active: self.leading.is_some() || self.is_online,
+            has_refused: matches!(&self.order.1, AssignedRole::Lead(it) if Some(it.epoch) == self.refused),
             is_final: holds_writes && self.replied == self.end(),
             replicas: self.replicas.clone(),
             delay: Duration::ZERO,
@@ -249,7 +249,7 @@ impl World {
 
     /// Confirms the stream of the last turn, and receives more.
     fn replicate(&mut self, name: StoreName) {
-        let Duty::Follow(source, epoch) = self.stores[&name].order.1 else { return };
+        let AssignedRole::Follow(source, epoch) = self.stores[&name].order.1 else { return };
         let is_linked = self.is_linked(name.node, source.node)
             && self.is_linked(source.node, name.node)
             && self.is_responsive(source);

@@ -20,7 +20,7 @@ macro_rules! for_each_engine {
 }
 
 mod connectivity;
+mod early_election;
 mod groups;
 mod safety;
-mod succession;
 mod survivor;

@@ -6,8 +6,8 @@ use base::{LogIndex, NodeId, Rng};
 use journal::{Kind, Promotion, ShardEvent, Subject};
 use membership::{Names, Role};
 use shards::{
-    Cause, Command, Effect, EndedMove, Input, Member, Members, Reply, ShardChange, ShardId, Shards,
-    StoreName, Succession,
+    Cause, Command, Effect, EndedMove, Input, Member, Members, PromotionEvent, Reply, ShardChange,
+    ShardId, Shards, StoreName,
 };
 use std::{collections::BTreeMap, mem};
 
@@ -149,12 +149,12 @@ fn journal_event(notice: &shards::Notice, names: &Names) -> Option<(Vec<ShardId>
             reported_by.sort_unstable();
             (vec![shard], ShardEvent::Promoted { epoch, primary, former, cause, reported_by })
         }
-        shards::Notice::Succeeded { shard, primary, succession } => {
-            let event = match succession {
-                Succession::Continued { epoch, offset } => {
+        shards::Notice::AfterPromotion { shard, primary, event } => {
+            let event = match event {
+                PromotionEvent::Continued { epoch, offset } => {
                     ShardEvent::Continued { primary: name(primary), epoch: epoch.0, offset }
                 }
-                Succession::Discarded { store, offset, bytes } => {
+                PromotionEvent::Discarded { store, offset, bytes } => {
                     ShardEvent::Discarded { store: name(store), offset, bytes }
                 }
             };
@@ -186,13 +186,13 @@ fn journal_cause(notice: &shards::Notice) -> journal::Cause {
     match *notice {
         shards::Notice::Promoted { epoch: index, .. }
         | shards::Notice::Moved(EndedMove { index, .. })
-        | shards::Notice::Succeeded {
-            succession: Succession::Continued { epoch: index, .. },
+        | shards::Notice::AfterPromotion {
+            event: PromotionEvent::Continued { epoch: index, .. },
             ..
         } => journal::Cause::Log(index),
-        shards::Notice::Succeeded { succession: Succession::Discarded { store, .. }, .. } => {
-            journal::Cause::Peer(store.node)
-        }
+        shards::Notice::AfterPromotion {
+            event: PromotionEvent::Discarded { store, .. }, ..
+        } => journal::Cause::Peer(store.node),
         shards::Notice::Waiting { .. }
         | shards::Notice::Planned(_)
         | shards::Notice::Adopted

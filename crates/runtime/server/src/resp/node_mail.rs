@@ -72,9 +72,10 @@ impl NodeMail {
             ToNode::Publish(all) => {
                 self.published.reserve(all.iter().map(Publication::bytes).sum())
             }
-            ToNode::Report(_) | ToNode::Load(_) | ToNode::Succession(_) | ToNode::Request(_) => {
-                Some(self.published.count(0))
-            }
+            ToNode::Report(_)
+            | ToNode::Load(_)
+            | ToNode::PromotionEvent(_)
+            | ToNode::Request(_) => Some(self.published.count(0)),
         };
         let queue =
             if matches!(mail, ToNode::Publish(_)) { &self.publications } else { &self.requests };

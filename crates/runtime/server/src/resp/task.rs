@@ -120,7 +120,7 @@ impl CacheTask {
             self.context.host.cache_requests.moved.listen(waker);
         }
         loop {
-            self.follow_owner(&phase);
+            self.start_or_stop(&phase);
             let waits = self.store.is_none() && self.other_owner().is_none();
             tokio::select! {
                 biased;
@@ -146,7 +146,7 @@ impl CacheTask {
         self.owner().filter(|owner| *owner != self.context.host.id())
     }
 
-    fn follow_owner(&mut self, phase: &watch::Receiver<Phase>) {
+    fn start_or_stop(&mut self, phase: &watch::Receiver<Phase>) {
         match self.owner() {
             // While the owner is unknown, a running store continues.
             None => {}
@@ -269,7 +269,7 @@ impl CacheTask {
             // Frees the port of the bus.
             tasks.shutdown().await;
         }
-        self.follow_owner(phase);
+        self.start_or_stop(phase);
         if let Some(store) = &self.store {
             store.thread.mailbox.send(Mail::Request(CacheRequest::Status, reply));
         }

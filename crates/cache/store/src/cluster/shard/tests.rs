@@ -11,8 +11,8 @@ fn restarted_replica_counts_as_restarted_until_it_has_caught_up() {
     let mut store = Store::new(Now::START, Rng::from_seed([1; 32]), facts);
     store.join_cluster(Membership::Shards(me), PreferredEndpoint::Ip);
     store.state.begin_at(Some(at(100)));
-    let duty = Duty::Follow(primary, LogIndex(2));
-    store.obey_node(Order { number: 1, run: 0, view: Arc::default(), duty, mode: None });
+    let role = AssignedRole::Follow(primary, LogIndex(2));
+    store.obey_node(Order { number: 1, run: 0, view: Arc::default(), role, mode: None });
     store.open_link();
     let greeting =
         format!("{}+CONTINUE {} 0 114\r\n", "+OK\r\n".repeat(6), store.state.replication.id());

@@ -5,13 +5,13 @@ mod linearizable;
 use super::Machine;
 use crate::{
     AccountReply, BusHost, DiskOutput, Input, Membership, Persist, Setup, commands::run_internally,
-    tests::terms,
+    tests::first_epoch,
 };
 use base::{LogIndex, NodeId, Now, Rng};
 use keyspace::ClientId;
 use shards::{
-    Acks, Cause, Duty, Leading, Loss, Map, NodeStores, NodeView, Order, Policy, Primary, Shard,
-    StoreName, Switch, Veto, View,
+    Acks, AssignedRole, Cause, Leading, Loss, Map, NodeStores, NodeView, Order, Policy, Primary,
+    Shard, StoreName, Switch, Veto, View,
 };
 use slots::{Bus, NodeAddress};
 use std::{mem, sync::Arc, task::Waker};
@@ -85,15 +85,18 @@ impl Machine {
         };
         let cluster = Some((membership, Default::default()));
         let mut machine = Self::new(Setup { cluster, ..Setup::default() });
-        let duty =
-            if name == FIRST { Duty::Lead(terms()) } else { Duty::Follow(FIRST, LogIndex(2)) };
-        machine.order(view(mode, FIRST), duty);
+        let role = if name == FIRST {
+            AssignedRole::Lead(first_epoch())
+        } else {
+            AssignedRole::Follow(FIRST, LogIndex(2))
+        };
+        machine.order(view(mode, FIRST), role);
         machine
     }
 
-    fn order(&mut self, view: View, duty: Duty) {
+    fn order(&mut self, view: View, role: AssignedRole) {
         let (number, run) = (self.report.order + 1, self.report.run);
-        let order = Order { number, run, view: Arc::new(view), duty, mode: None };
+        let order = Order { number, run, view: Arc::new(view), role, mode: None };
         self.step(Input::Order(Box::new(order)));
     }
 
@@ -121,7 +124,10 @@ impl Machine {
 
     /// Lets the store lead the next epoch, with the keys that it has.
     fn promote(&mut self, mode: Mode, name: StoreName) {
-        self.order(view(mode, name), Duty::Lead(Leading { epoch: LogIndex(9), ..terms() }));
+        self.order(
+            view(mode, name),
+            AssignedRole::Lead(Leading { epoch: LogIndex(9), ..first_epoch() }),
+        );
     }
 }
 
@@ -151,18 +157,18 @@ fn script_that_has_written_outlasts_replica_lease_and_role() {
         "eval \"redis.call('incr','b') {SLOW} redis.call('get','b') redis.call('incr','b')\" 0"
     );
     let transaction = format!("multi\r\nincr b\r\neval \"{SLOW}\" 0\r\nincr b\r\nexec");
-    let alone = Leading { acks: Acks::Replica, has_replica: false, ..terms() };
+    let alone = Leading { acks: Acks::Replica, has_replica: false, ..first_epoch() };
     let changes = [
-        (FIRST, Duty::Lead(alone)),
-        (FIRST, Duty::Wait),
-        (SECOND, Duty::Follow(SECOND, LogIndex(3))),
+        (FIRST, AssignedRole::Lead(alone)),
+        (FIRST, AssignedRole::Wait),
+        (SECOND, AssignedRole::Follow(SECOND, LogIndex(3))),
     ];
     for mode in [Mode::Auto, Mode::Single] {
         for commands in [&script, &transaction] {
-            for (primary, duty) in changes.clone() {
+            for (primary, role) in changes.clone() {
                 let mut machine = Machine::member(mode, FIRST);
                 let client = machine.begin(commands);
-                machine.order(view(mode, primary), duty);
+                machine.order(view(mode, primary), role);
                 machine.idle(100);
                 assert!(machine.take(client).starts_with("closed"), "the outcome is unknown");
                 machine.promote(mode, FIRST);
@@ -177,8 +183,8 @@ fn earlier_script_does_not_exempt_a_first_write() {
     let mut machine = Machine::member(Mode::Auto, FIRST);
     let client = machine.begin("eval \"redis.call('incr','b')\" 0");
     machine.ask(client, &format!("eval \"{SLOW} redis.call('incr','b')\" 0"));
-    let alone = Leading { acks: Acks::Replica, has_replica: false, ..terms() };
-    machine.order(view(Mode::Auto, FIRST), Duty::Lead(alone));
+    let alone = Leading { acks: Acks::Replica, has_replica: false, ..first_epoch() };
+    machine.order(view(Mode::Auto, FIRST), AssignedRole::Lead(alone));
     machine.idle(100);
     assert!(machine.take(client).starts_with("-NOREPLICAS"));
     assert_eq!(machine.query("get b"), "$1 1");
@@ -217,7 +223,8 @@ fn state_is_fail_until_the_lease_returns() {
     assert!(machine.query("cluster info").contains("cluster_state:fail"));
     assert!(machine.host.status().cache.is_cluster_down);
     let lease_end = machine.now.instant.after(shards::LEASE);
-    machine.order(view(Mode::Auto, FIRST), Duty::Lead(Leading { lease_end, ..terms() }));
+    machine
+        .order(view(Mode::Auto, FIRST), AssignedRole::Lead(Leading { lease_end, ..first_epoch() }));
     assert!(machine.query("cluster info").contains("cluster_state:ok"));
     assert!(!machine.host.status().cache.is_cluster_down);
 }
@@ -234,7 +241,7 @@ fn replica_is_down_without_primary_or_most_voters() {
     }
     // Clients refuse to start with the state `fail`, and the other shards still work after a failure.
     for (view, state) in [(failed, "cluster_state:ok"), (isolated, "cluster_state:fail")] {
-        machine.order(view, Duty::Follow(FIRST, LogIndex(2)));
+        machine.order(view, AssignedRole::Follow(FIRST, LogIndex(2)));
         assert!(machine.host.status().cache.is_cluster_down);
         assert!(machine.query("cluster info").contains(state));
     }
@@ -246,7 +253,7 @@ fn handover_closes_all_subscribers_but_those_of_sentinel() {
     let closed =
         ["psubscribe __keyevent@*", "subscribe +switch-master news"].map(|it| machine.begin(it));
     let of_sentinel = machine.begin("subscribe +switch-master -sdown");
-    machine.order(view(Mode::Single, SECOND), Duty::Follow(SECOND, LogIndex(3)));
+    machine.order(view(Mode::Single, SECOND), AssignedRole::Follow(SECOND, LogIndex(3)));
     assert!(closed.iter().all(|client| machine.take(*client).contains("closed")));
     assert!(machine.take(of_sentinel).ends_with("default 10.0.0.1 6379 10.0.0.2 6379"));
 }
@@ -277,7 +284,7 @@ fn replica_connects_and_confirms_during_client_pause() {
     let [mut primary, mut replica] = [FIRST, SECOND].map(|it| Machine::member(Mode::Auto, it));
     primary.query("set b 1\r\nclient pause 9000 all");
     link(&mut primary, &mut replica);
-    primary.order(view(Mode::Auto, FIRST), Duty::Lead(terms()));
+    primary.order(view(Mode::Auto, FIRST), AssignedRole::Lead(first_epoch()));
     assert_eq!(primary.report.replicas[&SECOND].offset, primary.host.status().cache.offset);
 }
 
@@ -354,7 +361,7 @@ fn diverged_replica_reports_it_and_copies_all_keys() {
 fn other_databases_stay_empty_before_sharding() {
     for (mode, is_rejected) in [(Mode::Auto, true), (Mode::Single, false)] {
         let mut primary = Machine::member(mode, FIRST);
-        primary.order(view(Mode::Single, FIRST), Duty::Lead(terms()));
+        primary.order(view(Mode::Single, FIRST), AssignedRole::Lead(first_epoch()));
         assert_eq!(primary.query("set b 1"), "+OK");
         for commands in [
             "select 1\r\nset a 1",
@@ -394,7 +401,7 @@ fn wrong_password_for_primaries_vetoes_a_release() {
             number,
             run: machine.report.run,
             view: Arc::new(releasing),
-            duty: Duty::Wait,
+            role: AssignedRole::Wait,
             mode: Some(shards::Mode::Releasing),
         };
         machine.step(Input::Order(Box::new(order)));
@@ -422,7 +429,7 @@ fn acknowledged_copy_makes_room_for_dropped_slots() {
         files: Some((files, Persist::Everysec)),
         ..Setup::default()
     });
-    machine.order(view(Mode::Auto, FIRST), Duty::Lead(terms()));
+    machine.order(view(Mode::Auto, FIRST), AssignedRole::Lead(first_epoch()));
     assert_eq!(machine.query("set b 1"), "+OK");
     let mut worker = machine.worker.take().expect("the keys are loaded");
     for is_acknowledged in [false, true] {
@@ -447,7 +454,7 @@ fn acknowledged_copy_makes_room_for_dropped_slots() {
             },
         });
         let lease_end = machine.now.instant.after(shards::LEASE);
-        machine.order(recovered, Duty::Lead(Leading { lease_end, ..terms() }));
+        machine.order(recovered, AssignedRole::Lead(Leading { lease_end, ..first_epoch() }));
         worker.step(machine.now, mem::take(&mut machine.jobs));
         while let Some(output) = worker.poll() {
             if let DiskOutput::Report(report) = output {

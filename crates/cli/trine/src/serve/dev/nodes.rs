@@ -109,10 +109,7 @@ impl Nodes {
     }
 
     /// Carries out orders until a node halts by itself. `hangup` reloads the certificates.
-    pub(super) async fn follow_orders(
-        &mut self,
-        hangup: &Notify,
-    ) -> Result<Infallible, host::Halt> {
+    pub(super) async fn run_orders(&mut self, hangup: &Notify) -> Result<Infallible, host::Halt> {
         loop {
             let servers = self.machines.iter().filter_map(|machine| machine.server.as_ref());
             tokio::select! {

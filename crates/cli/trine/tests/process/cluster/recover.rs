@@ -195,7 +195,7 @@ fn fencing_tokens_increase_across_recoveries() {
 }
 
 #[test]
-fn replacement_gets_the_name_of_its_former_self() {
+fn replacement_gets_the_name_of_its_predecessor() {
     // Nodes with a cache have distinct names.
     let mut cluster = Cluster::on_loopback(3).with_cache("").started();
     let name = |node| {

@@ -40,13 +40,13 @@ pub(super) fn known_to(cx: &Context<'_>, name: String, state: StoreOverview) -> 
     let myself = CacheStore { name, node, numbers: Some(numbers), ..describe(myself) };
     let mut stores: Vec<_> = [myself].into_iter().chain(others.into_iter().map(describe)).collect();
     if cx.views.shards().nodes.contains_key(&cx.facts.connection.node) {
-        follow_map(cx, &mut stores);
+        add_map_facts(cx, &mut stores);
     }
     stores
 }
 
 /// Adds the facts of the mode `auto` that Redis Cluster cannot express: names of other stores, and spares.
-fn follow_map(cx: &Context<'_>, stores: &mut [CacheStore]) {
+fn add_map_facts(cx: &Context<'_>, stores: &mut [CacheStore]) {
     let (view, names) = (cx.views.shards(), cx.names());
     let hex = |id: [u8; 20]| id.map(|byte| format!("{byte:02x}")).concat();
     let placed = view.map.shards.values().flat_map(|shard| &shard.stores);

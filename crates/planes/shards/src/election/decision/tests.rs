@@ -65,8 +65,17 @@ impl Round {
         let mut awaited = shard.stores.clone();
         awaited.retain(|store| candidates.iter().all(|it| it.store != *store));
         let awaited = &awaited;
-        Ballot { shard, acks, may_skip, members, candidates, awaited, expects_answer, accepts_loss }
-            .decide()
+        Answers {
+            shard,
+            acks,
+            may_skip,
+            members,
+            candidates,
+            awaited,
+            expects_answer,
+            accepts_loss,
+        }
+        .decide()
     }
 
     fn candidate(&self, store: StoreName) -> Candidate {

@@ -3,13 +3,13 @@
 use super::{FIRST, Machine, Mode, SECOND, SLOW, exchange, link, view};
 use crate::{
     Input, Membership, MigrationResult, Persist, Setup,
-    tests::{host::directory, terms},
+    tests::{first_epoch, host::directory},
 };
 use aof::RealDirectory;
 use base::{Duration, Instant, LogIndex, NodeId, RequestId};
 use edge::{BatchPiece, CacheReply, CacheRequest, KeysRefusal};
 use keyspace::{ClientId, EvictionPolicy, Library, write_command};
-use shards::{Acks, Duty, Leading, Move, Position, Purpose, ShardId, StoreName, View};
+use shards::{Acks, AssignedRole, Leading, Move, Position, Purpose, ShardId, StoreName, View};
 use std::sync::Arc;
 use tempfile::TempDir;
 
@@ -29,8 +29,8 @@ fn linearizable(mode: Mode) -> View {
     view
 }
 
-fn durable_terms() -> Leading {
-    Leading { acks: Acks::Durable, awaited: [SECOND].into(), ..terms() }
+fn durable_epoch() -> Leading {
+    Leading { acks: Acks::Durable, awaited: [SECOND].into(), ..first_epoch() }
 }
 
 fn list_keys() -> CacheRequest {
@@ -52,11 +52,11 @@ impl Pair {
         let directories = [directory(), directory()];
         let mut primary = store(FIRST, &directories[0]);
         let mut replica = store(SECOND, &directories[1]);
-        primary.order(linearizable(mode), Duty::Lead(durable_terms()));
-        replica.order(linearizable(mode), Duty::Follow(FIRST, LogIndex(2)));
+        primary.order(linearizable(mode), AssignedRole::Lead(durable_epoch()));
+        replica.order(linearizable(mode), AssignedRole::Follow(FIRST, LogIndex(2)));
         let link = link(&mut primary, &mut replica);
         replica.run_disk();
-        replica.order(linearizable(mode), Duty::Follow(FIRST, LogIndex(2)));
+        replica.order(linearizable(mode), AssignedRole::Follow(FIRST, LogIndex(2)));
         let mut pair = Self { primary, replica, link, _directories: directories };
         pair.commit();
         pair
@@ -94,7 +94,8 @@ impl Pair {
         let slot = slots::slot(b"b");
         let open = Move { from: 0, to: 1, slots: vec![(slot, slot)], purpose: Purpose::Operator };
         map.moves.open.insert(LogIndex(5), open);
-        self.primary.order(moving, Duty::Lead(Leading { has_leader: true, ..durable_terms() }));
+        self.primary
+            .order(moving, AssignedRole::Lead(Leading { has_leader: true, ..durable_epoch() }));
         let third = StoreName { node: NodeId(3), number: 1 };
         let target = self.primary.host.connect_store(self.primary.now, third, "10.0.0.3:1");
         self.primary.ask(target, "replconf import 5");
@@ -207,8 +208,8 @@ fn unfinished_transaction_shows_nothing() {
 #[test]
 fn new_epoch_commits_before_it_serves() {
     let mut pair = Pair::new(Mode::Auto);
-    let terms = Leading { epoch: LogIndex(9), ..durable_terms() };
-    pair.primary.order(linearizable(Mode::Auto), Duty::Lead(terms));
+    let leading = Leading { epoch: LogIndex(9), ..durable_epoch() };
+    pair.primary.order(linearizable(Mode::Auto), AssignedRole::Lead(leading));
     pair.primary.run_disk();
     pair.hold("get b");
 }
@@ -216,14 +217,14 @@ fn new_epoch_commits_before_it_serves() {
 #[test]
 fn reply_that_cannot_commit_closes_its_connection() {
     let lease_end = Instant::START.after(Duration::from_secs(60));
-    for (terms, milliseconds) in [
-        (Leading { has_replica: false, ..durable_terms() }, 0),
-        (durable_terms(), 3_001),
-        (Leading { lease_end, ..durable_terms() }, 10_001),
+    for (leading, milliseconds) in [
+        (Leading { has_replica: false, ..durable_epoch() }, 0),
+        (durable_epoch(), 3_001),
+        (Leading { lease_end, ..durable_epoch() }, 10_001),
     ] {
         let mut pair = Pair::new(Mode::Auto);
         let clients = [pair.hold("set b 1"), pair.hold("get b")];
-        pair.primary.order(linearizable(Mode::Auto), Duty::Lead(terms));
+        pair.primary.order(linearizable(Mode::Auto), AssignedRole::Lead(leading));
         pair.primary.idle(milliseconds);
         assert_eq!(clients.map(|client| pair.primary.take(client)), ["closed", "closed"]);
     }
@@ -233,8 +234,8 @@ fn reply_that_cannot_commit_closes_its_connection() {
 fn commands_without_a_replica_are_rejected_before_they_run() {
     for mode in [Mode::Auto, Mode::Single] {
         let mut pair = Pair::new(mode);
-        let alone = Leading { has_replica: false, ..durable_terms() };
-        pair.primary.order(linearizable(mode), Duty::Lead(alone));
+        let alone = Leading { has_replica: false, ..durable_epoch() };
+        pair.primary.order(linearizable(mode), AssignedRole::Lead(alone));
         for command in ["set b 1", "get b", "dbsize", "eval \"redis.call('incr','b')\" 0"] {
             let reply = pair.primary.query(command);
             assert!(reply.starts_with("-NOREPLICAS A linearizable cache"), "{command}: {reply}");
@@ -267,7 +268,7 @@ fn eviction_is_off_until_the_cache_is_eventual() {
         pair.primary.query("config set maxmemory-policy allkeys-lfu").contains("evicts no keys")
     );
     assert_eq!(pair.primary.host.status().cache.eviction, "noeviction");
-    pair.primary.order(view(Mode::Auto, FIRST), Duty::Lead(terms()));
+    pair.primary.order(view(Mode::Auto, FIRST), AssignedRole::Lead(first_epoch()));
     assert_eq!(pair.primary.host.status().cache.eviction, "allkeys-lru");
 }
 
@@ -346,7 +347,7 @@ fn library_change_that_a_new_shard_would_miss_fails() {
 #[test]
 fn library_change_that_a_move_would_overwrite_fails() {
     let mut pair = Pair::new(Mode::Auto);
-    pair.primary.order(without_slots(0), Duty::Lead(durable_terms()));
+    pair.primary.order(without_slots(0), AssignedRole::Lead(durable_epoch()));
     assert_rejects_libraries(&mut pair, "-TRYAGAIN This shard gets its libraries");
 }
 
@@ -357,19 +358,19 @@ fn library_change_waits_for_any_other_move() {
     pair.commit();
     pair.export_slot();
     let client = pair.hold("function flush");
-    pair.primary.order(linearizable(Mode::Auto), Duty::Lead(durable_terms()));
+    pair.primary.order(linearizable(Mode::Auto), AssignedRole::Lead(durable_epoch()));
     pair.commit();
     assert_eq!(pair.primary.take(client), "+OK");
 }
 
 #[test]
 fn operator_lists_no_key_that_cannot_commit() {
-    let alone = Leading { has_replica: false, ..durable_terms() };
-    for (terms, milliseconds) in [(alone, 0), (durable_terms(), 3_001)] {
+    let alone = Leading { has_replica: false, ..durable_epoch() };
+    for (leading, milliseconds) in [(alone, 0), (durable_epoch(), 3_001)] {
         let mut pair = Pair::new(Mode::Auto);
         assert!(matches!(pair.ask_as_operator(list_keys()), Some(CacheReply::Keys(..))));
         pair.hold("set b 1");
-        pair.primary.order(linearizable(Mode::Auto), Duty::Lead(terms));
+        pair.primary.order(linearizable(Mode::Auto), AssignedRole::Lead(leading));
         pair.primary.idle(milliseconds);
         assert_eq!(pair.ask_as_operator(list_keys()), Some(CacheReply::Unavailable));
     }
@@ -437,7 +438,7 @@ fn key_of_a_paused_slot_expires_only_after_the_move() {
     pair.primary.idle(300);
     pair.commit();
     assert_eq!(pair.primary.take(subscriber), "");
-    pair.primary.order(linearizable(Mode::Auto), Duty::Lead(durable_terms()));
+    pair.primary.order(linearizable(Mode::Auto), AssignedRole::Lead(durable_epoch()));
     pair.primary.idle(1);
     pair.commit();
     assert!(pair.primary.take(subscriber).contains("message"), "the move is cancelled");

@@ -19,7 +19,7 @@ const ROUNDS: usize = 3;
 
 /// The remaining turns of this node.
 #[derive(Clone, Debug)]
-pub(crate) struct Succession {
+pub(crate) struct EarlyElection {
     /// Term of the ended leader.
     term: u64,
     /// Ticks until the next turn; at least 1.
@@ -39,23 +39,24 @@ pub(crate) fn begin(engine: &mut dyn Protocol, leader: NodeId) {
     let rank = successors.clone().filter(|voter| **voter < replica.id()).count();
     let round_ticks = successors.count() * TURN_TICKS;
     let ticks_left = FIRST_TURN_TICKS + rank * TURN_TICKS;
-    replica.succession = Some(Succession { term, ticks_left, round_ticks, rounds_left: ROUNDS });
+    replica.early_election =
+        Some(EarlyElection { term, ticks_left, round_ticks, rounds_left: ROUNDS });
     // All followers now tick in step, which keeps their turns apart.
     replica.next_tick = replica.now.instant.after(replica.settings.tick());
 }
 
 /// Starts a pre-vote if it is this node's turn. The turns end when there is a leader or a candidate.
 pub(crate) fn tick(engine: &mut dyn Protocol) {
-    let Some(mut succession) = engine.replica_mut().succession.take() else { return };
+    let Some(mut early_election) = engine.replica_mut().early_election.take() else { return };
     let leadership = engine.leadership();
-    if leadership.leader.is_some() || leadership.term != succession.term {
+    if leadership.leader.is_some() || leadership.term != early_election.term {
         return;
     }
-    succession.ticks_left -= 1;
-    if succession.ticks_left == 0 {
-        succession.ticks_left = succession.round_ticks;
-        succession.rounds_left -= 1;
+    early_election.ticks_left -= 1;
+    if early_election.ticks_left == 0 {
+        early_election.ticks_left = early_election.round_ticks;
+        early_election.rounds_left -= 1;
         engine.expire_election_timer();
     }
-    engine.replica_mut().succession = Some(succession).filter(|it| it.rounds_left > 0);
+    engine.replica_mut().early_election = Some(early_election).filter(|it| it.rounds_left > 0);
 }

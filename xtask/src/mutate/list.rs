@@ -64,8 +64,8 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "promotion-lost",
         edits: &[Edit {
             file: "crates/cache/store/src/cluster/orders.rs",
-            text: "Order::Lead => self.state.assign_role(Assignment::Primary),",
-            replacement: "Order::Lead => {}",
+            text: "BusOrder::Lead => self.state.assign_role(Assignment::Primary),",
+            replacement: "BusOrder::Lead => {}",
         }],
         test: FAILOVER,
         finding: "not within",
@@ -84,8 +84,8 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "stream-part-lost",
         edits: &[Edit {
             file: "crates/cache/store/src/replication/delivery.rs",
-            text: "self.send_part(client, part);",
-            replacement: "if sent % 16 > 0 { self.send_part(client, part); }",
+            text: "output.send_part(client, part);",
+            replacement: "if sent % 16 > 0 { output.send_part(client, part); }",
         }],
         test: FULL_SYNC,
         finding: "position:",

@@ -120,6 +120,13 @@ impl Clients {
         self.iter().filter(|it| is_selected(it)).map(|it| it.caller.client).collect()
     }
 
+    /// Notes whether a client's socket has left some output unsent.
+    pub fn note_congestion(&mut self, client: ClientId, is_congested: bool) {
+        if let Some(session) = self.get_mut(client) {
+            session.is_congested = is_congested;
+        }
+    }
+
     /// Ends the wait of all clients that a pause has delayed.
     pub fn wake_paused(&mut self) {
         for session in self.sessions.values_mut().flatten() {

@@ -191,7 +191,7 @@ impl Store {
             if waits {
                 self.end_save(client, result.is_err());
             } else if result.is_err() {
-                self.drop_replies(&[client]);
+                self.output.drop_replies(&[client]);
             }
         }
         result.err().map(|error| Notice::RewriteFailed(error.to_string()))

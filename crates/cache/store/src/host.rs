@@ -176,7 +176,7 @@ impl StoreHost {
             Input::Ended(client) => replies.end_input(store, client),
             Input::Sent { client, is_all } => {
                 replies.set_congested(client, !is_all);
-                store.set_congested(client, !is_all);
+                store.state.clients.note_congestion(client, !is_all);
                 self.full_syncs.progress(store, client);
             }
             Input::Closed { client, is_too_slow } => {
@@ -226,7 +226,7 @@ impl StoreHost {
                     Some(output) => return Some(output),
                     None => {
                         self.replies.end_turn();
-                        self.store.discard_output();
+                        self.store.output.clear();
                         self.phase = Phase::Idle;
                     }
                 },
@@ -360,7 +360,7 @@ impl StoreHost {
         if let Some((target, effects)) =
             self.store.state.open_move().and_then(|mut it| it.take_effects())
         {
-            self.store.send_to_replica(target, effects);
+            self.store.output.send_to_replica(target, effects);
         }
     }
 

@@ -25,6 +25,7 @@ mod input;
 mod inspect;
 mod migration;
 mod monitor;
+mod output;
 mod pause;
 mod persistence;
 mod pushes;

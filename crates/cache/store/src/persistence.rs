@@ -228,6 +228,26 @@ impl Persistence {
         }
         Err(CommandError::Other(format!("MISCONF Errors writing to the AOF file: {error}").into()))
     }
+
+    /// Reads the next parts of the files, about 256 KiB. Returns false after the last one.
+    pub fn load(
+        &mut self,
+        recovery: &mut Recovery,
+        keyspace: &mut Keyspace,
+    ) -> Result<bool, aof::Error> {
+        let mut has_more = true;
+        for _ in 0..16 {
+            has_more = has_more && recovery.step(keyspace)?;
+        }
+        let Progress { done, total } = recovery.progress();
+        self.loading = Some(Loading { bytes: done, bytes_total: total });
+        Ok(has_more)
+    }
+
+    /// Next file that a client has requested.
+    pub fn take_save_request(&mut self) -> Option<SaveRequest> {
+        self.requests.pop_front()
+    }
 }
 
 impl crate::Store {
@@ -236,17 +256,6 @@ impl crate::Store {
     pub fn begin_loading(&mut self, sync: &'static str) {
         self.state.persistence.sync = Some(sync);
         self.state.persistence.note_loading(Some(Loading::default()), &mut self.state.keyspace);
-    }
-
-    /// Reads the next parts of the files, about 256 KiB. Returns false after the last one.
-    pub fn load(&mut self, recovery: &mut Recovery) -> Result<bool, aof::Error> {
-        let mut has_more = true;
-        for _ in 0..16 {
-            has_more = has_more && recovery.step(&mut self.state.keyspace)?;
-        }
-        let Progress { done, total } = recovery.progress();
-        self.state.persistence.loading = Some(Loading { bytes: done, bytes_total: total });
-        Ok(has_more)
     }
 
     /// Ends loading. From now on, the store accepts commands and records their changes for the append-only log.
@@ -259,18 +268,6 @@ impl crate::Store {
         self.state.cluster.adopt_slots(&self.state.keyspace, self.state.now);
         self.state.advance_role();
         self.deliver();
-    }
-
-    /// Number of changes that commands have made to keys since the start.
-    #[must_use]
-    pub fn changes(&self) -> u64 {
-        self.state.keyspace.changes()
-    }
-
-    /// Whether a file of this type is being written or has been requested.
-    #[must_use]
-    pub fn is_saving(&self, request: SaveRequest) -> bool {
-        self.state.persistence.is_saving(request)
     }
 
     /// Takes a snapshot of all keys, to be written to a file. The previous task of this type must have ended. No script
@@ -295,11 +292,6 @@ impl crate::Store {
             snapshot.omit(&self.state.keyspace.foreign_slots());
         }
         snapshot
-    }
-
-    /// Next file that a client has requested.
-    pub fn take_save_request(&mut self) -> Option<SaveRequest> {
-        self.state.persistence.requests.pop_front()
     }
 
     /// Sets the state of the files, and answers the clients that wait for a dump.
@@ -379,7 +371,7 @@ mod tests {
         clients.begin_loading("always");
         clients.end_loading();
         assert_eq!(ask(&mut clients, client, "save\r\nping\r\n"), "");
-        assert_eq!(clients.take_save_request(), Some(SaveRequest::Dump));
+        assert_eq!(clients.state.persistence.take_save_request(), Some(SaveRequest::Dump));
         let _ = clients.snapshot(SaveRequest::Dump);
         clients.set_files_status(FilesStatus::default());
         let other = clients.connect("10.0.0.9:2", "10.0.0.1:6379");

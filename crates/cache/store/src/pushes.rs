@@ -64,10 +64,10 @@ impl Store {
             } else if self.push(client, turn, new_bytes, |_, _| {}) {
                 let range = shared.get_or_insert_with(|| {
                     let start = self.output.len();
-                    self.output.extend_from_slice(&lines);
+                    self.output.buffer().extend_from_slice(&lines);
                     start..self.output.len()
                 });
-                self.add_output(client, range.clone());
+                self.output.send(client, range.clone(), self.state.clients.output_budget());
             }
         }
     }
@@ -86,7 +86,7 @@ impl Store {
             return false;
         };
         let start = self.output.len();
-        write(session, &mut self.output);
+        write(session, self.output.buffer());
         let end = self.output.len();
         if end + following_bytes > SMALL_REPLY_BYTES_MAX
             && self.state.clients.output_budget().is_full()
@@ -94,12 +94,12 @@ impl Store {
             let overdraft = turn.overdrafts.entry(client).or_default();
             *overdraft += end - start + following_bytes;
             if *overdraft > SMALL_REPLY_BYTES_MAX {
-                self.output.truncate(start);
+                self.output.buffer().truncate(start);
                 self.drop_receiver(client);
                 return false;
             }
         }
-        self.add_output(client, start..end);
+        self.output.send(client, start..end, self.state.clients.output_budget());
         true
     }
 
@@ -129,12 +129,12 @@ impl Store {
         let range = known.map_or_else(
             || {
                 let start = self.output.len();
-                write_rest(&message, &mut Reply::new(&mut self.output, Protocol::V2));
+                write_rest(&message, &mut Reply::new(self.output.buffer(), Protocol::V2));
                 start..self.output.len()
             },
             |(_, range)| range,
         );
-        self.add_output(message.client, range.clone());
+        self.output.send(message.client, range.clone(), self.state.clients.output_budget());
         turn.shared = Some((message, range));
     }
 

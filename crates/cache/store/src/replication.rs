@@ -21,8 +21,10 @@ mod guards;
 mod info;
 mod key_events;
 mod link;
+mod offset_requests;
 mod position;
 mod replicas;
+mod stream_ids;
 mod transfer;
 
 pub(crate) use durable::{LogProgress, LogStage};
@@ -44,12 +46,14 @@ use backlog::Backlog;
 use base::{Duration, Instant, Rng};
 use guards::Guards;
 use keyspace::{Arguments, ClientId, Database, Keyspace, write_command};
+use offset_requests::OffsetRequests;
 use shards::StoreName;
 use std::{
     collections::{BTreeMap, VecDeque},
     fmt::Write as _,
     mem,
 };
+use stream_ids::StreamIds;
 
 /// Default of `repl-ping-replica-period`, as in Redis.
 const PING_INTERVAL: Duration = Duration::from_secs(10);
@@ -130,10 +134,7 @@ pub(crate) struct SyncCounts {
 #[derive(Debug)]
 pub(crate) struct Replication {
     rng: Rng,
-    /// Id of the stream, with 40 hexadecimal digits.
-    id: String,
-    /// Previous id of the stream, and the offset up to which that id is still valid.
-    former: Option<(String, u64)>,
+    ids: StreamIds,
     backlog: Backlog,
     /// The database that the stream has selected at the end of the backlog.
     database: Database,
@@ -154,10 +155,7 @@ pub(crate) struct Replication {
     needs_select: bool,
     pub guards: Guards,
     failover: Option<Failover>,
-    /// Whether the replicas must be asked for their offsets, because a client is blocked in `WAIT`.
-    wants_offsets: bool,
-    /// While every change must be confirmed at once: the offset after the last request.
-    asked_offset: Option<u64>,
+    offset_requests: OffsetRequests,
     waits: Vec<ReplicaWait>,
     /// The files after the last turn.
     log: Option<LogProgress>,
@@ -178,9 +176,8 @@ impl Replication {
         bytes[..8].copy_from_slice(&seed.to_le_bytes());
         let mut rng = Rng::from_seed(bytes);
         Self {
-            id: new_id(&mut rng),
+            ids: StreamIds::new(new_id(&mut rng)),
             rng,
-            former: None,
             backlog: Backlog::default(),
             database: Database::FIRST,
             turn_end: 0,
@@ -193,8 +190,7 @@ impl Replication {
             needs_select: false,
             guards: Guards::default(),
             failover: None,
-            wants_offsets: false,
-            asked_offset: None,
+            offset_requests: OffsetRequests::default(),
             waits: Vec::new(),
             log: None,
             has_offsets: false,
@@ -207,7 +203,7 @@ impl Replication {
     }
 
     pub fn id(&self) -> &str {
-        &self.id
+        self.ids.present()
     }
 
     /// Offset up to which a primary has written the stream, or a replica has applied it.
@@ -300,17 +296,17 @@ impl Replication {
 
     /// Asks the replicas for their offsets at the end of this turn.
     pub fn ask_for_offsets(&mut self) {
-        self.wants_offsets = true;
+        self.offset_requests.ask_once();
     }
 
     /// Decides whether the replicas are asked for their offsets after every turn in which the stream has grown.
     pub fn confirm_every_write(&mut self, is_needed: bool) {
-        self.asked_offset = is_needed.then(|| self.asked_offset.unwrap_or(u64::MAX));
+        self.offset_requests.ask_continuously(is_needed);
     }
 
     /// Repeats the last such request, even if the stream has not grown.
     pub fn confirm_again(&mut self) {
-        self.asked_offset = self.asked_offset.and(Some(u64::MAX));
+        self.offset_requests.repeat();
     }
 
     /// Connects a primary to the source of a move.
@@ -352,9 +348,7 @@ impl Replication {
 
     /// Whether a replica that reconnects can continue the stream `id` at `offset`.
     fn continues_at(&self, id: &[u8], offset: u64) -> bool {
-        let is_former = |(former, end): &(String, u64)| id == former.as_bytes() && offset <= *end;
-        let is_known = id == self.id.as_bytes() || self.former.as_ref().is_some_and(is_former);
-        is_known && self.backlog.contains(offset)
+        self.ids.includes(id, offset) && self.backlog.contains(offset)
     }
 
     /// Whether any replica needs a `PING` in the stream. Another store does not, because its node watches the connection.
@@ -400,7 +394,7 @@ impl Replication {
     /// Changes the interval of `PING` in the stream.
     pub fn set_ping_interval(&mut self, interval: Duration, pauses: &Pauses, now: Instant) {
         self.ping_interval = interval;
-        // Leaves `next_ping` unchanged during a manual failover. A `PING` would raise the
+        // Leaves `next_ping` unchanged during a handover. A `PING` would raise the
         // replication offset while the replica is catching up to that offset.
         if !pauses.has(PauseSource::Handover) {
             self.next_ping = now.after(interval);
@@ -440,8 +434,12 @@ impl Replication {
         keyspace: &mut Keyspace,
         persistence: &mut Persistence,
     ) {
-        let former = mem::replace(&mut self.id, new_id(&mut self.rng));
-        self.former = fits_stream.then_some((former, self.backlog.end));
+        let id = new_id(&mut self.rng);
+        if fits_stream {
+            self.ids.branch(id, self.backlog.end);
+        } else {
+            self.ids = StreamIds::new(id);
+        }
         keyspace.reselect_in_log();
         if self.has_partial_keys(keyspace) {
             keyspace.reset();

@@ -1,54 +1,29 @@
-//! All connections of one store.
+//! Runs the sessions of a store.
 //!
 //! A *turn* begins when the thread wakes up. [`Store::receive`] runs the commands of each connection that is
-//! readable. The replies of a turn are collected in one buffer and sent together at its end, so idle connections need
-//! no buffers.
+//! readable. The replies of a turn are collected in one buffer and sent together at its end.
 
 use crate::{
-    DEFAULT_USER, LOGIN_TIMEOUT, Membership, Part, PreferredEndpoint,
+    DEFAULT_USER, LOGIN_TIMEOUT, Membership, PreferredEndpoint,
     input::Scratch,
+    output::{Outgoing, TurnOutput},
     scripts::ScriptSettings,
     session::{Session, Waits},
     state::{Facts, StoreState},
 };
-use base::{Duration, Instant, Now, Reservation, Rng};
+use base::{Duration, Instant, Now, Rng};
 use edge::CacheStatus;
-use keyspace::{ClientId, EvictionPolicy, Reply, Rights, SMALL_REPLY_BYTES_MAX};
-use std::{
-    collections::{BTreeSet, VecDeque},
-    ops::Range,
-    rc::Rc,
-};
-
-/// Maximum capacity that the output buffer keeps between turns, in bytes. A larger buffer is shrunk.
-const OUTPUT_KEPT_BYTES: usize = 16 * 1024 * 1024;
+use keyspace::{ClientId, EvictionPolicy, Reply, Rights};
+use std::{collections::BTreeSet, rc::Rc};
 
 /// Age of a connection from which a pending password check no longer extends the time for its login.
 const LOGIN_WAIT_MAX: Duration = Duration::from_secs(60);
-
-/// Output for one connection.
-pub(crate) enum Outgoing {
-    /// A range of the turn's buffer. Clients that receive the same bytes get equal ranges.
-    Range(Range<usize>),
-    /// Bytes for a replica, or for the target of a move.
-    Part(Rc<Part>),
-}
-
-impl Outgoing {
-    /// Closes the connection after its earlier output is sent.
-    const CLOSE: Self = Self::Range(0..0);
-}
 
 /// A store and its connections.
 pub(crate) struct Store {
     pub(crate) state: StoreState,
     scratch: Scratch,
-    /// Output of the current turn.
-    pub(crate) output: Vec<u8>,
-    /// Size of `output` in the output budget, unless it is small.
-    output_room: Option<Reservation>,
-    /// The output of each client, in order.
-    replies: VecDeque<(ClientId, Outgoing)>,
+    pub(crate) output: TurnOutput,
     /// Connections whose next commands are delayed until their earlier replies are sent.
     paused: BTreeSet<ClientId>,
 }
@@ -60,9 +35,7 @@ impl Store {
         Self {
             state: StoreState::new(facts, now, rng),
             scratch: Scratch::default(),
-            output: Vec::new(),
-            output_room: None,
-            replies: VecDeque::new(),
+            output: TurnOutput::default(),
             paused: BTreeSet::new(),
         }
     }
@@ -158,17 +131,9 @@ impl Store {
         }
     }
 
-    /// Discards the output of this turn, and returns its room to the output budget.
-    pub fn discard_output(&mut self) {
-        self.output.clear();
-        self.output.shrink_to(OUTPUT_KEPT_BYTES);
-        self.output_room = None;
-        self.replies.clear();
-    }
-
     /// Begins a turn, and discards the output of the previous turn.
     pub fn begin_turn(&mut self, now: Now) {
-        self.discard_output();
+        self.output.clear();
         self.state.now = now;
         self.state.statistics.sample(now.instant, &self.state.keyspace);
         if self.state.scripts.stop_giving_way() {
@@ -370,18 +335,12 @@ impl Store {
         self.deliver();
     }
 
-    /// Discards this turn's replies to `clients`, and closes their connections.
-    pub(crate) fn drop_replies(&mut self, clients: &[ClientId]) {
-        self.replies.retain(|(client, _)| !clients.contains(client));
-        self.replies.extend(clients.iter().map(|client| (*client, Outgoing::CLOSE)));
-    }
-
     /// Ends the writes of a turn, and returns the clients that have written. Without a lease, another store may have taken over
     /// the slots, so these clients are disconnected without a reply.
     pub fn confirm_writes(&mut self, has_lease: bool) -> Vec<ClientId> {
         let writers = self.state.cluster.take_writers(&self.state.scripts);
         if !writers.is_empty() && !has_lease {
-            self.drop_replies(&writers);
+            self.output.drop_replies(&writers);
         }
         writers
     }
@@ -401,43 +360,20 @@ impl Store {
             return;
         };
         let start = self.output.len();
-        step(&mut session, &mut self.state, &mut self.scratch, &mut self.output);
-        session.count_memory(&mut self.state, &mut self.output);
+        step(&mut session, &mut self.state, &mut self.scratch, self.output.buffer());
+        session.count_memory(&mut self.state, self.output.buffer());
         if self.output.len() > start {
             session.last_active = self.state.now;
         }
-        self.add_output(client, start..self.output.len());
+        self.output.send(client, start..self.output.len(), self.state.clients.output_budget());
         if session.is_closing() {
-            self.replies.push_back((client, Outgoing::CLOSE));
+            self.output.close(client);
         }
         if session.waits == Some(Waits::Output) {
             self.paused.insert(client);
         }
         self.state.report_changes(client);
         self.state.clients.check_in(session);
-    }
-
-    /// Sends a part of `output` to a client, unless the part is empty.
-    pub(crate) fn add_output(&mut self, client: ClientId, range: Range<usize>) {
-        if !range.is_empty() {
-            self.replies.push_back((client, Outgoing::Range(range)));
-        }
-        if self.output.len() > SMALL_REPLY_BYTES_MAX {
-            let budget = self.state.clients.output_budget();
-            self.output_room.get_or_insert_with(|| budget.count(0)).resize(self.output.len());
-        }
-    }
-
-    /// Sends bytes that do not count against the output budget.
-    pub(crate) fn send_to_replica(&mut self, client: ClientId, bytes: Vec<u8>) {
-        if !bytes.is_empty() {
-            self.send_part(client, Part::for_replicas(bytes));
-        }
-    }
-
-    /// Sends bytes without copying them.
-    pub(crate) fn send_part(&mut self, client: ClientId, part: Rc<Part>) {
-        self.replies.push_back((client, Outgoing::Part(part)));
     }
 
     /// Adds pending data to the output: replies for blocked clients, Pub/Sub messages and `CLIENT TRACKING` invalidations.
@@ -467,7 +403,7 @@ impl Store {
                     session.end(state);
                 }
             });
-            self.replies.push_back((client, Outgoing::CLOSE));
+            self.output.close(client);
         }
         self.deliver_pushes();
     }
@@ -479,16 +415,16 @@ impl Store {
             Outgoing::Range(range) => range,
             Outgoing::Part(part) => {
                 let start = self.output.len();
-                self.output.extend_from_slice(part.bytes());
+                self.output.buffer().extend_from_slice(part.bytes());
                 start..self.output.len()
             }
         };
-        Some((client, &self.output[range]))
+        Some((client, &self.output.bytes()[range]))
     }
 
     /// Next output to send.
     pub fn take_outgoing(&mut self) -> Option<(ClientId, Outgoing)> {
-        let (client, outgoing) = self.replies.pop_front()?;
+        let (client, outgoing) = self.output.pop()?;
         let bytes = match &outgoing {
             Outgoing::Range(range) => range.len(),
             Outgoing::Part(part) => part.bytes().len(),

@@ -71,7 +71,7 @@ impl Store {
             BusOrder::PauseWrites(until) => {
                 let pause = Pause { until, only_writes: true };
                 self.state.pauses.set(PauseSource::Handover, Some(pause), &mut self.state.keyspace);
-                // Delays the next `PING` to replicas, because it would raise the replication offset. During a manual failover,
+                // Delays the next `PING` to replicas, because it would raise the replication offset. During a handover,
                 // the offset must stay fixed so that the replica can catch up.
                 self.state.replication.delay_ping(until);
                 self.report_to_cluster();

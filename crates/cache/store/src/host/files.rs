@@ -89,7 +89,7 @@ impl Files {
         let Self::Loading(loading, parts) = mem::replace(self, Self::None) else { return Ok(()) };
         let (mut setup, recovery) = *loading;
         let mut recovery = recovery.map_or_else(|| Recovery::begin(setup.directory.clone()), Ok)?;
-        if store.load(&mut recovery)? {
+        if store.state.persistence.load(&mut recovery, &mut store.state.keyspace)? {
             *self = Self::Loading(Box::new((setup, Some(recovery))), parts + 1);
             return Ok(());
         }
@@ -285,7 +285,7 @@ impl Log {
         status.pending_bytes = self.end - self.written;
         status.delays = self.delays;
         store.set_files_status(status);
-        self.is_replacing &= store.is_saving(SaveRequest::Base);
+        self.is_replacing &= store.state.persistence.is_saving(SaveRequest::Base);
         self.waits_since = (self.durable < self.end).then_some(store.state.now.instant);
         self.note_stored(store);
     }
@@ -301,7 +301,7 @@ impl Log {
     fn append(&mut self, store: &Store, bytes: Vec<u8>, now: Instant, outputs: &mut Outputs) {
         self.is_linearizable = store.state.cluster.is_linearizable();
         self.awaits_replacement = store.state.replication.replaces_files();
-        let changes = store.changes();
+        let changes = store.state.keyspace.changes();
         let is_replica = store.state.role.is_replica();
         // Added up until the turn is confirmed, because a stalled turn comes here again.
         let is_again = self.is_stalled;
@@ -355,7 +355,7 @@ impl Log {
             self.retry_at = now.after(RETRY_INTERVAL);
             // The replacement is a new base. If it waited for a requested one, neither would ever begin.
             store.state.persistence.cancel_rewrite();
-            if !store.is_saving(SaveRequest::Base)
+            if !store.state.persistence.is_saving(SaveRequest::Base)
                 && store.state.replication.begin_replacement(&store.state.keyspace)
             {
                 self.awaits_replacement = false;
@@ -368,10 +368,12 @@ impl Log {
         if must_retry {
             self.retry_at = now.after(RETRY_INTERVAL);
         }
-        if (self.plan_space(store, now) || must_retry) && !store.is_saving(SaveRequest::Base) {
+        if (self.plan_space(store, now) || must_retry)
+            && !store.state.persistence.is_saving(SaveRequest::Base)
+        {
             self.save(store, SaveRequest::Base, outputs);
         }
-        while let Some(request) = store.take_save_request() {
+        while let Some(request) = store.state.persistence.take_save_request() {
             self.save(store, request, outputs);
         }
     }

@@ -10,7 +10,7 @@
 
 use super::{Output, files::Durability};
 use crate::{
-    Store, cluster::Barrier, pushes::SHARED_BYTES_MIN, state::StoreState, store::Outgoing,
+    Store, cluster::Barrier, output::Outgoing, pushes::SHARED_BYTES_MIN, state::StoreState,
 };
 use base::{Budget, Duration, Instant, RequestId, Reservation};
 use edge::CacheReply;
@@ -70,7 +70,7 @@ type Copies = BTreeMap<(usize, usize), Rc<Part>>;
 impl<'a> Reply<'a> {
     fn of(store: &'a Store, range: Range<usize>, copies: &'a mut Copies) -> Self {
         let budget = store.state.clients.output_budget();
-        Self(Content::Borrowed { output: &store.output, range, budget, copies })
+        Self(Content::Borrowed { output: store.output.bytes(), range, budget, copies })
     }
 
     /// The bytes to send.

@@ -5,7 +5,7 @@
 //! stores of the same shard. The limits apply separately to the replication user, so that other users cannot lock it out.
 
 use super::{Replica, ReplicaState, Replication};
-use crate::{Store, clients::Clients};
+use crate::{clients::Clients, output::TurnOutput};
 use keyspace::{ClientId, CommandError};
 use std::{collections::BTreeMap, rc::Rc};
 
@@ -77,35 +77,23 @@ impl Replication {
     pub(super) fn has_stream_to_send(&self, clients: &Clients) -> bool {
         self.ready_replicas(clients).next().is_some()
     }
-}
-
-impl Store {
-    /// Notes whether a client's socket has left some output unsent.
-    pub fn set_congested(&mut self, client: ClientId, is_congested: bool) {
-        if let Some(session) = self.state.clients.get_mut(client) {
-            session.is_congested = is_congested;
-        }
-    }
 
     /// Sends the stream to the replicas that are ready, and frees the part that nobody needs any more.
-    pub(super) fn send_stream(&mut self) {
-        self.state.replication.drop_lagging_replicas();
+    pub(super) fn send_stream(&mut self, clients: &Clients, output: &mut TurnOutput) {
+        self.drop_lagging_replicas();
         // Replicas at the same offset also share an incomplete block.
         let mut parts = BTreeMap::new();
-        for (client, mut sent) in
-            self.state.replication.ready_replicas(&self.state.clients).collect::<Vec<_>>()
-        {
-            let end = self.state.replication.backlog.end.min(sent + TURN_BYTES_MAX);
+        for (client, mut sent) in self.ready_replicas(clients).collect::<Vec<_>>() {
+            let end = self.backlog.end.min(sent + TURN_BYTES_MAX);
             while sent < end {
-                let backlog = &self.state.replication.backlog;
+                let backlog = &self.backlog;
                 let part = Rc::clone(parts.entry(sent).or_insert_with(|| backlog.part_at(sent)));
                 sent += part.bytes().len() as u64;
-                self.send_part(client, part);
+                output.send_part(client, part);
             }
-            self.state.replication.replicas.get_mut(&client).expect("it is ready").sent =
-                Some(sent);
+            self.replicas.get_mut(&client).expect("it is ready").sent = Some(sent);
         }
-        let Replication { replicas, backlog, .. } = &mut self.state.replication;
+        let Self { replicas, backlog, .. } = self;
         let needed = replicas.values().filter_map(|replica| replica.sent).min();
         backlog.trim(needed.unwrap_or(backlog.end));
     }

@@ -107,7 +107,9 @@ impl Replication {
     /// Chooses the target once it has all writes, or gives up. The stream must include the last write.
     fn advance_failover(&mut self, now: Instant) -> Option<FailoverStep> {
         let failover = self.failover.as_mut()?;
-        self.wants_offsets |= failover.offset.is_none();
+        if failover.offset.is_none() {
+            self.offset_requests.ask_once();
+        }
         let offset = *failover.offset.get_or_insert(self.backlog.end);
         let complete = (self.replicas.values())
             .filter(|it| it.state == ReplicaState::Online && it.offset >= offset)

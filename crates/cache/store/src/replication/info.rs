@@ -76,14 +76,14 @@ impl Replication {
             let text = format!("ip={host},port={port},state={state},offset={offset},lag={lag}");
             fields.push((name, text));
         }
-        let (former, former_end) = match &self.former {
-            Some((id, offset)) => (id.clone(), (offset + 1).to_string()),
+        let (former, former_end) = match self.ids.former() {
+            Some((id, offset)) => (id.to_owned(), (offset + 1).to_string()),
             None => ("0".repeat(40), "-1".to_owned()),
         };
         let backlog = &self.backlog;
         fields.extend([
             ("master_failover_state", self.failover_state(role).to_owned()),
-            ("master_replid", self.id.clone()),
+            ("master_replid", self.id().to_owned()),
             ("master_replid2", former),
             ("master_repl_offset", offset),
             ("second_repl_offset", former_end),

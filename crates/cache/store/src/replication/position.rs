@@ -3,7 +3,7 @@
 //! Its id contains the lineage of the shard and the epoch of the primary. So the id and offset of `PSYNC` are the store's
 //! [`Position`], which elections compare.
 
-use super::{Replica, ReplicaState, Replication};
+use super::{Replica, ReplicaState, Replication, StreamIds};
 use crate::role::RoleState;
 use base::LogIndex;
 use keyspace::{Database, Keyspace};
@@ -56,7 +56,7 @@ impl fmt::Display for Mark {
 impl Replication {
     /// `None` if the stream belongs to no shard, or the keys do not fit it.
     pub fn position(&self, role: &RoleState, keyspace: &Keyspace) -> Option<Position> {
-        let (lineage, epoch) = parse_stream_id(&self.id)?;
+        let (lineage, epoch) = parse_stream_id(self.id())?;
         self.fits_stream(role, keyspace).then_some(Position {
             lineage,
             epoch,
@@ -71,7 +71,7 @@ impl Replication {
     /// Prepares the stream for a shard, at the position of the loaded keys if they have one.
     pub fn join_shard(&mut self, position: Option<Position>, keyspace: &Keyspace) {
         if let Some(position) = position {
-            self.id = stream_id(position);
+            self.ids.rename(stream_id(position));
             self.restart_stream(position.offset);
         }
         self.backlog.scale_to(keyspace.memory_limit().0);
@@ -85,9 +85,9 @@ impl Replication {
     /// Turns the stream that the store had on the bus into epoch 0 of a shard. A primary and its replicas derive the same
     /// lineage from its id.
     pub fn convert_bus_stream(&mut self) {
-        if let Some(lineage) = number_in(&self.id) {
-            self.id = stream_id(Position { lineage, epoch: LogIndex(0), offset: 0 });
-            self.former = None;
+        if let Some(lineage) = number_in(self.id()) {
+            self.ids =
+                StreamIds::new(stream_id(Position { lineage, epoch: LogIndex(0), offset: 0 }));
             self.backlog.is_active = true;
         }
     }
@@ -96,12 +96,14 @@ impl Replication {
     /// keys at `position` are not those of the shard.
     pub fn begin_epoch(&mut self, leading: &Leading, position: Option<Position>) -> Option<u64> {
         let Leading { lineage, epoch, .. } = *leading;
-        self.id = stream_id(Position { lineage, epoch, offset: 0 });
+        let id = stream_id(Position { lineage, epoch, offset: 0 });
         // A confirmation from an earlier epoch must not pass for one of this epoch.
-        self.asked_offset = None;
+        self.confirm_every_write(false);
         let inherited = position.filter(|position| position.lineage == lineage);
-        if inherited.is_none() {
-            self.former = None;
+        if inherited.is_some() {
+            self.ids.rename(id);
+        } else {
+            self.ids = StreamIds::new(id);
             self.restart_stream(0);
         }
         inherited.map(|position| position.offset)
@@ -109,10 +111,10 @@ impl Replication {
 
     /// The writes that a store loses because its offset lies beyond the end of the former stream.
     pub fn divergence(&self, store: StoreName, id: &[u8], offset: u64) -> Option<PromotionEvent> {
-        let (former, end) = self.former.as_ref()?;
-        (id == former.as_bytes() && offset > *end).then(|| PromotionEvent::Discarded {
+        let (former, end) = self.ids.former()?;
+        (id == former.as_bytes() && offset > end).then(|| PromotionEvent::Discarded {
             store,
-            offset: *end,
+            offset: end,
             bytes: offset - end,
         })
     }

@@ -11,7 +11,7 @@ use crate::{
     state::StoreState,
 };
 use base::{Duration, Instant};
-use keyspace::{ClientId, Database, Dialect, Keyspace, Reply, SnapshotWriter, write_command};
+use keyspace::{ClientId, Database, Dialect, Keyspace, Reply, SnapshotWriter};
 use shards::StoreName;
 use std::mem;
 
@@ -167,7 +167,7 @@ impl Replication {
 
     /// Registers a client that is blocked in `WAIT`. The replicas are asked for their offsets at the end of this turn.
     pub fn wait_for_replicas(&mut self, wait: ReplicaWait) {
-        self.wants_offsets = true;
+        self.ask_for_offsets();
         self.waits.push(wait);
     }
 
@@ -188,7 +188,7 @@ impl Replication {
         }
         let start = log.len();
         keyspace.take_log(log);
-        // Sends no `REPLCONF GETACK` during a manual failover or `CLIENT PAUSE`. The command is part of the stream,
+        // Sends no `REPLCONF GETACK` during a handover or `CLIENT PAUSE`. The command is part of the stream,
         // so it would raise the offset while the replica is catching up to that offset.
         let may_ask = !pauses.has(PauseSource::Handover) && !pauses.has(PauseSource::Client);
         if self.writes_stream(role) {
@@ -201,13 +201,7 @@ impl Replication {
                 self.next_ping = now.after(self.ping_interval);
                 self.backlog.push(b"*1\r\n$4\r\nPING\r\n");
             }
-            let must_ask = self.asked_offset.is_some_and(|it| it != self.backlog.end);
-            if may_ask && mem::take(&mut self.wants_offsets) || must_ask {
-                let mut request = Vec::new();
-                write_command(&mut request, [&b"REPLCONF"[..], b"GETACK", b"*"].into_iter());
-                self.backlog.push(&request);
-                self.asked_offset = self.asked_offset.and(Some(self.backlog.end));
-            }
+            self.offset_requests.append_due(&mut self.backlog, may_ask);
         }
     }
 
@@ -292,9 +286,9 @@ impl Replication {
         replica.sent = Some(offset);
         // Another store also learns where the id begins. Until then its position belongs to the former epoch.
         // The present end tells a restarted store when it has regained the writes that it had confirmed.
-        let start = self.former.as_ref().map_or(offset, |(_, start)| *start);
+        let start = self.ids.former().map_or(offset, |(_, start)| start);
         let offsets = session.store.map(|_| format!(" {start} {}", self.backlog.end));
-        Some(format!("CONTINUE {}{}", self.id, offsets.unwrap_or_default()))
+        Some(format!("CONTINUE {}{}", self.id(), offsets.unwrap_or_default()))
     }
 
     /// Records how far a replica has applied the stream, and how far it has it on disk.
@@ -314,9 +308,9 @@ impl Store {
     /// Appends the new log records to `log`, which the caller writes to disk. Also sends these records to the replicas.
     /// Must be called at the end of each turn, before the output of the turn is sent.
     pub fn take_log(&mut self, log: &mut Vec<u8>) {
-        let StoreState { replication, role, pauses, keyspace, .. } = &mut self.state;
+        let StoreState { replication, role, pauses, keyspace, clients, .. } = &mut self.state;
         replication.take_log(log, role, pauses, keyspace);
-        self.send_stream();
+        replication.send_stream(clients, &mut self.output);
     }
 
     /// Starts the full synchronisation of the next replica that needs one. Must be called after [`Self::take_log`], so
@@ -341,7 +335,7 @@ impl Store {
         let mut snapshot = state.snapshot(dialect, fact.as_slice());
         state.replication.needs_select = true;
         state.replication.counts.full += 1;
-        let id = &state.replication.id;
+        let id = state.replication.id();
         let offset = state.replication.backlog.end;
         let mut header =
             if is_tool { String::new() } else { format!("+FULLRESYNC {id} {offset}\r\n") };
@@ -352,7 +346,7 @@ impl Store {
         } else {
             snapshot.announce_length();
         }
-        self.send_to_replica(client, header.into_bytes());
+        self.output.send_to_replica(client, header.into_bytes());
         Some(FullSync { client, snapshot, mark })
     }
 

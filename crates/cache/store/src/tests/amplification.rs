@@ -1,7 +1,7 @@
 //! Amplification at sizes that `scaling` does not reach, and commands that could make the log differ from the memory.
 
 use super::scaling::encode;
-use crate::{Facts, Store, store::Outgoing};
+use crate::{Facts, Store, output::Outgoing};
 use base::{Now, Rng};
 use keyspace::{ClientId, EvictionPolicy, KEY_BYTES_DEFAULT, LogReader};
 use slots::SlotSet;
@@ -40,7 +40,7 @@ impl Fixture {
         while let Some((_, output)) = self.store.take_output() {
             text += &String::from_utf8_lossy(if output.is_empty() { b"<closed>" } else { output });
         }
-        self.store.discard_output();
+        self.store.output.clear();
         text.trim_end().to_owned()
     }
 
@@ -227,7 +227,7 @@ fn replicas_share_the_stream_while_they_lag() {
     let mut fixture = Fixture::new();
     let replicas: Vec<_> = (0..32).map(|_| fixture.online_replica()).collect();
     for replica in &replicas {
-        fixture.store.set_congested(*replica, true);
+        fixture.store.state.clients.note_congestion(*replica, true);
     }
     let mut parts = Vec::new();
     let memory = allocation_counter::measure(|| {
@@ -236,7 +236,7 @@ fn replicas_share_the_stream_while_they_lag() {
             fixture.log();
         }
         for replica in &replicas {
-            fixture.store.set_congested(*replica, false);
+            fixture.store.state.clients.note_congestion(*replica, false);
             assert_eq!(fixture.store.deadline(), Some(Now::START.instant));
             fixture.log();
             while let Some((_, Outgoing::Part(part))) = fixture.store.take_outgoing() {
@@ -253,7 +253,7 @@ fn replicas_share_the_stream_while_they_lag() {
 fn replica_that_lags_too_far_is_dropped() {
     let mut fixture = Fixture::new();
     let replica = fixture.online_replica();
-    fixture.store.set_congested(replica, true);
+    fixture.store.state.clients.note_congestion(replica, true);
     let write = vec![0; MIB];
     let writes = (0..300).position(|_| {
         fixture.store.state.replication.append(&write);

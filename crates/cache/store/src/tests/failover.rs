@@ -33,13 +33,13 @@ impl Primary {
 
     fn ask(&mut self, command: &str) -> String {
         let client = self.store.connect("10.0.0.9:1", "");
-        self.store.discard_output();
+        self.store.output.clear();
         self.store.receive(client, format!("{command}\r\n").as_bytes());
         self.output()
     }
 
     fn output(&self) -> String {
-        String::from_utf8_lossy(&self.store.output).into_owned()
+        String::from_utf8_lossy(self.store.output.bytes()).into_owned()
     }
 
     fn confirm(&mut self) {

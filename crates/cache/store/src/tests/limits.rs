@@ -48,7 +48,7 @@ impl Keyspace {
                 if output.is_empty() { "<closed>".into() } else { String::from_utf8_lossy(output) };
             outputs.entry(client).or_default().push_str(&text);
         }
-        self.clients.discard_output();
+        self.clients.output.clear();
         outputs
     }
 

@@ -7,8 +7,8 @@ use crate::{
     pause::Pauses,
     persistence::Persistence,
     replication::{
-        Replication, ReplicationEvent, durable::DurableOffset, key_events::adopt_key_events,
-        transfer::Transfer,
+        Replication, ReplicationEvent, StreamIds, durable::DurableOffset,
+        key_events::adopt_key_events, transfer::Transfer,
     },
     scripts::Scripts,
     state::StoreState,
@@ -110,7 +110,7 @@ impl LinkHandler<'_> {
         if questions.is_empty() {
             questions.push(Question::Sync);
             let next = (self.replication.backlog.end + 1).to_string();
-            let known = (self.replication.id.as_bytes(), next.as_bytes());
+            let known = (self.replication.ids.present().as_bytes(), next.as_bytes());
             let (id, next) = if link.can_continue { known } else { (&b"?"[..], &b"-1"[..]) };
             if let Some(failover) = &mut self.replication.failover {
                 failover.promotions += 1;
@@ -138,7 +138,7 @@ impl LinkHandler<'_> {
                 let first_end = words.next().map_or(Ok(0), str::parse);
                 let first_end = first_end.map_err(|_| "it has sent a malformed offset")?;
                 let next_id =
-                    id.filter(|id| *id != self.replication.id).map(|id| (id.to_owned(), start));
+                    id.filter(|id| *id != self.replication.id()).map(|id| (id.to_owned(), start));
                 let event = ReplicationEvent::Continued(link.endpoint());
                 link.state = State::Streaming(Box::new(Stream {
                     next_id,
@@ -196,8 +196,7 @@ impl LinkHandler<'_> {
         let now = self.now;
         self.persistence.note_loading(None, self.keyspace);
         let replication = &mut self.replication;
-        replication.id = id;
-        replication.former = None;
+        replication.ids = StreamIds::new(id);
         replication.restart_stream(offset);
         let link = &mut *self.link;
         link.has_synced = true;
@@ -233,7 +232,7 @@ impl LinkHandler<'_> {
         replication.backlog.push(&link.input[..applied]);
         if let Some((id, start)) = stream.next_id.take_if(|(_, at)| *at <= replication.backlog.end)
         {
-            replication.former = Some((mem::replace(&mut replication.id, id), start));
+            replication.ids.branch(id, start);
             clients.hang_up(replication.replicas.keys().copied());
         }
         link.input.drain(..applied);

@@ -1,7 +1,7 @@
 //! Runs one case at one size, in a new store.
 
 use super::case::{Case, Dimension, Sizes};
-use crate::{Facts, Store, store::Outgoing};
+use crate::{Facts, Store, output::Outgoing};
 use base::{Budget, Now, Rng};
 use keyspace::{
     ClientId, EvictionPolicy, Keyspace, LogError, LogReader, OwnedArguments, write_command,
@@ -85,7 +85,7 @@ impl Trial {
             Limit::None | Limit::Output => {}
         }
         // A buffer that the setup has left would hide the size of the replies.
-        trial.store.output = Vec::new();
+        *trial.store.output.buffer() = Vec::new();
         trial
     }
 
@@ -152,11 +152,11 @@ impl Trial {
         }
         while let Some((_, outgoing)) = self.store.take_outgoing() {
             if let Outgoing::Range(range) = outgoing
-                && let Some(error) = self.store.output[range].strip_prefix(b"-")
+                && let Some(error) = self.store.output.bytes()[range].strip_prefix(b"-")
             {
                 self.error.get_or_insert_with(|| String::from_utf8_lossy(error).into());
             }
         }
-        self.store.discard_output();
+        self.store.output.clear();
     }
 }

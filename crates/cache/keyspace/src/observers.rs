@@ -175,6 +175,10 @@ impl Observers {
         self.touched.remove(&client)
     }
 
+    pub fn is_touched(&self, client: ClientId) -> bool {
+        self.touched.contains(&client)
+    }
+
     /// Keys that one client watches.
     pub fn watches_of(&self, client: ClientId) -> impl Iterator<Item = &(Database, Key)> {
         self.watched_by.get(&client).into_iter().flatten()

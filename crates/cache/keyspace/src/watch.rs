@@ -25,6 +25,12 @@ impl Keyspace {
         self.observers.unwatch(client) || has_expired
     }
 
+    /// Whether the client's transaction will fail because a watched key has changed.
+    #[must_use]
+    pub fn has_failed_watch(&self, client: ClientId) -> bool {
+        self.observers.is_touched(client) || self.has_expired_watch(client)
+    }
+
     /// Whether the client's transaction will fail because of an expiry that must be logged first.
     #[must_use]
     pub fn must_expire_watched(&self, client: ClientId) -> bool {

@@ -11,6 +11,11 @@
 /// An early rewrite must free at least this part of the keys' size, which bounds the cost of rewrites for each written byte.
 const GARBAGE_SHARE_MIN: u64 = 16;
 const GARBAGE_BYTES_MIN: u64 = 1 << 20;
+/// Scripts may exceed the quota by this part of it, up to a maximum that is well within the room for configs.
+const OVERDRAFT_SHARE: u64 = 16;
+const OVERDRAFT_BYTES_MAX: u64 = 4 << 20;
+/// A smaller base is always tried, because the free space is not known that exactly.
+const SMALL_BASE_BYTES: u64 = 1 << 20;
 
 /// Disk space for the append-only files of one store, including what they take now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,6 +50,12 @@ impl DiskSpace {
         self.slack(used) == 0
     }
 
+    /// Whether scripts must not write at all. One that begins with a delete cannot be stopped from adding data afterwards.
+    pub(crate) fn is_overdrawn(self, used: DiskUse) -> bool {
+        let overdraft = (self.quota_bytes / OVERDRAFT_SHARE).min(OVERDRAFT_BYTES_MAX);
+        (used.files + used.keys).saturating_sub(self.quota_bytes) > overdraft
+    }
+
     /// Whether other files have filled the disk. The log does not fail then, because growing writes are rejected before it.
     pub(crate) fn is_full(self, used: DiskUse) -> bool {
         self.limit_bytes <= used.files
@@ -52,7 +63,7 @@ impl DiskSpace {
 
     /// Whether a rewrite can succeed, if need be beyond the quota. One that fills the disk would make the log fail, too.
     pub(crate) fn fits_rewrite(self, used: DiskUse) -> bool {
-        used.files + used.keys.min(used.files) <= self.limit_bytes
+        used.keys < SMALL_BASE_BYTES || used.files + used.keys.min(used.files) <= self.limit_bytes
     }
 
     /// Whether a rewrite would at least double the slack. The rest takes the writes that arrive meanwhile.

@@ -91,6 +91,8 @@ pub(crate) struct Persistence {
     pub space: DiskSpace,
     /// Whether growing writes are rejected. It does not change during a script or a transaction.
     lacks_space: bool,
+    /// See [`DiskSpace::is_overdrawn`].
+    is_overdrawn: bool,
     /// Progress of loading the keys. `None` if the store is not loading.
     loading: Option<Loading>,
     requests: VecDeque<SaveRequest>,
@@ -165,6 +167,7 @@ impl Persistence {
     /// Decides whether growing writes are rejected from now on.
     pub fn note_disk_use(&mut self, used: DiskUse) {
         self.lacks_space = self.space.is_exhausted(used);
+        self.is_overdrawn = self.space.is_overdrawn(used);
     }
 
     pub fn lacks_space(&self) -> bool {
@@ -196,6 +199,11 @@ impl Persistence {
             return Err("OOM command not allowed when the disk has no room to rewrite the AOF: delete keys, or enlarge the disk".into());
         }
         Ok(())
+    }
+
+    /// Refuses any write of a script, once the store is well beyond its disk space.
+    pub fn check_overdraft(&self) -> Result<(), CommandError> {
+        if self.is_overdrawn { self.check_space() } else { Ok(()) }
     }
 
     /// Summarizes the state of the store's files for operators.

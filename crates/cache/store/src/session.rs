@@ -542,7 +542,10 @@ impl Session {
         // Checks the memory limit for the commands of a transaction. Outside a transaction, the
         // store checks it when the command runs.
         if let Some(transaction) = &self.transaction {
-            if command.name == "exec" && !transaction.is_broken {
+            if command.name == "exec"
+                && !transaction.is_broken
+                && !state.keyspace.has_failed_watch(self.caller.client)
+            {
                 transaction.admit(self.caller.database, state)?;
             } else if command.denies_oom {
                 state.keyspace.check_memory()?;

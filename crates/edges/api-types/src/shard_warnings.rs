@@ -158,6 +158,8 @@ impl Layout<'_> {
                 ),
                 format!("trine cache promote {id} --accept-loss"),
             ),
+            // The cache has given up its replicas, and runs outside the map now.
+            None if up.is_empty() && self.cluster.cache.is_some() => return None,
             None if up.is_empty() => (
                 format!("waits for {names}, which are all down: start one of them"),
                 MEMBERS.to_owned(),

@@ -124,8 +124,8 @@ pub struct HttpRegistration {
     pub ip: Arc<str>,
     /// Its port.
     pub port: u16,
-    /// The user of the last such request.
-    pub user: Arc<str>,
+    /// The users of its last registration and of its last heartbeat.
+    pub users: Vec<Arc<str>>,
 }
 
 /// A text that no other login has, for [`access::View::issue`].

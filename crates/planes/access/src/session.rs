@@ -66,14 +66,16 @@ impl View {
     #[must_use]
     pub fn login_status(&self, login: &VerifiedLogin, now_unix_ms: u64) -> LoginStatus {
         let Authorization { user, logged_in_at, checked_at } = &login.authorization;
+        let has_revoked_key =
+            login.session.is_some() && self.retired_keys.were_revoked_after(*checked_at);
+        // Whoever had that key could claim a login after all future password resets.
+        let logged_in_at =
+            if has_revoked_key { logged_in_at.min(checked_at) } else { logged_in_at };
         if self.is_revoked(user, *logged_in_at) {
             return LoginStatus::Revoked;
         }
         let has_ended = match (login.session, self.origins.get(user)) {
-            (Some(session), _) => {
-                self.has_ended(user, session, *logged_in_at)
-                    || self.retired_keys.were_revoked_after(*checked_at)
-            }
+            (Some(session), _) => self.has_ended(user, session, *logged_in_at) || has_revoked_key,
             (None, Some(Origin::ApiToken(token))) => token.has_expired(now_unix_ms),
             (None, _) => false,
         };

@@ -25,6 +25,8 @@ pub struct Forecast<'a> {
     argument_bytes: usize,
     /// Growth from results that can be far larger than their commands.
     result_bytes: usize,
+    /// The highest value that `result_bytes` has had.
+    peak_bytes: usize,
     /// Size of the largest value that exists together with its replacement for a moment.
     replaced_bytes: usize,
     /// Expected sizes of the keys that hold such results.
@@ -41,6 +43,7 @@ impl<'a> Forecast<'a> {
             growing: 0,
             argument_bytes: 0,
             result_bytes: 0,
+            peak_bytes: 0,
             replaced_bytes: 0,
             sizes: BTreeMap::new(),
         }
@@ -49,13 +52,17 @@ impl<'a> Forecast<'a> {
     /// Adds the next command, which has a valid number of arguments.
     ///
     /// # Errors
-    /// If the command may not create its key.
+    /// If the command may not create its key, or is larger than the memory limit.
     pub fn add(&mut self, command: &Command, args: Arguments<'a>) -> Result<(), CommandError> {
         if command.denies_oom {
             if self.database != Database::FIRST {
                 self.keyspace.check_other_databases()?;
             }
             self.keyspace.check_written_keys(command, args)?;
+            // It would evict all other keys, and then itself.
+            if args.size() > self.keyspace.max_memory {
+                return Err(CommandError::OutOfMemory);
+            }
             self.add_arguments(args);
         }
         let offset = || usize::try_from(parse_integer(&args[2])?).ok();
@@ -64,6 +71,7 @@ impl<'a> Forecast<'a> {
             "setrange" if !args[3].is_empty() => self.extend(args, offset()),
             "setbit" => self.extend(args, offset().map(|bits| bits / 8)),
             "bitfield" => self.extend(args, families::bitfield_len(args)),
+            "del" | "unlink" => args.iter_from(1).for_each(|key| self.delete(key)),
             "copy" => self.replace(args, self.size(&args[1])),
             "bitop" => {
                 let longest = args.iter_from(3).map(|key| self.size(key)).max();
@@ -90,7 +98,7 @@ impl<'a> Forecast<'a> {
     /// # Errors
     /// If it does not fit.
     pub fn make_room(self) -> Result<(), CommandError> {
-        let needed = self.result_bytes
+        let needed = self.peak_bytes
             + self.replaced_bytes
             + self.argument_bytes.saturating_sub(ARGUMENT_OVERDRAFT_BYTES);
         // A transaction may evict as many keys as its commands could one by one.
@@ -129,7 +137,15 @@ impl<'a> Forecast<'a> {
         let old = self.size(key);
         if size > old {
             self.result_bytes += size - old;
+            self.peak_bytes = self.peak_bytes.max(self.result_bytes);
             self.sizes.insert((self.database, key), size);
+        }
+    }
+
+    /// Takes back the predicted growth of a key.
+    fn delete(&mut self, key: &'a [u8]) {
+        if let Some(size) = self.sizes.remove(&(self.database, key)) {
+            self.result_bytes -= size - self.size(key);
         }
     }
 

@@ -148,6 +148,7 @@ fn admit(
     // After that, the script must be able to finish, or its changes would be half done.
     if command.is_write && !running.has_written {
         state.replication.check_replicas_min(state.keyspace.now().instant)?;
+        state.persistence.check_overdraft()?;
         if command.denies_oom && !running.ignores_memory_limit {
             state.persistence.check_space()?;
         }

@@ -161,3 +161,21 @@ fn other_known_obstacles_reject_the_whole_transaction() {
     assert!(client.transact(&format!("incr n;{INCREMENT}")).starts_with(ABORTED));
     assert_eq!(client.ask("dbsize"), ":0");
 }
+
+#[test]
+fn transaction_evicts_no_keys_in_vain() {
+    let scratch = [1, 2, 3, 4].map(|it| format!("copy kept t{it};del t{it}")).join(";");
+    let oversized =
+        format!("*3\r\n$3\r\nset\r\n$1\r\na\r\n${}\r\n{}", 6 * MIB, "x".repeat(6 * MIB));
+    for commands in [
+        format!("multi;{scratch}"),
+        format!("multi;{oversized}"),
+        format!("watch w;set w 1;multi;setrange a {} x", 4 * MIB),
+    ] {
+        let mut client = Client::new();
+        client.ask(&format!("setrange kept {MIB} x"));
+        client.leave_room(7 * MIB / 2, EvictionPolicy::AllKeysLru);
+        client.ask(&format!("{commands};exec;set b 1;set c 1"));
+        assert_eq!(client.ask("exists kept a"), ":1", "{commands:.40}");
+    }
+}

@@ -94,6 +94,12 @@ pub(super) fn of_registry(request: &naming::Request) -> Option<Event> {
         R::RegisterPersistent { service, instance } => {
             of_registration(service, instance, "persistent")
         }
+        // The address may be that of another client, whose heartbeats would then keep it out of traffic.
+        R::Register { client: ClientId::Address { .. }, service, instance }
+            if !instance.enabled || instance.weight <= 0.0 =>
+        {
+            of_registration(service, instance, "ephemeral")
+        }
         R::Register { client: ClientId::Address { .. }, service, instance }
         | R::Beat { service, full: Some(instance), .. } => {
             let timeout = instance.removal_timeout().filter(|it| *it > UNRECORDED_TIMEOUT_MAX)?;

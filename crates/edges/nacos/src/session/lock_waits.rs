@@ -85,6 +85,15 @@ impl LockWaits {
         }
     }
 
+    /// Ends the waits for the selected locks.
+    pub(crate) fn cancel_all(&mut self, is_selected: impl Fn(&Arc<str>) -> bool) {
+        let selected: Vec<WaitKey> =
+            self.waits.keys().filter(|(key, _)| is_selected(key)).cloned().collect();
+        for wait_key in &selected {
+            self.cancel(wait_key);
+        }
+    }
+
     /// Returns the next request for the lock plane. The caller must send the request with `id`.
     pub(crate) fn next_request(&mut self, id: RequestId) -> Option<Request> {
         let request = (!self.unsent.is_empty()).then(|| self.unsent.remove(0))?;

@@ -60,6 +60,7 @@ impl Session {
         for service in self.client.instances.take_services(|_| true) {
             self.ask(None, deregister_all(ClientId::Connection(self.facts.connection), service));
         }
+        self.set_ends_locks(true);
         self.close(why);
     }
 }
@@ -68,6 +69,7 @@ impl Client {
     /// Forgets everything that needs a permission which the users lack. Returns the requests that end it in the planes.
     fn give_up_forbidden(&mut self, access: &View, client: &ClientId) -> Vec<Request> {
         let forbids = |action, resource| !self.logins.allow(access, action, &resource);
+        self.lock_waits.cancel_all(|key| forbids(Action::Write, Resource::Lock(key.clone())));
         let mut requests = Vec::new();
         for service in
             self.instances.take_services(|key| forbids(Action::Write, service_resource(key)))

@@ -157,3 +157,27 @@ fn flushall_ends_a_disk_failure_once_it_is_durable() {
     assert_eq!(machine.ask("set b 1"), "+OK");
     assert_eq!(machine.restart().ask("dbsize"), ":1");
 }
+
+#[test]
+fn scripts_that_delete_first_cannot_fill_the_disk() {
+    let mut machine = Machine::new();
+    let script = "redis.call('del',KEYS[1]) return redis.call('set',KEYS[1],ARGV[1])";
+    let value = "x".repeat(VALUE_BYTES);
+    let mut replies = (0..CAPACITY / VALUE_BYTES)
+        .map(|key| machine.ask(&format!("eval \"{script}\" 1 {key} {value}")));
+    assert!(
+        replies
+            .find(|reply| reply != "+OK")
+            .is_some_and(|reply| reply.contains("no room to rewrite"))
+    );
+    assert_eq!(machine.ask("del 0"), ":1");
+}
+
+#[test]
+fn flushall_frees_a_disk_that_was_measured_as_full() {
+    let mut machine = Machine::new();
+    assert_eq!(machine.write(3 * MIB), None);
+    machine.step(Input::DiskSpace(DiskSpace { quota_bytes: 0, limit_bytes: 2 * MIB as u64 }));
+    assert_eq!(machine.ask("flushall"), "+OK");
+    assert!(machine.directory.size() < MIB);
+}

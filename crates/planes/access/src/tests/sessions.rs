@@ -81,3 +81,22 @@ fn logouts_of_expired_tokens_no_longer_count() {
     end_new_sessions(&mut access, ENDED_SESSIONS_MAX, DAY_MS);
     assert!(access.view().authenticate(&token, DAY_MS).is_ok());
 }
+
+#[test]
+fn forged_login_ends_with_its_key_and_password() {
+    let mut access = company();
+    let (_, mut login) = log_in(&access, "dev", 0, "");
+    login.authorization.logged_in_at.0 = u64::MAX;
+    apply(&mut access, Change::RotateTokenKey { key: key(9), grace_ms: 0 }, 0);
+    apply(
+        &mut access,
+        Change::ChangePassword {
+            name: "dev".into(),
+            password_hash: hash("new"),
+            authorized_at: None,
+            keeps_tokens: false,
+        },
+        0,
+    );
+    assert_eq!(access.view().login_status(&login, 0), LoginStatus::Revoked);
+}

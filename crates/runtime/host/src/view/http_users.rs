@@ -12,7 +12,14 @@ use std::{
 const SURPLUS_MAX: usize = 1024;
 
 /// Users by the IP address and port of their instances.
-type Users = BTreeMap<(Arc<str>, u16), Arc<str>>;
+type Users = BTreeMap<(Arc<str>, u16), InstanceUsers>;
+
+/// One user can register an instance again that another one keeps alive.
+#[derive(Clone)]
+struct InstanceUsers {
+    registered: Arc<str>,
+    last_active: Arc<str>,
+}
 
 #[derive(Default)]
 pub(crate) struct HttpUsers(Mutex<Table>);
@@ -43,11 +50,12 @@ impl HttpUsers {
             table.kept = table.services.values().map(Users::len).sum();
             table.added = 0;
         }
-        let former = table
-            .services
-            .entry(service.clone())
-            .or_default()
-            .insert((Arc::clone(ip), *port), Arc::clone(user));
+        let users = table.services.entry(service.clone()).or_default();
+        let address = (Arc::clone(ip), *port);
+        let known = users.get(&address).filter(|_| matches!(request, Request::Beat { .. }));
+        let registered = Arc::clone(known.map_or(user, |it| &it.registered));
+        let former =
+            users.insert(address, InstanceUsers { registered, last_active: Arc::clone(user) });
         table.added += usize::from(former.is_none());
     }
 
@@ -69,8 +77,10 @@ impl HttpUsers {
         let mut found = Vec::new();
         for (service, mut users) in services {
             retain_listed(views, &service, &mut users);
-            for ((ip, port), user) in users {
-                found.push(HttpRegistration { service: service.clone(), ip, port, user });
+            for ((ip, port), InstanceUsers { registered, last_active }) in users {
+                let mut users = vec![registered, last_active];
+                users.dedup();
+                found.push(HttpRegistration { service: service.clone(), ip, port, users });
             }
         }
         found

@@ -24,6 +24,11 @@ impl Transaction {
         if !scripts.is_empty() || self.iter().any(|(command, _)| command.denies_oom) {
             state.persistence.check_space()?;
         }
+        if self.may_overdraw(state)
+            && self.iter().any(|(it, args)| is_writing_script(it, args, state))
+        {
+            state.persistence.check_overdraft()?;
+        }
         let mut forecast = Forecast::new(&mut state.keyspace, database);
         for args in scripts {
             forecast.add_arguments(args);

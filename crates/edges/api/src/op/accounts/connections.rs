@@ -153,7 +153,7 @@ fn own_registrations(cx: &Context<'_>, clients: &[ConnectedClient]) -> Vec<UserI
     };
     let by_http = cx.views.http_registrations(None).into_iter();
     let mut all: Vec<_> =
-        by_http.map(|it| item(it.service, it.ip, it.port, vec![it.user], None)).collect();
+        by_http.map(|it| item(it.service, it.ip, it.port, it.users, None)).collect();
     for client in clients {
         for (service, address) in client.instances.iter().cloned() {
             all.push(item(
@@ -198,7 +198,7 @@ impl Merge for Registrations {
         let mut items: Vec<_> = parts.into_iter().flat_map(|part| part.items).collect();
         // An HTTP client can send its heartbeats to any node.
         items.sort_unstable();
-        items.dedup();
+        items.dedup_by(|one, other| one.connection.is_none() && one == other);
         Self { items, omitted, silent }
     }
 }

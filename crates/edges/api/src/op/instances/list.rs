@@ -67,7 +67,8 @@ impl OwnInstances {
         let shows_users =
             cx.views.access().allows(cx.principal, Action::Read, &Resource::Accounts).is_ok();
         let by_http = cx.views.http_registrations(Some(&self.service)).into_iter();
-        let http_users: BTreeMap<_, _> = by_http.map(|it| ((it.ip, it.port), it.user)).collect();
+        let http_users: BTreeMap<_, _> =
+            by_http.map(|it| ((it.ip, it.port), Arc::from(it.users.join(", ")))).collect();
         let user = |provider: &naming::Provider| match provider.client {
             _ if !shows_users => None,
             ClientName::Connection(id) => Some(clients.get(&id)?.users.join(", ").into())

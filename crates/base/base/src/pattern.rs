@@ -20,7 +20,6 @@ pub fn matches_pattern(pattern: &str, text: &str) -> bool {
 mod tests {
     use super::*;
     use proptest::prelude::*;
-    use std::format;
 
     #[test]
     fn star_matches_any_characters() {

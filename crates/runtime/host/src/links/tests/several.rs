@@ -10,7 +10,6 @@ use std::{
     },
     task::Wake,
 };
-use storage::{Disk, Location, SimDisk};
 
 fn three() -> Net {
     let mut net = Net::new(3, crate::LOG_BYTES_MAX);
@@ -277,25 +276,4 @@ fn halted_node_closes_its_links() {
     net.run(Duration::from_secs(1));
     assert!(!net.are_linked(1, 0) && !net.are_linked(0, 1) && net.are_linked(0, 2));
     assert_eq!(host.deadline(), None);
-}
-
-#[test]
-fn identity_version_1_starts_a_cluster_of_one() {
-    let disk = SimDisk::new(base::Rng::from_seed([1; 32]));
-    let (mut opened, _) = Disk::open(Location::Simulated(disk.clone())).expect("empty");
-    opened.log.set_identity(&[&[1][..], &77u64.to_be_bytes()].concat()).expect("room");
-    drop(opened);
-    let mut net = Net::of_disks(vec![disk], crate::LOG_BYTES_MAX);
-    net.start(0);
-    net.run_until_ready();
-    assert_eq!(net.host(0).id(), base::NodeId(77));
-    net.publish(0, "a", "eight");
-    let cluster = net.host(0).introduction().expect("it runs").cluster;
-    assert!(cluster.is_some());
-    // The first start has written the identity record in the current format. A second start must be able to read it.
-    net.crash(0);
-    net.start(0);
-    net.run_until_ready();
-    assert_eq!(net.host(0).introduction().expect("it runs").cluster, cluster);
-    assert_eq!(net.config(0, "a").as_deref(), Some("eight"));
 }

@@ -23,7 +23,7 @@ from nodes import Node, tool, until
 from redis import Redis
 from redis.cluster import ClusterNode, RedisCluster
 from redis.crc import key_slot
-from ports import reserve_port
+from launcher import reserve_port
 
 TRINE = os.path.realpath(os.environ["TRINE_BIN"])
 VALUE = b"x" * 1000

@@ -7,8 +7,8 @@ import subprocess
 import sys
 import tempfile
 
-from commands import ROOT
-from reference import BINARY, metric_families
+from commands import ROOT, trine_binary
+from reference import metric_families
 
 RULES = ROOT / "deploy/prometheus/alerts.yaml"
 RULE_TESTS = ROOT / "deploy/prometheus/alerts-test.yaml"
@@ -60,7 +60,7 @@ def main() -> int:
         if not (ROOT / runbook).is_file():
             failures.append(f"there is no page {runbook}")
     for command in re.findall(r"command: trine (.*)", rules):
-        if subprocess.run([BINARY, *command.split(), "--help"], capture_output=True).returncode != 0:
+        if subprocess.run([trine_binary(), *command.split(), "--help"], capture_output=True).returncode != 0:
             failures.append(f"there is no command `trine {command}`")
     print("\n".join(failures) or f"{len(used)} metrics of alerts and dashboard exist")
     return 1 if failures or not used else 0

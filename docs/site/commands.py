@@ -28,8 +28,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
+sys.path.append(str(ROOT / "tests/launcher"))
+from launcher import Process, trine_binary, trine_command
+
 PORTS_IN_PAGES = ("8848", "8858", "8868", "6379", "8847")
-START_SECONDS_MAX = 60
 COMMAND_SECONDS_MAX = 60
 # A loaded machine may need more time than the page says.
 PATIENCE_SECONDS = 20
@@ -71,17 +73,18 @@ class Page:
             yield (line, "sh", "run", hidden) if hidden else (line, language, mark, textwrap.dedent(content))
 
 
-class Server:
+class Server(Process):
     """A `trine dev` on free ports, and a shell in an empty folder that knows the command `trine`."""
 
-    def __init__(self, binary: Path, folder: Path):
+    def __init__(self, folder: Path):
+        super().__init__(folder, trine_command("dev"))
         self.folder = folder
         (folder / "bin").mkdir()
-        (folder / "bin/trine").symlink_to(binary)
+        (folder / "bin/trine").symlink_to(trine_binary())
         (folder / "work").mkdir()
         # While n1 is down, commands look for the lab one port below it. Another program may have that port.
-        while int((ports := self.start(binary, folder))[-1]) + 1 != int(ports[0]):
-            self.stop()
+        while int((ports := self.start())[-1]) + 1 != int(ports[0]):
+            self.kill()
         self.ports = dict(zip(PORTS_IN_PAGES, ports, strict=True))
         self.environment = {
             "PATH": f"{folder}/bin:{os.environ['PATH']}",
@@ -92,21 +95,12 @@ class Server:
             "TRINE_SERVER": f"http://127.0.0.1:{ports[0]}",
         }
 
-    def start(self, binary: Path, folder: Path) -> list[str]:
+    def start(self) -> list[str]:
         """Returns the real ports, in the order of those in the pages."""
-        log = folder / "server.log"
-        listen = ["--listen-api", "127.0.0.1:0", "--listen-peer", "127.0.0.1:0", "--listen-redis", "127.0.0.1:0"]
-        with log.open("w") as output:
-            self.process = subprocess.Popen([binary, "dev", *listen], stdout=output, stderr=subprocess.STDOUT, cwd=folder)
-        deadline = time.monotonic() + START_SECONDS_MAX
-        # Not "already in use", which a log line may say.
-        while "  ready in" not in log.read_text():
-            if self.process.poll() is not None or time.monotonic() > deadline:
-                self.process.kill()
-                raise RuntimeError(f"trine dev did not start:\n{log.read_text()}")
-            time.sleep(0.1)
-        lines = [re.search(rf"^  {kind} .*", log.read_text(), re.M)[0] for kind in ("nacos", "redis", "lab")]
-        return re.findall(r"127\.0\.0\.1:(\d+)", " ".join(lines))
+        self.spawn()
+        message = self.await_ready()
+        addresses = [*(node["api"] for node in message["nodes"]), *message["nodes"][0]["redis"], message["lab"]]
+        return [address.split(":")[1] for address in addresses]
 
     def run(self, script: str) -> tuple[int, str]:
         """Runs a script in a terminal. Returns its exit code and output, both with the ports of the pages."""
@@ -137,13 +131,6 @@ class Server:
         for shown, real in self.ports.items():
             text = re.sub(rf"\b{real}\b", shown, text)
         return code, text if code >= 0 else f"{text}\n(ended after {COMMAND_SECONDS_MAX} s)"
-
-    def stop(self):
-        self.process.send_signal(signal.SIGTERM)
-        try:
-            self.process.wait(30)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
 
 
 def read_all(terminal: int) -> str:
@@ -202,7 +189,7 @@ def run_block(server: Server, page: Page, language: str, content: str):
         raise Mismatch(f"{content.strip()}\n--- exit code {code}\n{output.strip()}")
 
 
-def run_page(page: Page, binary: Path) -> Page:
+def run_page(page: Page) -> Page:
     runnable = []
     for line, language, mark, content in page.blocks():
         if mark == "run":
@@ -220,7 +207,7 @@ def run_page(page: Page, binary: Path) -> Page:
     folder = Path(tempfile.mkdtemp(prefix="manual-"))
     server = None
     try:
-        server = Server(binary, folder)
+        server = Server(folder)
         for line, language, content in runnable:
             try:
                 run_block(server, page, language, content)
@@ -228,20 +215,19 @@ def run_page(page: Page, binary: Path) -> Page:
                 page.failures.append(f"{page.path.relative_to(ROOT)}:{line}:\n{mismatch}")
     finally:
         if server:
-            server.stop()
+            server.kill()
         shutil.rmtree(folder, ignore_errors=True)
     return page
 
 
 def main() -> int:
-    binary = Path(os.environ.get("TRINE_BIN", ROOT / "target/debug/trine")).resolve()
     paths = [Path(path).resolve() for path in sys.argv[1:]] or [
         *ROOT.glob("README*.md"),
         *(path for path in ROOT.glob("docs/**/*.md") if ROOT / "docs/site" not in path.parents),
     ]
     # Pages mostly wait, but with more clusters at once, nodes of a debug build miss their heartbeats on two cores.
     with concurrent.futures.ThreadPoolExecutor(4) as executor:
-        pages = list(executor.map(lambda path: run_page(Page(path), binary), sorted(paths)))
+        pages = list(executor.map(lambda path: run_page(Page(path)), sorted(paths)))
     for page in pages:
         for skipped in page.skipped:
             print("not run:", skipped)

@@ -4,7 +4,6 @@
 `reference.py --write` corrects them. What it cannot know is left to you: Chinese texts, and the remedies of errors.
 """
 
-import os
 import re
 import subprocess
 import sys
@@ -14,9 +13,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import api
-from commands import ROOT, Server
+from commands import ROOT, Server, trine_binary
 
-BINARY = Path(os.environ.get("TRINE_BIN", ROOT / "target/debug/trine")).resolve()
 OPTION = re.compile(r"^ +(?:-\w, )?(--[\w-]+)(?:\S*)(?: <\S+>)?\s+(.+)$", re.M)
 ERROR_CODE = re.compile(
     r'(?:\(\s*(?:Exit::\w+|\d{3}),\s*|\bcode: )"([a-z]+(?:-[a-z]+)*)"'
@@ -45,7 +43,7 @@ class Row:
 
 def settings() -> list[Row]:
     """Options of `trine server`, without limits, which have a page of their own, and options of all commands."""
-    text = subprocess.run([BINARY, "server", "-h"], capture_output=True, text=True, check=True).stdout
+    text = subprocess.run([trine_binary(), "server", "-h"], capture_output=True, text=True, check=True).stdout
     rows = []
     for flag, description in OPTION.findall(text[: text.index("\nServer connection:")]):
         if "[env:" not in description:
@@ -66,12 +64,12 @@ def metrics() -> list[Row]:
 def metric_families() -> list[tuple[str, str, str]]:
     """Name in queries, type and description of all metrics."""
     with tempfile.TemporaryDirectory() as folder:
-        server = Server(BINARY, Path(folder))
+        server = Server(Path(folder))
         try:
             with urllib.request.urlopen(f"{server.environment['TRINE_SERVER']}/metrics") as response:
                 page = response.read().decode()
         finally:
-            server.stop()
+            server.kill()
     texts = dict(re.findall(r"^# HELP (\S+) (.*)$", page, re.M))
     kinds = re.findall(r"^# TYPE (\S+) (\S+)$", page, re.M)
     return [(f"{name}_total" if kind == "counter" else name, kind, texts[name]) for name, kind in kinds]

@@ -1,31 +1,25 @@
 // The faults on the Cluster page of `trine dev`, also while the node of the page is down.
 
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { startTrine } from '../../tests/launcher/launcher.mjs'
 import { violations, withAxe } from './accessibility'
 import { launch, openTab } from './browser'
-import { BINARY } from './cluster'
 
-let dev: ChildProcess
+let dev: Awaited<ReturnType<typeof startTrine>>
 let browser: Browser
 let first: string
 let lab: string
 
 beforeAll(async () => {
-  const listen = ['api', 'peer', 'redis'].flatMap((port) => [`--listen-${port}`, '127.0.0.1:0'])
-  dev = spawn(BINARY, ['dev', '--demo', '-o', 'json', ...listen], { stdio: ['ignore', 'pipe', 'ignore'] })
-  const [line] = await once(createInterface({ input: dev.stdout! }), 'line')
-  const banner = JSON.parse(line)
-  ;[first, lab] = [`http://${banner.nodes[0].api}/`, `http://${banner.lab}/`]
+  dev = await startTrine('dev', '--demo')
+  ;[first, lab] = [`http://${dev.api.split(',')[0]}/`, `http://${dev.lab}/`]
   browser = await launch()
 })
 afterAll(async () => {
   await browser?.close()
-  dev?.kill('SIGKILL')
+  dev?.stop()
 })
 
 const faults = async () => (await fetch(`${lab}v1/lab/faults`)).json()

@@ -1,12 +1,7 @@
 // Real processes with the lab, and the steps that its tests share.
 
-import { spawn } from 'node:child_process'
-import { createInterface } from 'node:readline'
 import type { Page, Response } from 'playwright-core'
-import { BINARY } from './cluster'
-
-export const SERVE = 'lab serve --listen 127.0.0.1:0'
-export const DEV = 'dev --listen-api 127.0.0.1:0 --listen-peer 127.0.0.1:0 --listen-redis 127.0.0.1:0'
+import { startTrine } from '../../tests/launcher/launcher.mjs'
 
 export interface Lab {
   /** Address of the console, without a page. */
@@ -14,17 +9,10 @@ export interface Lab {
   stop(): void
 }
 
-/** Starts the program, and reads the first address of its start message. */
-export function startLab(command: string): Promise<Lab> {
-  const child = spawn(BINARY, command.split(' '), { stdio: ['ignore', 'pipe', process.env.VERBOSE ? 'inherit' : 'ignore'] })
-  return new Promise((resolve, reject) => {
-    const lines = createInterface({ input: child.stdout })
-    lines.on('line', (line) => {
-      const [origin] = /http:\/\/127\.0\.0\.1:\d+/.exec(line) ?? []
-      if (origin) resolve({ url: `${origin}/`, stop: () => child.kill('SIGKILL') })
-    })
-    lines.on('close', () => reject(new Error(`${BINARY} ${command} printed no address`)))
-  })
+/** Starts the lab alone, or as a part of `trine dev`. */
+export async function startLab(command: 'lab serve' | 'dev' = 'lab serve'): Promise<Lab> {
+  const { api, lab, stop } = await startTrine(...command.split(' '))
+  return { url: `http://${command === 'dev' ? api.split(',')[0] : lab}/`, stop }
 }
 
 /** Result of the next POST to a route of the lab, which `act` causes. */

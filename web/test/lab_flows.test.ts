@@ -11,7 +11,7 @@ import type { Comparison, Trace } from '../src/lab/trace'
 import { violations, withAxe } from './accessibility'
 import { launch, openTab, type Tab } from './browser'
 import { BINARY } from './cluster'
-import { answerTo, atStep, DEV, type Lab, SERVE, startLab } from './lab'
+import { answerTo, atStep, type Lab, startLab } from './lab'
 import { collisions, LOOKS, setLook, WIDTHS } from './looks'
 
 const STORY = 'bob-and-tom'
@@ -40,7 +40,7 @@ async function openStep(step: number, width?: number) {
 }
 
 beforeAll(async () => {
-  ;[lab, browser] = await Promise.all([startLab(SERVE), launch()])
+  ;[lab, browser] = await Promise.all([startLab(), launch()])
   trace = JSON.parse(run('run', STORY, '-o', 'json'))
 })
 afterEach(async () => {
@@ -54,7 +54,7 @@ afterAll(async () => {
 })
 
 test('overview of trine dev leads to the lab, and back', async () => {
-  const dev = await startLab(DEV)
+  const dev = await startLab('dev')
   onTestFinished(dev.stop)
   const page = await open(dev.url)
   await page.getByRole('navigation').getByRole('link', { name: 'Lab' }).waitFor()

@@ -3,10 +3,10 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { violations, withAxe } from './accessibility'
 import { launch, openTab } from './browser'
-import { SERVE, startLab } from './lab'
+import { startLab } from './lab'
 
 test('a session with a dropped message and a forced timeout survives a reload', async () => {
-  const lab = await startLab(SERVE)
+  const lab = await startLab()
   onTestFinished(() => lab.stop())
   const browser = await launch()
   onTestFinished(() => browser.close())

@@ -6,13 +6,13 @@ import { afterAll, expect, test } from 'vitest'
 import type { Step, StorySummary, Trace } from '../src/lab/trace'
 import { violations, withAxe } from './accessibility'
 import { launch, openTab, type Tab } from './browser'
-import { answerTo, atStep, SERVE, startLab } from './lab'
+import { answerTo, atStep, startLab } from './lab'
 import { collisions, setLook, WIDTHS } from './looks'
 
 /** The window shows the whole page, because texts that are scrolled away are not checked. */
 const HEIGHT = 2000
 
-const [lab, browser] = await Promise.all([startLab(SERVE), launch()])
+const [lab, browser] = await Promise.all([startLab(), launch()])
 afterAll(async () => {
   await browser.close()
   lab.stop()

@@ -16,18 +16,16 @@ import sys
 import tempfile
 import threading
 import time
-import urllib.request
 from collections import Counter
 from dataclasses import dataclass
 from pathlib import Path
 
-from nodes import Node, expect, until
+from nodes import expect, until
 from redis.cluster import RedisCluster
-from ports import reserve_port
+from launcher import PASSWORD, Process, cluster_options, reserve_port, trine_binary, trine_command
 
 HERE = Path(__file__).resolve().parent
 SUITES = {"python": ["redis-py"], "node": ["ioredis", "node-redis"], "go": ["go-redis"], "java": ["jedis", "lettuce", "redisson"]}
-PASSWORD = "conformance-of-clients"
 KEYS = 64
 WRITES_PER_SECOND = 20
 UNANSWERED_MAX = 8
@@ -35,31 +33,27 @@ MOVES_SECONDS_MAX = 300
 RECOVERY_SECONDS_MAX = 120
 # With two replicas, every shard accepts writes while a node is down. So clients must find the new primaries, and cannot just wait.
 SERVER = (
-    "server --data . --expect 3 --listen-grpc= --cluster-secret-file ../secret --admin-password-file ../password"
-    " --tls-cert ../tls.crt --tls-key ../tls.key --tls-plaintext refuse"
+    "server --data . --tls-cert ../tls.crt --tls-key ../tls.key --tls-plaintext refuse"
     " --cache-cluster auto --cache-acks replica --cache-stores 3 --cache-replicas 2"
 )
 
 
-class Member(Node):
+class Member(Process):
     """A node of the cluster. Its command changes with its address."""
 
     def __init__(self, name, host, scratch):
-        super().__init__(None, scratch, host)
-        self.name = name
+        super().__init__(f"{scratch}/{name}", command=None)
+        self.name, self.host = name, host
 
 
 class Cluster:
     def __init__(self, scratch):
-        self.scratch, self.binary = scratch, os.path.realpath(os.environ["TRINE_BIN"])
+        self.scratch = scratch
         self.authority = f"{scratch}/tls.crt"
         self.api, self.peer, self.port = reserve_port(), reserve_port(), reserve_port(3)
         network = f"127.{random.randrange(1, 255)}.{random.randrange(256)}"
         self.unused_hosts = [f"{network}.{number}" for number in range(1, 8)]
         self.nodes, self.removed = [], []
-        Path(scratch, "password").write_text(PASSWORD)
-        Path(scratch, "secret").touch(0o600)
-        Path(scratch, "secret").write_text(os.urandom(32).hex())
         names = ",".join(f"IP:{host}" for host in self.unused_hosts)
         certificate = (
             "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -noenc -days 2 -subj /CN=trine -keyout tls.key -out tls.crt"
@@ -73,19 +67,19 @@ class Cluster:
         self.start(*added)
 
     def start(self, *nodes):
-        join = ",".join(f"{node.host}:{self.peer}" for node in self.nodes)
+        peers = [f"{node.host}:{self.peer}" for node in self.nodes]
         for node in nodes:
-            listen = f"--listen-api {node.host}:{self.api} --listen-peer {node.host}:{self.peer} --listen-redis {node.host}:{self.port}"
-            node.command = [self.binary, *f"{SERVER} --name {node.name} --join {join} {listen}".split()]
+            line = f"{SERVER} --name {node.name} --listen-api {node.host}:{self.api} --listen-redis {node.host}:{self.port}"
+            node.command = trine_command(*line.split(), *cluster_options(f"{node.host}:{self.peer}", peers))
             node.spawn()
         for node in self.nodes:
-            until(lambda node=node: urllib.request.urlopen(f"http://{node.host}:{self.api}/readyz", timeout=5).status == 200, pause=0.25)
+            node.await_ready()
 
     def trine(self, line):
         """Runs a command of the operator at the newest node."""
         server = f"https://{self.nodes[-1].host}:{self.api}"
         environment = {"HOME": self.scratch, "TRINE_SERVER": server, "TRINE_CA_FILE": self.authority}
-        return subprocess.check_output([self.binary, *line.split()], cwd=self.scratch, env=environment, timeout=MOVES_SECONDS_MAX)
+        return subprocess.check_output([trine_binary(), *line.split()], cwd=self.nodes[-1].directory, env=environment, timeout=MOVES_SECONDS_MAX)
 
     def shards(self):
         return json.loads(self.trine("cache shards -o json"))["shards"]
@@ -99,8 +93,7 @@ class Cluster:
 
     def stop(self):
         for node in self.nodes + self.removed:
-            if node.process:
-                node.kill()
+            node.kill()
 
 
 @dataclass

@@ -6,32 +6,23 @@ server (append-only directory, dump.rdb). TRINE_BIN is the server's binary. `pyt
 
 import os
 import random
-import re
-import subprocess
 import sys
 import tempfile
 import time
 
 import redis
-from ports import reserve_port
+from launcher import Process, reserve_port, trine_command
 
 ELEMENTS = 5000
 FAR = 9_000_000_000_000
-TRINE = "server --auth off --listen-api 127.0.0.1:0 --listen-grpc= --listen-peer= --cache-cluster single"
 
 
-def start(command, scratch):
-    """Starts a server, and waits until it answers."""
-    process = subprocess.Popen(command, cwd=scratch, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    port = int(re.search(r"(\d+)$", command[-1]).group())
-    client = redis.Redis(port=port)
-    for _ in range(300):
-        try:
-            client.dbsize()
-            return process, client
-        except (redis.ConnectionError, redis.BusyLoadingError):
-            time.sleep(0.1)
-    raise SystemExit(f"{command[0]} does not answer")
+def start(command, port, scratch):
+    """Starts a server, and waits until it has loaded its keys."""
+    server, client = Process(tempfile.mkdtemp(dir=scratch), command), redis.Redis(port=port)
+    server.spawn()
+    server.wait_for("its keys", lambda: client.dbsize() is not None, redis.ConnectionError)
+    return server.process, client
 
 
 def fill_stream(client, key, count):
@@ -138,12 +129,14 @@ def all_content(client):
 
 
 def start_ours(data, scratch, prefix=()):
-    binary = os.path.realpath(os.environ["TRINE_BIN"])
-    return start([*prefix, binary, *TRINE.split(), "--data", data, "--listen-redis", f"127.0.0.1:{reserve_port()}"], scratch)
+    port = reserve_port()
+    command = trine_command("server", "--auth=off", "--cache-cluster=single", f"--data={data}", f"--listen-redis=127.0.0.1:{port}")
+    return start([*prefix, *command], port, scratch)
 
 
 def start_theirs(binary, directory, scratch, *options, prefix=()):
-    return start([*prefix, binary, "--save", "", "--dir", directory, *options, "--port", str(reserve_port())], scratch)
+    port = reserve_port()
+    return start([*prefix, binary, "--save", "", "--dir", directory, *options, "--port", str(port)], port, scratch)
 
 
 def exchange_files(binary, scratch):
@@ -196,7 +189,7 @@ def main():
     with tempfile.TemporaryDirectory() as scratch:
         trine, ours = start_ours(f"{scratch}/data", scratch)
         for binary in sys.argv[1:]:
-            other, theirs = start([binary, "--save", "", "--port", str(reserve_port())], scratch)
+            other, theirs = start_theirs(binary, scratch, scratch)
             facts = theirs.info("server")
             name = f"{facts.get('server_name', 'redis')} {facts.get('valkey_version', facts['redis_version'])}"
             fill(theirs)

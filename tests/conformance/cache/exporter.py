@@ -12,7 +12,7 @@ import urllib.request
 
 import redis
 from exchange import start_ours, start_theirs, stop
-from ports import reserve_port
+from launcher import reserve_port
 
 # These metrics must have the same value for both servers.
 EQUAL = """

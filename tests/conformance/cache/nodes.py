@@ -10,19 +10,16 @@ import time
 import exchange
 import redis
 from redis.cluster import ClusterNode, RedisCluster
-from ports import reserve_port
+from launcher import Process, reserve_port, trine_command
 
 NODE_TIMEOUT_MS = 2000
 STEP_SECONDS_MAX = 60
-TRINE = (
-    "server --auth off --listen-api 127.0.0.1:0 --listen-grpc= --listen-peer= --cache-cluster manual"
-    f" --cache-node-timeout {NODE_TIMEOUT_MS}ms"
-)
+TRINE = f"server --data . --auth off --cache-cluster manual --cache-node-timeout {NODE_TIMEOUT_MS}ms"
 STOCK = f"--cluster-enabled yes --cluster-node-timeout {NODE_TIMEOUT_MS} --appendonly yes"
 
 
-class Node:
-    """A process, which can be killed and started again with the same files. `binary` is `None` for Trine.
+class Node(Process):
+    """A server with a port for Redis clients. `binary` is `None` for Trine.
 
     It listens on `host`. `prefix` precedes its command, and `options` follow.
     """
@@ -30,27 +27,21 @@ class Node:
     def __init__(self, binary, scratch, host="127.0.0.1", prefix=(), options=()):
         # The second port is for nodes with two stores.
         self.host, self.port = host, reserve_port(2)
-        self.directory = tempfile.mkdtemp(dir=scratch)
         self.is_trine = binary is None
         if self.is_trine:
-            command = [os.path.realpath(os.environ["TRINE_BIN"]), *TRINE.split(), "--data", ".", "--listen-redis", self.address]
+            command = trine_command(*TRINE.split(), "--listen-redis", self.address)
         else:
             command = [binary, *STOCK.split(), "--bind", host, "--port", str(self.port)]
-        self.command = [*prefix, *command, *options]
-        self.process = None
+        super().__init__(tempfile.mkdtemp(dir=scratch), [*prefix, *command, *options])
 
     @property
     def address(self):
         return f"{self.host}:{self.port}"
 
-    def spawn(self):
-        with open(f"{self.directory}/log", "a") as log:
-            self.process = subprocess.Popen(self.command, cwd=self.directory, stdout=log, stderr=log)
-
     def start(self):
         self.spawn()
         self.client = self.connect()
-        until(lambda: self.client.ping())
+        self.wait_for("PING", self.client.ping, redis.RedisError)
         # Otherwise, replicas change their primary by themselves.
         self.client.config_set("cluster-allow-replica-migration", "no")
 
@@ -59,10 +50,6 @@ class Node:
         client = redis.Redis(self.host, self.port, socket_timeout=STEP_SECONDS_MAX, retry=None, max_connections=2)
         client.response_callbacks.clear()
         return client
-
-    def kill(self, how=signal.SIGKILL):
-        self.process.send_signal(how)
-        self.process.wait()
 
     @contextlib.contextmanager
     def stopped(self):
@@ -73,10 +60,6 @@ class Node:
             yield
         finally:
             self.process.send_signal(signal.SIGCONT)
-
-    def log(self):
-        with open(f"{self.directory}/log", errors="replace") as log:
-            return log.read()
 
     def id(self):
         return self.call("CLUSTER MYID").decode()
@@ -231,5 +214,4 @@ def processes():
             raise
         finally:
             for node in nodes:
-                if node.process:
-                    node.kill()
+                node.kill()

@@ -7,7 +7,6 @@ control: it must fail, or the fault has shown nothing.
 
 import collections
 import json
-import os
 import pathlib
 import subprocess
 import sys
@@ -16,6 +15,7 @@ import threading
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 import apps
 from apps import START_S, App, Unmet, await_count, http, until, want
+from launcher import trine_binary
 
 SERVICE = "stock"
 # Calls of each caller that a phase must see.
@@ -59,7 +59,7 @@ def failures(outcomes: list[int | str]) -> list[str]:
 
 
 def lab(*words: str) -> None:
-    subprocess.run([os.environ["TRINE_BIN"], "--server", apps.CHECK_ADDRESS, "lab", *words], check=True, capture_output=True)
+    subprocess.run([trine_binary(), "--server", apps.CHECK_ADDRESS, "lab", *words], check=True, capture_output=True)
 
 
 def start(name: str, main: str, service: str, registry: str, *properties: str) -> App:

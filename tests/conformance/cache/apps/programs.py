@@ -9,7 +9,7 @@ from pathlib import Path
 
 from nodes import expect, until
 from servers import ADMIN, PASSWORD, USER, primary_port
-from ports import reserve_port
+from launcher import reserve_port
 
 HERE = Path(__file__).resolve().parent
 PROGRAM_SECONDS_MAX = 240

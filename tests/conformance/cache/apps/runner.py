@@ -60,7 +60,7 @@ def run(application, mode):
             return application(servers, is_cluster)
         except (Exception, SystemExit):
             traceback.print_exc(limit=4, chain=False)
-            for pattern, count in (("*/log", 6), ("program.log", 40)):
+            for pattern, count in (("*/output", 6), ("*/log", 6), ("program.log", 40)):
                 for log in Path(scratch).glob(pattern):
                     print(f"--- {log.name}", *log.read_text(errors="replace").splitlines()[-count:], sep="\n", file=sys.stderr)
             return None

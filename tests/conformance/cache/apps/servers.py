@@ -1,15 +1,14 @@
 """The servers of one run of an application: Redis as the control, or Trine. All of them need a login."""
 
-import os
+import signal
 import subprocess
-import urllib.request
 from pathlib import Path
 
 import redis
 from nodes import STEP_SECONDS_MAX, Node, until
-from ports import reserve_port
+from launcher import PASSWORD, cluster_options, reserve_port, trine_binary, trine_command
 
-ADMIN, USER, PASSWORD = "nacos", "app", "conformance-of-applications"
+ADMIN, USER = "nacos", "app"
 MASTER_NAME = "default"
 SHARDS = 3
 # For each setting, the directive of Redis and the option of Trine.
@@ -34,19 +33,17 @@ class Server(Node):
 
     def start(self):
         self.spawn()
-        until(self.answers)
+        self.await_ping()
 
-    def answers(self):
-        assert self.process.poll() is None, "the server has ended"
+    def await_ping(self):
         with self.connect(ADMIN, retry=None) as client:
-            return client.ping()
+            self.wait_for("PING", client.ping, redis.RedisError)
 
     def shut_down(self):
         """Stops in order, because Trine's `everysec` can lose the last writes at `kill -9`."""
         # Redis ignores the signal while it writes its first append-only file.
         until(lambda: not self.client.info("persistence")["aof_rewrite_in_progress"])
-        self.process.terminate()
-        self.process.wait(STEP_SECONDS_MAX)
+        self.kill(signal.SIGTERM)
 
     def restart(self):
         self.shut_down()
@@ -80,8 +77,7 @@ class Servers:
 
     def stop(self):
         for server in self.all:
-            if server.process:
-                server.kill()
+            server.kill()
 
 
 def has_replica(sentinel):
@@ -114,45 +110,37 @@ class Redis(Servers):
 
 
 class Trine(Servers):
-    def __init__(self, scratch):
-        super().__init__(scratch)
-        self.binary = os.path.realpath(os.environ["TRINE_BIN"])
-        for name, content in (("password", PASSWORD), ("secret", os.urandom(32).hex())):
-            Path(scratch, name).touch(0o600)
-            Path(scratch, name).write_text(content)
-
-    def spawn(self, options, **settings):
+    def spawn(self, options, *cluster, **settings):
         server = self.add()
-        server.api = f"{server.host}:{reserve_port()}"
-        common = f"server --data . --admin-password-file ../password --listen-grpc= --listen-api {server.api} --listen-redis {server.address}"
-        server.command = [self.binary, *f"{common} {options}".split(), *(SETTINGS[name][1].format(value) for name, value in settings.items())]
+        line = f"server --data . --listen-redis {server.address} {options}"
+        server.command = trine_command(*line.split(), *cluster, *(SETTINGS[name][1].format(value) for name, value in settings.items()))
         server.spawn()
         return server
 
     def grant(self, server):
         """Creates the account of the application, with the simplest permission of the manual."""
-        until(server.answers)
-        until(lambda: urllib.request.urlopen(f"http://{server.api}/readyz", timeout=5).status == 200)
-        environment = {"HOME": self.scratch, "TRINE_SERVER": f"http://{server.api}"}
+        server.await_ping()
+        [node] = server.await_ready()["nodes"]
+        environment = {"HOME": self.scratch, "TRINE_SERVER": f"http://{node['api']}"}
         login = "--password-file password"
         for line in (f"login {login}", f"user put {USER} {login}", f"role grant apps {USER}", "permission grant apps cache/* rw"):
-            subprocess.run([self.binary, *line.split()], cwd=self.scratch, env=environment, check=True, capture_output=True)
+            subprocess.run([trine_binary(), *line.split()], cwd=server.directory, env=environment, check=True, capture_output=True)
         return server
 
     def standalone(self, **settings):
-        login = f"--cache-primary-user {ADMIN} --cache-primary-password-file ../password"
-        return self.grant(self.spawn(f"--listen-peer= --cache-cluster single {login}", **settings))
+        login = f"--cache-primary-user {ADMIN} --cache-primary-password-file password"
+        return self.grant(self.spawn(f"--cache-cluster single {login}", **settings))
 
     def sharded(self, **settings):
-        server = self.grant(self.spawn(f"--listen-peer= --cache-cluster auto --cache-stores {SHARDS} --cache-replicas 0", **settings))
+        server = self.grant(self.spawn(f"--cache-cluster auto --cache-stores {SHARDS} --cache-replicas 0", **settings))
         until(lambda: all_shards_serve(server), pause=0.25)
         return server
 
     def replicated(self):
         """Starts three nodes with one shard. Each node is a sentinel."""
         peers = [f"127.0.0.1:{reserve_port()}" for _ in range(3)]
-        cluster = f"--expect 3 --join {','.join(peers)} --cluster-secret-file ../secret --cache-cluster single --cache-replicas 1"
-        nodes = [self.spawn(f"{cluster} --name n{number} --listen-peer {peer}") for number, peer in enumerate(peers)]
+        cache = "--cache-cluster single --cache-replicas 1"
+        nodes = [self.spawn(f"{cache} --name n{number}", *cluster_options(peer, peers)) for number, peer in enumerate(peers)]
         self.grant(nodes[0])
         until(lambda: all(has_replica(node) and node.connect().ping() for node in nodes), pause=0.25)
         return nodes

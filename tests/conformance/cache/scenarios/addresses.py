@@ -7,7 +7,7 @@ import subprocess
 import threading
 
 from nodes import Ledger, check, cluster_client, expect, refusal, replicate, tool, until
-from ports import reserve_port
+from launcher import reserve_port
 
 NAMESPACE = f"cache{os.getpid()}"
 NETWORK = f"10.207.{os.getpid() % 256}"

@@ -3,16 +3,13 @@
 import contextlib
 import copy
 import itertools
-import os
-import pathlib
 import signal
 import subprocess
 import threading
-import urllib.request
 
 import redis
 from nodes import NODE_TIMEOUT_MS, Ledger, check, cluster_client, create, expect, tool, until
-from ports import reserve_port
+from launcher import cluster_options, reserve_port, trine_binary, trine_command
 
 HOSTS = ["127.0.0.11", "127.0.0.12", "127.0.0.13"]
 MANUAL = ["--cache-cluster", "manual", "--cache-node-timeout", f"{NODE_TIMEOUT_MS}ms"]
@@ -23,7 +20,7 @@ class Trine:
     """One cluster of three nodes, with two stores each."""
 
     def __init__(self, start):
-        self.binary, self.api, self.peer = os.path.realpath(os.environ["TRINE_BIN"]), reserve_port(), reserve_port()
+        self.api, self.peer = reserve_port(), reserve_port()
         self.nodes = [start(None, host=host, prepare=lambda node: self.spawn(node, MANUAL))[0] for host in HOSTS]
         self.seconds = [copy.copy(node) for node in self.nodes]
         for store in self.seconds:
@@ -33,23 +30,20 @@ class Trine:
             until(lambda store=store: store.client.config_set("cluster-allow-replica-migration", "no"))
 
     def spawn(self, node, mode):
-        secret = pathlib.Path(node.directory, "secret")
-        secret.touch(0o600)
-        secret.write_text("a secret of this test, of 32 bytes or more")
-        listen = f"--listen-api {node.host}:{self.api} --listen-grpc= --listen-peer {node.host}:{self.peer} --listen-redis {node.address}"
-        rest = "--auth off --data data --cache-stores 2 --expect 3 --cluster-secret-file secret"
-        node.command = [self.binary, "server", *listen.split(), *rest.split(), *mode, *(f"--join={host}:{self.peer}" for host in HOSTS)]
+        line = f"server --auth off --data data --cache-stores 2 --listen-api {node.host}:{self.api} --listen-redis {node.address}"
+        cluster = cluster_options(f"{node.host}:{self.peer}", [f"{host}:{self.peer}" for host in HOSTS])
+        node.command = trine_command(*line.split(), *mode, *cluster)
         node.spawn()
 
     def restart(self, mode):
         for node in self.nodes:
             node.kill(signal.SIGTERM)
             self.spawn(node, mode)
-            until(lambda node=node: urllib.request.urlopen(f"http://{node.host}:{self.api}/readyz").read())
+            node.await_ready()
 
     def cache(self, *args):
         """Runs `trine cache`, and returns all its output."""
-        command = [self.binary, "cache", *args, "--server", f"{HOSTS[0]}:{self.api}"]
+        command = [trine_binary(), "cache", *args, "--server", f"{HOSTS[0]}:{self.api}"]
         return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True).stdout
 
     def await_output(self, text, *args):

@@ -9,14 +9,14 @@ use crate::{
 };
 use base::Engine;
 use std::{
-    fs::File,
     io,
     net::{Ipv4Addr, SocketAddr},
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
-    process::{Child, Command, Stdio},
+    process::{Command, Stdio},
     time::{Duration, Instant},
 };
+use testkit::process::{Process, trine_command};
 use tokio::net::TcpStream;
 
 /// Offset from the API port to the gRPC port. SDKs compute the gRPC port this way.
@@ -24,6 +24,7 @@ pub(crate) const GRPC_PORT_OFFSET: u16 = 1000;
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
 const READY_RETRY: Duration = Duration::from_millis(20);
 const OPEN_RETRY: Duration = Duration::from_micros(200);
+const LOG_NAME: &str = "server";
 
 /// Kind of server, which decides how it is started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,17 +81,9 @@ pub(crate) struct Server {
 
 /// A process started by this program, with its files. Dropping it ends the process.
 struct ChildProcess {
-    child: Child,
+    child: Process,
     command: Command,
     data: tempfile::TempDir,
-}
-
-impl Drop for ChildProcess {
-    fn drop(&mut self) {
-        // Both calls fail if the process has already ended.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
 }
 
 pub(crate) fn data_folder() -> Result<tempfile::TempDir, Problem> {
@@ -105,9 +98,8 @@ pub(crate) fn start(
 ) -> Result<Server, Problem> {
     let member = Member::on_reserved_ports();
     let settings = match kind {
-        ServerKind::Trine(_) => vec![("--listen-peer", member.peer.to_string())],
         ServerKind::Etcd => cluster::etcd(&[member], 0),
-        ServerKind::RNacos | ServerKind::Redis => Vec::new(),
+        ServerKind::Trine(_) | ServerKind::RNacos | ServerKind::Redis => Vec::new(),
     };
     launch(kind, path, data, member.api, &settings)
 }
@@ -121,12 +113,13 @@ pub(crate) fn launch(
     api: SocketAddr,
     settings: &[(&str, String)],
 ) -> Result<Server, Problem> {
-    let log = File::create(data.path().join("bench-stderr.txt"))
-        .map_err(|source| Problem::System { what: "the log file", source })?;
-    let mut command = Command::new(path);
+    let mut command = match kind {
+        ServerKind::Trine(_) => trine_command(&[path], &["server", "--auth", "off"]),
+        ServerKind::Etcd | ServerKind::Redis | ServerKind::RNacos => Command::new(path),
+    };
     match kind {
         ServerKind::Trine(engine) => {
-            command.args(["server", "--auth", "off", "--listen-api"]).arg(api.to_string());
+            command.arg("--listen-api").arg(api.to_string());
             command.arg("--data").arg(data.path().join("data"));
             command.args(engine.iter().flat_map(|engine| ["--consensus", engine.name()]));
             for (flag, value) in settings {
@@ -156,13 +149,9 @@ pub(crate) fn launch(
             command.envs(settings.iter().map(|(name, value)| (name, value)));
         }
     }
-    let child = command
-        .stdin(Stdio::null())
-        .stdout(Stdio::null())
-        .stderr(log)
-        .spawn()
+    let child = Process::spawn_server(command.stdin(Stdio::null()), data.path(), LOG_NAME)
         .map_err(|source| Problem::Start { path: path.to_owned(), source })?;
-    let pid = child.id();
+    let pid = child.0.id();
     Ok(Server::at(kind, api, pid, Some(ChildProcess { child, command, data })))
 }
 
@@ -177,12 +166,13 @@ impl Server {
     pub(crate) async fn restart(&mut self) -> Result<(), Problem> {
         let failed = |source| Problem::System { what: "the restart", source };
         let process = self.process.as_mut().ok_or(Problem::NoCluster)?;
-        Command::new("kill").arg(self.pid.to_string()).status().map_err(failed)?;
-        while process.child.try_wait().map_err(failed)?.is_none() {
+        process.child.signal("TERM");
+        while process.child.0.try_wait().map_err(failed)?.is_none() {
             tokio::time::sleep(READY_RETRY).await;
         }
-        process.child = process.command.spawn().map_err(failed)?;
-        self.pid = process.child.id();
+        process.child = Process::spawn_server(&mut process.command, process.data.path(), LOG_NAME)
+            .map_err(failed)?;
+        self.pid = process.child.0.id();
         Ok(())
     }
 
@@ -218,7 +208,7 @@ impl Server {
         for address in [self.api, self.grpc] {
             while TcpStream::connect(address).await.is_err() {
                 if let Some(process) = &mut self.process
-                    && let Ok(Some(status)) = process.child.try_wait()
+                    && let Ok(Some(status)) = process.child.0.try_wait()
                 {
                     return Err(Problem::Ended(status));
                 }

@@ -28,7 +28,7 @@
 //!
 //! A random test takes its seeds from [`seeds()`], which prints the command that replays a failed seed.
 //!
-//! A real server listens on port 0, or on a port from [`reserve_port`].
+//! [`process`] starts real servers. Each listens on port 0, or on a port from [`reserve_port`].
 //!
 //! [`Format`] checks encodings on disk and between nodes against recorded bytes in `tests/formats`.
 #![forbid(unsafe_code)]
@@ -40,6 +40,7 @@ mod golden;
 mod network;
 mod pages;
 mod ports;
+pub mod process;
 mod samples;
 mod script;
 mod seeds;

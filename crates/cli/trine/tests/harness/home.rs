@@ -10,6 +10,7 @@ use std::{
     sync::Arc,
 };
 use tempfile::TempDir;
+use testkit::process::trine_command;
 
 /// Path of the binary under test.
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_trine");
@@ -43,19 +44,8 @@ impl Home {
 
     /// Like `command`, for another build, or for a program that starts `trine`, such as `prlimit`.
     pub fn command_through(&self, program: &[&str], line: &str) -> Command {
-        let mut command = Command::new(program[0]);
-        command.args(&program[1..]).args(line.split_whitespace());
-        // The developer's own settings and logins must not reach the test.
-        for (name, _) in env::vars_os() {
-            if name.as_encoded_bytes().starts_with(b"TRINE_") {
-                command.env_remove(name);
-            }
-        }
+        let mut command = trine_command(program, &line.split_whitespace().collect::<Vec<_>>());
         command.env("TRINE_CONSENSUS", engine().name());
-        if line.starts_with("server") && !line.contains("--listen-peer") {
-            // The default port, on all interfaces, would block the clusters of other tests.
-            command.env("TRINE_LISTEN_PEER", format!("127.0.0.1:{}", testkit::reserve_port()));
-        }
         command.env("XDG_CONFIG_HOME", self.path("config")).current_dir(self.0.path());
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         command

@@ -46,10 +46,8 @@ impl Server {
 
     /// Starts a server without waiting for it. It appends to the log with this name.
     pub fn spawn(home: &Home, name: &str, mut command: Command) -> Self {
-        let banner = fs::File::create(home.path(&format!("{name}.out"))).expect("a file");
-        let log = home.path(&format!("{name}.log"));
-        let log = fs::File::options().create(true).append(true).open(log).expect("a file");
-        let process = Process::spawn(command.stdout(banner).stderr(log));
+        let process = Process::spawn_server(&mut command, &home.path(""), name)
+            .unwrap_or_else(|error| panic!("{command:?}: {error}"));
         Self { process, home: home.clone(), name: name.to_owned(), banner: String::new() }
     }
 

@@ -78,15 +78,16 @@ impl World {
         self.cache.stores[store].name
     }
 
+    /// A real node starts only this many stores. The world starts all of its layout, so it must keep further ones from the node.
+    fn announced_stores(&mut self, machine: usize) -> usize {
+        self.machines[machine].cluster_settings().shards.as_ref().map_or(0, |it| it.ports.len())
+    }
+
     pub(crate) fn pass_orders(&mut self, machine: usize, host: &Host) {
         if self.cache.layout.auto.is_some() {
             self.cache.laws.note_moved_slots(&host.shards().map);
         }
-        let announced = self.machines[machine]
-            .cluster_settings()
-            .shards
-            .as_ref()
-            .map_or(0, |it| it.ports.len());
+        let announced = self.announced_stores(machine);
         for store in self.stores_on(machine).into_iter().take(announced) {
             while let Some(input) = host.take_store_mail(self.store_number(store)) {
                 // A real store takes its mail from the host, which keeps only the newest order.
@@ -135,7 +136,9 @@ impl World {
         let host = self.machines[machine].host().cloned().expect("a store runs beside its node");
         while let Some(mail) = self.process(store).to_node.pop_front() {
             let now = self.machines[machine].now(self.now);
-            host.deliver_store_mail(now, self.store_number(store), mail);
+            if usize::from(self.store_number(store)) <= self.announced_stores(machine) {
+                host.deliver_store_mail(now, self.store_number(store), mail);
+            }
         }
         self.process_host_outputs(machine);
     }

@@ -164,17 +164,19 @@ fn other_known_obstacles_reject_the_whole_transaction() {
 
 #[test]
 fn transaction_evicts_no_keys_in_vain() {
+    const SIZE: usize = 32 << 10;
+
     let scratch = [1, 2, 3, 4].map(|it| format!("copy kept t{it};del t{it}")).join(";");
     let oversized =
-        format!("*3\r\n$3\r\nset\r\n$1\r\na\r\n${}\r\n{}", 6 * MIB, "x".repeat(6 * MIB));
+        format!("*3\r\n$3\r\nset\r\n$1\r\na\r\n${}\r\n{}", 6 * SIZE, "x".repeat(6 * SIZE));
     for commands in [
         format!("multi;{scratch}"),
         format!("multi;{oversized}"),
-        format!("watch w;set w 1;multi;setrange a {} x", 4 * MIB),
+        format!("watch w;set w 1;multi;setrange a {} x", 4 * SIZE),
     ] {
         let mut client = Client::new();
-        client.ask(&format!("setrange kept {MIB} x"));
-        client.leave_room(7 * MIB / 2, EvictionPolicy::AllKeysLru);
+        client.ask(&format!("setrange kept {SIZE} x"));
+        client.leave_room(7 * SIZE / 2, EvictionPolicy::AllKeysLru);
         client.ask(&format!("{commands};exec;set b 1;set c 1"));
         assert_eq!(client.ask("exists kept a"), ":1", "{commands:.40}");
     }

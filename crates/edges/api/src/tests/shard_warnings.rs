@@ -9,8 +9,9 @@ const HEALTHY: &str = "1/1,2/2 2/1,3/2 3/1,1/2";
 /// The merged warnings of these nodes: kind, nodes and command of each.
 fn seen_by(nodes: &[u64], layout: &str) -> Vec<String> {
     let view = fake_shards::view(&layout.split(' ').collect::<Vec<_>>());
+    let cluster = membership::View { cache: None, ..fake::three_nodes() };
     let part = |node: &u64| Warnings {
-        items: Warning::of_shards(NodeId(*node), &view, &fake::three_nodes(), false),
+        items: Warning::of_shards(NodeId(*node), &view, &cluster, false),
         silent: Vec::new(),
     };
     let shown = |it: Warning| format!("{} {}: {}", it.kind, it.nodes.join(","), it.command);
@@ -124,4 +125,18 @@ fn other_settings_and_spares_are_reported() {
     let expected = kinds.map(|kind| format!("{kind} n4: trine cache shards"));
     assert_eq!(warnings(&format!("{HEALTHY} differs=4")), expected);
     assert_eq!(warnings(&format!("{HEALTHY} differs=4 sessions=4")), [""; 0]);
+}
+
+#[test]
+fn former_shard_of_a_standalone_cache_is_not_down() {
+    let view = fake_shards::view(&["3/1", "1/1", "2/1", "replicas=0", "down=3", "reported=1,2"]);
+    for cache in [None, Some(NodeId(3))] {
+        let found = Warning::of_shards(
+            NodeId(1),
+            &view,
+            &membership::View { cache, ..fake::three_nodes() },
+            false,
+        );
+        assert_eq!(found.iter().any(|it| it.kind == "shard-down"), cache.is_none());
+    }
 }

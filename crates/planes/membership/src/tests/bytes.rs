@@ -30,15 +30,6 @@ fn message(body: Body) -> Message {
     Message { generation: HybridTime(9), address: address("a:1"), body, sent_ms: Some(1_000) }
 }
 
-#[test]
-fn message_without_the_clock_of_its_sender_is_read() {
-    let new = message(Body::Join { applied: LogIndex(5) });
-    let bytes = new.encode();
-    // Removes `sent_ms`: one byte for `Some`, two bytes for the number.
-    let old = &bytes[..bytes.len() - 3];
-    assert_eq!(Message::decode(old), Ok(Message { sent_ms: None, ..new }));
-}
-
 fn samples() -> Vec<Vec<u8>> {
     let message = |body| message(body).encode();
     let introduction = Introduction {

@@ -7,7 +7,7 @@ use crate::{
 use std::{cell::RefCell, fs, io, os::unix::fs::PermissionsExt, path::PathBuf, process::Command};
 
 /// The function in which the host holds the lock of the node, as rustc's two mangling schemes name it.
-const STEP: [&str; 2] = ["host::drive::<impl host::Host>::drive", "<host::Host>::drive"];
+const STEP: [&str; 2] = ["host::driver::Driver::drive", "<host::driver::Driver>::drive"];
 
 pub(crate) struct Callgrind {
     folder: tempfile::TempDir,

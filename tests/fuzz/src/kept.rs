@@ -27,7 +27,7 @@ pub fn with_machine(data: &[u8], play: impl FnOnce(&mut Machine)) {
 /// removed.
 pub fn with_stoppable_machine(data: &[u8], play: impl FnOnce(&mut Machine)) {
     let machine = played(data, play);
-    if machine.host.halted().is_none() {
+    if machine.host.lifecycle.halted().is_none() {
         KEPT.set(Some(machine));
     } else {
         INPUTS.with_borrow_mut(Vec::clear);

@@ -44,7 +44,10 @@ impl Machine {
         static FIRST: OnceLock<SimDisk> = OnceLock::new();
         let image = FIRST.get_or_init(first_start).copy();
         let machine = Self::begin(image, login_required);
-        assert!(machine.host.is_ready(), "a node of one serves as soon as it has read its disk");
+        assert!(
+            machine.host.lifecycle.is_ready(),
+            "a node of one serves as soon as it has read its disk"
+        );
         machine
     }
 
@@ -52,7 +55,7 @@ impl Machine {
     fn begin(image: SimDisk, login_required: bool) -> Self {
         let begun = Host::begin(settings(), STARTED, rng(), Location::Simulated(image))
             .expect("the disk was written by a host");
-        let connection = begun.host.open(STARTED, REMOTE, LOCAL, login(login_required));
+        let connection = begun.host.connections.open(STARTED, REMOTE, LOCAL, login(login_required));
         let mut machine = Self {
             host: begun.host,
             now: STARTED,
@@ -72,7 +75,8 @@ impl Machine {
         self.settle();
         self.client += 1;
         let remote = SocketAddr::new(REMOTE.ip(), REMOTE.port() + self.client);
-        self.connection = self.host.open(self.now, remote, LOCAL, login(login_required));
+        self.connection =
+            self.host.connections.open(self.now, remote, LOCAL, login(login_required));
         self.last_datagram = Bytes::new();
         self.calls = 0;
     }
@@ -83,18 +87,18 @@ impl Machine {
         loop {
             let mut asked = false;
             for lane in host::DiskLane::ALL {
-                let jobs = self.host.take_disk_jobs(lane);
+                let jobs = self.host.disk.take(lane);
                 if !jobs.is_empty() {
                     asked = true;
                     let done = jobs.into_iter().filter_map(|job| self.disk.run(job)).collect();
                     self.host.disk_done(self.now, lane, done);
                 }
             }
-            while let Some(sending) = self.host.take_sending(self.connection) {
+            while let Some(sending) = self.host.connections.take_sending(self.connection) {
                 sent.push(sending);
             }
             while let Poll::Ready(Some(Chunk::Payload(_))) = self.poll_stream() {}
-            while let Some(datagram) = self.host.take_datagram() {
+            while let Some(datagram) = self.host.udp.take_datagram() {
                 self.last_datagram = datagram.bytes;
             }
             if !asked {
@@ -113,7 +117,9 @@ impl Machine {
         let mut sent = Vec::new();
         // The limit ends the loop if a deadline does not advance.
         for _ in 0..64 {
-            let Some(due) = self.host.deadline().filter(|due| *due <= until.instant) else { break };
+            let Some(due) = self.host.timers.deadline().filter(|due| *due <= until.instant) else {
+                break;
+            };
             self.now = self.now.after(due.since(self.now.instant));
             self.host.wake(self.now);
             sent.extend(self.settle());
@@ -149,7 +155,7 @@ impl Machine {
 
     /// Asserts that the node is still running, which must be true after any input.
     pub fn check(&self) {
-        assert_eq!(self.host.halted(), None, "no client may stop a node");
+        assert_eq!(self.host.lifecycle.halted(), None, "no client may stop a node");
     }
 
     /// Opens the stream and sends the connection setup, like every gRPC client.
@@ -180,12 +186,12 @@ fn first_start() -> SimDisk {
     let disk = SimDisk::new(rng());
     let place = Location::Simulated(disk.clone());
     let mut begun = Host::begin(settings(), STARTED, rng(), place).expect("the disk is empty");
-    while !begun.host.is_ready() {
+    while !begun.host.lifecycle.is_ready() {
         for lane in host::DiskLane::ALL {
-            let done = begun.workers.run(lane, begun.host.take_disk_jobs(lane));
+            let done = begun.workers.run(lane, begun.host.disk.take(lane));
             begun.host.disk_done(STARTED, lane, done);
         }
-        while let Some(work) = begun.host.take_work() {
+        while let Some(work) = begun.host.work.take() {
             begun.host.work_done(STARTED, work.run());
         }
     }

@@ -331,7 +331,7 @@ impl World {
     /// Whether this machine's host is ready to serve.
     #[must_use]
     pub fn serves(&self, machine: usize) -> bool {
-        self.machines[machine].host().is_some_and(|host| host.is_ready())
+        self.machines[machine].host().is_some_and(|host| host.lifecycle.is_ready())
     }
 
     /// Processes all events of the next `duration`.

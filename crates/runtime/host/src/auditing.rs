@@ -1,9 +1,12 @@
 //! Audit records of events that the node does not see, and the queue of all records for the server log.
 
-use crate::{Host, Signal, limits, mutex::lock};
+use crate::{
+    HostCounters, Signal, Timers, ViewStore, lanes::Lanes, limits, mutex::lock, timers::Timer,
+    wiring::Shared,
+};
 use access::{Denial, DeniedRequest, Origin};
 use audit::{Category, Event, Outcome, Record, Repeats};
-use base::{Instant, Now};
+use base::{Instant, NodeId, Now};
 use edge::Views;
 use node::Input;
 use std::sync::{Arc, Mutex};
@@ -13,13 +16,6 @@ use store::Audited;
 const LINES_BYTES_MAX: usize = 4 << 20;
 /// Replaces an unverified name that belongs to no user, because it may be a password that was typed into the wrong field.
 const UNKNOWN_USER: &str = "(unknown)";
-
-#[derive(Default)]
-pub(crate) struct Auditing {
-    repeats: Mutex<Repeats>,
-    lines: Mutex<AuditLines>,
-    signal: Signal,
-}
 
 /// Audit records for the server log.
 #[derive(Debug, Default)]
@@ -31,29 +27,50 @@ pub struct AuditLines {
     bytes: usize,
 }
 
-impl Host {
-    /// Raised when `take_audit_lines` has records.
-    #[must_use]
-    pub fn audit_signal(&self) -> &Signal {
-        &self.auditing.signal
+/// Creates audit records, and passes them to the node and to the server log.
+pub struct Auditor {
+    id: NodeId,
+    repeats: Mutex<Repeats>,
+    lines: Mutex<AuditLines>,
+    /// Raised when `take_lines` has records.
+    pub signal: Signal,
+
+    views: Arc<ViewStore>,
+    lanes: Arc<Lanes>,
+    timers: Arc<Timers>,
+    counters: Arc<HostCounters>,
+}
+
+impl Auditor {
+    pub(crate) fn new(shared: &Shared) -> Self {
+        Self {
+            id: shared.id,
+            repeats: Mutex::default(),
+            lines: Mutex::default(),
+            signal: Signal::default(),
+            views: Arc::clone(&shared.views),
+            lanes: Arc::clone(&shared.lanes),
+            timers: Arc::clone(&shared.timers),
+            counters: Arc::clone(&shared.counters),
+        }
     }
 
     /// Takes this node's audit records since the last call.
     #[must_use]
-    pub fn take_audit_lines(&self) -> AuditLines {
-        std::mem::take(&mut *lock(&self.auditing.lines))
+    pub fn take_lines(&self) -> AuditLines {
+        std::mem::take(&mut *lock(&self.lines))
     }
 
     /// Records an event of a store. It never steps the node, so the store's thread may call it.
-    pub fn audit_store(&self, now: Now, audited: Audited) {
+    pub fn record_store(&self, now: Now, audited: Audited) {
         match audited {
-            Audited::Change(event, outcome) => self.audit(now, self.identify(event), outcome),
+            Audited::Change(event, outcome) => self.record(now, self.identify(event), outcome),
             Audited::Repeatable { event, outcome, count } => {
                 let record =
                     Record { count, ..self.new_record(now, self.identify(event), outcome) };
                 self.submit_repeatable(now, record, Repeats::admit);
             }
-            Audited::Denied(request) => self.audit_denial(now, &request, ""),
+            Audited::Denied(request) => self.record_denial(now, &request, ""),
         }
     }
 
@@ -78,12 +95,12 @@ impl Host {
         }
     }
 
-    pub(crate) fn audit_login(&self, now: Now, event: Event) {
+    pub(crate) fn record_login(&self, now: Now, event: Event) {
         let record = self.new_record(now, self.identify(event), Outcome::Ok);
         self.submit_repeatable(now, record, Repeats::admit);
     }
 
-    pub(crate) fn audit_denial(&self, now: Now, denied: &DeniedRequest, needed: &str) {
+    pub(crate) fn record_denial(&self, now: Now, denied: &DeniedRequest, needed: &str) {
         let DeniedRequest { why, user, address, request, is_login } =
             self.mask_user(denied.clone());
         let action = if is_login { audit::LOGIN } else { "request" };
@@ -100,7 +117,7 @@ impl Host {
         self.submit_repeatable(now, self.new_record(now, event, Outcome::Denied), admit);
     }
 
-    pub(crate) fn audit(&self, now: Now, event: Event, outcome: Outcome) {
+    pub(crate) fn record(&self, now: Now, event: Event, outcome: Outcome) {
         self.submit_record(now, self.new_record(now, event, outcome));
     }
 
@@ -115,16 +132,16 @@ impl Host {
         record: Record,
         admit: fn(&mut Repeats, Instant, Record) -> Option<Record>,
     ) {
-        let mut repeats = lock(&self.auditing.repeats);
+        let mut repeats = lock(&self.repeats);
         if let Some(record) = admit(&mut repeats, now.instant, record) {
-            self.set_deadline(|timers| &mut timers.audit, repeats.deadline());
+            self.timers.set(Timer::Audit, repeats.deadline());
             drop(repeats);
             self.submit_record(now, record);
         }
     }
 
     pub(crate) fn submit_repeats(&self, now: Now) {
-        let records = lock(&self.auditing.repeats).end_period();
+        let records = lock(&self.repeats).end_period();
         for record in records {
             self.submit_record(now, record);
         }
@@ -132,16 +149,16 @@ impl Host {
 
     fn submit_record(&self, now: Now, record: Record) {
         let record = Arc::new(record);
-        self.queue_audit_line(Arc::clone(&record));
-        if lock(&self.lanes).push(Input::Audit(record)).is_err() {
+        self.queue_line(Arc::clone(&record));
+        if self.lanes.try_push(Input::Audit(record)).is_err() {
             self.counters.reject(limits::LANE);
         }
         // Not every caller steps the node afterwards.
-        self.set_deadline(|timers| &mut timers.node, Some(now.instant));
+        self.timers.set(Timer::Node, Some(now.instant));
     }
 
-    pub(crate) fn queue_audit_line(&self, record: Arc<Record>) {
-        let mut lines = lock(&self.auditing.lines);
+    pub(crate) fn queue_line(&self, record: Arc<Record>) {
+        let mut lines = lock(&self.lines);
         if lines.bytes >= LINES_BYTES_MAX {
             lines.dropped += 1;
             return;
@@ -150,7 +167,7 @@ impl Host {
         lines.records.push(record);
         if lines.records.len() == 1 {
             drop(lines);
-            self.auditing.signal.raise();
+            self.signal.raise();
         }
     }
 }

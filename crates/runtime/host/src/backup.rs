@@ -4,10 +4,13 @@
 //! thread reads the next part of the backup whenever the client has accepted the previous part. So a backup needs memory
 //! for only a few parts, and delays no write to the Raft log.
 
-use crate::{Host, QueuedJob, limits, mutex::lock, session::Ready, token_keys::Sealer};
-use base::{ConnectionId, HybridTime, Now, RequestId};
+use crate::{
+    DiskJobs, HostCounters, QueuedJob, Settings, ViewStore, limits, mutex::lock, random::Random,
+    token_keys::Sealer, wiring::Shared,
+};
+use base::{ConnectionId, HybridTime, NodeId, Now, RequestId};
 use bytes::Bytes;
-use edge::{Backup, BackupParts, BackupRefusal, HostReply, SessionEvent};
+use edge::{Backup, BackupParts, BackupRefusal};
 use std::sync::{Arc, Mutex};
 use storage::{BackupHeader, BackupWriter, Error, SnapshotReader};
 
@@ -22,7 +25,7 @@ pub struct BackupJob {
     id: RequestId,
     header: BackupHeader,
     sealer: Sealer,
-    /// Clone of `Host::backups`. While it exists, this job counts as a running backup.
+    /// Clone of `Backups::running`. While it exists, this job counts as a running backup.
     running: Arc<()>,
 }
 
@@ -30,9 +33,9 @@ pub struct BackupJob {
 /// opened.
 #[derive(Debug)]
 pub struct OpenedBackup {
-    to: ConnectionId,
-    id: RequestId,
-    backup: Result<Backup, BackupRefusal>,
+    pub(crate) to: ConnectionId,
+    pub(crate) id: RequestId,
+    pub(crate) backup: Result<Backup, BackupRefusal>,
 }
 
 #[derive(Debug)]
@@ -61,21 +64,45 @@ impl BackupJob {
     }
 }
 
-impl Host {
+/// Starts backups, and limits their number.
+pub(crate) struct Backups {
+    id: NodeId,
+    /// Version of the program.
+    version: &'static str,
+    /// Counts the running backups through its reference count: each of them holds a clone.
+    running: Arc<()>,
+
+    disk: Arc<DiskJobs>,
+    views: Arc<ViewStore>,
+    counters: Arc<HostCounters>,
+    random: Arc<Random>,
+}
+
+impl Backups {
+    pub(crate) fn new(settings: &Settings, shared: &Shared, disk: &Arc<DiskJobs>) -> Self {
+        Self {
+            id: shared.id,
+            version: settings.version,
+            running: Arc::default(),
+            disk: Arc::clone(disk),
+            views: Arc::clone(&shared.views),
+            counters: Arc::clone(&shared.counters),
+            random: Arc::clone(&shared.random),
+        }
+    }
+
     /// Queues a disk job that opens a backup. Refuses the request if `BACKUPS_MAX` backups are running.
-    pub(crate) fn open_backup(
+    pub(crate) fn open(
         &self,
         now: Now,
         (to, id): (ConnectionId, RequestId),
         clock: HybridTime,
-        ready: &mut Ready,
-    ) {
-        let running = Arc::clone(&self.backups);
-        // Subtracts the two references that belong to no running backup: `self.backups` and `running`.
+    ) -> Result<(), BackupRefusal> {
+        let running = Arc::clone(&self.running);
+        // Subtracts the two references that belong to no running backup: `self.running` and `running`.
         if Arc::strong_count(&running) - 2 >= BACKUPS_MAX {
             self.counters.reject(limits::BACKUPS);
-            let refusal = Err(BackupRefusal::TooMany(BACKUPS_MAX));
-            return self.reply_to(to, id, HostReply::BackupBegun(refusal).into(), ready);
+            return Err(BackupRefusal::TooMany(BACKUPS_MAX));
         }
         let cluster = self.views.cluster().and_then(|view| view.formation.cluster());
         let header = BackupHeader {
@@ -84,19 +111,11 @@ impl Host {
             cluster: cluster.map_or(0, |cluster| cluster.0),
             node: self.id.0,
             index: 0, // The disk sets it.
-            program: self.settings.version.to_owned(),
+            program: self.version.to_owned(),
         };
         let secret = self.views.cluster().and_then(|view| view.secret.clone());
-        let sealer = Sealer::new(secret, &mut lock(&self.salts));
-        self.push_disk_job(QueuedJob::Backup(BackupJob { to, id, header, sealer, running }));
-    }
-
-    /// Passes an opened backup to the session that requested it.
-    pub(crate) fn backup_opened(&self, now: Now, opened: OpenedBackup) {
-        let OpenedBackup { to, id, backup } = opened;
-        if let Some(slot) = self.slot(to) {
-            slot.post(SessionEvent::Reply { id, reply: HostReply::BackupBegun(backup).into() });
-            self.run(now, &[slot]);
-        }
+        let sealer = self.random.draw(|rng| Sealer::new(secret, rng));
+        self.disk.push(QueuedJob::Backup(BackupJob { to, id, header, sealer, running }));
+        Ok(())
     }
 }

@@ -1,8 +1,8 @@
 //! Queue of client requests to the cache. The `server` crate owns the stores, so the host only passes the requests on.
 
-use crate::{Host, Signal, mutex::lock, session::AnySlot};
-use base::{ConnectionId, Now, RequestId};
-use edge::{CacheReply, CacheRequest, HostReply, SessionEvent};
+use crate::{Signal, mutex::lock, session::AnySlot};
+use base::{ConnectionId, RequestId};
+use edge::{CacheRequest, HostReply, SessionEvent};
 use std::{
     sync::{
         Mutex,
@@ -15,7 +15,7 @@ use std::{
 #[derive(Default)]
 pub struct CacheRequests {
     waiting: Mutex<Vec<CacheCall>>,
-    /// Raised when there is a new request, see `Host::take_cache_calls`.
+    /// Raised when there is a new request, see `take`.
     signal: Signal,
     /// Whether the node has stores.
     is_served: AtomicBool,
@@ -29,37 +29,27 @@ impl CacheRequests {
         self.signal.listen(waker);
         self.is_served.store(true, Ordering::Release);
     }
+
+    /// Queues a request. Without stores, it is answered at once.
+    pub(crate) fn push(&self, slot: &dyn AnySlot, id: RequestId, request: CacheRequest) {
+        if !self.is_served.load(Ordering::Acquire) {
+            let reply = HostReply::Cache(Vec::new()).into();
+            return slot.post(SessionEvent::Reply { id, reply });
+        }
+        lock(&self.waiting).push(CacheCall { session: slot.id(), id, request });
+        self.signal.raise();
+    }
+
+    /// Takes the waiting requests. The caller must answer each of them with `Host::answer_cache_call`.
+    pub fn take(&self) -> Vec<CacheCall> {
+        std::mem::take(&mut *lock(&self.waiting))
+    }
 }
 
 /// A request to the cache, and the session that waits for the reply.
 #[derive(Debug)]
 pub struct CacheCall {
-    session: ConnectionId,
-    id: RequestId,
+    pub(crate) session: ConnectionId,
+    pub(crate) id: RequestId,
     pub request: CacheRequest,
-}
-
-impl Host {
-    pub(crate) fn request_cache(&self, slot: &dyn AnySlot, id: RequestId, request: CacheRequest) {
-        if !self.cache_requests.is_served.load(Ordering::Acquire) {
-            let reply = HostReply::Cache(Vec::new()).into();
-            return slot.post(SessionEvent::Reply { id, reply });
-        }
-        lock(&self.cache_requests.waiting).push(CacheCall { session: slot.id(), id, request });
-        self.cache_requests.signal.raise();
-    }
-
-    /// Takes the waiting requests. The caller must answer each of them with `answer_cache_call`.
-    pub fn take_cache_calls(&self) -> Vec<CacheCall> {
-        std::mem::take(&mut *lock(&self.cache_requests.waiting))
-    }
-
-    /// Sends the replies of the stores to the client that waits for them.
-    pub fn answer_cache_call(&self, now: Now, call: &CacheCall, replies: Vec<CacheReply>) {
-        if let Some(slot) = self.slot(call.session) {
-            let reply = HostReply::Cache(replies).into();
-            slot.post(SessionEvent::Reply { id: call.id, reply });
-            self.run(now, &[slot]);
-        }
-    }
 }

@@ -1,27 +1,28 @@
 //! Queue of health checks of persistent instances. The host opens no sockets, so its caller connects to the instances and
 //! reports the results.
 
-use crate::{Host, mutex::lock};
-use base::Now;
+use crate::{Signal, mutex::lock};
 use naming::Check;
-use node::Input;
+use std::sync::Mutex;
 
-impl Host {
-    /// Takes the queued checks. Each one must be completed by a call of `checked`. At most `naming::CHECKS_AT_ONCE_MAX`
+/// Checks that wait for the caller.
+#[derive(Default)]
+pub struct Checks {
+    waiting: Mutex<Vec<Check>>,
+    /// Raised when there is an instance to check.
+    pub signal: Signal,
+}
+
+impl Checks {
+    /// Takes the queued checks. Each one must be completed by a call of `Host::checked`. At most `naming::CHECKS_AT_ONCE_MAX`
     /// run at the same time.
     #[must_use]
-    pub fn take_checks(&self) -> Vec<Check> {
-        std::mem::take(&mut *lock(&self.checks))
+    pub fn take(&self) -> Vec<Check> {
+        std::mem::take(&mut *lock(&self.waiting))
     }
 
-    /// Reports the result of a check.
-    pub fn checked(&self, now: Now, id: u64, healthy: bool) {
-        self.push_input(Input::Checked { id, healthy });
-        self.run(now, &[]);
-    }
-
-    pub(crate) fn queue_check(&self, check: Check) {
-        lock(&self.checks).push(check);
-        self.signals.check.raise();
+    pub(crate) fn push(&self, check: Check) {
+        lock(&self.waiting).push(check);
+        self.signal.raise();
     }
 }

@@ -1,7 +1,10 @@
 //! Collects denied requests until the server writes them to its log. Identical requests share one log line with a count, so
 //! that an attacker cannot fill the log.
 
-use crate::{Host, mutex::lock};
+use crate::{
+    Auditor, HostCounters, Signal, ViewStore, anonymous_clients::AnonymousClients, lanes::Lanes,
+    mutex::lock, wiring::Shared,
+};
 use access::{Denial, DeniedRequest};
 use base::{ConnectionId, Now};
 use edge::Views;
@@ -9,15 +12,15 @@ use nacos::DeniedInstance;
 use node::Input;
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::Arc,
+    sync::{Arc, Mutex, atomic::Ordering},
 };
 
 /// Maximum number of different denied requests that wait for the log. Further ones are only counted.
 const DENIALS_LEN_MAX: usize = 256;
-/// Maximum number of denied registrations that get a journal event between two calls of `Host::take_denials`.
+/// Maximum number of denied registrations that get a journal event between two calls of `DenialLog::take`.
 const REGISTRATIONS_LEN_MAX: usize = 64;
 
-/// Denied requests since the last call of `Host::take_denials`.
+/// Denied requests since the last call of `DenialLog::take`.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Denials {
     /// For each reason and each existing user, the first denied request and how often it occurred. This map is separate
@@ -56,26 +59,65 @@ impl Denials {
     }
 }
 
-impl Host {
+/// The requests that were denied, or would be if login were required.
+pub struct DenialLog {
+    denials: Mutex<Denials>,
+    anonymous_clients: Mutex<AnonymousClients>,
+    /// Raised when a request was denied.
+    pub signal: Signal,
+
+    auditor: Arc<Auditor>,
+    views: Arc<ViewStore>,
+    lanes: Arc<Lanes>,
+    counters: Arc<HostCounters>,
+}
+
+impl DenialLog {
+    pub(crate) fn new(shared: &Shared, auditor: &Arc<Auditor>) -> Self {
+        Self {
+            denials: Mutex::default(),
+            anonymous_clients: Mutex::default(),
+            signal: Signal::default(),
+            auditor: Arc::clone(auditor),
+            views: Arc::clone(&shared.views),
+            lanes: Arc::clone(&shared.lanes),
+            counters: Arc::clone(&shared.counters),
+        }
+    }
+
     /// Takes the denied requests since the last call, for the log.
     #[must_use]
-    pub fn take_denials(&self) -> Denials {
+    pub fn take(&self) -> Denials {
         std::mem::take(&mut *lock(&self.denials))
     }
 
     /// Counts and records a denied request. `needed` describes the right that it needed, and may be empty.
-    pub fn deny(&self, now: Now, request: DeniedRequest, needed: &str) {
-        let request = self.mask_user(request);
-        self.audit_denial(now, &request, needed);
+    pub fn record(&self, now: Now, request: DeniedRequest, needed: &str) {
+        let request = self.auditor.mask_user(request);
+        self.auditor.record_denial(now, &request, needed);
         self.counters.deny(request.why);
         let user_exists = self.views.access().users.contains_key(&request.user);
         lock(&self.denials).add(request, user_exists);
-        self.signals.denial.raise();
+        self.signal.raise();
+    }
+
+    /// Counts and records a request that was admitted only because login is not required.
+    pub(crate) fn record_admitted(&self, now: Now, request: nacos::AdmittedRequest) {
+        if request.denied.is_login {
+            self.auditor.record_denial(now, &request.denied, "");
+        }
+        self.counters.admitted.fetch_add(1, Ordering::Relaxed);
+        lock(&self.anonymous_clients).record(now, request);
+    }
+
+    /// The clients that have sent such requests.
+    pub(crate) fn anonymous_clients(&self) -> Vec<edge::AnonymousClient> {
+        lock(&self.anonymous_clients).list()
     }
 
     /// Adds events about denied registrations to the journal. A repeated denial adds no event until the next
-    /// `take_denials`, so that an attacker cannot push other events out of the journal.
-    pub(crate) fn deny_registrations(
+    /// `take`, so that an attacker cannot push other events out of the journal.
+    pub(crate) fn record_registrations(
         &self,
         client: ConnectionId,
         why: Denial,
@@ -84,7 +126,7 @@ impl Host {
         for instance in instances {
             if lock(&self.denials).add_registration(why, instance.clone()) {
                 let DeniedInstance { service, address } = instance;
-                self.push_input(Input::RegistrationDenied { client, service, address, why });
+                self.lanes.push(Input::RegistrationDenied { client, service, address, why });
             }
         }
     }

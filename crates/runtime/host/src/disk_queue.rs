@@ -3,8 +3,11 @@
 //! The log can get ahead of the tables, but rows then pile up in memory, and the log cannot be compacted. So during one batch of
 //! the table worker, the log worker appends only a limited *lead*, and then gets no jobs. Writes slow down instead of failing.
 
-use crate::{DiskLane, QueuedJob};
-use base::Instant;
+use crate::{
+    DiskLane, QueuedJob,
+    disk::{RECLAIM_INTERVAL, RECLAIM_INTERVAL_FULL},
+};
+use base::{Duration, Instant};
 use node::DiskJob;
 
 /// The limit of the lead is that of the log, divided by this number.
@@ -20,7 +23,7 @@ pub(crate) struct DiskQueues {
     lead_bytes: usize,
     lead_bytes_max: usize,
     /// See [`node::Node::needs_disk_space`].
-    pub(crate) needs_space: bool,
+    needs_space: bool,
 }
 
 #[derive(Default)]
@@ -105,6 +108,20 @@ impl DiskQueues {
     /// Whether space is needed before the disk is full. On a full disk, the workers know that themselves.
     pub(crate) fn must_urge_reclaim(&self) -> bool {
         self.needs_space && !self.is_disk_full()
+    }
+
+    /// Records whether the node needs disk space. Returns whether this need is new.
+    pub(crate) fn set_needs_space(&mut self, needs_space: bool) -> bool {
+        !std::mem::replace(&mut self.needs_space, needs_space) && needs_space
+    }
+
+    /// Time between two attempts to return unused space.
+    pub(crate) fn reclaim_interval(&self) -> Duration {
+        if self.is_disk_full() || self.needs_space {
+            RECLAIM_INTERVAL_FULL
+        } else {
+            RECLAIM_INTERVAL
+        }
     }
 
     /// Records the report of a worker. Returns whether [`Self::is_disk_full`] has changed.

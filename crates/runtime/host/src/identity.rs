@@ -4,10 +4,10 @@
 
 mod queue;
 
-use crate::{Host, Signal, mutex::lock, session::AnySlot};
+use crate::{Signal, mutex::lock, session::AnySlot};
 use access::{ClientNetwork, Provider};
-use base::{ConnectionId, Instant, Limit, Now, RequestId};
-use edge::{HostReply, IdentityError, IdentityReply, IdentityRequest, SessionEvent};
+use base::{ConnectionId, Instant, Limit, RequestId};
+use edge::IdentityRequest;
 use queue::Queue;
 use std::{collections::BTreeMap, sync::Mutex};
 
@@ -56,27 +56,10 @@ impl IdentityRequests {
         self.signal.raise();
         Ok(())
     }
-}
 
-impl Host {
-    /// Names the configured providers. Only the first call has an effect.
-    pub fn enable_providers(&self, providers: Vec<Provider>) {
-        self.views.providers.get_or_init(|| providers);
-    }
-
-    /// Passes a provider's answer to the sessions that wait for it.
-    pub fn identity_answered(
-        &self,
-        now: Now,
-        call: IdentityCall,
-        answer: Result<IdentityReply, IdentityError>,
-    ) {
-        let calls = lock(&self.identity_requests.queue).finish(call);
-        let answers = std::iter::repeat_n(answer, calls.len());
-        for (IdentityCall(session, id), answer) in calls.into_iter().zip(answers) {
-            let Some(slot) = self.slot(session) else { continue };
-            slot.post(SessionEvent::Reply { id, reply: HostReply::Identity(answer).into() });
-            self.run(now, &[slot]);
-        }
+    /// Ends a call, and returns the requests that wait for its answer.
+    pub(crate) fn finish(&self, call: IdentityCall) -> Vec<(ConnectionId, RequestId)> {
+        let calls = lock(&self.queue).finish(call);
+        calls.into_iter().map(|IdentityCall(session, id)| (session, id)).collect()
     }
 }

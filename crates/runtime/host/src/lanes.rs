@@ -1,11 +1,11 @@
 //! Lanes: the queues in which inputs wait for the node, one per priority. A flood of inputs in one lane never delays the
 //! inputs of a more urgent lane.
 
-use crate::PUBLISHED_BYTES_MAX;
+use crate::{PUBLISHED_BYTES_MAX, mutex::lock};
 use base::Now;
 use edge::RequestKind;
 use node::Input;
-use std::collections::VecDeque;
+use std::{collections::VecDeque, sync::Mutex};
 
 /// Default maximum length of a lane. If a lane is full, further requests are rejected as overloaded. The rejection does not
 /// need the node's lock.
@@ -34,8 +34,60 @@ enum Lane {
 
 const LANES: usize = 5;
 
+/// The inputs that wait for the node. Any thread can add one without the node's lock.
+pub(crate) struct Lanes(Mutex<Queues>);
+
+impl Lanes {
+    pub(crate) fn new(len_max: usize) -> Self {
+        Self(Mutex::new(Queues::new(len_max)))
+    }
+
+    /// Appends an input of a kind that is always accepted.
+    pub(crate) fn push(&self, input: Input) {
+        let queued = self.try_push(input);
+        assert!(queued.is_ok(), "only requests of clients are limited");
+    }
+
+    /// Appends an input that a limit may reject; see [`Queues::push`].
+    pub(crate) fn try_push(&self, input: Input) -> Result<(), Box<Input>> {
+        lock(&self.0).push(input)
+    }
+
+    /// See [`Queues::push_peer`].
+    pub(crate) fn push_peer(&self, input: Input, bytes: usize) {
+        lock(&self.0).push_peer(input, bytes);
+    }
+
+    /// Whether reading from peers must pause.
+    pub(crate) fn peers_crowded(&self) -> bool {
+        lock(&self.0).peers_crowded()
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        lock(&self.0).is_empty()
+    }
+
+    /// Notes the time of a thread. If inputs wait, returns the time at which the node would be stepped with them.
+    pub(crate) fn advance(&self, now: Now) -> Option<Now> {
+        let mut queues = lock(&self.0);
+        let latest = queues.advance(now);
+        (!queues.is_empty()).then_some(latest)
+    }
+
+    /// Takes the next batch, and the time at which to step the node with it.
+    pub(crate) fn take_batch(&self, now: Now) -> (Now, Vec<Input>) {
+        let mut queues = lock(&self.0);
+        (queues.advance(now), queues.batch())
+    }
+
+    /// Drops all inputs, because the node halted.
+    pub(crate) fn clear(&self) {
+        lock(&self.0).clear();
+    }
+}
+
 #[derive(Debug)]
-pub(crate) struct Lanes {
+struct Queues {
     len_max: usize,
     queues: [VecDeque<Input>; LANES],
     /// Size of each input in the peers' lane, in order. `peers_bytes` is their sum.
@@ -47,8 +99,8 @@ pub(crate) struct Lanes {
     latest: Now,
 }
 
-impl Lanes {
-    pub(crate) fn new(len_max: usize) -> Self {
+impl Queues {
+    fn new(len_max: usize) -> Self {
         Self {
             len_max,
             queues: Default::default(),
@@ -61,7 +113,7 @@ impl Lanes {
 
     /// Notes the time of a thread, and returns the latest one. The thread that holds the node also steps the inputs of the
     /// others, so with its own time the clock of a busy node would stand still.
-    pub(crate) fn advance(&mut self, now: Now) -> Now {
+    fn advance(&mut self, now: Now) -> Now {
         if now.instant >= self.latest.instant {
             self.latest = now;
         }
@@ -73,7 +125,7 @@ impl Lanes {
     /// # Errors
     /// If the input is a client request or an audit record and its lane is full, or too many published messages wait, the input is returned.
     /// Other inputs are always accepted, because their number is already limited by the number of connections and pending jobs.
-    pub(crate) fn push(&mut self, input: Input) -> Result<(), Box<Input>> {
+    fn push(&mut self, input: Input) -> Result<(), Box<Input>> {
         let lane = lane(&input);
         let queue = &mut self.queues[lane as usize];
         let published_bytes = self.published_bytes + published_bytes(&input);
@@ -91,28 +143,26 @@ impl Lanes {
     }
 
     /// Appends a peer message of this size. It is always accepted; the caller checks `peers_crowded` afterwards.
-    pub(crate) fn push_peer(&mut self, input: Input, bytes: usize) {
+    fn push_peer(&mut self, input: Input, bytes: usize) {
         self.queues[Lane::Peers as usize].push_back(input);
         self.peers.push_back(bytes);
         self.peers_bytes += bytes;
     }
 
-    /// Whether reading from peers must pause.
-    pub(crate) fn peers_crowded(&self) -> bool {
+    fn peers_crowded(&self) -> bool {
         self.peers.len() >= PEERS_LEN_MAX || self.peers_bytes >= PEERS_BYTES_MAX
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    fn is_empty(&self) -> bool {
         self.queues.iter().all(VecDeque::is_empty)
     }
 
-    /// Drops all inputs, because the node halted.
-    pub(crate) fn clear(&mut self) {
+    fn clear(&mut self) {
         *self = Self::new(self.len_max);
     }
 
     /// Takes the next batch, most urgent inputs first.
-    pub(crate) fn batch(&mut self) -> Vec<Input> {
+    fn batch(&mut self) -> Vec<Input> {
         let len = self.queues.iter().map(VecDeque::len).sum::<usize>().min(BATCH_LEN);
         let mut batch = Vec::with_capacity(len);
         for queue in &mut self.queues {
@@ -211,7 +261,7 @@ mod tests {
             authorization: None,
             audit: None,
         };
-        let mut lanes = Lanes::new(LANE_LEN_MAX);
+        let mut lanes = Queues::new(LANE_LEN_MAX);
         for _ in 0..LANE_LEN_MAX {
             lanes.push(ask()).expect("below the limit");
         }
@@ -223,7 +273,7 @@ mod tests {
 
     #[test]
     fn peer_messages_over_limit_pause_reading() {
-        let mut lanes = Lanes::new(LANE_LEN_MAX);
+        let mut lanes = Queues::new(LANE_LEN_MAX);
         let gone = || Input::PeerDown(NodeId(2));
         lanes.push_peer(gone(), PEERS_BYTES_MAX - 1);
         assert!(!lanes.peers_crowded());

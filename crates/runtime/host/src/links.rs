@@ -16,16 +16,16 @@
 //!
 //! # Duties of the caller
 //!
-//! * Dial the addresses that [`Host::take_dials`] returns. Connect both lanes, authenticate with the key that
-//!   [`Host::peer_key`] returns for `Dial::key`, and then exchange an `Introduction` with the peer. Complete each dial with
-//!   `link_opened`, `link_refused`, `link_port_closed` or `link_closed`. Close the links that [`Host::take_hangups`] returns. `signals.link` is
+//! * Dial the addresses that [`Links::take_dials`] returns. Connect both lanes, authenticate with the key that
+//!   [`Links::peer_key`] returns for `Dial::key`, and then exchange an `Introduction` with the peer. Complete each dial with
+//!   the host's `link_opened`, `link_refused`, `link_port_closed` or `link_closed`. Close the links that [`Links::take_hangups`] returns. [`Links::signal`] is
 //!   raised when `take_dials` or `take_hangups` has new items.
-//! * Write the frames that [`Host::take_frame`] returns, in order, on each lane. `listen_link` registers a waker that is
+//! * Write the frames that [`Links::take_frame`] returns, in order, on each lane. `listen_link` registers a waker that is
 //!   called when there is a new frame.
-//! * Pass every frame of an accepted connection to [`Host::peer_frame`], in order. After `Flow::Pause`, stop reading until
-//!   [`Host::reading`] returns `Reading::Go`. `listen_inbound` registers a waker that is called when reading may continue,
+//! * Pass every frame of an accepted connection to `Host::peer_frame`, in order. After `Flow::Pause`, stop reading until
+//!   [`Links::reading`] returns `Reading::Go`. `listen_inbound` registers a waker that is called when reading may continue,
 //!   or when the connection must be closed.
-//! * Write the frames of [`Host::take_status`] back on accepted connections, and pass them to [`Host::link_status`] at the dialer.
+//! * Write the frames of [`Links::take_status`] back on accepted connections, and pass them to `Host::link_status` at the dialer.
 
 mod counters;
 mod dialer;
@@ -44,10 +44,15 @@ pub use inbound::{AcceptError, Flow, INBOUNDS_LEN_MAX, InboundId, Reading};
 pub use outbox::{BULK_BYTES_MAX, URGENT_BYTES_MAX};
 pub use outgoing_snapshots::SNAPSHOTS_SENT_MAX;
 
+pub(crate) use dialer::Input as DialerInput;
+
 use crate::{
-    Host, Limits,
+    DiskJobs, HostCounters, Lifecycle, Limits, Notices, Settings, Signal, Timers, ViewStore,
     disk::{QueuedJob, SnapshotDone},
+    lanes::Lanes,
     mutex::lock,
+    timers::Timer,
+    wiring::Shared,
 };
 use base::{Instant, Lane, LogIndex, NodeId, Now, Rng};
 use bytes::Bytes;
@@ -55,14 +60,17 @@ use dialer::Dialer;
 use frame::Frame;
 use inbound::Inbounds;
 use incoming_snapshot::IncomingSnapshot;
-use membership::{Address, Introduction, Secret, TokenId};
+use membership::{Address, Introduction, JoinToken, Secret, TokenId};
 use node::{Input, Notice, PeerMessage, PeerPayload};
 use outbox::{Outbox, Overflow, QueuedFrame};
 use outgoing_snapshots::OutgoingSnapshots;
 use std::{
     collections::{BTreeMap, VecDeque},
     net::IpAddr,
-    sync::{Arc, atomic::Ordering},
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 /// Identifies one attempt to link to another node, and the resulting link. Never reused.
@@ -104,11 +112,11 @@ enum Effect {
     Notice(Notice),
 }
 
-/// All links of a node, in both directions.
-pub(crate) struct Links {
+/// State behind the lock of [`Links`]. It calls no other component, but queues effects.
+struct LinkTable {
     dialer: Dialer,
     /// Outgoing frames of each link that is up.
-    outboxes: BTreeMap<LinkId, Lanes>,
+    outboxes: BTreeMap<LinkId, Outboxes>,
     inbounds: Inbounds,
     outgoing: OutgoingSnapshots,
     incoming: Option<IncomingSnapshot>,
@@ -127,12 +135,12 @@ pub(crate) struct Links {
 }
 
 #[derive(Debug)]
-struct Lanes {
+struct Outboxes {
     urgent: Outbox,
     bulk: Outbox,
 }
 
-impl Lanes {
+impl Outboxes {
     fn of(&mut self, lane: Lane) -> &mut Outbox {
         match lane {
             Lane::Urgent => &mut self.urgent,
@@ -141,13 +149,8 @@ impl Lanes {
     }
 }
 
-impl Links {
-    pub(crate) fn new(
-        rng: Rng,
-        limits: &Limits,
-        counters: Arc<LinkCounters>,
-        secret: Option<Secret>,
-    ) -> Self {
+impl LinkTable {
+    fn new(rng: Rng, limits: &Limits, counters: Arc<LinkCounters>, secret: Option<Secret>) -> Self {
         Self {
             dialer: Dialer::new(rng),
             outboxes: BTreeMap::new(),
@@ -171,11 +174,11 @@ impl Links {
 
     fn wake(&mut self, now: Now) {
         self.expire_views(now);
-        self.dial(now, dialer::Input::Wake);
+        self.dial(now, DialerInput::Wake);
     }
 
     /// Steps the dialer and processes its outputs.
-    fn dial(&mut self, now: Now, input: dialer::Input) {
+    fn dial(&mut self, now: Now, input: DialerInput) {
         self.dialer.step(now, input);
         while let Some(output) = self.dialer.poll() {
             match output {
@@ -183,7 +186,7 @@ impl Links {
                     Some(key) => self.dials.push(Dial { link, address, ip, key }),
                     None => {
                         let why = "there is neither a secret nor a token to prove".to_owned();
-                        self.dialer.step(now, dialer::Input::Closed { link, why });
+                        self.dialer.step(now, DialerInput::Closed { link, why });
                     }
                 },
                 dialer::Output::HangUp(link) => {
@@ -193,7 +196,7 @@ impl Links {
                 dialer::Output::Up { link, address, peer } => {
                     let urgent = Outbox::new(URGENT_BYTES_MAX);
                     let bulk = Outbox::new(self.bulk_bytes_max);
-                    self.outboxes.insert(link, Lanes { urgent, bulk });
+                    self.outboxes.insert(link, Outboxes { urgent, bulk });
                     self.effects.push_back(Effect::Input(Input::PeerUp { address, peer }));
                 }
                 dialer::Output::Down { link, node } => {
@@ -268,7 +271,7 @@ impl Links {
     fn overflow(&mut self, now: Now, link: LinkId) {
         self.counters.overflow();
         let why = "it accepted too little data for too long";
-        self.dial(now, dialer::Input::HangUp { link, why });
+        self.dial(now, DialerInput::HangUp { link, why });
     }
 
     fn accept(&mut self, peer: &Introduction, lane: Lane) -> Result<InboundId, AcceptError> {
@@ -313,22 +316,74 @@ pub(crate) fn offers_snapshot(input: &Input) -> bool {
     matches!(input, Input::Peer { message, .. } if frame::snapshot_index(message).is_some())
 }
 
-impl Host {
+/// All links of a node, in both directions.
+pub struct Links {
+    table: Mutex<LinkTable>,
+    /// Whether reading is paused on any connection from a peer.
+    inbounds_paused: AtomicBool,
+    token: Option<JoinToken>,
+    next_secret: Option<Secret>,
+    /// Raised when there is an address to dial or a link to close, and when the view of the cluster changes.
+    pub signal: Signal,
+
+    disk: Arc<DiskJobs>,
+    lifecycle: Arc<Lifecycle>,
+    views: Arc<ViewStore>,
+    lanes: Arc<Lanes>,
+    timers: Arc<Timers>,
+    notices: Arc<Notices>,
+    counters: Arc<HostCounters>,
+}
+
+impl Links {
+    pub(crate) fn new(
+        settings: &Settings,
+        shared: &Shared,
+        disk: &Arc<DiskJobs>,
+        rng: Rng,
+        secret: Option<Secret>,
+    ) -> Self {
+        let table =
+            LinkTable::new(rng, &settings.limits, Arc::clone(&shared.counters.links), secret);
+        Self {
+            table: Mutex::new(table),
+            inbounds_paused: AtomicBool::default(),
+            token: settings.cluster.token.clone(),
+            next_secret: settings.cluster.next_secret.clone(),
+            signal: Signal::default(),
+            disk: Arc::clone(disk),
+            lifecycle: Arc::clone(&shared.lifecycle),
+            views: Arc::clone(&shared.views),
+            lanes: Arc::clone(&shared.lanes),
+            timers: Arc::clone(&shared.timers),
+            notices: Arc::clone(&shared.notices),
+            counters: Arc::clone(&shared.counters),
+        }
+    }
+
     /// Closes connections from nodes that the new cluster view no longer admits.
-    pub(crate) fn review_inbounds(&self, view: &membership::View) {
-        self.with_links(|links| links.review_inbounds(view));
+    pub(crate) fn cluster_changed(&self, view: &membership::View) {
+        self.with_table(|links| links.review_inbounds(view));
+        // Wakes the server, because this may be the first view that contains the cluster secret. The server accepts
+        // peer connections only once this node knows the secret.
+        self.signal.raise();
     }
 
     /// Replaces the list of addresses to keep links to.
-    pub(crate) fn set_wanted_links(&self, now: Now, addresses: Vec<Address>) {
-        self.with_links(|links| links.dial(now, dialer::Input::Want(addresses)));
+    pub(crate) fn set_wanted(&self, now: Now, addresses: Vec<Address>) {
+        self.step_dialer(now, DialerInput::Want(addresses));
+    }
+
+    /// Tells the dialer what has happened to a link or an address.
+    pub(crate) fn step_dialer(&self, now: Now, input: DialerInput) {
+        self.with_table(|links| links.dial(now, input));
     }
 
     /// Sends a message to a node, if there is a link.
-    pub(crate) fn send_to_peer(&self, now: Now, to: NodeId, message: PeerMessage) {
+    pub(crate) fn send(&self, now: Now, to: NodeId, message: PeerMessage) {
         let (lane, is_query) = (message.lane(), matches!(message.payload, PeerPayload::Query(_)));
         let queued = QueuedFrame::of_message(message);
-        let mut links = lock(&self.links);
+        let mut links = lock(&self.table);
         // Drops a query if the bulk lane would become more than a quarter full. Losing a query is acceptable, but a full
         // lane would close the link.
         if is_query {
@@ -337,33 +392,33 @@ impl Host {
                 return links.counters.unsent();
             }
         }
-        // Queuing a message adds nothing to `links.effects`, so `with_links` is not needed.
+        // Queuing a message adds nothing to `links.effects`, so `with_table` is not needed.
         let result = links.queue_message(to, lane, queued);
         drop(links);
         if let Err(link) = result {
-            self.with_links(|links| links.overflow(now, link));
+            self.with_table(|links| links.overflow(now, link));
         }
     }
 
     /// Opens a read view of the state tables, which the Raft engine needs to send a snapshot to a peer.
     pub(crate) fn open_snapshot(&self, to: NodeId) {
-        self.with_links(|links| links.open_snapshot(to));
+        self.with_table(|links| links.open_snapshot(to));
     }
 
     /// Sends the rows of the read view that `open_snapshot` has opened to a peer. `message`, the Raft message that installs
     /// the snapshot, follows the rows.
     pub(crate) fn send_snapshot(&self, to: NodeId, through: LogIndex, message: PeerMessage) {
-        self.with_links(|links| links.send_snapshot(to, through, message));
+        self.with_table(|links| links.send_snapshot(to, through, message));
     }
 
     /// Discards the staged snapshot, because the Raft engine has installed or rejected it.
     pub(crate) fn snapshot_decided(&self) {
-        self.with_links(Links::snapshot_decided);
+        self.with_table(LinkTable::snapshot_decided);
     }
 
     /// Processes completions of snapshot jobs.
     pub(crate) fn snapshot_done(&self, now: Now, done: SnapshotDone) {
-        self.with_links(|links| match done {
+        self.with_table(|links| match done {
             SnapshotDone::Opened(id, through) => links.snapshot_opened(now, id, through),
             SnapshotDone::Read(id, piece) => links.piece_read(now, id, piece),
             SnapshotDone::Lost(id) => links.outgoing_failed(id),
@@ -373,40 +428,41 @@ impl Host {
     }
 
     /// Sizes of the frames that wait on the urgent and the bulk lane of the link to a node; `None` without a link.
-    pub(crate) fn link_bytes(&self, node: NodeId) -> Option<(usize, usize)> {
-        lock(&self.links).waiting(node)
+    pub(crate) fn waiting_bytes(&self, node: NodeId) -> Option<(usize, usize)> {
+        lock(&self.table).waiting(node)
     }
 
     /// Processes the due timers of the links.
-    pub(crate) fn wake_links(&self, now: Now) {
-        self.with_links(|links| links.wake(now));
+    pub(crate) fn wake(&self, now: Now) {
+        self.with_table(|links| links.wake(now));
     }
 
-    /// Processes a frame from an accepted connection.
-    fn received(&self, now: Now, inbound: InboundId, frame: Bytes) -> Result<(), BadFrame> {
+    /// Decodes a frame, and passes it to the node or to the transfer of a snapshot.
+    fn dispatch_frame(&self, now: Now, inbound: InboundId, frame: Bytes) -> Result<(), BadFrame> {
         let bytes = frame.len();
         match frame::decode(&frame)? {
             Frame::Message(message) => {
-                let entries = message.large_entries(&|key, md5| self.published_content(key, md5));
+                let entries =
+                    message.large_entries(&|key, md5| self.views.published_content(key, md5));
                 if !entries.is_empty() {
-                    self.push_input(Input::Decoded(entries));
+                    self.lanes.push(Input::Decoded(entries));
                 }
-                // Receiving a message adds nothing to `links.effects`, so `with_links` is not needed.
-                let links = lock(&self.links);
+                // Receiving a message adds nothing to `links.effects`, so `with_table` is not needed.
+                let links = lock(&self.table);
                 let from = links.sender(inbound)?;
-                lock(&self.lanes).push_peer(Input::Peer { from, message }, bytes);
+                self.lanes.push_peer(Input::Peer { from, message }, bytes);
                 Ok(())
             }
-            Frame::Status(status) => self.with_links(|links| {
+            Frame::Status(status) => self.with_table(|links| {
                 links.receive_status(links.sender(inbound)?, &status);
                 Ok(())
             }),
-            Frame::Piece { through, number, piece } => self.with_links(|links| {
+            Frame::Piece { through, number, piece } => self.with_table(|links| {
                 let from = links.sender(inbound)?;
                 links.note_activity(inbound);
                 links.receive_piece(now, (inbound, from), (through, number), piece)
             }),
-            Frame::End { through, pieces, message } => self.with_links(|links| {
+            Frame::End { through, pieces, message } => self.with_table(|links| {
                 links.sender(inbound)?;
                 links.receive_end(inbound, (through, pieces), message, bytes)
             }),
@@ -415,43 +471,43 @@ impl Host {
 
     /// Resumes reading from peers if the node's queue of peer messages has enough room again.
     pub(crate) fn resume_inbounds(&self) {
-        if self.inbounds_paused.load(Ordering::Relaxed) && !lock(&self.lanes).peers_crowded() {
+        if self.inbounds_paused.load(Ordering::Relaxed) && !self.lanes.peers_crowded() {
             self.inbounds_paused.store(false, Ordering::Relaxed);
-            lock(&self.links).inbounds.resume();
+            lock(&self.table).inbounds.resume();
         }
     }
 
     /// Calls `work` with the locked links, and then carries out the effects that it has queued, in order.
-    fn with_links<T>(&self, work: impl FnOnce(&mut Links) -> T) -> T {
-        let mut links = lock(&self.links);
+    fn with_table<T>(&self, work: impl FnOnce(&mut LinkTable) -> T) -> T {
+        let mut links = lock(&self.table);
         links.key = self.dial_key(&links);
         let result = work(&mut links);
         while let Some(effect) = links.effects.pop_front() {
             match effect {
-                Effect::Input(input) => self.push_input(input),
+                Effect::Input(input) => self.lanes.push(input),
                 Effect::PeerMessage { from, message, bytes } => {
-                    lock(&self.lanes).push_peer(Input::Peer { from, message }, bytes);
+                    self.lanes.push_peer(Input::Peer { from, message }, bytes);
                 }
-                Effect::Notice(notice) => self.notice(notice),
-                Effect::Disk(job) => self.push_disk_job(job),
+                Effect::Notice(notice) => self.notices.push(notice),
+                Effect::Disk(job) => self.disk.push(job),
             }
         }
-        self.set_deadline(|timers| &mut timers.links, links.deadline());
+        self.timers.set(Timer::Links, links.deadline());
         let has_requests = !links.dials.is_empty() || !links.hangups.is_empty();
         drop(links);
         if has_requests {
-            self.signals.link.raise();
+            self.signal.raise();
         }
         result
     }
 
     /// Key by which this node authenticates to other nodes.
-    fn dial_key(&self, links: &Links) -> Option<KeyName> {
+    fn dial_key(&self, links: &LinkTable) -> Option<KeyName> {
         let in_view = self.views.cluster().is_some_and(|view| view.secret.is_some());
         if in_view || links.secret.is_some() {
             return Some(KeyName::Cluster);
         }
-        self.settings.cluster.token.as_ref().map(|token| KeyName::Token(token.id))
+        self.token.as_ref().map(|token| KeyName::Token(token.id))
     }
 }
 

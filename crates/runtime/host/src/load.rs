@@ -3,22 +3,43 @@
 //! The counters of a node are totals since its start. `server` regularly calls `record_load`, which adds their increase
 //! since the previous call to the current minute.
 
-use crate::{Host, mutex::lock};
+use crate::mutex::lock;
 use base::Now;
 use edge::{Load, LoadMinute};
-use std::collections::VecDeque;
+use std::{collections::VecDeque, sync::Mutex};
 
 /// Number of minutes that are kept: one day.
 const MINUTES_MAX: usize = 24 * 60;
 
+/// The load of the last day.
+#[derive(Default)]
+pub(crate) struct LoadHistory(Mutex<Minutes>);
+
+impl LoadHistory {
+    /// Adds the load since the last call. The arguments are totals since the start.
+    pub(crate) fn record(&self, now: Now, counters: &edge::Counters, requests: u64) {
+        let totals = Load {
+            registrations: counters.registered,
+            pushes: counters.pushed,
+            config_writes: counters.published + counters.removed,
+            requests,
+        };
+        lock(&self.0).add(now.unix_ms, totals);
+    }
+
+    pub(crate) fn minutes(&self) -> Vec<LoadMinute> {
+        lock(&self.0).minutes()
+    }
+}
+
 #[derive(Debug, Default)]
-pub(crate) struct LoadHistory {
+struct Minutes {
     minutes: VecDeque<LoadMinute>,
     /// Counters at the last call of `add`.
     totals: Load,
 }
 
-impl LoadHistory {
+impl Minutes {
     /// Adds the growth of the counters to the current minute.
     fn add(&mut self, unix_ms: u64, totals: Load) {
         let growth = totals.with(self.totals, u64::saturating_sub);
@@ -37,45 +58,8 @@ impl LoadHistory {
         }
     }
 
-    pub(crate) fn minutes(&self) -> Vec<LoadMinute> {
+    fn minutes(&self) -> Vec<LoadMinute> {
         self.minutes.iter().copied().collect()
-    }
-}
-
-impl Host {
-    /// Sets the resident memory of the process, which the API shows.
-    pub fn set_memory(&self, bytes: u64) {
-        self.views.set_memory(bytes);
-    }
-
-    /// Sets the size of the disk in bytes, from which the leader derives the size limit of the config history.
-    pub fn set_disk_capacity(&self, now: Now, bytes: u64) {
-        self.push_input(node::Input::DiskCapacity(bytes));
-        self.run(now, &[]);
-    }
-
-    /// Sets the free space of the disk in bytes. Configs stop growing before it runs out.
-    pub fn set_disk_available(&self, now: Now, bytes: u64) {
-        self.push_input(node::Input::DiskAvailable(bytes));
-        self.run(now, &[]);
-        // If another thread is stepping the node, the next measurement sees the change.
-        let needs_space = self.with_node(now, node::Node::needs_disk_space);
-        let needed_space = std::mem::replace(&mut lock(&self.disk_jobs).needs_space, needs_space);
-        if needs_space && !needed_space && self.halted().is_none() {
-            self.schedule_reclaim(now);
-        }
-    }
-
-    /// Adds the load since the last call. `requests` is the number of all requests since the start.
-    pub fn record_load(&self, now: Now, requests: u64) {
-        let counters = self.with_node(now, node::Node::counters);
-        let totals = Load {
-            registrations: counters.registered,
-            pushes: counters.pushed,
-            config_writes: counters.published + counters.removed,
-            requests,
-        };
-        lock(&self.load).add(now.unix_ms, totals);
     }
 }
 
@@ -85,7 +69,7 @@ mod tests {
 
     #[test]
     fn load_history_has_growth_of_each_minute() {
-        let mut history = LoadHistory::default();
+        let mut history = Minutes::default();
         let mut add = |second: u64, requests| {
             history.add(second * 1_000, Load { requests, ..Load::default() });
             let minutes = history.minutes();

@@ -1,35 +1,42 @@
 //! Queue of notices for the server log. A notice is either emitted by the node, or reports a change of another cluster
 //! member.
 
-use crate::{Host, mutex::lock};
+use crate::{Signal, mutex::lock};
 use base::NodeId;
 use membership::{Member, Role, State, View};
 use node::{MemberNotice, Notice};
+use std::{collections::VecDeque, sync::Mutex};
 
 /// Maximum number of notices that wait for the log. Further ones are dropped.
 const NOTICES_MAX: usize = 256;
 
-impl Host {
-    pub(crate) fn notice(&self, notice: Notice) {
-        let mut notices = lock(&self.notices);
+/// Notices for operators that have not been fetched yet.
+#[derive(Default)]
+pub struct Notices {
+    waiting: Mutex<VecDeque<Notice>>,
+    /// Raised when there is a notice.
+    pub signal: Signal,
+}
+
+impl Notices {
+    pub(crate) fn push(&self, notice: Notice) {
+        let mut notices = lock(&self.waiting);
         if notices.len() < NOTICES_MAX {
             notices.push_back(notice);
-            self.signals.notice.raise();
+            self.signal.raise();
         }
     }
 
     /// Takes the notices for the log, oldest first.
-    pub fn take_notices(&self) -> Vec<Notice> {
-        lock(&self.notices).drain(..).collect()
+    pub fn take(&self) -> Vec<Notice> {
+        lock(&self.waiting).drain(..).collect()
     }
 
-    /// Creates notices from the differences between the current view of the cluster and the next one.
-    pub(crate) fn notice_members(&self, now: &View) {
-        let Some(before) = self.views.cluster() else { return };
-        let restored = self.views.read_status().caught_up;
-        for (member, change) in changes(&before, now) {
-            if restored || !is_replicated(&change) {
-                self.notice(Notice::MemberChanged { member, change });
+    /// Creates notices from the differences between two views of the cluster.
+    pub(crate) fn push_member_changes(&self, before: &View, now: &View, has_caught_up: bool) {
+        for (member, change) in changes(before, now) {
+            if has_caught_up || !is_replicated(&change) {
+                self.push(Notice::MemberChanged { member, change });
             }
         }
     }
@@ -166,7 +173,7 @@ mod tests {
         net.run_until_ready();
         net.machines[0].disk.fill();
         net.try_publish(0, "a", "1");
-        let noticed = |net: &Net, expected| net.host(0).take_notices().contains(&expected);
+        let noticed = |net: &Net, expected| net.host(0).notices.take().contains(&expected);
         net.run_until("a notice that the disk is full", |net| noticed(net, Notice::DiskFull));
         net.machines[0].disk.free();
         net.run_until("a notice that the disk has space", |net| noticed(net, Notice::DiskFree));

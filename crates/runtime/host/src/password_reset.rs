@@ -4,10 +4,10 @@
 //! command writes a file into the data directory. The running node proposes the change as if a client had requested it,
 //! retries until the change is applied, and then removes the file.
 
-use crate::{BCRYPT_COST, Host, hash_password, mutex::lock};
+use crate::{BCRYPT_COST, hash_password};
 use access::{ADMINISTRATOR_ROLE, Change};
-use base::{Now, RequestId};
-use edge::{Request, Right, Views};
+use base::RequestId;
+use edge::{Request, Right};
 use node::{Input, NO_CLIENT};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -47,19 +47,9 @@ impl PasswordReset {
         Ok(reset)
     }
 
-    fn check(&self) -> Result<(), String> {
-        let (name, password_hash) = (self.user.clone(), self.password_hash.clone());
-        access::check_change(&Change::CreateUser { name, password_hash })
-    }
-}
-
-impl Host {
-    /// Proposes the next change that the reset still needs: create the user, set the password, or grant the role.
-    /// Returns `true` once the reset is complete. Call it repeatedly until then, because a proposal can fail, for
-    /// example without a leader.
-    pub fn reset_administrator(&self, now: Now, reset: &PasswordReset) -> bool {
-        let PasswordReset { user, password_hash } = reset;
-        let access = self.views.access();
+    /// The request for the next change that the reset needs; `None` if it is complete.
+    pub(crate) fn next_request(&self, access: &access::View) -> Option<Input> {
+        let Self { user, password_hash } = self;
         let (name, password_hash) = (Arc::clone(user), Arc::clone(password_hash));
         let change = match access.password_hash(user) {
             None => Change::CreateUser { name, password_hash },
@@ -71,17 +61,17 @@ impl Host {
             Some(_) if !access.is_administrator(user) => {
                 Change::Grant { user: name, role: ADMINISTRATOR_ROLE.into() }
             }
-            Some(_) => return true,
+            Some(_) => return None,
         };
         let request = Request::Access(access::Request::Change(change));
         let audit = request.audit_event("(data directory)", "", &Right::Everyone);
         // The node's own proposals have the id 0, and must not take this event.
         let id = RequestId(1);
-        let input = Input::Request { from: NO_CLIENT, id, request, authorization: None, audit };
-        // If the lane is full, the request is dropped, and the next call tries again.
-        if lock(&self.lanes).push(input).is_ok() {
-            self.run(now, &[]);
-        }
-        false
+        Some(Input::Request { from: NO_CLIENT, id, request, authorization: None, audit })
+    }
+
+    fn check(&self) -> Result<(), String> {
+        let (name, password_hash) = (self.user.clone(), self.password_hash.clone());
+        access::check_change(&Change::CreateUser { name, password_hash })
     }
 }

@@ -1,6 +1,6 @@
 //! State of a node for a simulator. Reading it has no side effects.
 
-use crate::{Host, mutex::lock};
+use crate::Host;
 use base::{LogIndex, NodeId, Term};
 use edge::Views;
 use std::{
@@ -34,18 +34,17 @@ impl Host {
     /// Reads the state of the node. No other thread may step the node meanwhile.
     #[must_use]
     pub fn probe(&self) -> Probe {
-        let cell = lock(&self.node);
-        let status = cell.node.status();
+        let (status, whole) = self.driver.inspect(|node| (node.status(), node.is_whole()));
         Probe {
             node: status.node,
-            ready: self.is_ready(),
+            ready: self.lifecycle.is_ready(),
             disk_full: status.disk_full,
             term: status.term,
             leader: status.leader,
             applied: status.applied,
             voters: status.voters,
             peers: status.peers,
-            whole: cell.node.is_whole(),
+            whole,
             cluster: self.views.cluster(),
         }
     }
@@ -53,28 +52,29 @@ impl Host {
     /// Reads the state of the node's protocols, with the log from the index `from` on.
     #[must_use]
     pub fn inspect(&self, from: LogIndex) -> node::Inspection {
-        lock(&self.node).node.inspect(from)
+        self.driver.inspect(|node| node.inspect(from))
     }
 
     /// See [`node::Node::check_invariants`].
     pub fn check_invariants(&self) {
-        lock(&self.node).node.check_invariants();
+        self.driver.inspect(node::Node::check_invariants);
     }
 
     /// Reads the events about a subject in the journal of the node, oldest first.
     #[must_use]
     pub fn events_of(&self, subject: &journal::Subject) -> Vec<journal::Event> {
-        lock(&self.node).node.events_of(subject)
+        self.driver.inspect(|node| node.events_of(subject))
     }
 
     /// Describes each published view that differs from one built from scratch. Returns `None` while the node loads its
     /// tables or has halted. No other thread may step the node meanwhile.
     #[must_use]
     pub fn outdated_views(&self) -> Option<Vec<String>> {
-        let is_running = self.halted().is_none();
-        let cell = lock(&self.node);
-        let is_quiet = is_running && cell.node.is_whole();
-        is_quiet.then(|| self.views.differences(&cell.node.views_from_scratch()))
+        let is_running = self.lifecycle.halted().is_none();
+        self.driver.inspect(|node| {
+            let is_quiet = is_running && node.is_whole();
+            is_quiet.then(|| self.views.differences(&node.views_from_scratch()))
+        })
     }
 
     /// Hash of the configs, their history and the access tables. Nodes that have applied the same entries have equal hashes.
@@ -86,8 +86,9 @@ impl Host {
             writeln!(hash, "{key:?} {md5} {:?} {:?}", entry.revision, entry.created)
                 .expect("a sum");
         }
-        let revisions =
-            lock(&self.node).node.history_rows().map(|(_, it)| it.0).fold(0, u64::wrapping_add);
+        let revisions = self
+            .driver
+            .inspect(|node| node.history_rows().map(|(_, it)| it.0).fold(0, u64::wrapping_add));
         writeln!(hash, "{revisions} {:?}", self.views.config_retention()).expect("a sum");
         let access = self.views.access();
         writeln!(hash, "{:?} {:?}", access.revision, access.namespaces).expect("a sum");

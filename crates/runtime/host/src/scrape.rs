@@ -1,7 +1,6 @@
 //! Values for a scrape of the metrics, copied at one moment. `server` assigns the metric names.
 
-use crate::{Host, LinkCounts, mutex::lock};
-use access::{Action, Denial, Principal, Resource};
+use crate::{Host, LinkCounts, Links};
 use base::{Duration, LogIndex, Now, Term};
 use edge::Views;
 use std::{collections::BTreeMap, sync::Arc};
@@ -85,56 +84,18 @@ pub struct NamespaceCounts {
 }
 
 impl Host {
-    /// Whether this access token allows reading the metrics. The token needs read permission on `Resource::Server`.
-    #[must_use]
-    pub fn may_scrape(&self, now: Now, token: &str) -> bool {
-        let access = self.views.access();
-        let principal = access.authenticate(token, now.unix_ms).unwrap_or(Principal::Anonymous);
-        access.allows(&principal, Action::Read, &Resource::Server).is_ok()
-    }
-
-    /// Checks that this access token belongs to an administrator.
-    ///
-    /// # Errors
-    /// The reason, and the name of the user if the token is valid.
-    pub fn check_administrator(&self, now: Now, token: &str) -> Result<(), (Denial, Arc<str>)> {
-        let access = self.views.access();
-        let principal = access.authenticate(token, now.unix_ms);
-        let principal = principal.map_err(|error| (error.denial(), Arc::default()))?;
-        let allowed = access.allows(&principal, Action::Write, &Resource::Server);
-        allowed.map_err(|_| (Denial::NoRight, principal.name().into()))
-    }
-
-    /// Whether a part of a request contains a valid token; see `access::View::finds_token`.
-    #[must_use]
-    pub fn finds_token(&self, now: Now, bytes: &[u8]) -> bool {
-        self.views.access().finds_token(bytes, now.unix_ms)
-    }
-
-    fn link_gauge(&self, node: &node::Node, peer: base::NodeId) -> Option<LinkGauge> {
-        let (urgent_bytes, bulk_bytes) = self.link_bytes(peer)?;
-        let (registry_agreed_ago, registry_unsent) = node.registry_lag(peer);
-        Some(LinkGauge {
-            node: peer,
-            urgent_bytes,
-            bulk_bytes,
-            registry_agreed_ago,
-            registry_unsent,
-        })
-    }
-
     /// Reads the current values. Waits for the node's lock, which is acceptable because scrapes are rare.
     #[must_use]
     pub fn gauges(&self, now: Now) -> Gauges {
-        let (status, links) = self.with_node(now, |node| {
+        let (status, links) = self.driver.read(now, |node| {
             let status = node.status();
-            let links = status.peers.iter().filter_map(|peer| self.link_gauge(node, *peer));
+            let links = status.peers.iter().filter_map(|peer| link_gauge(&self.links, node, *peer));
             let links = links.collect();
             (status, links)
         });
-        let disk_pending_since = lock(&self.disk_jobs).watch(now.instant);
+        let disk_pending_since = self.disk.watch(now.instant);
         Gauges {
-            health: self.health(),
+            health: self.views.health(),
             disk_pending: now.instant.since(disk_pending_since.unwrap_or(now.instant)),
             leads: status.leader == Some(status.node),
             term: status.term,
@@ -142,24 +103,30 @@ impl Host {
             applied: status.applied,
             disk_full: status.disk_full,
             disk_filling: status.disk_filling,
-            tables_damaged: self.damage.check().is_err(),
+            tables_damaged: self.disk.is_damaged(),
             silences: status.silences.clone(),
             proposals_pending: status.proposals_pending,
             counts: status.counts,
             configs: self.views.configs_len(),
             last_backup_ms: self.views.access().last_backup_ms,
-            connections_open: self.connections_open(),
-            connections_opened: self.connections_opened.load(std::sync::atomic::Ordering::Relaxed),
-            sessions_broken: self.sessions_broken.load(std::sync::atomic::Ordering::Relaxed),
+            connections_open: self.connections.clients_count(),
+            connections_opened: self.connections.opened_count(),
+            sessions_broken: self.sessions.broken_count(),
             uptime: status.uptime,
             node: status.node,
             counters: *status.counters,
             namespaces: self.views.namespaces(NAMESPACES_SHOWN_MAX),
             pushes_in_flight: self.counters.in_flight.load(std::sync::atomic::Ordering::Relaxed),
-            streams_bytes: self.output_budget().used(),
+            streams_bytes: self.views.output_budget().used(),
             links,
             link_counts: self.counters.links.counts(),
             udp_refused: self.udp.refused_count(),
         }
     }
+}
+
+fn link_gauge(links: &Links, node: &node::Node, peer: base::NodeId) -> Option<LinkGauge> {
+    let (urgent_bytes, bulk_bytes) = links.waiting_bytes(peer)?;
+    let (registry_agreed_ago, registry_unsent) = node.registry_lag(peer);
+    Some(LinkGauge { node: peer, urgent_bytes, bulk_bytes, registry_agreed_ago, registry_unsent })
 }

@@ -8,15 +8,17 @@ mod freshness;
 mod http_users;
 mod past_lists;
 mod rendered;
+mod tokens;
 
 pub(crate) use credentials::Credentials;
 
 use crate::{Limits, NamespaceCounts, Settings, mutex::lock};
-use access::{PasswordDigest, View as AccessView};
-use base::{Consistency, Duration, Freshness, HybridTime, LogIndex, NodeId, Now};
+use access::{PasswordDigest, Provider, View as AccessView};
+use base::{Budget, Consistency, Duration, Freshness, HybridTime, LogIndex, NodeId, Now};
 use bytes::Bytes;
 use config::{ConfigKey, Entry, Grays};
 use edge::{Format, Health, NodePhase, OutputBudget, Page, ServerInfo, Views};
+use membership::Introduction;
 use naming::{ClusterNames, ServiceKey, ServiceView, Switches};
 use node::{ReadStatus, ViewUpdate};
 use past_lists::PastLists;
@@ -36,7 +38,7 @@ const SEARCH_PIECE_ENTRIES_MAX: usize = 512;
 type ServiceNames = BTreeMap<(Arc<str>, Arc<str>), BTreeSet<Arc<str>>>;
 
 /// All data that can be read without the node's lock.
-pub(crate) struct ViewStore {
+pub struct ViewStore {
     node: NodeId,
     planes: PlaneViews,
     read_status: RwLock<ReadStatus>,
@@ -48,7 +50,7 @@ pub(crate) struct ViewStore {
     credentials: Credentials,
     pub(crate) http_users: http_users::HttpUsers,
     /// The configured identity providers.
-    pub(crate) providers: std::sync::OnceLock<Vec<access::Provider>>,
+    providers: std::sync::OnceLock<Vec<Provider>>,
     server: ServerFacts,
 }
 
@@ -139,11 +141,18 @@ impl ViewStore {
         }
     }
 
-    pub(crate) fn set_auth(&self, is_required: bool) {
+    /// Names the configured providers. Only the first call has an effect.
+    pub fn enable_providers(&self, providers: Vec<Provider>) {
+        self.providers.get_or_init(|| providers);
+    }
+
+    /// Sets the flag in the server status that shows whether clients must log in.
+    pub fn set_auth(&self, is_required: bool) {
         self.server.auth.store(is_required, Ordering::Relaxed);
     }
 
-    pub(crate) fn set_memory(&self, bytes: u64) {
+    /// Sets the resident memory of the process, which the API shows.
+    pub fn set_memory(&self, bytes: u64) {
         self.server.memory_bytes.store(bytes, Ordering::Relaxed);
     }
 
@@ -245,9 +254,42 @@ impl ViewStore {
         std::iter::from_fn(|| lock(&self.planes.past_lists).pop_excess()).for_each(drop);
     }
 
-    /// Current view of the cluster; `None` before the node has published one.
-    pub(crate) fn cluster(&self) -> Option<Arc<membership::View>> {
+    /// Current view of the cluster; `None` before the node has published one. A change raises `Links::signal`.
+    #[must_use]
+    pub fn cluster(&self) -> Option<Arc<membership::View>> {
         read(&self.planes.cluster).clone()
+    }
+
+    /// Introduction that this node sends on every link; `None` before it has read its disk.
+    #[must_use]
+    pub fn introduction(&self) -> Option<Introduction> {
+        Some(self.cluster()?.me.clone())
+    }
+
+    /// Names of the nodes. A change raises `Lifecycle::signal`.
+    #[must_use]
+    pub fn names(&self) -> membership::Names {
+        self.cluster().map(|view| view.names.clone()).unwrap_or_default()
+    }
+
+    /// The caches of the mode `auto`, as this node sees them.
+    #[must_use]
+    pub fn shards(&self) -> Arc<shards::View> {
+        read(&self.planes.shards).clone()
+    }
+
+    /// The budget for output that clients have not read, on all ports.
+    #[must_use]
+    pub fn output_budget(&self) -> &Budget {
+        self.output().budget()
+    }
+
+    /// The content with this md5 among the formal and gray versions of a config.
+    pub(crate) fn published_content(&self, key: &ConfigKey, md5: &str) -> Option<Arc<str>> {
+        let (formal, grays) = (self.config(key), self.grays(key));
+        let grays = grays.iter().flat_map(|grays| grays.versions.values());
+        let mut entries = formal.as_deref().into_iter().chain(grays.map(|gray| &gray.entry));
+        entries.find(|entry| *entry.md5 == *md5).map(|entry| Arc::clone(&entry.content))
     }
 
     pub(crate) fn drain(&self) {
@@ -480,7 +522,7 @@ impl Views for ViewStore {
     }
 
     fn shards(&self) -> Arc<shards::View> {
-        read(&self.planes.shards).clone()
+        Self::shards(self)
     }
 
     fn cluster(&self) -> Option<Arc<membership::View>> {
@@ -517,7 +559,7 @@ impl Views for ViewStore {
         self.credentials.digest(access.login_hash(user), user, password)
     }
 
-    fn has_provider(&self, provider: access::Provider) -> bool {
+    fn has_provider(&self, provider: Provider) -> bool {
         self.providers.get().is_some_and(|all| all.contains(&provider))
     }
 

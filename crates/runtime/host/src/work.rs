@@ -1,6 +1,7 @@
 //! Jobs for worker threads: bcrypt, config archives, comparisons of configs, parts of backups, computations of the
 //! node, and reads that other nodes have forwarded. Each job can take tens of milliseconds.
 
+use crate::{Settings, Signal, mutex::lock, session::Slots};
 use base::{ConnectionId, Deferred, Instant, NodeId, RequestId};
 use bytes::Bytes;
 use edge::{Backup, ContentPair, HostReply, NodeRead};
@@ -8,7 +9,7 @@ use node::{Computed, InitialSecrets, QueryId};
 use std::{
     collections::{BTreeMap, VecDeque},
     net::IpAddr,
-    sync::Arc,
+    sync::{Arc, Mutex},
 };
 
 /// Default maximum number of jobs per client address that wait for a worker. Further jobs are rejected as overloaded. With
@@ -66,10 +67,54 @@ pub(crate) struct RequestedRead {
     pub(crate) received: Instant,
 }
 
+/// The jobs that wait for a worker thread.
+pub struct WorkQueue {
+    queue: Mutex<FairQueue>,
+    /// Raised when there is a job.
+    pub signal: Signal,
+
+    slots: Arc<Slots>,
+}
+
+impl WorkQueue {
+    pub(crate) fn new(settings: &Settings, slots: &Arc<Slots>) -> Self {
+        Self {
+            queue: Mutex::new(FairQueue::new(settings.limits.work_len_max)),
+            signal: Signal::default(),
+            slots: Arc::clone(slots),
+        }
+    }
+
+    /// Takes the next job for a worker thread. Skips jobs of connections that are closed.
+    #[must_use]
+    pub fn take(&self) -> Option<Work> {
+        loop {
+            let work = lock(&self.queue).pop()?;
+            let is_closed = |(session, _): &(ConnectionId, _)| self.slots.get(*session).is_none();
+            match &work.owner {
+                WorkOwner::Sessions(requests) if requests.iter().all(is_closed) => {}
+                WorkOwner::Sessions(_) | WorkOwner::Node => return Some(work),
+            }
+        }
+    }
+
+    pub(crate) fn push_for_node(&self, task: Task) {
+        let queued = self.push(None, Work { owner: WorkOwner::Node, task });
+        assert!(queued.is_ok(), "only work of clients is limited");
+    }
+
+    /// Queues a job of the client at `source`; see [`FairQueue::push`].
+    pub(crate) fn push(&self, source: Option<IpAddr>, work: Work) -> Result<(), ()> {
+        lock(&self.queue).push(source, work)?;
+        self.signal.raise();
+        Ok(())
+    }
+}
+
 /// Queued jobs, with one queue per client address. The queues are served round-robin, so a flood of jobs from one address
 /// delays only that address.
 #[derive(Debug)]
-pub(crate) struct WorkQueue {
+struct FairQueue {
     len_max: usize,
     /// Queues by client address; `None` for the node itself. Invariant: no queue is empty.
     queues: BTreeMap<Option<IpAddr>, VecDeque<Work>>,
@@ -77,8 +122,8 @@ pub(crate) struct WorkQueue {
     last: Option<IpAddr>,
 }
 
-impl WorkQueue {
-    pub(crate) fn new(len_max: usize) -> Self {
+impl FairQueue {
+    fn new(len_max: usize) -> Self {
         Self { len_max, queues: BTreeMap::new(), last: None }
     }
 
@@ -87,7 +132,7 @@ impl WorkQueue {
     ///
     /// # Errors
     /// If too many jobs of this address wait. Jobs of the node itself are always accepted.
-    pub(crate) fn push(&mut self, source: Option<IpAddr>, work: Work) -> Result<(), ()> {
+    fn push(&mut self, source: Option<IpAddr>, work: Work) -> Result<(), ()> {
         let queue = self.queues.entry(source).or_default();
         if let (Task::Verify(candidate), WorkOwner::Sessions(new)) = (&work.task, &work.owner) {
             let is_equal = |task: &Task| matches!(task, Task::Verify(other) if other == candidate);
@@ -104,7 +149,7 @@ impl WorkQueue {
         Ok(())
     }
 
-    pub(crate) fn pop(&mut self) -> Option<Work> {
+    fn pop(&mut self) -> Option<Work> {
         let after = (std::ops::Bound::Excluded(self.last), std::ops::Bound::Unbounded);
         let next = self.queues.range(after).next().or_else(|| self.queues.iter().next());
         let source = *next?.0;
@@ -265,7 +310,7 @@ mod tests {
     #[test]
     fn work_queue_is_fair_between_addresses() {
         let (flood, other) = (IpAddr::from([10, 0, 0, 1]), IpAddr::from([10, 0, 0, 2]));
-        let mut works = WorkQueue::new(WORK_LEN_MAX);
+        let mut works = FairQueue::new(WORK_LEN_MAX);
         for _ in 0..WORK_LEN_MAX {
             works.push(Some(flood), hash("flood")).expect("below the limit");
         }

@@ -16,10 +16,10 @@ use tokio::{net::TcpStream, sync::watch, task::JoinSet};
 /// at the same time.
 pub(crate) async fn run(host: Arc<Host>, clock: Clock, mut phase: watch::Receiver<Phase>) {
     let (signal, waker) = waker::notify_one();
-    host.signals.check.listen(waker);
+    host.checks.signal.listen(waker);
     let mut checks = JoinSet::new();
     loop {
-        for check in host.take_checks() {
+        for check in host.checks.take() {
             let host = host.clone();
             spawn_in(&mut checks, async move {
                 let healthy = is_healthy(&check).await;

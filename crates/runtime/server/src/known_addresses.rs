@@ -61,7 +61,7 @@ impl KnownAddressFile {
     }
 
     async fn save(&mut self) {
-        if self.host.halted().is_some() {
+        if self.host.lifecycle.halted().is_some() {
             return;
         }
         let known = self.host.known_addresses(self.clock.now());

@@ -121,13 +121,13 @@ fn authorize(node: &SharedState, client: IpAddr, head: &request::Parts) -> Resul
         return Ok(());
     }
     let checked = match bearer_token(&head.headers) {
-        Some(token) => node.host.check_administrator(node.clock.now(), token),
+        Some(token) => node.host.views.check_administrator(node.clock.now(), token),
         None => Err((Denial::NoCredential, Arc::default())),
     };
     let Err((denial, user)) = checked else { return Ok(()) };
     let client = client.to_canonical().to_string();
     let denied = DeniedRequest::new(denial, &user, &client, head.uri.path());
-    node.host.deny(node.clock.now(), denied, "");
+    node.host.denials.record(node.clock.now(), denied, "");
     let next = "log in as an administrator with `trine login`";
     Err(if denial == Denial::NoRight {
         let why = format!("{user} is no administrator");

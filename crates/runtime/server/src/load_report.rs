@@ -27,7 +27,7 @@ pub(crate) async fn run(
         }
         host.record_load(clock.now(), counters.total());
         if let Some(bytes) = process::resident_bytes() {
-            host.set_memory(bytes);
+            host.views.set_memory(bytes);
         }
     }
 }

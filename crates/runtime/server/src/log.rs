@@ -78,8 +78,8 @@ fn is_managed_by_owner(owner: u32, own: u32, mode: u32) -> bool {
 
 /// Logs the notices of a node until the node has stopped.
 pub(crate) async fn run_notices(host: Arc<Host>, phase: watch::Receiver<Phase>) {
-    let write = || log_notices(host.take_notices(), &host.names());
-    run(&host.signals.notice, NOTICES_INTERVAL, phase, write).await;
+    let write = || log_notices(host.notices.take(), &host.views.names());
+    run(&host.notices.signal, NOTICES_INTERVAL, phase, write).await;
 }
 
 /// Adds the current name of the node to `span`, until the node has stopped.
@@ -91,7 +91,7 @@ pub(crate) async fn track_name(
 ) {
     loop {
         let changed = state_changed.notified();
-        if let Some(name) = host.names().get(host.id()) {
+        if let Some(name) = host.views.names().get(host.id()) {
             span.record("name", name);
         }
         tokio::select! {
@@ -104,14 +104,14 @@ pub(crate) async fn track_name(
 
 /// Logs denied requests until the node has stopped.
 pub(crate) async fn run_denials(host: Arc<Host>, phase: watch::Receiver<Phase>) {
-    let write = || log_denials(host.take_denials());
-    run(&host.signals.denial, DENIALS_INTERVAL, phase, write).await;
+    let write = || log_denials(host.denials.take());
+    run(&host.denials.signal, DENIALS_INTERVAL, phase, write).await;
 }
 
 /// Logs audit records until the node has stopped.
 pub(crate) async fn run_audit(host: Arc<Host>, phase: watch::Receiver<Phase>) {
-    let write = || log_audit(&host.take_audit_lines());
-    run(host.audit_signal(), AUDIT_INTERVAL, phase, write).await;
+    let write = || log_audit(&host.auditor.take_lines());
+    run(&host.auditor.signal, AUDIT_INTERVAL, phase, write).await;
 }
 
 /// Calls `write` immediately after the first signal, then at most once per interval.

@@ -20,7 +20,7 @@ pub(crate) async fn run(host: Arc<Host>, mut phase: watch::Receiver<Phase>) {
             () = tokio::time::sleep(SAMPLE_INTERVAL) => {}
         }
         let current = read_cpu_times();
-        host.set_machine_load(machine_load(
+        host.clients.set_machine_load(machine_load(
             previous,
             current,
             fs::read_to_string("/proc/loadavg").ok().as_deref(),

@@ -76,7 +76,7 @@ fn deny(
     let client = connection.forwarded_address(request.headers());
     let client = client.unwrap_or(connection.remote.ip()).to_canonical().to_string();
     let denied = DeniedRequest::new(denial, "", &client, request.uri().path());
-    connection.shared.host.deny(connection.shared.clock.now(), denied, "");
+    connection.shared.host.denials.record(connection.shared.clock.now(), denied, "");
     let text = "metrics require a token, except on loopback: see --metrics-token-file\n";
     let mut response = Response::new(ResponseBody::Full(Some(Bytes::from_static(text.as_bytes()))));
     *response.status_mut() = StatusCode::UNAUTHORIZED;
@@ -102,7 +102,7 @@ fn page(gauges: &Gauges, connection: &HttpConnection) -> String {
     write_rejections(&mut page, gauges, host);
     write_identity_providers(&mut page, host);
     cache::write(&mut page, &connection.shared.stores, connection.shared.clock.instant());
-    cache::write_shards(&mut page, &host.shards());
+    cache::write_shards(&mut page, &host.views.shards());
     process::write(&mut page);
     page.finish()
 }

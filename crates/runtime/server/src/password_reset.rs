@@ -24,7 +24,8 @@ pub(crate) async fn run(
     let path = data.join(PasswordReset::FILE);
     let mut last_problem = None;
     loop {
-        let problem = if host.is_ready() { carry_out(&path, &host, clock).err() } else { None };
+        let problem =
+            if host.lifecycle.is_ready() { carry_out(&path, &host, clock).err() } else { None };
         if problem != last_problem
             && let Some(error) = &problem
         {

@@ -100,12 +100,12 @@ impl PeerContext {
 
     /// The key with this name, if this node knows it.
     pub(crate) fn key(&self, name: KeyName) -> Option<Secret> {
-        self.host.peer_key(self.clock.now(), name).filter(|key| self.is_usable(key))
+        self.host.links.peer_key(self.clock.now(), name).filter(|key| self.is_usable(key))
     }
 
-    /// All valid keys with this name: see [`Host::peer_keys`].
+    /// All valid keys with this name: see [`host::Links::peer_keys`].
     fn keys(&self, name: KeyName) -> Vec<Secret> {
-        let mut keys = self.host.peer_keys(self.clock.now(), name);
+        let mut keys = self.host.links.peer_keys(self.clock.now(), name);
         keys.retain(|key| self.is_usable(key));
         keys
     }

@@ -223,7 +223,7 @@ impl BoundServer {
 /// Notifies its waiters whenever the state of the node changes.
 fn watch_state(host: &Host) -> Arc<Notify> {
     let (state_changed, waker) = waker::notify_all();
-    host.signals.state.listen(waker);
+    host.lifecycle.signal.listen(waker);
     state_changed
 }
 
@@ -321,7 +321,7 @@ impl RunningServer {
         });
         let notices = log::run_notices(host(), phase.clone()).instrument(self.span.clone());
         let denials = log::run_denials(host(), phase.clone()).instrument(self.span.clone());
-        self.host.enable_providers(providers.configured());
+        self.host.views.enable_providers(providers.configured());
         let logins = Arc::new(providers).run(host(), self.clock, phase.clone());
         let udp = udp.map(|udp| spawn(udp.run(host(), self.clock, phase.clone())));
         let tasks = [
@@ -422,7 +422,7 @@ impl RunningServer {
     /// Whether the node serves clients.
     #[must_use]
     pub fn is_ready(&self) -> bool {
-        self.host.is_ready()
+        self.host.lifecycle.is_ready()
     }
 
     /// Waits until the node is ready or has halted.
@@ -430,7 +430,7 @@ impl RunningServer {
         loop {
             // Registered before the check, so that no change is missed.
             let changed = self.state_changed.notified();
-            if self.host.is_ready() || self.host.halted().is_some() {
+            if self.host.lifecycle.is_ready() || self.host.lifecycle.halted().is_some() {
                 return;
             }
             changed.await;
@@ -440,7 +440,7 @@ impl RunningServer {
     /// Whether `/readyz` reports the node as ready. It serves some requests earlier: see [`Self::is_ready`].
     #[must_use]
     pub fn passes_readiness_probe(&self) -> bool {
-        self.host.health().is_ready
+        self.host.lifecycle.health().is_ready
     }
 
     /// Waits until `/readyz` reports the node as ready.
@@ -458,7 +458,7 @@ impl RunningServer {
     pub async fn membership_confirmed(&self) {
         loop {
             let changed = self.state_changed.notified();
-            if self.host.is_confirmed_member() {
+            if self.host.lifecycle.is_confirmed_member() {
                 return;
             }
             changed.await;
@@ -468,7 +468,7 @@ impl RunningServer {
     /// Name of the node, or its id if it has none yet.
     #[must_use]
     pub fn name(&self) -> String {
-        self.host.names().of(self.host.id())
+        self.host.views.names().of(self.host.id())
     }
 
     /// Consensus engine that the node runs: that of its settings or of its data directory.
@@ -482,7 +482,7 @@ impl RunningServer {
         let named = async {
             loop {
                 let changed = self.state_changed.notified();
-                if self.host.names().get(self.host.id()).is_some() {
+                if self.host.views.names().get(self.host.id()).is_some() {
                     return;
                 }
                 changed.await;
@@ -495,7 +495,7 @@ impl RunningServer {
     pub async fn halted(&self) -> host::Halt {
         loop {
             let changed = self.state_changed.notified();
-            if let Some(halt) = self.host.halted() {
+            if let Some(halt) = self.host.lifecycle.halted() {
                 return halt;
             }
             changed.await;
@@ -510,13 +510,13 @@ impl RunningServer {
     /// Number of open client connections on all listeners.
     #[must_use]
     pub fn connections_open(&self) -> usize {
-        self.host.connections_open()
+        self.host.connections.clients_count()
     }
 
     /// Returns the password of the first administrator, if this start has generated one. Later calls return `None`.
     #[must_use]
     pub fn take_generated_password(&self) -> Option<String> {
-        self.host.take_generated_password()
+        self.host.first_secrets.take_generated_password()
     }
 }
 
@@ -526,9 +526,9 @@ const TIMER_TURN: Duration = Duration::from_millis(1);
 /// Wakes the node at its deadline. The resulting responses and pushes are rendered on the session thread.
 async fn run_timer(host: Arc<Host>, clock: Clock, mut phase: watch::Receiver<Phase>) {
     let (deadline_changed, waker) = waker::notify_one();
-    host.signals.timer.listen(waker);
+    host.timers.signal.listen(waker);
     loop {
-        let deadline = host.alarm(clock.now().instant);
+        let deadline = host.timers.alarm(clock.now().instant);
         let sleep = async {
             match deadline {
                 // Tokio would round up to the next millisecond.
@@ -547,7 +547,7 @@ async fn run_timer(host: Arc<Host>, clock: Clock, mut phase: watch::Receiver<Pha
         let began = clock.now().instant;
         while let now = clock.now()
             && now.instant.since(began) < TIMER_TURN
-            && host.deadline().is_some_and(|at| at <= now.instant)
+            && host.timers.deadline().is_some_and(|at| at <= now.instant)
         {
             host.wake_node(now);
         }

@@ -34,14 +34,14 @@ impl Threads {
         let log = threads.spawn("disk-log", host, move |host, stop| {
             run_disk(host, clock, DiskLane::Log, |jobs| log.run(jobs), stop);
         })?;
-        unpark_on(host.disk_signal(DiskLane::Log), vec![log]);
+        unpark_on(host.disk.signal(DiskLane::Log), vec![log]);
         let tables = threads.spawn("disk-tables", host, move |host, stop| {
             run_disk(host, clock, DiskLane::Tables, |jobs| tables.run(jobs), stop);
         })?;
-        unpark_on(host.disk_signal(DiskLane::Tables), vec![tables]);
+        unpark_on(host.disk.signal(DiskLane::Tables), vec![tables]);
         let sessions =
             threads.spawn("sessions", host, move |host, stop| run_sessions(host, clock, stop))?;
-        unpark_on(&host.signals.session, vec![sessions]);
+        unpark_on(&host.sessions.signal, vec![sessions]);
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let mut bcrypt_threads = Vec::new();
         for number in 0..(cores / 2).max(1) {
@@ -50,7 +50,7 @@ impl Threads {
                 threads.spawn(&name, host, move |host, stop| run_bcrypt(host, clock, stop))?;
             bcrypt_threads.push(thread);
         }
-        unpark_on(&host.signals.work, bcrypt_threads);
+        unpark_on(&host.work.signal, bcrypt_threads);
         Ok(threads)
     }
 
@@ -105,7 +105,7 @@ fn run_disk(
     stop: &AtomicBool,
 ) {
     loop {
-        let jobs = host.take_disk_jobs(lane);
+        let jobs = host.disk.take(lane);
         if jobs.is_empty() {
             if stop.load(Ordering::Acquire) {
                 return;
@@ -132,7 +132,7 @@ fn run_sessions(host: &Host, clock: Clock, stop: &AtomicBool) {
 
 fn run_bcrypt(host: &Host, clock: Clock, stop: &AtomicBool) {
     loop {
-        match host.take_work() {
+        match host.work.take() {
             Some(work) => host.work_done(clock.now(), work.run()),
             None if stop.load(Ordering::Acquire) => return,
             None => std::thread::park(),

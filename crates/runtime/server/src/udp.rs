@@ -37,14 +37,14 @@ impl Udp {
         mut phase: watch::Receiver<Phase>,
     ) {
         let (signal, waker) = waker::notify_one();
-        host.signals.udp.listen(waker);
+        host.udp.signal.listen(waker);
         let mut received = vec![0; RECEIVED_BYTES_MAX];
         loop {
             tokio::select! {
                 biased;
                 () = Phase::Stopped.reached(&mut phase) => return,
                 () = signal.notified() => {
-                    while let Some(datagram) = host.take_datagram() {
+                    while let Some(datagram) = host.udp.take_datagram() {
                         self.send(datagram).await;
                     }
                 }

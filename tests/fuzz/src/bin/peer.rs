@@ -22,7 +22,7 @@ fn play(machine: &mut Machine, data: &[u8]) {
     let mut bulk = connect(machine, Lane::Bulk);
     let mut links = Vec::new();
     for (kind, bytes) in records(data) {
-        if machine.host.halted().is_some() {
+        if machine.host.lifecycle.halted().is_some() {
             return;
         }
         answer_dials(machine, &mut links);
@@ -50,7 +50,7 @@ fn say(machine: &mut Machine, inbound: &mut Option<InboundId>, lane: Lane, bytes
     let frame = Bytes::copy_from_slice(bytes);
     let said = machine.host.peer_frame(machine.now, open, frame);
     machine.settle();
-    if said.is_err() && machine.host.halted().is_none() {
+    if said.is_err() && machine.host.lifecycle.halted().is_none() {
         *inbound = connect(machine, lane);
     }
 }
@@ -62,7 +62,7 @@ fn connect(machine: &Machine, lane: Lane) -> Option<InboundId> {
 }
 
 fn peer(machine: &Machine) -> Introduction {
-    let me = machine.host.introduction().expect("it serves");
+    let me = machine.host.views.introduction().expect("it serves");
     let life = HybridTime(u64::from(machine.client) + 1);
     let address = Address::new("10.0.0.9:7848").expect("plain text");
     Introduction { node: PEER, generation: life, address, ..me }
@@ -71,16 +71,16 @@ fn peer(machine: &Machine) -> Introduction {
 /// Accepts every connection that the machine opens, as this peer, and reads all frames. This also
 /// covers messages that the registry sends only to linked nodes.
 fn answer_dials(machine: &mut Machine, links: &mut Vec<LinkId>) {
-    for dial in machine.host.take_dials() {
+    for dial in machine.host.links.take_dials() {
         machine.host.link_opened(machine.now, dial.link, peer(machine), None);
         machine.settle();
         links.push(dial.link);
     }
     // The host has already removed these links.
-    let _ = machine.host.take_hangups();
+    let _ = machine.host.links.take_hangups();
     for link in links {
         for lane in [Lane::Urgent, Lane::Bulk] {
-            while machine.host.take_frame(*link, lane).is_some() {}
+            while machine.host.links.take_frame(*link, lane).is_some() {}
         }
     }
 }

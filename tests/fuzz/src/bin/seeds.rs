@@ -91,7 +91,7 @@ fn write_peers(commands: &[Vec<u8>]) {
         let frame = [vec![1], message.encode()].concat();
         write("peer", &format!("proposal-{number}"), &record(2, &frame));
     }
-    let me = Machine::serving(false).host.introduction().expect("it serves");
+    let me = Machine::serving(false).host.views.introduction().expect("it serves");
     let peer = Introduction { node: NodeId(9), ..me };
     write("peer", "introduction", &record(3, &peer.encode()));
     let piece = [&[3][..], &[0; 16], b"piece"].concat();

@@ -105,7 +105,7 @@ impl Cluster {
     /// Records the failure reports that a node knows, and the roles of its stores.
     pub(super) fn observe_map(&mut self, node: Node) {
         let Some(host) = self.world.host(self.world_machine(node)) else { return };
-        let (id, view) = (host.id(), host.shards());
+        let (id, view) = (host.id(), host.views.shards());
         if self.auto.views.insert(node, view.clone()).is_some_and(|it| Arc::ptr_eq(&it, &view)) {
             return;
         }

@@ -265,7 +265,7 @@ impl Cluster {
     fn finish_leaving(&mut self) {
         let is_done = |(machine, deadline): &(&usize, &Instant)| {
             let host = self.world.host(self.machines[**machine]);
-            **deadline <= self.world.now() || host.is_some_and(|host| host.has_left())
+            **deadline <= self.world.now() || host.is_some_and(|host| host.lifecycle.has_left())
         };
         if let Some((machine, _)) = self.leaving.iter().find(is_done) {
             self.world.stop_machine(self.machines[*machine], Fault::Stop);
@@ -408,7 +408,9 @@ impl Scene for Cluster {
     }
 
     fn is_settled(&self) -> bool {
-        let serves = |machine: &usize| self.world.host(*machine).is_none_or(|host| host.is_ready());
+        let serves = |machine: &usize| {
+            self.world.host(*machine).is_none_or(|host| host.lifecycle.is_ready())
+        };
         let all_run = self.machines.iter().all(|machine| self.world.host(*machine).is_some());
         let awaits_map = self.setup.protocol == Protocol::Auto && all_run;
         self.world.is_replicated()

@@ -85,11 +85,11 @@ impl World {
 
     pub(crate) fn pass_orders(&mut self, machine: usize, host: &Host) {
         if self.cache.layout.auto.is_some() {
-            self.cache.laws.note_moved_slots(&host.shards().map);
+            self.cache.laws.note_moved_slots(&host.views.shards().map);
         }
         let announced = self.announced_stores(machine);
         for store in self.stores_on(machine).into_iter().take(announced) {
-            while let Some(input) = host.take_store_mail(self.store_number(store)) {
+            while let Some(input) = host.stores.take(self.store_number(store)) {
                 // A real store takes its mail from the host, which keeps only the newest order.
                 if matches!(input, Input::Order(_)) {
                     self.process(store).mail.retain(|older| !matches!(older, Input::Order(_)));
@@ -153,7 +153,7 @@ impl World {
     /// The view of one node; `None` if it does not run.
     #[must_use]
     pub fn shards_at(&self, machine: usize) -> Option<Arc<View>> {
-        Some(self.machines[machine].host()?.shards())
+        Some(self.machines[machine].host()?.views.shards())
     }
 
     /// The events about the shard of a store in the journal of its node, oldest first.
@@ -256,7 +256,7 @@ impl World {
         self.inject(machine, Fault::Leave);
         self.process_host_outputs(machine);
         self.run_until(LEAVE_TIME_MAX, |world| {
-            world.machines[machine].host().is_none_or(|it| it.has_left())
+            world.machines[machine].host().is_none_or(|it| it.lifecycle.has_left())
         });
         self.stop_machine(machine, Fault::Stop);
     }

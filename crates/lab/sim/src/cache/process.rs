@@ -302,7 +302,8 @@ impl World {
         let (host, now) =
             (self.machines[machine].host().cloned(), self.machines[machine].now(self.now));
         let host = host.expect("a store runs beside its node");
-        let connection = host.open_for_store(now, remote, self.cache.layout.address(store));
+        let connection =
+            host.connections.open_for_store(now, remote, self.cache.layout.address(store));
         self.process(store).accounts.push((connection, matches!(arrival, Arrival::WatchAccess)));
         host.deliver(now, connection, arrival);
     }
@@ -312,7 +313,7 @@ impl World {
         for store in self.stores_on(machine) {
             let mut accounts = std::mem::take(&mut self.process(store).accounts);
             accounts.retain(|(connection, is_watch)| {
-                while let Some(Sending::Store(mail)) = host.take_sending(*connection) {
+                while let Some(Sending::Store(mail)) = host.connections.take_sending(*connection) {
                     self.mail(store, mail.into());
                     if !is_watch {
                         host.close(self.machines[machine].now(self.now), *connection, "answered");

@@ -198,7 +198,7 @@ impl World {
     fn audit_store(&self, store: usize, audited: store::Audited) {
         let machine = &self.machines[self.cache.stores[store].machine];
         let host = machine.host().expect("a store runs beside its node");
-        host.audit_store(machine.now(self.now), audited);
+        host.auditor.record_store(machine.now(self.now), audited);
     }
 
     pub(super) fn take_notice(&mut self, store: usize, notice: &Notice) {

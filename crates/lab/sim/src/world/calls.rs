@@ -38,7 +38,8 @@ impl World {
             return self.tap.report(Tapped::NodeReplied { call: number, response: None });
         };
         let now = self.machines[machine].now(self.now);
-        let connection = host.open(now, OPERATOR, machine_address(machine, 8848), Login::Open);
+        let connection =
+            host.connections.open(now, OPERATOR, machine_address(machine, 8848), Login::Open);
         host.deliver(now, connection, Arrival::Http { call: CallId(1), forwarded: None, request });
         self.machines[machine].calls.push(PendingCall { number, connection });
     }

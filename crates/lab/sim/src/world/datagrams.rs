@@ -17,7 +17,7 @@ const LOST_ONE_IN: u64 = 8;
 impl World {
     /// Sends the host's datagrams to its subscribers.
     pub(crate) fn transmit_datagrams(&mut self, machine: usize, host: &Arc<Host>) {
-        while let Some(Datagram { to, bytes }) = host.take_datagram() {
+        while let Some(Datagram { to, bytes }) = host.udp.take_datagram() {
             let IpAddr::V4(ip) = to.ip() else { continue };
             let client = usize::from(ip.octets()[2]);
             let event = QueuedEvent::DatagramToClient { machine, client, bytes };

@@ -159,13 +159,13 @@ impl World {
         match message {
             ClientMessage::Open => match self.machines[machine]
                 .host()
-                .filter(|host| host.halted().is_none())
+                .filter(|host| host.lifecycle.halted().is_none())
                 .cloned()
             {
                 None => self.send_to_client(id, ClientInput::Closed),
                 Some(host) => {
                     let (from, to) = (client_address(client, id), machine_address(machine, 9848));
-                    let connection = host.open(now, from, to, Login::Open);
+                    let connection = host.connections.open(now, from, to, Login::Open);
                     self.trace
                         .line(self.now, format_args!("m{machine} opens {connection} of c{client}"));
                     let generation = self.machines[machine].generation;
@@ -216,7 +216,7 @@ impl World {
     /// Processes all outputs of a host after an event.
     pub(crate) fn process_host_outputs(&mut self, machine: usize) {
         let Some(host) = self.machines[machine].host().cloned() else { return };
-        if let Some(halt) = host.halted() {
+        if let Some(halt) = host.lifecycle.halted() {
             return self.handle_halt(machine, halt.reason);
         }
         self.tap.report(Tapped::NodeRan(machine));
@@ -233,7 +233,7 @@ impl World {
         for lane in DiskLane::ALL {
             self.take_disk_jobs(machine, lane, &host);
         }
-        while let Some(work) = host.take_work() {
+        while let Some(work) = host.work.take() {
             let at = self.now.after(self.random_duration(self.settings.work));
             let generation = self.machines[machine].generation;
             self.queue.push(
@@ -241,7 +241,7 @@ impl World {
                 QueuedEvent::Machine(machine, MachineEvent::WorkDone { generation, work }),
             );
         }
-        for Check { id, port, .. } in host.take_checks() {
+        for Check { id, port, .. } in host.checks.take() {
             let (generation, healthy) = (self.machines[machine].generation, port != CLOSED_PORT);
             let checked = MachineEvent::Checked { generation, id, healthy };
             self.queue.push(self.now.after(CHECK_TIME), QueuedEvent::Machine(machine, checked));
@@ -257,7 +257,7 @@ impl World {
 
     fn record_ready(&mut self, machine: usize, host: &Arc<Host>) {
         let running = self.machines[machine].running.as_mut().expect("it has a host");
-        if !running.ready && host.is_ready() {
+        if !running.ready && host.lifecycle.is_ready() {
             running.ready = true;
             self.record(Event::Ready { machine });
             self.scan(machine, host);
@@ -313,7 +313,7 @@ impl World {
             .collect();
         let now = self.machines[machine].now(self.now);
         for (id, connection) in open {
-            while let Some(sending) = host.take_sending(connection) {
+            while let Some(sending) = host.connections.take_sending(connection) {
                 match sending {
                     Sending::Unary { call, payload } => {
                         self.send_to_client(id, ClientInput::Unary { call, payload });
@@ -355,7 +355,7 @@ impl World {
         if running.disk_busy[lane as usize] {
             return;
         }
-        let jobs = host.take_disk_jobs(lane);
+        let jobs = host.disk.take(lane);
         if jobs.is_empty() {
             return;
         }
@@ -386,7 +386,7 @@ impl World {
     }
 
     fn schedule_wake(&mut self, machine: usize, host: &Arc<Host>) {
-        let deadline = host.deadline();
+        let deadline = host.timers.deadline();
         let running = self.machines[machine].running.as_mut().expect("it has a host");
         if deadline == running.wake_for {
             return;

@@ -126,7 +126,7 @@ impl World {
 
     /// Processes the outputs of a host for its peers: closed links, new links and frames.
     pub(crate) fn process_peer_outputs(&mut self, machine: usize, host: &Arc<Host>) {
-        for link in host.take_hangups() {
+        for link in host.links.take_hangups() {
             self.trace.line(self.now, format_args!("m{machine} closes link {}", link.0));
             let generation = self.machines[machine].generation;
             let is_closed = |peer: &PeerLink| {
@@ -135,7 +135,7 @@ impl World {
             let ids: Vec<u64> = self.links_where(is_closed);
             ids.into_iter().for_each(|id| self.close_link(id));
         }
-        for dial in host.take_dials() {
+        for dial in host.links.take_dials() {
             self.dial(machine, host, dial);
         }
         for id in self.links_where(|peer| peer.to == machine) {
@@ -157,7 +157,7 @@ impl World {
             .find(|machine| wanted == peer_address(*machine))
             .map(|named| *self.misdirected.get(&named).filter(|_| ip.is_none()).unwrap_or(&named));
         let now = self.machines[machine].now(self.now);
-        let (Some(to), Some(introduction)) = (to, host.introduction()) else {
+        let (Some(to), Some(introduction)) = (to, host.views.introduction()) else {
             return host.link_closed(now, link, "no such host".to_owned());
         };
         self.trace.line(self.now, format_args!("m{machine} dials m{to} as link {}", link.0));
@@ -176,7 +176,7 @@ impl World {
             lanes,
         };
         self.peer_links.insert(id, peer);
-        let secrets = host.peer_keys(now, key);
+        let secrets = host.links.peer_keys(now, key);
         let (here, there) = (Endpoint::Machine(machine), Endpoint::Machine(to));
         let took = (0..HANDSHAKE_MESSAGES).map(|_| self.latency(here, there)).sum();
         let connect = PeerLinkEvent::Connect { link: id, key, secrets, introduction };
@@ -201,7 +201,7 @@ impl World {
                 if in_flight >= WINDOW_BYTES {
                     break;
                 }
-                let Some(bytes) = host.take_frame(dial, lane) else { break };
+                let Some(bytes) = host.links.take_frame(dial, lane) else { break };
                 let first = lane_state.in_flight.is_empty();
                 lane_state.in_flight.push_back((self.now, bytes.len()));
                 let latency = self.latency(Endpoint::Machine(from), Endpoint::Machine(to));
@@ -299,7 +299,7 @@ impl World {
         let Some(peer) = self.peer_links.get(&link) else { return };
         let is_current = peer.up && peer.to_generation == self.machines[peer.to].generation;
         let inbound = peer.lanes[lane_index(Lane::Urgent)].inbound.filter(|_| is_current);
-        if let Some(bytes) = inbound.and_then(|inbound| host.take_status(inbound)) {
+        if let Some(bytes) = inbound.and_then(|inbound| host.links.take_status(inbound)) {
             // A fixed latency keeps the reports of a link in order.
             let dialer = peer.from;
             let (_, latency) =
@@ -330,7 +330,8 @@ impl World {
     ) {
         let Some(peer) = self.peer_links.get(&link) else { return };
         let dialer = (peer.from, peer.from_generation);
-        let running = self.machines[machine].host().filter(|host| host.halted().is_none()).cloned();
+        let running =
+            self.machines[machine].host().filter(|host| host.lifecycle.halted().is_none()).cloned();
         let Some(host) = running else {
             if self.settings.refusals && self.machines[machine].kernel_runs {
                 return self.reply_to_dialer(link, PeerLinkEvent::PortClosed { link });
@@ -338,12 +339,12 @@ impl World {
             return self.report_closed(link, "no route to host");
         };
         let now = self.machines[machine].now(self.now);
-        if !host.peer_keys(now, key).iter().any(|known| secrets.contains(known)) {
+        if !host.links.peer_keys(now, key).iter().any(|known| secrets.contains(known)) {
             self.readiness.record_rejection(self.now, dialer, machine);
             let why = LinkRefusal::UnknownKey;
             return self.reply_to_dialer(link, PeerLinkEvent::Refused { link, why });
         }
-        let Some(me) = host.introduction() else {
+        let Some(me) = host.views.introduction() else {
             return self.report_closed(link, "not ready to accept");
         };
         for lane in LANES {
@@ -368,10 +369,14 @@ impl World {
                 }
             }
         }
-        host.peer_seen_at(now, introduction, self.network.peer_ip(self.peer_links[&link].from));
+        host.links.peer_seen_at(
+            now,
+            introduction,
+            self.network.peer_ip(self.peer_links[&link].from),
+        );
         let secret_for_dialer = match key {
             host::KeyName::Cluster => None,
-            host::KeyName::Token(_) => host.peer_key(now, host::KeyName::Cluster),
+            host::KeyName::Token(_) => host.links.peer_key(now, host::KeyName::Cluster),
         };
         self.reply_to_dialer(
             link,
@@ -449,7 +454,7 @@ impl World {
             if generation != self.machines[machine].generation {
                 continue;
             }
-            match host.reading(inbound) {
+            match host.links.reading(inbound) {
                 Reading::Go if lane_state.paused => {
                     lane_state.paused = false;
                     while let Some(peer) = self.peer_links.get_mut(&link)

@@ -11,7 +11,8 @@ impl World {
     #[must_use]
     pub fn reports_ready(&self, machine: usize) -> bool {
         let state = &self.machines[machine];
-        state.paused_until <= self.now && state.host().is_some_and(|host| host.health().is_ready)
+        state.paused_until <= self.now
+            && state.host().is_some_and(|host| host.lifecycle.health().is_ready)
     }
 
     pub(super) fn check_readiness(&mut self) {
@@ -25,7 +26,7 @@ impl World {
     fn sample(&self, machine: usize) -> Option<NodeSample> {
         let state = &self.machines[machine];
         let host = state.host().filter(|_| state.paused_until <= self.now)?;
-        if host.health().state == HealthState::Stopping {
+        if host.lifecycle.health().state == HealthState::Stopping {
             return None;
         }
         let probe = host.probe();

@@ -33,14 +33,16 @@ pub struct HttpReply {
 /// The next output for a connection with a pending request. It skips `Sending::Close`, because `server` completes such
 /// requests before it closes the connection.
 pub(super) fn take_response(host: &Host, connection: TransportId) -> Option<Sending> {
-    std::iter::from_fn(|| host.take_sending(connection)).find(|it| !matches!(it, Sending::Close))
+    std::iter::from_fn(|| host.connections.take_sending(connection))
+        .find(|it| !matches!(it, Sending::Close))
 }
 
 impl World {
     /// Reads all configs and service lists of the run in one step, so that no request comes in between.
     pub(crate) fn scan(&mut self, machine: usize, host: &Arc<Host>) {
         let now = self.machines[machine].now(self.now);
-        let connection = host.open(now, OPERATOR, machine_address(machine, 8848), Login::Open);
+        let connection =
+            host.connections.open(now, OPERATOR, machine_address(machine, 8848), Login::Open);
         let mut calls = 0;
         let mut get = |path: String| -> Option<(StatusCode, Bytes)> {
             calls += 1;
@@ -51,7 +53,7 @@ impl World {
                 connection,
                 Arrival::Http { call: CallId(calls), forwarded: None, request },
             );
-            match host.take_sending(connection)? {
+            match host.connections.take_sending(connection)? {
                 Sending::Http { response, .. } => Some((response.status(), response.into_body())),
                 _ => None,
             }
@@ -137,7 +139,8 @@ impl World {
         let host = self.machines[machine].host().cloned()?;
         let now = self.machines[machine].now(self.now);
         let login = if self.settings.login { Login::Required } else { Login::Open };
-        let connection = host.open(now, OPERATOR, machine_address(machine, 8848), login);
+        let connection =
+            host.connections.open(now, OPERATOR, machine_address(machine, 8848), login);
         let request = request.header("user-agent", "Trine-Sim-Operator");
         let request = request.body(body).expect("the path is plain");
         host.deliver(now, connection, Arrival::Http { call: CallId(1), forwarded: None, request });
@@ -175,7 +178,8 @@ impl World {
     ) -> Option<Vec<u8>> {
         let host = self.machines[machine].host().cloned()?;
         let now = self.machines[machine].now(self.now);
-        let connection = host.open(now, OPERATOR, machine_address(machine, 8848), Login::Open);
+        let connection =
+            host.connections.open(now, OPERATOR, machine_address(machine, 8848), Login::Open);
         let request = http::Request::get(path).body(Bytes::new()).expect("the path is plain");
         let call = CallId(1);
         host.deliver(now, connection, Arrival::Http { call, forwarded: None, request });
@@ -238,7 +242,8 @@ impl World {
         }
         let before = self.history.len();
         for machine in 0..self.machines.len() {
-            let host = self.machines[machine].host().filter(|host| host.is_ready()).cloned();
+            let host =
+                self.machines[machine].host().filter(|host| host.lifecycle.is_ready()).cloned();
             if let Some(host) = host {
                 self.scan(machine, &host);
             }

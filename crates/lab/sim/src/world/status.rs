@@ -97,10 +97,10 @@ impl World {
         let state = &self.machines[machine];
         let Some(host) = state.host() else { return format!("m{machine} is down") };
         let Some(status) = &state.last_status.status else {
-            let ready = if host.is_ready() { "serves" } else { "is not ready" };
+            let ready = if host.lifecycle.is_ready() { "serves" } else { "is not ready" };
             return format!("m{machine} {ready}");
         };
-        let activity = if host.is_ready() {
+        let activity = if host.lifecycle.is_ready() {
             "serves"
         } else if status.cluster.is_none() {
             "waits for a cluster"

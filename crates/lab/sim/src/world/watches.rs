@@ -20,7 +20,8 @@ impl World {
     pub fn open_watch(&mut self, machine: usize, request: http::request::Builder) -> OpenWatch {
         let host = self.machines[machine].host().expect("the node runs");
         let now = self.machines[machine].now(self.now);
-        let connection = host.open(now, OPERATOR, machine_address(machine, 8848), Login::Open);
+        let connection =
+            host.connections.open(now, OPERATOR, machine_address(machine, 8848), Login::Open);
         let request = request.body(Bytes::new()).expect("the path is plain");
         host.deliver(now, connection, Arrival::Http { call: CALL, forwarded: None, request });
         self.process_host_outputs(machine);

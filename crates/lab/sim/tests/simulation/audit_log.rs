@@ -48,7 +48,7 @@ fn deleted_administrator_is_traced_after_losing_the_node() {
         world.run(secs(1));
         eve.send(&mut world, request);
     }
-    let logged = world.host(eve.machine).expect("it runs").take_audit_lines().records;
+    let logged = world.host(eve.machine).expect("it runs").auditor.take_lines().records;
     world.stay_down(eve.machine);
     world.plan_on(eve.machine, world.now(), Fault::Kill);
     world.run(secs(3));

@@ -142,10 +142,10 @@ fn former_administrator_changes_no_lock() {
 pub(crate) fn ask_as_store(world: &mut World, machine: usize, arrival: Arrival) -> StoreMail {
     let host = world.host(machine).expect("it runs").clone();
     let address = ([127, 0, 0, 1], 6379).into();
-    let connection = host.open_for_store(world.clocks(machine), address, address);
+    let connection = host.connections.open_for_store(world.clocks(machine), address, address);
     host.deliver(world.clocks(machine), connection, arrival);
     world.run(secs(2));
-    match host.take_sending(connection) {
+    match host.connections.take_sending(connection) {
         Some(Sending::Store(mail)) => mail,
         other => panic!("no answer: {other:?}"),
     }

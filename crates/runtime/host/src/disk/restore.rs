@@ -12,10 +12,7 @@
 //! A backup contains no log, so the new cluster can have any consensus engine.
 
 use super::{CLOCK_VALUE, new_log::index_after};
-use crate::{
-    start::{clock_ceiling, random_node},
-    token_keys::Unsealer,
-};
+use crate::{clock::clock_ceiling, start::random_node, token_keys::Unsealer};
 use base::{Engine, HybridTime, LogIndex, NodeId, Now, Rng, Row};
 use membership::{ClusterId, Identity, Secret};
 use node::{BackupCheck, BackupCounts, consensus};

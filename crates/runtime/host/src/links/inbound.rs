@@ -19,7 +19,7 @@ pub struct InboundId(pub u64);
 pub enum Flow {
     /// Continue to read.
     Go,
-    /// Stop reading until `Host::reading` allows it, because too much received data still waits to be processed.
+    /// Stop reading until `Links::reading` allows it, because too much received data still waits to be processed.
     Pause,
 }
 

@@ -2,7 +2,7 @@
 //! tables. When all pieces are durable, the Raft engine receives the message that installs the snapshot. From then on,
 //! other snapshots are refused until the engine has rejected this snapshot or the node has loaded its rows.
 
-use super::{BadFrame, Effect, InboundId, Links};
+use super::{BadFrame, Effect, InboundId, LinkTable};
 use crate::disk::{IncomingSnapshotId, QueuedJob, SnapshotJob};
 use base::{Duration, Instant, LogIndex, NodeId, Now};
 use bytes::Bytes;
@@ -55,7 +55,7 @@ impl IncomingSnapshot {
     }
 }
 
-impl Links {
+impl LinkTable {
     /// Whether senders should wait for the staged snapshot. A silent one counts only if it is from the leader, whose link
     /// may just be slow.
     pub(super) fn is_receiving_snapshot(&self, now: Instant, leader: Option<NodeId>) -> bool {

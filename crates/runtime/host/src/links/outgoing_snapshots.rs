@@ -5,7 +5,7 @@
 //! A transfer ends when its receiver is done with it, not when the last piece is queued. Buffers hold many seconds of a slow
 //! link, and consensus would take the snapshot for lost, and send another one.
 
-use super::{Effect, FRAME_BYTES_MAX, LinkId, Links, frame, outbox::QueuedFrame};
+use super::{Effect, FRAME_BYTES_MAX, LinkId, LinkTable, frame, outbox::QueuedFrame};
 use crate::disk::{OutgoingSnapshotId, QueuedJob, SnapshotJob};
 use base::{Duration, Instant, Lane, LogIndex, NodeId, Now};
 use node::{Input, PeerMessage};
@@ -68,7 +68,7 @@ impl OutgoingSnapshots {
     }
 }
 
-impl Links {
+impl LinkTable {
     /// Starts a snapshot for a node. Drops an unfinished one for the same node.
     pub(super) fn open_snapshot(&mut self, to: NodeId) {
         if let Some(unfinished) = self.outgoing.to(to) {

@@ -2,16 +2,16 @@
 //! others have a leader, and that it falls behind.
 
 use super::{
-    BadFrame, Effect, InboundId, LinkId, Links,
+    BadFrame, Effect, InboundId, LinkId, LinkTable, Links,
     frame::{self, PeerStatus},
 };
-use crate::{Host, mutex::lock};
+use crate::mutex::lock;
 use base::{Lane, NodeId, Now};
 use bytes::Bytes;
 use node::{HealthReport, Input};
 use std::task::Waker;
 
-impl Links {
+impl LinkTable {
     fn send_status(&mut self, now: Now, report: &HealthReport) {
         let is_receiving_snapshot = self.is_receiving_snapshot(now.instant, report.leader);
         let status = PeerStatus { report: *report, is_receiving_snapshot };
@@ -30,38 +30,34 @@ impl Links {
     }
 }
 
-impl Host {
+impl Links {
     pub(crate) fn report_health(&self, now: Now, report: &HealthReport) {
-        self.with_links(|links| links.send_status(now, report));
+        self.with_table(|links| links.send_status(now, report));
     }
 
     /// Takes the frame to write back on an accepted connection. Only the newest status waits.
     #[must_use]
     pub fn take_status(&self, inbound: InboundId) -> Option<Bytes> {
-        lock(&self.links).inbounds.take_status(inbound)
+        lock(&self.table).inbounds.take_status(inbound)
     }
 
     /// Registers a waker that is called when `take_status` has a frame.
     pub fn listen_status(&self, inbound: InboundId, waker: Waker) {
-        if let Some(inbound) = lock(&self.links).inbounds.get(inbound) {
+        if let Some(inbound) = lock(&self.table).inbounds.get(inbound) {
             inbound.status_signal.listen(waker);
         }
     }
 
     /// Processes a frame that has come back on a dialed link.
-    ///
-    /// # Errors
-    /// If the frame is not a valid status. The caller must close the link.
-    pub fn link_status(&self, now: Now, link: LinkId, frame: &[u8]) -> Result<(), BadFrame> {
+    pub(crate) fn receive_status(&self, link: LinkId, frame: &[u8]) -> Result<(), BadFrame> {
         let status =
             frame::decode_status(frame).inspect_err(|_| self.counters.links.bad_frame())?;
-        self.with_links(|links| {
+        self.with_table(|links| {
             if let Some(from) = links.dialer.node_of(link) {
                 links.receive_status(from, &status);
                 links.note_receiver(from, status.is_receiving_snapshot);
             }
         });
-        self.run(now, &[]);
         Ok(())
     }
 }

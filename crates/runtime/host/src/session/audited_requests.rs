@@ -1,6 +1,6 @@
 //! Audited requests whose replies come from the host, such as exports and backups. The node records all others.
 
-use crate::{Host, mutex::lock};
+use crate::{Auditor, mutex::lock};
 use audit::{Event, Outcome};
 use base::{Now, RequestId};
 use edge::Reply;
@@ -27,20 +27,20 @@ impl AuditedRequests {
         }
     }
 
-    pub(super) fn record_answered(&self, host: &Host, now: Now) {
+    pub(super) fn record_answered(&self, auditor: &Auditor, now: Now) {
         let answered = lock(&self.0).extract_if(.., |it| it.outcome.is_some()).collect();
-        record(host, now, answered);
+        record(auditor, now, answered);
     }
 
     /// A client must not escape its record by closing the connection.
-    pub(super) fn record_all(&self, host: &Host, now: Now) {
+    pub(super) fn record_all(&self, auditor: &Auditor, now: Now) {
         let all = std::mem::take(&mut *lock(&self.0));
-        record(host, now, all);
+        record(auditor, now, all);
     }
 }
 
-fn record(host: &Host, now: Now, requests: Vec<AuditedRequest>) {
+fn record(auditor: &Auditor, now: Now, requests: Vec<AuditedRequest>) {
     for request in requests {
-        host.audit(now, request.event, request.outcome.unwrap_or(Outcome::Unknown));
+        auditor.record(now, request.event, request.outcome.unwrap_or(Outcome::Unknown));
     }
 }

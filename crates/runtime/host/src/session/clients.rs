@@ -6,8 +6,13 @@
 //! its new node, and several nodes may move clients to the same target. A new request to move clients replaces an
 //! unfinished request, because the older request was based on outdated client counts.
 
-use super::slot::{AnySlot, Ready, Slot};
-use crate::{Host, mutex::lock};
+use super::{
+    Connections, Slots, Udp,
+    slot::{AnySlot, Ready, Slot},
+};
+use crate::{
+    Timers, ViewStore, lanes::Lanes, mutex::lock, random::Random, timers::Timer, wiring::Shared,
+};
 use base::{ConnectionId, Duration, NodeId, Now, RequestId};
 use edge::{ConnectedClient, HostPort, HostReply, MoveClients, NodePhase, Views};
 use membership::{ClientCount, ClientMove, MachineLoad, State};
@@ -15,7 +20,7 @@ use nacos::Session;
 use node::{ClientsQuery, Input, QueryId, QueryReply};
 use std::{
     collections::{BTreeSet, VecDeque},
-    sync::{Arc, Mutex, atomic::Ordering},
+    sync::{Arc, Mutex},
 };
 
 /// Maximum number of clients in a batch.
@@ -38,16 +43,6 @@ pub(crate) enum ClientsTask {
     Query { from: NodeId, id: QueryId, query: ClientsQuery },
 }
 
-/// State of the tasks that concern all clients of this node.
-#[derive(Default)]
-pub(crate) struct Clients {
-    tasks: Mutex<VecDeque<ClientsTask>>,
-    /// Clients that still have to be asked to move.
-    moves: Mutex<VecDeque<PendingMove>>,
-    /// Last reported load of the machine.
-    machine_load: Mutex<Option<MachineLoad>>,
-}
-
 struct PendingMove {
     client: Arc<Slot<Session>>,
     to: Destination,
@@ -62,21 +57,60 @@ enum Destination {
     Node(NodeId),
 }
 
-impl Host {
-    /// Queues a task, to be run when no session is locked.
-    pub(crate) fn queue_clients_task(&self, task: ClientsTask) {
-        lock(&self.clients.tasks).push_back(task);
+/// The tasks that concern all clients of this node.
+pub struct Clients {
+    id: NodeId,
+    tasks: Mutex<VecDeque<ClientsTask>>,
+    /// Clients that still have to be asked to move.
+    moves: Mutex<VecDeque<PendingMove>>,
+    /// Last reported load of the machine.
+    machine_load: Mutex<Option<MachineLoad>>,
+
+    connections: Arc<Connections>,
+    slots: Arc<Slots>,
+    udp: Arc<Udp>,
+    views: Arc<ViewStore>,
+    lanes: Arc<Lanes>,
+    timers: Arc<Timers>,
+    random: Arc<Random>,
+}
+
+impl Clients {
+    pub(crate) fn new(
+        shared: &Shared,
+        connections: &Arc<Connections>,
+        slots: &Arc<Slots>,
+        udp: &Arc<Udp>,
+    ) -> Self {
+        Self {
+            id: shared.id,
+            tasks: Mutex::default(),
+            moves: Mutex::default(),
+            machine_load: Mutex::default(),
+            connections: Arc::clone(connections),
+            slots: Arc::clone(slots),
+            udp: Arc::clone(udp),
+            views: Arc::clone(&shared.views),
+            lanes: Arc::clone(&shared.lanes),
+            timers: Arc::clone(&shared.timers),
+            random: Arc::clone(&shared.random),
+        }
     }
 
-    pub(crate) fn has_clients_task(&self) -> bool {
-        !lock(&self.clients.tasks).is_empty()
+    /// Queues a task, to be run when no session is locked.
+    pub(crate) fn queue(&self, task: ClientsTask) {
+        lock(&self.tasks).push_back(task);
+    }
+
+    pub(super) fn has_task(&self) -> bool {
+        !lock(&self.tasks).is_empty()
     }
 
     /// Runs the queued tasks. No session may be locked.
-    pub(crate) fn run_clients_tasks(&self, now: Now, ready: &mut Ready) {
+    pub(super) fn run_tasks(&self, now: Now, ready: &mut Ready) {
         loop {
             // The task is taken in a separate statement, because `while let` would hold the lock for the whole loop body.
-            let task = lock(&self.clients.tasks).pop_front();
+            let task = lock(&self.tasks).pop_front();
             let Some(task) = task else { return };
             let clients = match &task {
                 ClientsTask::Find { clients, .. } => {
@@ -88,7 +122,7 @@ impl Host {
             match task {
                 ClientsTask::Find { session, id, .. } => {
                     let list = clients.into_iter().map(|(_, client)| client).collect();
-                    self.reply_to(session, id, HostReply::Clients(list).into(), ready);
+                    self.slots.reply(session, id, HostReply::Clients(list).into(), ready);
                 }
                 ClientsTask::Close { session, id, .. } => {
                     let (slots, list): (Vec<_>, _) = clients.into_iter().unzip();
@@ -96,11 +130,11 @@ impl Host {
                         slot.receive(nacos::Input::Close);
                         ready.insert(slot.id(), slot);
                     }
-                    self.reply_to(session, id, HostReply::Clients(list).into(), ready);
+                    self.slots.reply(session, id, HostReply::Clients(list).into(), ready);
                 }
                 ClientsTask::List { session, id, limit } => {
                     let list = clients.into_iter().take(limit).map(|(_, client)| client).collect();
-                    self.reply_to(session, id, HostReply::Clients(list).into(), ready);
+                    self.slots.reply(session, id, HostReply::Clients(list).into(), ready);
                 }
                 ClientsTask::Move { session, id, clients: selected } => {
                     let moved = match selected {
@@ -109,7 +143,7 @@ impl Host {
                         }
                         MoveClients::One { name, to } => move_one(&clients, &name, to, ready),
                     };
-                    self.reply_to(session, id, HostReply::Moved(moved).into(), ready);
+                    self.slots.reply(session, id, HostReply::Moved(moved).into(), ready);
                 }
                 ClientsTask::Query { from, id, query } => {
                     let reply = match query {
@@ -121,7 +155,7 @@ impl Host {
                             QueryReply::Moved(u32::try_from(moved).unwrap_or(u32::MAX))
                         }
                     };
-                    self.push_input(Input::ClientsReply { to: from, id, reply });
+                    self.lanes.push(Input::ClientsReply { to: from, id, reply });
                 }
             }
         }
@@ -133,19 +167,14 @@ impl Host {
             let client = slot.state().connected()?;
             Some((slot, client))
         };
-        let slots = self.nacos_sessions().into_iter();
+        let slots = self.connections.nacos_sessions().into_iter();
         slots.filter(|slot| selected(slot.id())).filter_map(connected).collect()
-    }
-
-    fn nacos_sessions(&self) -> Vec<Arc<Slot<Session>>> {
-        let connections = lock(&self.connections);
-        connections.values().filter_map(|open| open.sessions.nacos.clone()).collect()
     }
 
     /// Number of distinct addresses of HTTP clients that wait for changes, by long polling or by a UDP subscription.
     fn http_clients_count(&self) -> usize {
         let mut addresses = self.udp.clients();
-        for session in self.nacos_sessions() {
+        for session in self.connections.nacos_sessions() {
             addresses.extend(session.state().session.polling_clients());
         }
         addresses.len()
@@ -154,15 +183,15 @@ impl Host {
     /// Replaces the list of clients to move, and moves the first batch. Returns the length of the list.
     fn begin_moves(&self, now: Now, moves: VecDeque<PendingMove>, ready: &mut Ready) -> usize {
         let count = moves.len();
-        *lock(&self.clients.moves) = moves;
+        *lock(&self.moves) = moves;
         ready.extend(self.move_some(now).into_iter().map(|slot| (slot.id(), slot)));
         count
     }
 
     /// Asks the next batch of clients to move, and returns their slots.
-    pub(crate) fn move_some(&self, now: Now) -> Vec<Arc<dyn AnySlot>> {
+    pub(super) fn move_some(&self, now: Now) -> Vec<Arc<dyn AnySlot>> {
         let (batch, more) = {
-            let mut moves = lock(&self.clients.moves);
+            let mut moves = lock(&self.moves);
             let len = moves.len().min(MOVED_CLIENTS_MAX);
             (moves.drain(..len).collect::<Vec<PendingMove>>(), !moves.is_empty())
         };
@@ -175,15 +204,15 @@ impl Host {
         });
         let moved = moved.collect();
         let wait_us = MOVES_INTERVAL.as_micros() as u64;
-        let wait = || Duration::from_micros(wait_us + lock(&self.salts).below(wait_us));
+        let wait = || Duration::from_micros(wait_us + self.random.draw(|rng| rng.below(wait_us)));
         let next = more.then(|| now.instant.after(wait()));
-        self.set_deadline(|timers| &mut timers.moves, next);
+        self.timers.set(Timer::Moves, next);
         moved
     }
 
     /// Sets the load of the machine, which rebalancing takes into account.
     pub fn set_machine_load(&self, busy: Option<MachineLoad>) {
-        *lock(&self.clients.machine_load) = busy;
+        *lock(&self.machine_load) = busy;
     }
 
     /// Address at which clients reach another node, if that node is alive and the address is known.
@@ -200,12 +229,12 @@ impl Host {
         let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
         ClientCount {
             node: self.id,
-            connections: count(self.connections_open.load(Ordering::Relaxed)),
+            connections: count(self.connections.clients_count()),
             streams: count(clients.len()),
             http_clients: count(self.http_clients_count()),
             subscriptions: 0, // the node sets it
-            serves: self.views.state() == NodePhase::Ready && self.health().is_ready,
-            busy: *lock(&self.clients.machine_load),
+            serves: self.views.state() == NodePhase::Ready && self.views.health().is_ready,
+            busy: *lock(&self.machine_load),
         }
     }
 }

@@ -1,21 +1,16 @@
 //! Delivery of received data to the sessions of a connection.
 
 use super::{
-    Chunk, Connection, Sending, StreamId, TransportId,
-    connection::ConnectionFacts,
-    slot::{AnySlot, HostedSession, Sessions, Slot},
+    Sessions, StreamId, TransportId,
+    connections::OpenConnection,
+    slot::{AnySlot, HostedSession},
 };
-use crate::{Host, mutex::lock};
-use base::{ConnectionId, Now};
+use base::{ConnectionId, Now, RequestId};
 use bytes::Bytes;
-use edge::{CallId, Login, SessionEvent};
+use edge::{CallId, HostReply, SessionEvent};
 use nacos::Payload;
 use node::Input;
-use std::{
-    net::{IpAddr, SocketAddr},
-    sync::{Arc, atomic::Ordering},
-    task::{Poll, Waker},
-};
+use std::net::IpAddr;
 use store::{AccountInput, AccountSession};
 
 /// Something received on a connection.
@@ -51,236 +46,105 @@ pub enum Arrival {
     WatchAccess,
 }
 
-/// An open connection with its sessions.
-#[derive(Clone)]
-pub(crate) struct OpenConnection {
-    pub(crate) connection: Arc<Connection>,
-    pub(crate) sessions: Sessions,
-}
-
-impl Host {
-    /// Registers a new connection. It has no sessions yet: the session of an edge is created at the first request for that
-    /// edge.
-    pub fn open(
-        &self,
-        now: Now,
-        remote: SocketAddr,
-        local: SocketAddr,
-        login: Login,
-    ) -> TransportId {
-        self.open_connection(ConnectionFacts {
-            accepted: now,
-            remote,
-            local,
-            login,
-            is_client: true,
-        })
-    }
-
-    /// Registers an internal connection of the cache, for example to check a password. It does not count as a client
-    /// connection.
-    pub fn open_for_store(&self, now: Now, remote: SocketAddr, local: SocketAddr) -> TransportId {
-        let login = Login::Required;
-        self.open_connection(ConnectionFacts {
-            accepted: now,
-            remote,
-            local,
-            login,
-            is_client: false,
-        })
-    }
-
-    fn open_connection(&self, facts: ConnectionFacts) -> TransportId {
-        let transport = TransportId(self.connections_opened.fetch_add(1, Ordering::Relaxed) + 1);
-        let limits = self.settings.limits.streams;
-        let connection = Arc::new(Connection::new(facts, limits));
-        let open = OpenConnection { connection, sessions: Sessions::default() };
-        lock(&self.connections).insert(transport, open);
-        if facts.is_client {
-            self.connections_open.fetch_add(1, Ordering::Relaxed);
-        }
-        transport
-    }
-
-    /// Processes something received on a connection. Unless another thread is stepping the node, all resulting work is done
-    /// when this method returns. The exception is work that waits for the disk, a worker thread, another node or another
-    /// client.
-    pub fn deliver(&self, now: Now, transport: TransportId, arrival: Arrival) {
+impl Sessions {
+    /// Steps the session that something has arrived for. Returns `false` if the connection accepts no further data.
+    #[must_use]
+    pub(crate) fn deliver(&self, now: Now, transport: TransportId, arrival: Arrival) -> bool {
+        let to_api = |input| self.receive::<api::Session>(now, transport, input);
+        let to_nacos = |input| self.receive::<nacos::Session>(now, transport, input);
+        let to_account = |input| self.receive::<AccountSession>(now, transport, input);
         match arrival {
             Arrival::Http { call, forwarded, request } if api::serves(request.uri().path()) => {
-                self.receive::<api::Session>(
-                    now,
-                    transport,
-                    api::Input::Http { call, forwarded, request },
-                );
+                to_api(api::Input::Http { call, forwarded, request })
             }
             Arrival::Http { call, forwarded, request } => {
-                self.receive::<nacos::Session>(
-                    now,
-                    transport,
-                    nacos::Input::Http { call, forwarded, request },
-                );
+                to_nacos(nacos::Input::Http { call, forwarded, request })
             }
             Arrival::Unary { call, forwarded, payload } => {
-                self.receive::<nacos::Session>(
-                    now,
-                    transport,
-                    nacos::Input::Unary { call, forwarded, payload },
-                );
+                to_nacos(nacos::Input::Unary { call, forwarded, payload })
             }
-            Arrival::StreamOpened => {
-                let Some(slot) = self.session::<nacos::Session>(transport) else { return };
-                slot.connection().streams().open(now.instant, StreamId::Grpc);
-                slot.receive(nacos::Input::StreamOpened);
-                self.run(now, &[slot]);
-            }
-            Arrival::StreamPayload(payload) => {
-                self.receive::<nacos::Session>(
-                    now,
-                    transport,
-                    nacos::Input::StreamPayload(payload),
-                );
-            }
-            Arrival::StreamClosed => {
-                self.receive::<nacos::Session>(now, transport, nacos::Input::StreamClosed)
-            }
-            Arrival::CacheAccount(request) => {
-                self.receive::<AccountSession>(now, transport, AccountInput::Request(request));
-            }
-            Arrival::WatchAccess => {
-                self.receive::<AccountSession>(now, transport, AccountInput::Watch);
-            }
-            Arrival::Dropped(call) => {
-                let open = lock(&self.connections).get(&transport).cloned();
-                let Some(open) = open.filter(|open| !open.connection.is_closing()) else { return };
-                open.connection.streams().remove(now.instant, StreamId::Events(call));
-                let slots: Vec<Arc<dyn AnySlot>> = open.sessions.all().collect();
-                slots.iter().for_each(|slot| slot.post(SessionEvent::Dropped(call)));
-                self.run(now, &slots);
-            }
+            Arrival::StreamOpened => self.open_stream(now, transport),
+            Arrival::StreamPayload(payload) => to_nacos(nacos::Input::StreamPayload(payload)),
+            Arrival::StreamClosed => to_nacos(nacos::Input::StreamClosed),
+            Arrival::CacheAccount(request) => to_account(AccountInput::Request(request)),
+            Arrival::WatchAccess => to_account(AccountInput::Watch),
+            Arrival::Dropped(call) => self.drop_call(now, transport, call),
         }
+    }
+
+    /// Tells a session that a chunk of its event stream was sent. Returns `false` if the connection is closing.
+    #[must_use]
+    pub(crate) fn chunk_sent(&self, now: Now, transport: TransportId, call: CallId) -> bool {
+        self.receive::<api::Session>(now, transport, api::Input::Sent(call))
     }
 
     /// Steps the session of an edge with an input.
-    fn receive<S: HostedSession>(&self, now: Now, transport: TransportId, input: S::Input) {
-        if let Some(slot) = self.session::<S>(transport) {
-            slot.receive(input);
-            self.run(now, &[slot]);
-        }
+    fn receive<S: HostedSession>(&self, now: Now, transport: TransportId, input: S::Input) -> bool {
+        let Some(slot) = self.connections.session::<S>(transport) else { return false };
+        slot.receive(input);
+        slot.step(self, now);
+        true
     }
 
-    /// Session of an edge on a connection, created at its first use. `None` if the connection accepts no further data.
-    fn session<S: HostedSession>(&self, transport: TransportId) -> Option<Arc<Slot<S>>> {
-        let mut connections = lock(&self.connections);
-        let open = connections.get_mut(&transport).filter(|open| !open.connection.is_closing())?;
-        let session = S::among(&mut open.sessions);
-        if let Some(slot) = session {
-            return Some(Arc::clone(slot));
-        }
-        let (id, connection) = (self.next_connection_id(), Arc::clone(&open.connection));
-        let slot = Arc::new(Slot::new(id, connection, S::begin(self, &open.connection, id)));
-        *session = Some(Arc::clone(&slot));
-        lock(&self.slots).insert(id, Arc::clone(&slot) as Arc<dyn AnySlot>);
-        Some(slot)
+    fn open_stream(&self, now: Now, transport: TransportId) -> bool {
+        let Some(slot) = self.connections.session::<nacos::Session>(transport) else {
+            return false;
+        };
+        slot.connection().streams().open(now.instant, StreamId::Grpc);
+        slot.receive(nacos::Input::StreamOpened);
+        slot.step(self, now);
+        true
     }
 
-    /// Removes a closed connection, and ends its sessions. The journal records `reason`, unless a session closed the
-    /// connection for another reason.
-    pub fn close(&self, now: Now, transport: TransportId, reason: &'static str) {
-        let Some(open) = lock(&self.connections).remove(&transport) else { return };
-        if open.connection.facts.is_client {
-            self.connections_open.fetch_sub(1, Ordering::Relaxed);
+    fn drop_call(&self, now: Now, transport: TransportId, call: CallId) -> bool {
+        let open = self.connections.get(transport);
+        let Some(open) = open.filter(|open| !open.connection.is_closing()) else { return false };
+        open.connection.streams().remove(now.instant, StreamId::Events(call));
+        for slot in open.sessions.all() {
+            slot.post(SessionEvent::Dropped(call));
+            slot.step(self, now);
         }
-        open.connection.close();
+        true
+    }
+
+    /// Steps a session with a reply of the host. Returns `false` if the session has ended.
+    #[must_use]
+    pub(crate) fn answer(
+        &self,
+        now: Now,
+        session: ConnectionId,
+        id: RequestId,
+        reply: HostReply,
+    ) -> bool {
+        let Some(slot) = self.slots.get(session) else { return false };
+        slot.post(SessionEvent::Reply { id, reply: reply.into() });
+        slot.step(self, now);
+        true
+    }
+
+    /// Lets the sessions of these connections send their clients to another node. Returns the connections that are still open.
+    pub(crate) fn ask_to_move(&self, now: Now, transports: &[TransportId]) -> Vec<OpenConnection> {
+        let open: Vec<_> =
+            transports.iter().filter_map(|transport| self.connections.get(*transport)).collect();
+        for slot in open.iter().flat_map(|open| open.sessions.all()) {
+            slot.post(SessionEvent::Drain);
+            slot.step(self, now);
+        }
+        open
+    }
+
+    /// Removes a connection, and ends its sessions. Returns `false` if it was removed before.
+    #[must_use]
+    pub(crate) fn close(&self, now: Now, transport: TransportId, reason: &'static str) -> bool {
+        let Some(open) = self.connections.remove(transport) else { return false };
         let reason = open.connection.close_reason().unwrap_or(reason);
         for slot in open.sessions.all() {
             let connection = slot.id();
-            lock(&self.slots).remove(&connection);
+            self.slots.remove(connection);
             slot.end(self);
-            slot.audited().record_all(self, now);
-            self.push_input(Input::Closed { connection, reason });
+            slot.audited().record_all(&self.auditor, now);
+            self.lanes.push(Input::Closed { connection, reason });
         }
-        self.run(now, &[]);
-    }
-
-    /// Marks the node as about to stop, which its status then shows. Returns all open connections, which the caller passes
-    /// to `drain`.
-    pub fn begin_drain(&self) -> Vec<TransportId> {
-        self.views.drain();
-        self.transports()
-    }
-
-    /// Upper bound for the number of instances that this node's clients register again when they move.
-    pub fn instances_to_move(&self, now: Now) -> usize {
-        self.with_node(now, node::Node::status).counts.responsible_instances
-    }
-
-    /// All open connections.
-    pub fn transports(&self) -> Vec<TransportId> {
-        lock(&self.connections).keys().copied().collect()
-    }
-
-    /// Asks the clients of these connections to use another node. A client with a gRPC stream is notified, and is
-    /// disconnected if it does not leave by itself. Any other connection is closed after its pending requests are answered.
-    pub fn drain(&self, now: Now, transports: &[TransportId]) {
-        let open: Vec<OpenConnection> = {
-            let connections = lock(&self.connections);
-            transports.iter().filter_map(|transport| connections.get(transport).cloned()).collect()
-        };
-        let slots: Vec<Arc<dyn AnySlot>> =
-            open.iter().flat_map(|open| open.sessions.all()).collect();
-        slots.iter().for_each(|slot| slot.post(SessionEvent::Drain));
-        self.run(now, &slots);
-        for OpenConnection { connection, sessions } in open {
-            if sessions.nacos.is_none_or(|slot| !slot.state().is_sdk()) {
-                connection.retire();
-            }
-        }
-    }
-
-    /// Records that the previous chunk of a stream was sent, and polls the next one; `None` at the end of the stream.
-    pub fn poll_stream(
-        &self,
-        now: Now,
-        transport: TransportId,
-        stream: StreamId,
-        waker: &Waker,
-    ) -> Poll<Option<Chunk>> {
-        let Some(connection) = self.connection(transport) else { return Poll::Ready(None) };
-        let has_sent = connection.streams().accept_rest(now.instant, stream);
-        if let (true, StreamId::Events(call)) = (has_sent, stream) {
-            self.receive::<api::Session>(now, transport, api::Input::Sent(call));
-        }
-        connection.streams().poll(stream, waker)
-    }
-
-    /// Records that the transport has sent `bytes` more bytes of the chunk that `poll_stream` returned last.
-    pub fn sent_part(&self, now: Now, transport: TransportId, stream: StreamId, bytes: usize) {
-        if let Some(connection) = self.connection(transport) {
-            connection.streams().accept(now.instant, stream, bytes);
-        }
-    }
-
-    /// Takes the next item to send on a connection.
-    #[must_use]
-    pub fn take_sending(&self, transport: TransportId) -> Option<Sending> {
-        self.connection(transport)?.take_sending()
-    }
-
-    /// Registers a waker that is called when `take_sending` has an item.
-    pub fn listen(&self, transport: TransportId, waker: Waker) {
-        if let Some(connection) = self.connection(transport) {
-            connection.signal.listen(waker);
-        }
-    }
-
-    pub(super) fn connection(&self, transport: TransportId) -> Option<Arc<Connection>> {
-        Some(Arc::clone(&lock(&self.connections).get(&transport)?.connection))
-    }
-
-    /// Issues the id of a new session.
-    pub(crate) fn next_connection_id(&self) -> ConnectionId {
-        let counter = self.last_client.fetch_add(1, Ordering::Relaxed) + 1;
-        ConnectionId { node: self.id, boot: self.boot, counter }
+        true
     }
 }

@@ -1,11 +1,11 @@
 //! Sessions of Nacos clients.
 
 use super::{
-    Connection, Sending,
-    slot::{AnySlot, HostedSession, SessionState, Sessions, Slot},
+    Connection, Sending, Sessions,
+    slot::{AnySlot, EdgeSessions, HostedSession, SessionState, Slot},
     streams::{Chunk, StreamId},
 };
-use crate::{Agent, Host, mutex::lock};
+use crate::{Agent, HostCounters, Limits};
 use base::{ConnectionId, Now};
 use edge::{ConnectedClient, Session as _};
 use nacos::{Metric, NacosFacts, Output, Session};
@@ -23,7 +23,7 @@ pub(crate) struct NacosMetrics {
 impl HostedSession for Session {
     type Metrics = NacosMetrics;
 
-    fn begin(host: &Host, connection: &Connection, id: ConnectionId) -> Self {
+    fn begin(limits: &Limits, connection: &Connection, id: ConnectionId) -> Self {
         let facts = connection.facts;
         Self::new(
             facts.accepted,
@@ -32,90 +32,89 @@ impl HostedSession for Session {
                 remote: facts.remote,
                 local: facts.local,
                 login: facts.login,
-                limits: host.settings.limits.nacos,
+                limits: limits.nacos,
             },
         )
     }
 
-    fn among(sessions: &mut Sessions) -> &mut Option<Arc<Slot<Self>>> {
+    fn among(sessions: &mut EdgeSessions) -> &mut Option<Arc<Slot<Self>>> {
         &mut sessions.nacos
     }
 
-    fn carry_out(host: &Host, now: Now, slot: &Slot<Self>, state: &mut SessionState<Self>) {
+    fn carry_out(sessions: &Sessions, now: Now, slot: &Slot<Self>, state: &mut SessionState<Self>) {
         for metric in state.session.drain_metrics() {
             match metric {
-                Metric::Rejected(limit) => host.counters.reject(limit),
+                Metric::Rejected(limit) => sessions.counters.reject(limit),
                 Metric::Denied { request, needed, instances } => {
-                    host.deny_registrations(slot.id(), request.why, instances);
-                    host.deny(now, request, &needed);
+                    sessions.denials.record_registrations(slot.id(), request.why, instances);
+                    sessions.denials.record(now, request, &needed);
                 }
-                Metric::LoggedIn(event) => host.audit_login(now, event),
-                Metric::LoginFailed(request) => host.audit_denial(now, &request, ""),
-                Metric::Admitted(request) => {
-                    if request.denied.is_login {
-                        host.audit_denial(now, &request.denied, "");
-                    }
-                    host.counters.admitted.fetch_add(1, Ordering::Relaxed);
-                    lock(&host.anonymous_clients).record(now, request);
-                }
+                Metric::LoggedIn(event) => sessions.auditor.record_login(now, event),
+                Metric::LoginFailed(request) => sessions.auditor.record_denial(now, &request, ""),
+                Metric::Admitted(request) => sessions.denials.record_admitted(now, request),
                 Metric::Acknowledged { plane, waited } => {
-                    host.counters.push_acknowledged(plane, waited)
+                    sessions.counters.push_acknowledged(plane, waited)
                 }
-                Metric::Unacknowledged(plane) => host.counters.push_lost(plane),
+                Metric::Unacknowledged(plane) => sessions.counters.push_lost(plane),
             }
         }
         while let Some(output) = state.session.poll() {
             match output {
-                Output::Http { call, response } => host.send_http(slot, call, response),
+                Output::Http { call, response } => sessions.send_http(slot, call, response),
                 Output::Unary { call, payload } => {
                     let payload = payload.map_body(|body| slot.connection().hold(body));
                     slot.connection().send(Sending::Unary { call, payload });
                 }
                 Output::Stream(payload) => {
                     let payload = payload.map_body(|body| slot.connection().hold(body));
-                    host.push_chunk(now, slot, StreamId::Grpc, Chunk::Payload(payload));
+                    sessions.slow_clients.push_chunk(
+                        now,
+                        slot,
+                        StreamId::Grpc,
+                        Chunk::Payload(payload),
+                    );
                 }
                 Output::Request { id, request, authorization, audit } => {
-                    host.request(now, slot, id, request, authorization, audit)
+                    sessions.requests.route(now, slot, id, request, authorization, audit)
                 }
                 Output::Opened { agent } => {
                     let is_slow = nacos::is_slow_to_register_again(&agent);
-                    let agent = host.counters.add_client(&agent);
+                    let agent = sessions.counters.add_client(&agent);
                     if let Some(before) = state.metrics.agent.replace(agent) {
-                        host.counters.remove_client(&before);
+                        sessions.counters.remove_client(&before);
                     }
-                    host.announce(slot, state);
+                    sessions.announce(slot, state);
                     if slot.connection().facts.login != edge::Login::Open {
-                        lock(&host.access_watchers).insert(slot.id());
+                        sessions.slots.watch_access(slot.id());
                     }
                     if is_slow {
-                        host.push_input(Input::SlowClient(slot.id()));
+                        sessions.lanes.push(Input::SlowClient(slot.id()));
                     }
                 }
-                Output::Activity => host.push_input(Input::Activity(slot.id())),
-                Output::Moving => host.push_input(Input::Moving(slot.id())),
+                Output::Activity => sessions.lanes.push(Input::Activity(slot.id())),
+                Output::Moving => sessions.lanes.push(Input::Moving(slot.id())),
                 Output::Acknowledged { service, version } => {
                     let connection = slot.id();
-                    host.push_input(Input::Acknowledged { connection, service, version });
+                    sessions.lanes.push(Input::Acknowledged { connection, service, version });
                 }
-                Output::SubscribeUdp(subscription) => host.subscribe_udp(subscription),
+                Output::SubscribeUdp(subscription) => sessions.slots.subscribe_udp(subscription),
                 Output::Close(reason) => slot.connection().close_because(reason),
             }
         }
     }
 
-    fn update_metrics(host: &Host, state: &mut SessionState<Self>) {
+    fn update_metrics(counters: &HostCounters, state: &mut SessionState<Self>) {
         let in_flight = if state.closed { 0 } else { state.session.in_flight_len() };
         let before = std::mem::replace(&mut state.metrics.in_flight, in_flight);
         if in_flight > before {
-            host.counters.in_flight.fetch_add(in_flight - before, Ordering::Relaxed);
+            counters.in_flight.fetch_add(in_flight - before, Ordering::Relaxed);
         } else if in_flight < before {
-            host.counters.in_flight.fetch_sub(before - in_flight, Ordering::Relaxed);
+            counters.in_flight.fetch_sub(before - in_flight, Ordering::Relaxed);
         }
         if state.closed
             && let Some(agent) = state.metrics.agent.take()
         {
-            host.counters.remove_client(&agent);
+            counters.remove_client(&agent);
         }
     }
 }

@@ -2,23 +2,25 @@
 //! the response.
 
 use super::{
+    Sessions,
     connection::{Connection, ConnectionFacts, Sending},
-    slot::{AnySlot, HostedSession, Slot},
+    slot::{AnySlot, HostedSession},
 };
-use crate::{Host, mutex::lock, work::RequestedRead};
+use crate::work::RequestedRead;
 use base::{ConnectionId, NodeId, Now};
 use bytes::Bytes;
 use edge::{CallId, Login, NodeResponse};
 use node::{Input, QueryId, QueryReply};
 use std::{net::Ipv4Addr, sync::Arc};
 
-impl Host {
-    /// Runs a session that answers the read. Its response is passed to `end_node_read`.
-    pub(crate) fn answer_node_read(&self, now: Now, requested: RequestedRead) {
+impl Sessions {
+    /// Runs a session that answers the read. Its response is passed to `end_node_read`. Returns `false` if it is too late.
+    #[must_use]
+    pub(crate) fn answer_node_read(&self, now: Now, requested: RequestedRead) -> bool {
         let RequestedRead { query, read, received } = requested;
         if now.instant.since(received) >= node::REPLY_TIMEOUT {
             // The node that forwarded the read no longer waits for the response.
-            return;
+            return false;
         }
         let nobody = (Ipv4Addr::UNSPECIFIED, 0).into();
         // The other node has already authenticated the client.
@@ -36,16 +38,14 @@ impl Host {
         } else {
             self.run_once::<api::Session>(now, connection, api::Input::NodeRead { call, read });
         }
+        true
     }
 
     /// Starts a session with its only request.
     fn run_once<S: HostedSession>(&self, now: Now, connection: Connection, request: S::Input) {
-        let id = self.next_connection_id();
-        let session = S::begin(self, &connection, id);
-        let slot = Arc::new(Slot::new(id, Arc::new(connection), session));
+        let slot = self.slots.begin::<S>(Arc::new(connection));
         slot.receive(request);
-        lock(&self.slots).insert(id, Arc::clone(&slot) as Arc<dyn AnySlot>);
-        self.run(now, &[slot]);
+        slot.step(self, now);
     }
 
     /// Sends a response to the client of a session, or to the node whose read the session answers.
@@ -71,7 +71,7 @@ impl Host {
         (to, id): (NodeId, QueryId),
         response: &http::Response<Bytes>,
     ) {
-        lock(&self.slots).remove(&session);
+        self.slots.remove(session);
         let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
         let headers = response.headers().iter();
         let response = NodeResponse {
@@ -81,6 +81,6 @@ impl Host {
                 .collect(),
             body: text(response.body()),
         };
-        self.push_input(Input::ClientsReply { to, id, reply: QueryReply::Response(response) });
+        self.lanes.push(Input::ClientsReply { to, id, reply: QueryReply::Response(response) });
     }
 }

@@ -1,13 +1,15 @@
 //! Requests of sessions to the node and to the host.
 
-use super::{
-    clients::ClientsTask,
-    slot::{AnySlot, HostedSession, SessionState, Slot},
-};
+use super::{Clients, clients::ClientsTask, slot::AnySlot};
 use crate::{
-    Host, Work, limits,
-    mutex::lock,
+    Auditor, CacheRequests, DenialLog, HostCounters, IdentityRequests, ReloadRequests, Settings,
+    ViewStore, Work, WorkQueue,
+    lanes::Lanes,
+    limits,
+    load::LoadHistory,
+    random::Random,
     token_keys,
+    wiring::{Components, Shared},
     work::{Candidate, Task, WorkOwner},
 };
 use access::{Authorization, ClientNetwork};
@@ -19,10 +21,46 @@ use edge::{
 use node::Input;
 use std::sync::Arc;
 
-impl Host {
+/// Passes each request of a session to the component that answers it.
+pub(super) struct RequestRouter {
+    bcrypt_cost: u32,
+
+    work: Arc<WorkQueue>,
+    clients: Arc<Clients>,
+    reloads: Arc<ReloadRequests>,
+    identity_requests: Arc<IdentityRequests>,
+    cache_requests: Arc<CacheRequests>,
+    load: Arc<LoadHistory>,
+    denials: Arc<DenialLog>,
+    auditor: Arc<Auditor>,
+    views: Arc<ViewStore>,
+    lanes: Arc<Lanes>,
+    counters: Arc<HostCounters>,
+    random: Arc<Random>,
+}
+
+impl RequestRouter {
+    pub(super) fn new(settings: &Settings, shared: &Shared, components: &Components) -> Self {
+        Self {
+            bcrypt_cost: settings.bcrypt_cost,
+            work: Arc::clone(&components.work),
+            clients: Arc::clone(&components.clients),
+            reloads: Arc::clone(&components.reloads),
+            identity_requests: Arc::clone(&components.identity_requests),
+            cache_requests: Arc::clone(&components.cache_requests),
+            load: Arc::clone(&components.load),
+            denials: Arc::clone(&components.denials),
+            auditor: Arc::clone(&components.auditor),
+            views: Arc::clone(&shared.views),
+            lanes: Arc::clone(&shared.lanes),
+            counters: Arc::clone(&shared.counters),
+            random: Arc::clone(&shared.random),
+        }
+    }
+
     /// Passes a request to the node, or handles it in the host if it is a `Request::Host`. The session receives exactly one
     /// reply.
-    pub(super) fn request(
+    pub(super) fn route(
         &self,
         now: Now,
         slot: &dyn AnySlot,
@@ -32,9 +70,9 @@ impl Host {
         audit: Option<Box<audit::Event>>,
     ) {
         if let (Request::Naming(request), Some(login)) = (&request, &authorization) {
-            self.views.http_users.record(&self.views, request, &login.user);
+            self.views.http_users.record(&*self.views, request, &login.user);
         }
-        let mut audit = audit.map(|event| Box::new(self.identify(*event)));
+        let mut audit = audit.map(|event| Box::new(self.auditor.identify(*event)));
         let is_answered_by_host = matches!(request, Request::Host(_) | Request::Backup);
         if let Some(event) = audit.take_if(|_| is_answered_by_host) {
             slot.audited().begin(id, *event);
@@ -57,50 +95,46 @@ impl Host {
             HostRequest::Hash(password) => self.hash_task(password, None),
             HostRequest::Rehash { password, current } => self.hash_task(password, Some(current)),
             HostRequest::NewId => {
-                let reply = HostReply::NewId(uuid(&mut lock(&self.salts)).into());
+                let reply = HostReply::NewId(self.random.draw(uuid).into());
                 return slot.post(SessionEvent::Reply { id, reply: reply.into() });
             }
             HostRequest::NewTokenKey => {
-                let reply = HostReply::NewTokenKey(token_keys::random(&mut lock(&self.salts)));
+                let reply = HostReply::NewTokenKey(self.random.draw(token_keys::random));
                 return slot.post(SessionEvent::Reply { id, reply: reply.into() });
             }
             HostRequest::Load => {
-                let reply = HostReply::Load(lock(&self.load).minutes());
+                let reply = HostReply::Load(self.load.minutes());
                 return slot.post(SessionEvent::Reply { id, reply: reply.into() });
             }
-            HostRequest::Reload => return self.request_reload(slot, id),
+            HostRequest::Reload => return self.reloads.push(slot.id(), id),
             HostRequest::Identity(request, client) => {
                 return self.request_identity(now, slot, id, request, client);
             }
-            HostRequest::Cache(request) => return self.request_cache(slot, id, request),
+            HostRequest::Cache(request) => return self.cache_requests.push(slot, id, request),
             HostRequest::AnonymousClients => {
-                let reply = HostReply::AnonymousClients(lock(&self.anonymous_clients).list());
+                let reply = HostReply::AnonymousClients(self.denials.anonymous_clients());
                 return slot.post(SessionEvent::Reply { id, reply: reply.into() });
             }
             HostRequest::Clients { limit } => {
                 let session = slot.id();
-                return self.queue_clients_task(ClientsTask::List { session, id, limit });
+                return self.clients.queue(ClientsTask::List { session, id, limit });
             }
             HostRequest::FindClients(clients) => {
                 let session = slot.id();
-                return self.queue_clients_task(ClientsTask::Find { session, id, clients });
+                return self.clients.queue(ClientsTask::Find { session, id, clients });
             }
             HostRequest::CloseClient(client) => {
-                return self.queue_clients_task(ClientsTask::Close {
-                    session: slot.id(),
-                    id,
-                    client,
-                });
+                return self.clients.queue(ClientsTask::Close { session: slot.id(), id, client });
             }
             HostRequest::Move(clients) => {
                 let session = slot.id();
-                return self.queue_clients_task(ClientsTask::Move { session, id, clients });
+                return self.clients.queue(ClientsTask::Move { session, id, clients });
             }
         };
         // If too many worker jobs from the client's address are already queued, the request is rejected immediately.
         let owner = WorkOwner::Sessions(vec![(slot.id(), id)]);
         let source = slot.connection().facts.source();
-        if self.push_work(Some(source), Work { owner, task }).is_err() {
+        if self.work.push(Some(source), Work { owner, task }).is_err() {
             self.overloaded(slot, id, limits::PASSWORD_CHECKS);
         }
     }
@@ -125,8 +159,8 @@ impl Host {
 
     fn hash_task(&self, password: Password, current: Option<Arc<str>>) -> Task {
         let mut salt = [0; 16];
-        lock(&self.salts).fill(&mut salt);
-        Task::Hash { password: password.0, cost: self.settings.bcrypt_cost, salt, current }
+        self.random.draw(|rng| rng.fill(&mut salt));
+        Task::Hash { password: password.0, cost: self.bcrypt_cost, salt, current }
     }
 
     /// Queues a request for the node. If its lane is full, the request is rejected immediately, without taking the node's
@@ -140,7 +174,7 @@ impl Host {
         audit: Option<Box<audit::Event>>,
     ) {
         let input = Input::Request { from: slot.id(), id, request, authorization, audit };
-        if lock(&self.lanes).push(input).is_err() {
+        if self.lanes.try_push(input).is_err() {
             self.overloaded(slot, id, limits::LANE);
         }
     }
@@ -149,14 +183,6 @@ impl Host {
         self.counters.reject(limit);
         let reply = Reply::Unavailable(Unavailable::Overloaded);
         slot.post(SessionEvent::Reply { id, reply });
-    }
-
-    /// Registers the session with the node as a client that can own instances and subscriptions. Only the first call has an
-    /// effect.
-    pub(super) fn announce<S: HostedSession>(&self, slot: &Slot<S>, state: &mut SessionState<S>) {
-        if !std::mem::replace(&mut state.announced, true) {
-            self.push_input(Input::Opened(slot.id()));
-        }
     }
 }
 

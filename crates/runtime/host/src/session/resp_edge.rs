@@ -2,10 +2,10 @@
 //! clients have no session in the host, because they connect directly to a store.
 
 use super::{
-    Connection, Sending, StoreMail,
-    slot::{AnySlot, HostedSession, SessionState, Sessions, Slot},
+    Connection, Sending, Sessions, StoreMail,
+    slot::{AnySlot, EdgeSessions, HostedSession, SessionState, Slot},
 };
-use crate::{Host, mutex::lock};
+use crate::{HostCounters, Limits};
 use base::{ConnectionId, Now};
 use edge::{Session as _, SessionEvent};
 use std::sync::Arc;
@@ -14,19 +14,19 @@ use store::{AccountOutput, AccountSession};
 impl HostedSession for AccountSession {
     type Metrics = ();
 
-    fn begin(host: &Host, _: &Connection, _: ConnectionId) -> Self {
-        Self::new(host.settings.limits.nacos.password_chars_min)
+    fn begin(limits: &Limits, _: &Connection, _: ConnectionId) -> Self {
+        Self::new(limits.nacos.password_chars_min)
     }
 
-    fn among(sessions: &mut Sessions) -> &mut Option<Arc<Slot<Self>>> {
+    fn among(sessions: &mut EdgeSessions) -> &mut Option<Arc<Slot<Self>>> {
         &mut sessions.account
     }
 
-    fn carry_out(host: &Host, now: Now, slot: &Slot<Self>, state: &mut SessionState<Self>) {
+    fn carry_out(sessions: &Sessions, now: Now, slot: &Slot<Self>, state: &mut SessionState<Self>) {
         while let Some(output) = state.session.poll() {
             match output {
                 AccountOutput::Request { id, request, authorization, audit } => {
-                    host.request(now, slot, id, *request, authorization, audit)
+                    sessions.requests.route(now, slot, id, *request, authorization, audit)
                 }
                 AccountOutput::Reply(client, reply) => {
                     slot.connection().send(Sending::Store(StoreMail::Account(client, reply)));
@@ -35,14 +35,14 @@ impl HostedSession for AccountSession {
                     slot.connection().send(Sending::Store(StoreMail::Access(view)));
                 }
                 AccountOutput::WatchAccess => {
-                    lock(&host.access_watchers).insert(slot.id());
+                    sessions.slots.watch_access(slot.id());
                     slot.post(SessionEvent::AccessChanged);
                 }
             }
         }
     }
 
-    fn update_metrics(_: &Host, _: &mut SessionState<Self>) {}
+    fn update_metrics(_: &HostCounters, _: &mut SessionState<Self>) {}
 }
 
 impl From<StoreMail> for store::Input<'static> {

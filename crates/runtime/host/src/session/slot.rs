@@ -1,10 +1,11 @@
 //! Slots. A slot holds one session together with its queued inputs; it is unrelated to the hash slots of Redis.
 
 use super::{
+    Sessions,
     audited_requests::AuditedRequests,
     connection::{Connection, take},
 };
-use crate::{Host, mutex::lock};
+use crate::{HostCounters, Limits, mutex::lock};
 use base::{ConnectionId, Instant, Now};
 use edge::{Session, SessionEvent};
 use std::{
@@ -19,27 +20,27 @@ pub(crate) trait HostedSession: Session<Input: Send> + Sized + Send + 'static {
     type Metrics: Default + Send;
 
     /// Creates the session. Called when the client uses this edge for the first time on a connection.
-    fn begin(host: &Host, connection: &Connection, id: ConnectionId) -> Self;
+    fn begin(limits: &Limits, connection: &Connection, id: ConnectionId) -> Self;
 
     /// Returns the field of `sessions` that holds the session of this edge.
-    fn among(sessions: &mut Sessions) -> &mut Option<Arc<Slot<Self>>>;
+    fn among(sessions: &mut EdgeSessions) -> &mut Option<Arc<Slot<Self>>>;
 
     /// Carries out the outputs of a session.
-    fn carry_out(host: &Host, now: Now, slot: &Slot<Self>, state: &mut SessionState<Self>);
+    fn carry_out(sessions: &Sessions, now: Now, slot: &Slot<Self>, state: &mut SessionState<Self>);
 
     /// Updates the metrics after the session was stepped or has ended. In the latter case, `state.closed` is set.
-    fn update_metrics(host: &Host, state: &mut SessionState<Self>);
+    fn update_metrics(counters: &HostCounters, state: &mut SessionState<Self>);
 }
 
 /// Sessions of one connection: at most one for each edge.
 #[derive(Clone, Default)]
-pub(crate) struct Sessions {
+pub(crate) struct EdgeSessions {
     pub(crate) nacos: Option<Arc<Slot<nacos::Session>>>,
     pub(crate) console: Option<Arc<Slot<api::Session>>>,
     pub(crate) account: Option<Arc<Slot<store::AccountSession>>>,
 }
 
-impl Sessions {
+impl EdgeSessions {
     pub(crate) fn all(&self) -> impl Iterator<Item = Arc<dyn AnySlot>> + use<> {
         let nacos = self.nacos.clone().map(|slot| slot as Arc<dyn AnySlot>);
         let console = self.console.clone().map(|slot| slot as Arc<dyn AnySlot>);
@@ -79,9 +80,9 @@ pub(crate) trait AnySlot: Send + Sync {
     /// timers.
     fn wake(&self);
     /// Steps the session with its queued inputs, and carries out its outputs.
-    fn step(&self, host: &Host, now: Now);
+    fn step(&self, sessions: &Sessions, now: Now);
     /// Ends the session, because its connection is closed.
-    fn end(&self, host: &Host);
+    fn end(&self, sessions: &Sessions);
 }
 
 /// Slots with queued inputs.
@@ -149,45 +150,46 @@ impl<S: HostedSession> AnySlot for Slot<S> {
         self.post(SessionEvent::Wake);
     }
 
-    fn step(&self, host: &Host, now: Now) {
+    fn step(&self, sessions: &Sessions, now: Now) {
         let mut state = self.state();
         while let Some(input) = self.take_input() {
             if state.closed {
                 continue;
             }
             let session = &mut state.session;
-            let stepped = catch_unwind(AssertUnwindSafe(|| session.step(now, &host.views, input)));
+            let stepped =
+                catch_unwind(AssertUnwindSafe(|| session.step(now, &*sessions.views, input)));
             if stepped.is_err() {
                 // The session has panicked. Closing its connection is enough, because a session holds only the state of its
                 // own client.
-                host.sessions_broken.fetch_add(1, Ordering::Relaxed);
+                sessions.broken_count.fetch_add(1, Ordering::Relaxed);
                 state.closed = true;
                 self.connection.close();
                 if self.connection.answers.is_some() {
                     // Removes the slot here. A session that answers a peer's query has no client socket, so no call of
                     // `Host::close` would remove it.
-                    lock(&host.slots).remove(&self.id);
+                    sessions.slots.remove(self.id);
                 }
                 continue;
             }
-            S::carry_out(host, now, self, &mut state);
+            S::carry_out(sessions, now, self, &mut state);
         }
         let deadline = if state.closed { None } else { state.session.deadline() };
-        host.set_session_deadline(self.id, &mut state.deadline, deadline);
+        sessions.timers.set_session(self.id, &mut state.deadline, deadline);
         if !state.closed {
-            S::update_metrics(host, &mut state);
+            S::update_metrics(&sessions.counters, &mut state);
         }
         drop(state);
-        self.audited.record_answered(host, now);
-        host.watch_output(now);
+        self.audited.record_answered(&sessions.auditor, now);
+        sessions.slow_clients.watch_output(now);
         self.connection.signal.raise();
     }
 
-    fn end(&self, host: &Host) {
+    fn end(&self, sessions: &Sessions) {
         let mut state = self.state();
         state.closed = true;
-        host.set_session_deadline(self.id, &mut state.deadline, None);
-        lock(&host.access_watchers).remove(&self.id);
-        S::update_metrics(host, &mut state);
+        sessions.timers.set_session(self.id, &mut state.deadline, None);
+        sessions.slots.unwatch_access(self.id);
+        S::update_metrics(&sessions.counters, &mut state);
     }
 }

@@ -1,32 +1,36 @@
 //! Disconnects clients that do not read what is sent to them.
 
 use super::{
-    connection::{Connection, TransportId},
+    Connections,
     slot::AnySlot,
     streams::{Chunk, StreamId},
 };
-use crate::{Host, limits, mutex::lock};
-use base::{Budget, Instant, Now};
-use edge::{SLOW_CHECK_INTERVAL, Views};
+use crate::{HostCounters, Timers, ViewStore, limits, timers::Timer, wiring::Shared};
+use base::{Instant, Now};
+use edge::SLOW_CHECK_INTERVAL;
 use std::sync::Arc;
 
-impl Host {
-    /// The budget for output that clients have not read, on all ports.
-    #[must_use]
-    pub fn output_budget(&self) -> &Budget {
-        self.views.output().budget()
-    }
+/// Watches the unsent data of all connections. A search is scheduled only while a limit is exceeded.
+pub(super) struct SlowClients {
+    connections: Arc<Connections>,
+    views: Arc<ViewStore>,
+    timers: Arc<Timers>,
+    counters: Arc<HostCounters>,
+}
 
-    /// Records that the transport has sent `bytes` more bytes of a long response.
-    pub fn sent_response_part(&self, transport: TransportId, bytes: usize) {
-        if let Some(connection) = self.connection(transport) {
-            connection.streams().progress.add(bytes);
+impl SlowClients {
+    pub(super) fn new(shared: &Shared, connections: &Arc<Connections>) -> Self {
+        Self {
+            connections: Arc::clone(connections),
+            views: Arc::clone(&shared.views),
+            timers: Arc::clone(&shared.timers),
+            counters: Arc::clone(&shared.counters),
         }
     }
 
     /// Starts the search for slow clients, if the output budget is short.
     pub(super) fn watch_output(&self, now: Now) {
-        let is_short = self.output_budget().shortage() > 0;
+        let is_short = self.views.output_budget().shortage() > 0;
         self.plan_check(is_short.then(|| now.instant.after(SLOW_CHECK_INTERVAL)));
     }
 
@@ -42,20 +46,16 @@ impl Host {
     }
 
     fn plan_check(&self, at: Option<Instant>) {
-        if at.is_some() {
-            self.change_timers(|timers| {
-                timers.slow_clients = timers.slow_clients.into_iter().chain(at).min();
-            });
+        if let Some(at) = at {
+            self.timers.set_no_later_than(Timer::SlowClients, at);
         }
     }
 
     /// Disconnects the clients whose unsent data has been above the limit per client for too long. If the output budget is
     /// short, also disconnects the slowest clients.
-    pub(crate) fn close_slow_clients(&self, now: Now) {
-        let connections: Vec<Arc<Connection>> =
-            lock(&self.connections).values().map(|open| Arc::clone(&open.connection)).collect();
+    pub(super) fn disconnect(&self, now: Now) {
         let (mut next_check, mut holders) = (None, Vec::new());
-        for connection in connections {
+        for connection in self.connections.all() {
             let patience_ends = connection.streams().patience_ends();
             if patience_ends.is_some_and(|at| at <= now.instant) {
                 self.counters.reject(limits::PUSH_BYTES);
@@ -69,7 +69,7 @@ impl Host {
                 holders.push((connection, stalled, bytes));
             }
         }
-        for connection in edge::slowest(self.output_budget(), holders) {
+        for connection in edge::slowest(self.views.output_budget(), holders) {
             self.counters.reject(limits::PUSH_BYTES_ALL);
             connection.abort(now);
         }

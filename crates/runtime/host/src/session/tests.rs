@@ -1,8 +1,6 @@
 //! Tests of sessions, including several edges on one connection, as browsers and proxies use them.
 
-use crate::{
-    Arrival, Chunk, Host, Sending, StreamId, TransportId, links::tests::net::Net, mutex::lock,
-};
+use crate::{Arrival, Chunk, Host, Sending, StreamId, TransportId, links::tests::net::Net};
 use base::Duration;
 use edge::{CallId, Login};
 use std::{
@@ -26,7 +24,7 @@ impl Scene {
         net.run_until_ready();
         let host = Arc::clone(net.host(0));
         let (remote, local) = (([10, 0, 1, 1], 40_000).into(), ([10, 0, 0, 1], 8848).into());
-        let transport = host.open(net.now, remote, local, Login::Open);
+        let transport = host.connections.open(net.now, remote, local, Login::Open);
         let scene = Self { net, host, transport };
         let listened = "Listening-Configs=a%02g%02%01";
         scene.request(POLL, "POST", "/nacos/v1/cs/configs/listener", listened);
@@ -49,7 +47,7 @@ impl Scene {
     /// Chunks of the watch that were not read yet, and the body of the reply to the long poll, if it has ended.
     fn received(&self) -> (String, Option<String>) {
         let (mut watched, mut polled) = (String::new(), None);
-        while let Some(sending) = self.host.take_sending(self.transport) {
+        while let Some(sending) = self.host.connections.take_sending(self.transport) {
             if let Sending::Http { call, response } = sending {
                 assert_eq!(call, POLL);
                 polled = Some(String::from_utf8_lossy(response.body()).into_owned());
@@ -68,7 +66,7 @@ impl Scene {
 #[test]
 fn edges_on_one_connection_have_separate_sessions() {
     let mut scene = Scene::new();
-    assert_eq!(lock(&scene.host.slots).len(), 2);
+    assert_eq!(scene.host.sessions.slots.counts(), (2, 0));
     let (watched, polled) = scene.received();
     assert!(watched.contains("event: absent") && polled.is_none(), "{watched} {polled:?}");
     scene.net.publish(0, "a", "content");
@@ -76,10 +74,9 @@ fn edges_on_one_connection_have_separate_sessions() {
     assert_eq!(watched.matches("event: config").count(), 1, "{watched}");
     assert_eq!(polled.as_deref(), Some("a%02g%01\n"));
     scene.request(CallId(3), "GET", "/v1/namespaces?watch=true", "");
-    assert_eq!(lock(&scene.host.access_watchers).len(), 1);
+    assert_eq!(scene.host.sessions.slots.counts(), (2, 1));
     scene.host.close(scene.net.now, scene.transport, "done");
-    assert!(lock(&scene.host.access_watchers).is_empty());
-    assert!(lock(&scene.host.slots).is_empty());
+    assert_eq!(scene.host.sessions.slots.counts(), (0, 0));
 }
 
 #[test]
@@ -111,7 +108,7 @@ fn read_with_node_is_answered_by_that_node() {
     net.isolate(1);
     assert_eq!(status(&mut net, "/v1/status?node=n2"), 503);
     for machine in 0..3 {
-        assert!(lock(&net.host(machine).slots).is_empty(), "sessions of nodes end");
+        assert_eq!(net.host(machine).sessions.slots.counts(), (0, 0), "sessions of nodes end");
     }
 }
 
@@ -122,7 +119,7 @@ fn subscribers_are_listed_from_all_reachable_nodes() {
     for machine in [1, 2] {
         let host = net.host(machine);
         let (remote, local) = (([10, 0, 1, 1], 40_000).into(), ([10, 0, 0, 1], 8848).into());
-        let transport = host.open(net.now, remote, local, Login::Open);
+        let transport = host.connections.open(net.now, remote, local, Login::Open);
         let request = http::Request::get("/v1/services/web?watch=true").body("".into());
         let request = request.expect("a request");
         let arrival = Arrival::Http { call: WATCH, forwarded: None, request };
@@ -172,7 +169,7 @@ fn flood_of_long_answers_never_closes_a_link() {
     net.stalled.insert((1, 0));
     let host = Arc::clone(net.host(0));
     let (remote, local) = (([10, 0, 1, 1], 40_000).into(), ([10, 0, 0, 1], 8848).into());
-    let transport = host.open(net.now, remote, local, Login::Open);
+    let transport = host.connections.open(net.now, remote, local, Login::Open);
     for call in 1..=60 {
         let uri = "/v1/configs/long?group=g&consistency=stale&node=n2";
         let request = http::Request::get(uri).body("".into()).expect("a request");
@@ -190,15 +187,15 @@ fn flood_of_long_answers_never_closes_a_link() {
 fn busy_node_has_the_newest_time_and_frees_its_thread() {
     let Scene { host, net: Net { now, .. }, .. } = &Scene::new();
     let later = now.after(Duration::from_secs(1));
-    let held = lock(&host.node);
-    (0..100).for_each(|_| host.push_input(node::Input::Wake));
-    host.run(later, &[]);
+    let held = host.driver.hold();
+    (0..100).for_each(|_| host.lanes.push(node::Input::Wake));
+    host.driver.run(later);
     drop(held);
-    host.run(*now, &[]);
-    assert!(lock(&host.node).node.deadline().is_none_or(|due| due > later.instant));
-    assert!(!lock(&host.lanes).is_empty() && host.deadline() <= Some(now.instant));
+    host.driver.run(*now);
+    assert!(host.driver.inspect(node::Node::deadline).is_none_or(|due| due > later.instant));
+    assert!(!host.lanes.is_empty() && host.timers.deadline() <= Some(now.instant));
     host.wake(later);
-    assert!(lock(&host.lanes).is_empty());
+    assert!(host.lanes.is_empty());
 }
 
 /// The status request waits in the lanes meanwhile, so this thread tries to take the node, and fails.
@@ -206,11 +203,11 @@ fn busy_node_has_the_newest_time_and_frees_its_thread() {
 fn host_replies_while_another_thread_holds_the_node() {
     let scene = Scene::new();
     scene.received();
-    let _node = lock(&scene.host.node);
+    let _node = scene.host.driver.hold();
     scene.request(CallId(3), "GET", "/v1/status?node=n1", "");
-    assert!(!lock(&scene.host.lanes).is_empty());
+    assert!(!scene.host.lanes.is_empty());
     scene.request(CallId(4), "GET", "/nacos/v2/core/loader/reloadCurrent?count=1", "");
-    let sent = scene.host.take_sending(scene.transport);
+    let sent = scene.host.connections.take_sending(scene.transport);
     assert!(matches!(sent, Some(Sending::Http { call: CallId(4), .. })));
 }
 
@@ -220,14 +217,15 @@ fn timer_of_the_node_renders_no_response() {
     let scene = Scene::new();
     scene.received();
     let host = &scene.host;
-    let held = lock(&host.node);
+    let held = host.driver.hold();
     scene.request(CallId(3), "GET", "/v1/status", "");
     drop(held);
     let later = scene.net.now.after(Duration::from_secs(30));
     (0..10).for_each(|_| host.wake_node(later));
-    assert!(lock(&host.lanes).is_empty());
-    assert!(host.deadline().is_none_or(|due| due > later.instant), "the timer may sleep");
-    let responses = || std::iter::from_fn(|| host.take_sending(scene.transport)).count();
+    assert!(host.lanes.is_empty());
+    assert!(host.timers.deadline().is_none_or(|due| due > later.instant), "the timer may sleep");
+    let responses =
+        || std::iter::from_fn(|| host.connections.take_sending(scene.transport)).count();
     assert_eq!(responses(), 0);
     host.wake_sessions(later);
     assert_eq!(responses(), 2);

@@ -1,15 +1,18 @@
 //! Pushes by UDP. One `UdpSession` serves all UDP subscribers of the node.
 
-use crate::{Host, Limits, limits, mutex::lock};
+use crate::{
+    HostCounters, Settings, Signal, Timers, ViewStore, lanes::Lanes, limits, mutex::lock,
+    timers::Timer, wiring::Shared,
+};
 use base::{Instant, Limit, Now};
 use bytes::Bytes;
 use edge::{Reply, Request, Unavailable};
-use nacos::{UdpInput, UdpOutput, UdpSession, UdpSubscription};
+use nacos::{UdpInput, UdpOutput, UdpSession};
 use node::Input;
 use std::{
     collections::{BTreeSet, VecDeque},
     net::{IpAddr, SocketAddr},
-    sync::Mutex,
+    sync::{Arc, Mutex},
 };
 
 /// Default maximum number of datagrams that wait to be sent. Further datagrams are dropped, as a congested network would
@@ -23,31 +26,53 @@ pub struct Datagram {
     pub bytes: Bytes,
 }
 
-pub(crate) struct Udp {
-    datagrams_len_max: usize,
-    /// The session, and its deadline in the host's timers.
+/// The datagrams that wait to be sent.
+struct Outbox {
+    datagrams: VecDeque<Datagram>,
+    len_max: usize,
+}
+
+impl Outbox {
+    fn new(len_max: usize) -> Self {
+        Self { datagrams: VecDeque::new(), len_max }
+    }
+
+    fn push(&mut self, datagram: Datagram) -> Result<(), Limit> {
+        if self.datagrams.len() >= self.len_max {
+            return Err(limits::DATAGRAMS);
+        }
+        self.datagrams.push_back(datagram);
+        Ok(())
+    }
+}
+
+/// The UDP session with its queues.
+pub struct Udp {
+    /// The session, and its deadline in the timers.
     session: Mutex<(UdpSession, Option<Instant>)>,
     inbox: Mutex<VecDeque<UdpInput>>,
-    outbox: Mutex<VecDeque<Datagram>>,
+    outbox: Mutex<Outbox>,
+    /// Raised when there is a datagram to send.
+    pub signal: Signal,
+
+    views: Arc<ViewStore>,
+    lanes: Arc<Lanes>,
+    timers: Arc<Timers>,
+    counters: Arc<HostCounters>,
 }
 
 impl Udp {
-    pub(crate) fn new(limits: &Limits) -> Self {
+    pub(crate) fn new(settings: &Settings, shared: &Shared) -> Self {
         Self {
-            datagrams_len_max: limits.datagrams_len_max,
-            session: Mutex::new((UdpSession::new(limits.udp_subscribers_max), None)),
+            session: Mutex::new((UdpSession::new(settings.limits.udp_subscribers_max), None)),
             inbox: Mutex::default(),
-            outbox: Mutex::default(),
+            outbox: Mutex::new(Outbox::new(settings.limits.datagrams_len_max)),
+            signal: Signal::default(),
+            views: Arc::clone(&shared.views),
+            lanes: Arc::clone(&shared.lanes),
+            timers: Arc::clone(&shared.timers),
+            counters: Arc::clone(&shared.counters),
         }
-    }
-
-    fn send(&self, datagram: Datagram) -> Result<(), Limit> {
-        let mut outbox = lock(&self.outbox);
-        if outbox.len() >= self.datagrams_len_max {
-            return Err(limits::DATAGRAMS);
-        }
-        outbox.push_back(datagram);
-        Ok(())
     }
 
     /// Number of subscriptions that were rejected because a limit was reached.
@@ -72,55 +97,41 @@ impl Udp {
     fn take_input(&self) -> Option<UdpInput> {
         lock(&self.inbox).pop_front()
     }
-}
 
-impl Host {
-    /// Processes a received datagram.
-    pub fn datagram(&self, now: Now, from: SocketAddr, bytes: Bytes) {
-        self.udp.post(UdpInput::Datagram { from, bytes });
-        self.run(now, &[]);
-    }
-
-    /// Takes the next datagram to send. `signals.udp` is raised when there is one.
+    /// Takes the next datagram to send.
     #[must_use]
     pub fn take_datagram(&self) -> Option<Datagram> {
-        lock(&self.udp.outbox).pop_front()
-    }
-
-    /// Subscribes a client address to pushes by UDP.
-    pub(crate) fn subscribe_udp(&self, subscription: UdpSubscription) {
-        let connection = self.next_connection_id();
-        self.udp.post(UdpInput::Subscribe { connection, subscription });
+        lock(&self.outbox).datagrams.pop_front()
     }
 
     /// Steps the session with its queued inputs.
-    pub(crate) fn step_udp(&self, now: Now) {
-        if !self.udp.has_input() {
+    pub(crate) fn step(&self, now: Now) {
+        if !self.has_input() {
             return;
         }
-        let mut cell = lock(&self.udp.session);
+        let mut cell = lock(&self.session);
         let (session, planned) = &mut *cell;
         let mut send = false;
-        while let Some(input) = self.udp.take_input() {
-            session.step(now, &self.views, input);
+        while let Some(input) = self.take_input() {
+            session.step(now, &*self.views, input);
             while let Some(output) = session.poll() {
                 send |= matches!(output, UdpOutput::Datagram { .. });
-                self.hand_on_udp(output);
+                self.carry_out(output);
             }
         }
         let deadline = session.deadline();
         if std::mem::replace(planned, deadline) != deadline {
-            self.set_deadline(|timers| &mut timers.udp, deadline);
+            self.timers.set(Timer::Udp, deadline);
         }
         drop(cell);
         if send {
-            self.signals.udp.raise();
+            self.signal.raise();
         }
     }
 
-    fn hand_on_udp(&self, output: UdpOutput) {
+    fn carry_out(&self, output: UdpOutput) {
         match output {
-            UdpOutput::Open(connection) => self.push_input(Input::Opened(connection)),
+            UdpOutput::Open(connection) => self.lanes.push(Input::Opened(connection)),
             UdpOutput::Ask { connection, id, request } => {
                 let request = Request::Naming(request);
                 let input = Input::Request {
@@ -130,20 +141,20 @@ impl Host {
                     authorization: None,
                     audit: None,
                 };
-                if lock(&self.lanes).push(input).is_err() {
+                if self.lanes.try_push(input).is_err() {
                     self.counters.reject(limits::LANE);
                     let answer = Reply::Unavailable(Unavailable::Overloaded);
-                    self.udp.post(UdpInput::Answer { connection, id, answer });
+                    self.post(UdpInput::Answer { connection, id, answer });
                 }
             }
             UdpOutput::Acknowledged { connection, service, version } => {
-                self.push_input(Input::Acknowledged { connection, service, version });
+                self.lanes.push(Input::Acknowledged { connection, service, version });
             }
             UdpOutput::Close { connection, reason } => {
-                self.push_input(Input::Closed { connection, reason });
+                self.lanes.push(Input::Closed { connection, reason });
             }
             UdpOutput::Datagram { to, bytes } => {
-                if let Err(limit) = self.udp.send(Datagram { to, bytes }) {
+                if let Err(limit) = lock(&self.outbox).push(Datagram { to, bytes }) {
                     self.counters.reject(limit);
                 }
             }
@@ -157,11 +168,11 @@ mod tests {
 
     #[test]
     fn datagrams_over_the_limit_are_dropped() {
-        let udp = Udp::new(&Limits { datagrams_len_max: 2, ..Limits::default() });
+        let mut outbox = Outbox::new(2);
         let datagram = || Datagram { to: ([10, 0, 0, 1], 7).into(), bytes: Bytes::new() };
-        let sent = [datagram(), datagram(), datagram()].map(|datagram| udp.send(datagram));
+        let sent = [datagram(), datagram(), datagram()].map(|datagram| outbox.push(datagram));
         assert_eq!(sent, [Ok(()), Ok(()), Err(limits::DATAGRAMS)]);
-        assert!(lock(&udp.outbox).pop_front().is_some());
-        assert_eq!(udp.send(datagram()), Ok(()));
+        assert!(outbox.datagrams.pop_front().is_some());
+        assert_eq!(outbox.push(datagram()), Ok(()));
     }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 impl dns::Registry for Host {
     fn is_ready(&self) -> bool {
-        Host::is_ready(self)
+        self.lifecycle.is_ready()
     }
 
     fn first_service_from(&self, key: &ServiceKey) -> Option<Arc<ServiceView>> {

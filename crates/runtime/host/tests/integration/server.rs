@@ -96,7 +96,7 @@ impl Server {
         let mut server =
             Self { host, workers, now, connections: Vec::new(), written: Cost::default() };
         server.settle();
-        assert!(server.host.is_ready());
+        assert!(server.host.lifecycle.is_ready());
         server
     }
 
@@ -112,7 +112,7 @@ impl Server {
         call: Call,
         answer: &Result<IdentityReply, IdentityError>,
     ) -> Result<String, String> {
-        self.host.enable_providers(vec![Provider::Ldap, Provider::Oidc]);
+        self.host.views.enable_providers(vec![Provider::Ldap, Provider::Oidc]);
         let connection = self.send_to(login, call);
         self.settle();
         for (call, _) in self.host.identity_requests.take() {
@@ -132,7 +132,7 @@ impl Server {
 
     fn send_to(&mut self, login: Login, call: Call) -> TransportId {
         let address = ([127, 0, 0, 1], 8848).into();
-        let connection = self.host.open(self.now, address, address, login);
+        let connection = self.host.connections.open(self.now, address, address, login);
         self.connections.push(connection);
         let deliver = |arrival| self.host.deliver(self.now, connection, arrival);
         match call {
@@ -153,7 +153,7 @@ impl Server {
 
     /// Takes the body of a response. It is an error unless the call has succeeded.
     pub fn response(&self, connection: TransportId) -> Result<String, String> {
-        match self.host.take_sending(connection) {
+        match self.host.connections.take_sending(connection) {
             Some(Sending::Http { response, .. }) => {
                 let text = String::from_utf8_lossy(response.body()).into_owned();
                 if response.status().is_success() { Ok(text) } else { Err(text) }
@@ -163,7 +163,7 @@ impl Server {
                 let text = String::from_utf8_lossy(&body).into_owned();
                 if text.contains(r#""resultCode":200"#) { Ok(text) } else { Err(text) }
             }
-            other => panic!("no response: {other:?}, {:?}", self.host.halted()),
+            other => panic!("no response: {other:?}, {:?}", self.host.lifecycle.halted()),
         }
     }
 
@@ -217,17 +217,16 @@ impl Server {
 
     /// Runs one batch of disk jobs, one job of a worker, or the timers. Returns whether there was anything to do.
     pub fn step(&mut self) -> bool {
-        let take = |lane| {
-            Some((lane, self.host.take_disk_jobs(lane))).filter(|(_, jobs)| !jobs.is_empty())
-        };
+        let take =
+            |lane| Some((lane, self.host.disk.take(lane))).filter(|(_, jobs)| !jobs.is_empty());
         if let Some((lane, mut jobs)) = DiskLane::ALL.into_iter().find_map(take) {
             self.count(&mut jobs);
             let mut done = Vec::new();
             allocation_counter::opt_out(|| done = self.workers.run(lane, jobs));
             self.host.disk_done(self.now, lane, done);
-        } else if let Some(work) = self.host.take_work() {
+        } else if let Some(work) = self.host.work.take() {
             self.host.work_done(self.now, work.run());
-        } else if self.host.deadline().is_some_and(|at| at <= self.now.instant) {
+        } else if self.host.timers.deadline().is_some_and(|at| at <= self.now.instant) {
             self.host.wake(self.now);
         } else {
             return false;

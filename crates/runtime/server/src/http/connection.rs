@@ -105,7 +105,7 @@ impl Wake for HttpConnection {
     }
 
     fn wake_by_ref(self: &Arc<Self>) {
-        while let Some(sending) = self.shared.host.take_sending(self.id) {
+        while let Some(sending) = self.shared.host.connections.take_sending(self.id) {
             let call = match &sending {
                 Sending::Http { call, .. }
                 | Sending::Unary { call, .. }
@@ -241,7 +241,7 @@ pub(super) async fn serve_until(
     // Small responses must be sent immediately.
     let _ = socket.set_nodelay(true);
     let (host, clock, limits) = (shared.host.clone(), shared.clock, shared.limits.clone());
-    let id = host.open(clock.now(), remote, local, shared.login);
+    let id = host.connections.open(clock.now(), remote, local, shared.login);
     let connection = Arc::new(HttpConnection {
         shared,
         id,
@@ -257,7 +257,7 @@ pub(super) async fn serve_until(
         close: Notify::new(),
         is_aborted: AtomicBool::new(false),
     });
-    host.listen(id, Waker::from(connection.clone()));
+    host.connections.listen(id, Waker::from(connection.clone()));
     let mut driver = Driver::new(socket, connection.clone());
     let reason = tokio::select! {
         biased;

@@ -44,7 +44,7 @@ pub(crate) async fn serve(
         response = without_body(response);
     }
     connection.shared.origin_policy.add_cors_headers(origin.as_ref(), response.headers_mut());
-    connection.shared.host.stamp(connection.shared.clock.now(), response.headers_mut());
+    connection.shared.host.views.stamp(connection.shared.clock.now(), response.headers_mut());
     response
 }
 

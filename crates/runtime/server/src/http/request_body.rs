@@ -115,7 +115,8 @@ impl BodyUsage {
 
     fn search(&mut self, bytes: &[u8]) {
         let shared = &self.connection.shared;
-        if self.sender != Sender::Known && shared.host.finds_token(shared.clock.now(), bytes) {
+        if self.sender != Sender::Known && shared.host.views.finds_token(shared.clock.now(), bytes)
+        {
             self.sender = Sender::Known;
             self.connection.has_shown_token.fetch_or(!self.is_forwarded, Ordering::Relaxed);
         }

@@ -149,7 +149,7 @@ impl LongBody {
     fn next_part(&mut self) -> Option<Bytes> {
         let part = self.rest.next()?;
         if part.len() == PART_BYTES {
-            self.host.sent_response_part(self.connection, PART_BYTES);
+            self.host.connections.sent_response_part(self.connection, PART_BYTES);
         }
         Some(part)
     }
@@ -163,7 +163,7 @@ impl StreamBody {
         let now = self.clock.now();
         if let Some(part) = self.rest.next() {
             // The previous part counts as sent, because hyper polls again only when it has sent almost all of its data.
-            self.host.sent_part(now, self.connection, self.id, self.last_part_bytes);
+            self.host.connections.sent_part(now, self.connection, self.id, self.last_part_bytes);
             self.last_part_bytes = part.len();
             return Poll::Ready(Some(Ok(Frame::data(part))));
         }

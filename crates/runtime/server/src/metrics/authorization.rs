@@ -18,7 +18,7 @@ pub(super) fn check(connection: &HttpConnection, headers: &HeaderMap) -> Result<
         return Err(Denial::NoCredential);
     };
     let is_allowed = connection.shared.metrics_access.accepts(token)
-        || connection.shared.host.may_scrape(connection.shared.clock.now(), token);
+        || connection.shared.host.views.may_scrape(connection.shared.clock.now(), token);
     if is_allowed { Ok(()) } else { Err(Denial::TokenInvalid) }
 }
 

@@ -6,7 +6,7 @@ use crate::peer::PeerLog;
 use host::{Gauges, Host, LinkGauge, LinkState};
 
 pub(super) fn write(page: &mut Page, host: &Host, gauges: &Gauges, peer_log: &PeerLog) {
-    let links = host.link_states();
+    let links = host.links.states();
     let linked = page.gauge("trine_peer_linked", "1 if this node has a link to the peer");
     for link in &links {
         linked.add(&[("peer", link.address.as_str())], link.node.is_some());

@@ -40,26 +40,27 @@ pub(crate) async fn run(
     mut phase: watch::Receiver<Phase>,
 ) {
     let (links_changed, waker) = waker::notify_one();
-    peers.host.signals.link.listen(waker);
+    peers.host.links.signal.listen(waker);
     let mut secret_known = Some(secret_known);
     let mut close_senders: BTreeMap<LinkId, oneshot::Sender<()>> = BTreeMap::new();
     let mut tasks = JoinSet::new();
     loop {
         // The peer listener also waits until the node has read its disk. Until then, the node would
         // refuse all other nodes.
-        let may_open = || peers.host.cluster().is_some() && peers.key(KeyName::Cluster).is_some();
+        let may_open =
+            || peers.host.views.cluster().is_some() && peers.key(KeyName::Cluster).is_some();
         if secret_known.is_some() && may_open() {
             let known = secret_known.take().expect("just seen");
             if known.send(()).is_err() {
                 tracing::warn!("no other node can connect to this one: --listen-peer is \"\"");
             }
         }
-        for dial in peers.host.take_dials() {
+        for dial in peers.host.links.take_dials() {
             let (close_sender, close) = oneshot::channel();
             close_senders.insert(dial.link, close_sender);
             spawn_in(&mut tasks, link(peers.clone(), dial, close).in_current_span());
         }
-        for link in peers.host.take_hangups() {
+        for link in peers.host.links.take_hangups() {
             close_senders.remove(&link);
         }
         tokio::select! {
@@ -89,7 +90,7 @@ struct LinkGuard<'a> {
 impl LinkGuard<'_> {
     /// Whether the node at this address has announced that it stops.
     fn has_left(&self) -> bool {
-        let view = self.peers.host.cluster();
+        let view = self.peers.host.views.cluster();
         let mut members = view.iter().flat_map(|view| &view.members);
         members.any(|member| {
             member.peer.as_ref() == Some(self.address) && member.state == membership::State::Left
@@ -162,7 +163,7 @@ async fn serve(peers: &PeerContext, dial: &Dial, was_open: &mut bool) -> PeerErr
     *was_open = true;
     let node = urgent.peer.node;
     peers.host.link_opened(peers.clock.now(), dial.link, urgent.peer, secret);
-    if peers.host.is_link_up(dial.link) {
+    if peers.host.links.is_up(dial.link) {
         peers.peer_log.record_link(&dial.address, node);
     }
     let mut lanes = JoinSet::new();
@@ -194,7 +195,7 @@ async fn connect(
         let mut stream =
             authenticate(peers, (&dial.address, dial.ip), dial.key, purpose, &mut step).await?;
         step = Step::Introduction;
-        let own = peers.host.introduction().ok_or(PeerError::ClosedHere)?;
+        let own = peers.host.views.introduction().ok_or(PeerError::ClosedHere)?;
         introduction::send(&mut stream, &own.encode()).await?;
         let reply = Reply::decode(&introduction::receive(&mut stream).await?)?;
         let secret = reply.result.map_err(PeerError::Refused)?;
@@ -275,12 +276,12 @@ fn host_of(address: &Address) -> &str {
 async fn send_frames(peers: PeerContext, link: LinkId, lane: Lane, stream: Stream) -> PeerError {
     let (source, sink) = split(stream);
     let (frames_ready, waker) = waker::notify_one();
-    peers.host.listen_link(link, lane, waker);
+    peers.host.links.listen_link(link, lane, waker);
     let writer = FrameWriter::new(sink, peers.stall_timeout);
     tokio::select! {
         biased;
         error = receive_statuses(&peers, link, source) => error,
-        error = writer.run(&frames_ready, || peers.host.take_frame(link, lane)) => error,
+        error = writer.run(&frames_ready, || peers.host.links.take_frame(link, lane)) => error,
     }
 }
 

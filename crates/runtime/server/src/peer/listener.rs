@@ -101,7 +101,7 @@ async fn watch_strangers(peers: &PeerContext, address: SocketAddr, phase: watch:
     // If another server already uses the port, no connection can reach this node, so there is nothing to watch.
     let Ok(socket) = TcpListener::bind(address).await else { return };
     let mut accepting = Box::pin(accept(peers.clone(), socket, phase));
-    let are_known = || peers.host.cluster().is_some_and(|view| !view.strangers.is_empty());
+    let are_known = || peers.host.views.cluster().is_some_and(|view| !view.strangers.is_empty());
     for _ in 0..STRANGER_WATCHES_MAX {
         let has_stopped = tokio::time::timeout(STRANGER_WATCH, &mut accepting).await.is_ok();
         if has_stopped || !are_known() {
@@ -249,7 +249,7 @@ async fn authenticate(
         let peer = introduction::receive(&mut stream).await?;
         let peer = Introduction::decode(&peer)
             .map_err(|error| PeerError::InvalidIntroduction(error.to_string()))?;
-        let own = peers.host.introduction().map_or_else(Vec::new, |own| own.encode());
+        let own = peers.host.views.introduction().map_or_else(Vec::new, |own| own.encode());
         let accepted = loop {
             match peers.host.accept(peers.clock.now(), &peer, lane, key) {
                 Err(AcceptError::Undecided) => tokio::time::sleep(UNDECIDED_INTERVAL).await,
@@ -265,7 +265,7 @@ async fn authenticate(
                 return Err(PeerError::Refused(refusal));
             }
         };
-        peers.host.peer_seen_at(peers.clock.now(), &peer, from.ip());
+        peers.host.links.peer_seen_at(peers.clock.now(), &peer, from.ip());
         let secret = match key {
             KeyName::Cluster => Vec::new(),
             // A node with a valid join token receives the cluster secret.
@@ -296,9 +296,9 @@ fn refusal(not_accepted: &AcceptError) -> Refusal {
 /// arrived must still be read.
 async fn send_statuses(peers: &PeerContext, id: InboundId, sink: WriteHalf<Stream>) -> Infallible {
     let (status_ready, waker) = waker::notify_one();
-    peers.host.listen_status(id, waker);
+    peers.host.links.listen_status(id, waker);
     let writer = FrameWriter::new(sink, peers.stall_timeout);
-    let error = writer.run(&status_ready, || peers.host.take_status(id)).await;
+    let error = writer.run(&status_ready, || peers.host.links.take_status(id)).await;
     tracing::debug!(%error, "status could not be sent to a node");
     std::future::pending().await
 }
@@ -306,7 +306,7 @@ async fn send_statuses(peers: &PeerContext, id: InboundId, sink: WriteHalf<Strea
 /// Passes the frames of a connection to `Host` until the connection ends.
 async fn receive_frames(peers: &PeerContext, id: InboundId, source: ReadHalf<Stream>) -> PeerError {
     let (flow_changed, waker) = waker::notify_one();
-    peers.host.listen_inbound(id, waker);
+    peers.host.links.listen_inbound(id, waker);
     let mut reader = FrameReader::new(source, FRAME_BYTES_MAX);
     let mut last_progress = Instant::now();
     let mut progress = || {
@@ -320,7 +320,7 @@ async fn receive_frames(peers: &PeerContext, id: InboundId, source: ReadHalf<Str
     let mut must_check = true;
     loop {
         if must_check {
-            match peers.host.reading(id) {
+            match peers.host.links.reading(id) {
                 Reading::Closed => return PeerError::ClosedHere,
                 Reading::Pause => {
                     flow_changed.notified().await;

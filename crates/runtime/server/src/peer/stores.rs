@@ -96,11 +96,11 @@ async fn introduce(
     to: StoreName,
     step: &mut Step,
 ) -> Result<Stream, PeerError> {
-    let view = peers.host.cluster().ok_or(PeerError::ClosedHere)?;
+    let view = peers.host.views.cluster().ok_or(PeerError::ClosedHere)?;
     let address = view.members.iter().find(|it| it.node == to.node).and_then(|it| it.peer.as_ref());
     let address =
         address.ok_or_else(|| PeerError::Unresolved(io::Error::other("the node is away")))?;
-    let target = (address, peers.host.link_ip(to.node));
+    let target = (address, peers.host.links.ip_of(to.node));
     let mut stream =
         links::authenticate(peers, target, KeyName::Cluster, Purpose::Stores, step).await?;
     *step = Step::Introduction;
@@ -136,7 +136,7 @@ fn accept<'a>(
     let ([from, to, node @ ..], peer) =
         names.split_first_chunk::<10>().ok_or("no stores are named")?;
     let peer = Introduction::decode(peer).map_err(|error| error.to_string())?;
-    let view = peers.host.cluster().ok_or("the node is starting")?;
+    let view = peers.host.views.cluster().ok_or("the node is starting")?;
     view.admits(&peer).map_err(|refusal| refusal.to_string())?;
     let is_here = NodeId(u64::from_be_bytes(*node)) == view.me.node;
     let mailbox = peers.stores.mailbox(*to).filter(|_| is_here).ok_or("the store is not there")?;

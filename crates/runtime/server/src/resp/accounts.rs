@@ -86,9 +86,9 @@ impl Accounts {
 
     fn open(&self, remote: SocketAddr) -> NodeConnection {
         let (host, clock) = (self.host.clone(), self.clock);
-        let id = host.open_for_store(clock.now(), remote, self.address);
+        let id = host.connections.open_for_store(clock.now(), remote, self.address);
         let (changed, waker) = waker::notify_one();
-        host.listen(id, waker);
+        host.connections.listen(id, waker);
         NodeConnection { host, clock, id, changed }
     }
 }
@@ -109,7 +109,7 @@ impl NodeConnection {
     /// Next message of the node. `None` if the node has closed the connection.
     async fn next(&mut self) -> Option<Sending> {
         loop {
-            match self.host.take_sending(self.id) {
+            match self.host.connections.take_sending(self.id) {
                 Some(Sending::Close | Sending::Abort) => return None,
                 Some(sending) => return Some(sending),
                 None => self.changed.notified().await,

@@ -187,7 +187,7 @@ impl BusTask {
 
 /// IP addresses of all nodes, including this one. Names are resolved anew each time.
 async fn node_addresses(host: Arc<Host>) -> Vec<IpAddr> {
-    let Some(view) = host.cluster() else { return Vec::new() };
+    let Some(view) = host.views.cluster() else { return Vec::new() };
     let mut found = Vec::new();
     for address in view.members.iter().filter_map(|member| member.peer.as_ref()) {
         if let Ok(Ok(addresses)) = timeout(SEARCH_INTERVAL, lookup_host(address.as_str())).await {

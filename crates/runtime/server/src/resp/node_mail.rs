@@ -95,7 +95,7 @@ impl NodeMail {
     }
 
     pub(super) fn take(&self) -> Option<store::Input<'static>> {
-        self.host.take_store_mail(self.number)
+        self.host.stores.take(self.number)
     }
 }
 

@@ -30,7 +30,7 @@ pub(crate) fn pass_operator_requests(
                 () = Phase::Stopped.reached(&mut phase) => return,
                 () = requested.notified() => {}
             }
-            for call in host.take_cache_calls() {
+            for call in host.cache_requests.take() {
                 let replies = send(&stores, &call.request);
                 spawn(answer(host.clone(), clock, call, replies));
             }

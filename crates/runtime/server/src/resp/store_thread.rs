@@ -371,7 +371,7 @@ fn create_store(context: &mut StoreContext) -> Option<StoreHost> {
     let setup = Setup {
         facts: context.facts.clone(),
         settings: context.settings.store,
-        output_budget: context.host.output_budget().clone(),
+        output_budget: context.host.views.output_budget().clone(),
         primary_login: context.primary_login.clone(),
         files,
         config: context.config.clone(),

@@ -139,7 +139,7 @@ impl CacheTask {
         if self.is_member {
             return Some(self.context.host.id());
         }
-        self.context.host.cluster()?.cache
+        self.context.host.views.cluster()?.cache
     }
 
     fn other_owner(&self) -> Option<NodeId> {
@@ -206,7 +206,7 @@ impl CacheTask {
         if let Some(peers) = &self.peers {
             peers.stores.register(number, thread.mailbox.clone());
             let waker = Waker::from(Arc::new(thread.mailbox.clone()));
-            host.listen_store(number, waker.clone());
+            host.stores.listen(number, waker.clone());
             // An order may have come before.
             waker.wake();
         }
@@ -247,7 +247,7 @@ impl CacheTask {
         if self.context.state.send_replace(CacheState::Closed) != CacheState::Closed {
             tracing::warn!(
                 address = %self.address,
-                owner = self.context.host.names().of(owner),
+                owner = self.context.host.views.names().of(owner),
                 "cache port closed: another node runs the cache of this cluster, and two caches would have different keys. \
                  Connect clients to that node, or restart it without --cache-cluster to move the cache here"
             );

@@ -59,7 +59,7 @@ impl RunningServer {
             let context = self.store_context(number, address.port(), settings, tls, permits);
             let (state, metrics) = (context.state.subscribe(), context.metrics.clone());
             let bus = settings.cache.bus.of_store(number);
-            let peers = self.host.has_stores().then(|| peers.clone());
+            let peers = self.host.stores.are_announced().then(|| peers.clone());
             let (task, access) = CacheTask::new(
                 number,
                 listener,

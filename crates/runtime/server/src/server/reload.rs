@@ -72,7 +72,7 @@ impl Reloader {
             let needs_reconnect = result.as_ref().is_ok_and(live::needs_reconnect);
             self.host.reloaded(self.clock.now(), &result.map_err(Into::into));
             if needs_reconnect {
-                let (clients, rng) = (self.host.transports(), &mut self.rng);
+                let (clients, rng) = (self.host.connections.transports(), &mut self.rng);
                 tokio::select! {
                     biased;
                     () = Phase::Draining.reached(&mut phase) => return,
@@ -104,7 +104,7 @@ impl Reloader {
         if let Some(source) = source.filter(|_| reloaded.applied.contains(&"log.level")) {
             (source.set_log_level)(self.settings.log_level);
         }
-        self.host.set_auth(self.settings.auth == Auth::On);
+        self.host.views.set_auth(self.settings.auth == Auth::On);
         let new = StoreSettings::of(&self.settings);
         self.store_settings.send_if_modified(|current| std::mem::replace(current, new) != new);
         self.shared.send_modify(|shared| *shared = shared.clone().with_settings(&self.settings));

@@ -45,7 +45,7 @@ impl RunningServer {
         let deadline = Instant::now() + self.stop_timeout;
         self.end_tasks_and_threads(deadline).instrument(span).await;
         // Connections and `Host` refer to each other, so both would stay in memory. Nobody learns of this any more.
-        for connection in host.transports() {
+        for connection in host.connections.transports() {
             host.close(clock.now(), connection, "the node was killed");
         }
     }
@@ -65,7 +65,7 @@ impl RunningServer {
             }
         };
         if tokio::time::timeout_at(start + clients_timeout, listeners_end).await.is_err() {
-            let count = self.host.connections_open();
+            let count = self.host.connections.clients_count();
             tracing::warn!(count, "stop timeout reached: closing the remaining connections");
         }
         self.leave(start + self.stop_timeout.mul_f32(0.8)).await;
@@ -101,7 +101,7 @@ impl RunningServer {
         let left = async {
             loop {
                 let changed = self.state_changed.notified();
-                if self.host.has_left() || self.host.halted().is_some() {
+                if self.host.lifecycle.has_left() || self.host.lifecycle.halted().is_some() {
                     return;
                 }
                 changed.await;

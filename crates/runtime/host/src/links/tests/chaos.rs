@@ -54,7 +54,7 @@ fn survive(seed: u64) -> u64 {
         events.push(disturb(&mut net, &mut rng));
         for _ in 0..rng.below(4) {
             let machine = rng.below(3) as usize;
-            if net.machines[machine].running.is_some() && net.host(machine).is_ready() {
+            if net.machines[machine].running.is_some() && net.host(machine).lifecycle.is_ready() {
                 net.try_publish(
                     machine,
                     &format!("d{}", rng.below(40)),
@@ -74,7 +74,7 @@ fn survive(seed: u64) -> u64 {
     }
     events.push("all is well".to_owned());
     net.run_until(&format!("seed {seed}: all serve after {events:?}"), |net| {
-        (0..3).all(|machine| net.host(machine).is_ready())
+        (0..3).all(|machine| net.host(machine).lifecycle.is_ready())
     });
     net.run_until(&format!("seed {seed}: writes are accepted after {events:?}"), |net| {
         net.ask(0, "POST", "/nacos/v1/cs/configs?dataId=last&group=g&content=one").0 == 200

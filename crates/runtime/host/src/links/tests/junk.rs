@@ -56,11 +56,11 @@ fn damaged(frame: &Bytes, rng: &mut Rng) -> Bytes {
 /// Connects this peer to a running host. If the host has halted because of a valid-looking message, it is restarted
 /// with its original disk.
 fn connect(net: &mut Net, disk: &SimDisk, peer: &Introduction) -> (Arc<Host>, InboundId) {
-    if net.host(1).halted().is_some() {
+    if net.host(1).lifecycle.halted().is_some() {
         net.crash(1);
         net.machines[1].disk = disk.copy();
         net.start(1);
-        net.run_until("it runs", |net| net.host(1).introduction().is_some());
+        net.run_until("it runs", |net| net.host(1).views.introduction().is_some());
     }
     let host = net.host(1).clone();
     let inbound =
@@ -71,23 +71,23 @@ fn connect(net: &mut Net, disk: &SimDisk, peer: &Introduction) -> (Arc<Host>, In
 #[test]
 fn mutated_frames_close_at_most_the_connection() {
     let (mut net, frames) = real_frames();
-    let peer = net.host(0).introduction().expect("it runs");
+    let peer = net.host(0).views.introduction().expect("it runs");
     net.isolate(1);
     let mut rng = Rng::from_seed([1; 32]);
     net.crash(1);
     let disk = net.machines[1].disk.copy();
     net.start(1);
-    net.run_until("it runs", |net| net.host(1).introduction().is_some());
+    net.run_until("it runs", |net| net.host(1).views.introduction().is_some());
     let (mut host, mut inbound) = connect(&mut net, &disk, &peer);
     let mut refused = 0;
     for _ in 0..FRAMES {
         let frame = damaged(&frames[rng.below(frames.len() as u64) as usize], &mut rng);
         let accepted = host.peer_frame(net.now, inbound, frame.clone());
         refused += usize::from(accepted.is_err());
-        if let Some(halt) = host.halted() {
+        if let Some(halt) = host.lifecycle.halted() {
             assert!(!halt.reason.starts_with("broken invariant"), "{halt:?} after {frame:?}");
         }
-        if accepted.is_err() || host.halted().is_some() {
+        if accepted.is_err() || host.lifecycle.halted().is_some() {
             (host, inbound) = connect(&mut net, &disk, &peer);
         }
         if rng.below(200) == 0 {

@@ -1,7 +1,7 @@
 //! Disks that are low on space, but not yet full.
 
 use super::net::Net;
-use crate::{disk::RECLAIM_INTERVAL_FULL, mutex::lock};
+use crate::{disk::RECLAIM_INTERVAL_FULL, timers::Timer};
 use base::Duration;
 
 const LOW: u64 = 1 << 20;
@@ -22,7 +22,7 @@ fn assert_alarms(net: &mut Net, expected: [bool; 3]) {
     for (machine, is_raised) in expected.into_iter().enumerate() {
         let host = net.host(machine);
         assert_eq!(host.gauges(net.now).disk_full, is_raised);
-        assert_eq!(lock(&host.disk_jobs).must_urge_reclaim(), is_raised);
+        assert_eq!(host.disk.must_urge_reclaim(), is_raised);
     }
     let (_, warnings) = net.ask(0, "GET", "/v1/warnings");
     assert_eq!(warnings.contains("disk-full"), expected[0], "{warnings}");
@@ -54,8 +54,9 @@ fn low_quorum_warns_and_reclaims_until_it_has_space() {
 
     set_available(&mut net, [LOW, LOW, CAPACITY]);
     assert_alarms(&mut net, [true, true, false]);
-    let reclaim = lock(&net.host(0).timers).reclaim.expect("the host runs");
-    assert!(reclaim <= net.now.instant.after(RECLAIM_INTERVAL_FULL));
+    assert!(
+        net.host(0).timers.is_due(Timer::Reclaim, net.now.instant.after(RECLAIM_INTERVAL_FULL))
+    );
     for machine in 0..3 {
         assert_eq!(net.ask_with(machine, "PUT", "/v1/configs/a", "2".to_owned()).0, 507);
     }

@@ -216,7 +216,7 @@ impl Net {
             self.now = self.now.after(STEP);
             for machine in 0..self.machines.len() {
                 if let Some((host, _)) = &self.machines[machine].running
-                    && host.deadline().is_some_and(|at| at <= self.now.instant)
+                    && host.timers.deadline().is_some_and(|at| at <= self.now.instant)
                 {
                     host.wake(self.now);
                 }
@@ -235,14 +235,16 @@ impl Net {
         }
         let states: Vec<_> = (0..self.machines.len())
             .filter(|machine| self.machines[*machine].running.is_some())
-            .map(|machine| (self.host(machine).halted(), self.host(machine).link_states()))
+            .map(|machine| {
+                (self.host(machine).lifecycle.halted(), self.host(machine).links.states())
+            })
             .collect();
         panic!("not within a minute: {what}; {states:#?}");
     }
 
     pub(crate) fn run_until_ready(&mut self) {
         self.run_until("all serve", |net| {
-            (0..net.machines.len()).all(|machine| net.host(machine).is_ready())
+            (0..net.machines.len()).all(|machine| net.host(machine).lifecycle.is_ready())
         });
     }
 
@@ -265,19 +267,18 @@ impl Net {
         let now = self.now;
         let Some((host, workers)) = &mut self.machines[machine].running else { return };
         let host = host.clone();
-        let take =
-            |lane| Some((lane, host.take_disk_jobs(lane))).filter(|(_, jobs)| !jobs.is_empty());
+        let take = |lane| Some((lane, host.disk.take(lane))).filter(|(_, jobs)| !jobs.is_empty());
         while let Some((lane, jobs)) = DiskLane::ALL.into_iter().find_map(take) {
             host.disk_done(now, lane, workers.run(lane, jobs));
         }
-        while let Some(work) = host.take_work() {
+        while let Some(work) = host.work.take() {
             host.work_done(now, work.run());
         }
-        for dial in host.take_dials() {
+        for dial in host.links.take_dials() {
             let to = (0..self.machines.len()).find(|to| address(*to) == dial.address);
             self.connect(machine, to, dial.link, dial.key);
         }
-        for link in host.take_hangups() {
+        for link in host.links.take_hangups() {
             self.close(machine, link, false);
         }
     }
@@ -294,8 +295,9 @@ impl Net {
             return dialer.link_closed(now, link, "nobody answers".to_owned());
         };
         let acceptor = self.host(to).clone();
-        let (mine, theirs) = (dialer.peer_key(now, key), acceptor.peer_key(now, key));
-        let (Some(me), Some(other)) = (dialer.introduction(), acceptor.introduction()) else {
+        let (mine, theirs) = (dialer.links.peer_key(now, key), acceptor.links.peer_key(now, key));
+        let (Some(me), Some(other)) = (dialer.views.introduction(), acceptor.views.introduction())
+        else {
             return dialer.link_closed(now, link, "not there yet".to_owned());
         };
         assert!(mine.is_some() && mine == theirs, "both know the key");
@@ -303,7 +305,7 @@ impl Net {
             [Ok(urgent), Ok(bulk)] => {
                 self.pipes.insert((from, link), Pipe { from, to, inbounds: [urgent, bulk] });
                 let by_token = matches!(key, KeyName::Token(_));
-                let welcome = by_token.then(|| acceptor.peer_key(now, KeyName::Cluster));
+                let welcome = by_token.then(|| acceptor.links.peer_key(now, KeyName::Cluster));
                 dialer.link_opened(now, link, other, welcome.flatten());
             }
             [Err(AcceptError::Refused(why)), _] => dialer.link_refused(now, link, why),
@@ -326,12 +328,12 @@ impl Net {
                     break;
                 }
                 let (to, inbound) = (self.host(pipe.to).clone(), pipe.inbounds[at]);
-                match to.reading(inbound) {
+                match to.links.reading(inbound) {
                     Reading::Go => {}
                     Reading::Pause => break,
                     Reading::Closed => return self.close(from, link, true),
                 }
-                let Some(frame) = self.host(from).take_frame(link, lane) else { break };
+                let Some(frame) = self.host(from).links.take_frame(link, lane) else { break };
                 *frames += 1;
                 self.kept.iter_mut().for_each(|kept| kept.push(frame.clone()));
                 if to.peer_frame(now, inbound, frame).is_err() {
@@ -345,7 +347,7 @@ impl Net {
     pub(crate) fn inject(&mut self, from: usize, to: usize, frame: Bytes) -> Option<String> {
         let (host, inbound) = self.inbound(from, to);
         let bad = host.peer_frame(self.now, inbound, frame).err()?;
-        assert_eq!(host.reading(inbound), Reading::Closed);
+        assert_eq!(host.links.reading(inbound), Reading::Closed);
         let mut links = self.pipes.iter();
         let ended = links.find(|(_, pipe)| pipe.inbounds[1] == inbound && pipe.to == to);
         let (&(from, link), _) = ended.expect("just used");
@@ -394,7 +396,7 @@ impl Net {
         let host = self.host(machine).clone();
         let local = ([10, 0, 0, 1], 8848).into();
         let remote = ([10, 0, 1, 1], 40_000).into();
-        let connection = host.open(self.now, remote, local, Login::Open);
+        let connection = host.connections.open(self.now, remote, local, Login::Open);
         let request = http::Request::builder()
             .method(method)
             .uri(uri)
@@ -404,7 +406,7 @@ impl Net {
         host.deliver(self.now, connection, Arrival::Http { call, forwarded: None, request });
         let mut answer = None;
         self.run_until(&format!("{method} {uri} is answered"), |_| {
-            while let Some(sending) = host.take_sending(connection) {
+            while let Some(sending) = host.connections.take_sending(connection) {
                 if let Sending::Http { response, .. } = sending {
                     let text = String::from_utf8_lossy(response.body()).into_owned();
                     answer = Some((response.status().as_u16(), text));
@@ -428,7 +430,8 @@ impl Net {
         let call = CallId(self.calls);
         let host = self.host(machine).clone();
         let local = ([10, 0, 0, 1], 8848).into();
-        let connection = host.open(self.now, ([10, 0, 1, 1], 40_000).into(), local, Login::Open);
+        let connection =
+            host.connections.open(self.now, ([10, 0, 1, 1], 40_000).into(), local, Login::Open);
         let request = http::Request::builder()
             .method("POST")
             .uri(format!("/nacos/v1/cs/configs?dataId={data_id}&group=g"))

@@ -1,7 +1,7 @@
 //! Behavior of a cluster as seen by clients of several nodes.
 
 use super::net::Net;
-use crate::{AcceptError, Flow, Reading, mutex::lock};
+use crate::{AcceptError, Flow, Reading};
 use base::{Duration, Lane};
 use std::{
     sync::{
@@ -58,7 +58,7 @@ fn restarted_node_receives_missed_writes() {
     net.publish(there, "a", "two");
     net.run(Duration::from_secs(1));
     net.start(away);
-    net.run_until("it serves again", |net| net.host(away).is_ready());
+    net.run_until("it serves again", |net| net.host(away).lifecycle.is_ready());
     net.run_until("it has it", |net| net.config(away, "a").as_deref() == Some("two"));
     assert!((0..3).all(|other| other == away || net.are_linked(other, away)));
 }
@@ -120,14 +120,14 @@ fn fourth_node_joins_with_a_token() {
     let mut net = Net::fresh(3);
     net.run_until_ready();
     net.publish(1, "a", "five");
-    let cluster = net.host(0).introduction().expect("it runs").cluster;
-    assert!((1..3).all(|m| net.host(m).introduction().expect("it runs").cluster == cluster));
+    let cluster = net.host(0).views.introduction().expect("it runs").cluster;
+    assert!((1..3).all(|m| net.host(m).views.introduction().expect("it runs").cluster == cluster));
     // The request is passed directly to the node, without an edge.
     let (node, boot) = (base::NodeId(0), base::HybridTime(0));
     let from = base::ConnectionId { node, boot, counter: 7 };
     let make = membership::Request::MakeToken { ttl: Duration::from_secs(3600), reusable: false };
     let (id, request) = (base::RequestId(1), edge::Request::Cluster(make));
-    net.host(0).push_input(node::Input::Request {
+    net.host(0).lanes.push(node::Input::Request {
         from,
         id,
         request,
@@ -142,12 +142,12 @@ fn fourth_node_joins_with_a_token() {
     });
     let (id, key) = token.expect("just seen");
     let fourth = net.add(membership::JoinToken { id, key });
-    net.run_until("the fourth one serves", |net| net.host(fourth).is_ready());
+    net.run_until("the fourth one serves", |net| net.host(fourth).lifecycle.is_ready());
     assert_eq!(net.config(fourth, "a").as_deref(), Some("five"));
     net.run_until("all dial it", |net| (0..3).all(|other| net.are_linked(other, fourth)));
     // The token admits one node. Other nodes are rejected, but the admitted one can use it again until the token is
     // deleted.
-    let mut stranger = net.host(fourth).introduction().expect("it runs");
+    let mut stranger = net.host(fourth).views.introduction().expect("it runs");
     stranger.node = base::NodeId(stranger.node.0 + 1);
     let token = crate::KeyName::Token(id);
     let accepted = net.host(0).accept(net.now, &stranger, Lane::Urgent, token);
@@ -156,7 +156,7 @@ fn fourth_node_joins_with_a_token() {
     net.crash(fourth);
     net.forget_token(fourth);
     net.start(fourth);
-    net.run_until("it serves again", |net| net.host(fourth).is_ready());
+    net.run_until("it serves again", |net| net.host(fourth).lifecycle.is_ready());
 }
 
 #[test]
@@ -167,15 +167,15 @@ fn removed_node_halts() {
     let from = base::ConnectionId { node, boot, counter: 7 };
     let remove = membership::Request::Remove { node: net.host(removed).id(), forced: false };
     let (id, request) = (base::RequestId(1), edge::Request::Cluster(remove));
-    net.host(leader).push_input(node::Input::Request {
+    net.host(leader).lanes.push(node::Input::Request {
         from,
         id,
         request,
         authorization: None,
         audit: None,
     });
-    net.run_until("it stops", |net| net.host(removed).halted().is_some());
-    let halt = net.host(removed).halted().expect("just seen");
+    net.run_until("it stops", |net| net.host(removed).lifecycle.halted().is_some());
+    let halt = net.host(removed).lifecycle.halted().expect("just seen");
     assert!(halt.reason.contains("was removed from the cluster for good"), "{halt:?}");
     assert_eq!(halt.kind, node::HaltKind::Removed);
     net.publish(leader, "a", "without it");
@@ -202,19 +202,19 @@ fn overloaded_node_pauses_reading_from_peers() {
         payload: node::PeerPayload::Proposal(message),
     };
     let frame = super::super::frame::of_message(&message);
-    let busy = lock(&host.node);
+    let busy = host.driver.hold();
     let mut accepted = 0;
     while host.peer_frame(net.now, inbound, frame.clone()) == Ok(Flow::Go) {
         accepted += 1;
         assert!(accepted < 2 * crate::PEERS_LEN_MAX, "it never ends");
     }
-    host.listen_inbound(inbound, woken.clone().into());
-    assert_eq!(host.reading(inbound), Reading::Pause);
+    host.links.listen_inbound(inbound, woken.clone().into());
+    assert_eq!(host.links.reading(inbound), Reading::Pause);
     drop(busy);
     assert_eq!(woken.0.load(Ordering::Relaxed), 0);
     host.wake(net.now);
     assert!(woken.0.load(Ordering::Relaxed) > 0);
-    assert_eq!(host.reading(inbound), Reading::Go);
+    assert_eq!(host.links.reading(inbound), Reading::Go);
     net.publish(1, "a", "six");
 }
 
@@ -222,9 +222,12 @@ fn overloaded_node_pauses_reading_from_peers() {
 fn new_peer_connection_replaces_former_one() {
     let net = three();
     let (host, replaced) = net.inbound(0, 1);
-    let mut peer = net.host(0).introduction().expect("it runs");
+    let mut peer = net.host(0).views.introduction().expect("it runs");
     let later = host.accept(net.now, &peer, Lane::Bulk, crate::KeyName::Cluster).expect("a member");
-    assert_eq!((host.reading(replaced), host.reading(later)), (Reading::Closed, Reading::Go));
+    assert_eq!(
+        (host.links.reading(replaced), host.links.reading(later)),
+        (Reading::Closed, Reading::Go)
+    );
     let refused = |peer: &membership::Introduction| {
         host.accept(net.now, peer, Lane::Bulk, crate::KeyName::Cluster)
     };
@@ -232,9 +235,9 @@ fn new_peer_connection_replaces_former_one() {
     let other = AcceptError::Refused(membership::LinkRefusal::OtherCluster);
     assert_eq!(refused(&peer), Err(other));
     let itself = AcceptError::Refused(membership::LinkRefusal::Itself);
-    assert_eq!(refused(&host.introduction().expect("it runs")), Err(itself));
+    assert_eq!(refused(&host.views.introduction().expect("it runs")), Err(itself));
     assert_eq!(host.counters.links.counts().not_accepted, 2);
-    assert_eq!(host.reading(later), Reading::Go);
+    assert_eq!(host.links.reading(later), Reading::Go);
 }
 
 #[test]
@@ -242,7 +245,7 @@ fn leaving_leader_transfers_leadership() {
     let mut net = three();
     let leader = net.leader().expect("somebody leads");
     net.host(leader).leave(net.now);
-    net.run_until("it has left", |net| net.host(leader).has_left());
+    net.run_until("it has left", |net| net.host(leader).lifecycle.has_left());
     assert!((0..3).any(|m| m != leader && net.host(m).gauges(net.now).leads));
 }
 
@@ -271,9 +274,9 @@ fn halted_node_closes_its_links() {
         crate::DiskLane::Log,
         vec![crate::DiskDone::Failed("pulled".to_owned())],
     );
-    assert!(host.halted().is_some());
-    assert_eq!(host.reading(inbound), Reading::Closed);
+    assert!(host.lifecycle.halted().is_some());
+    assert_eq!(host.links.reading(inbound), Reading::Closed);
     net.run(Duration::from_secs(1));
     assert!(!net.are_linked(1, 0) && !net.are_linked(0, 1) && net.are_linked(0, 2));
-    assert_eq!(host.deadline(), None);
+    assert_eq!(host.timers.deadline(), None);
 }

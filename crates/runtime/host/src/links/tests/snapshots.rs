@@ -27,7 +27,9 @@ fn far_behind() -> (Net, usize) {
     });
     let mut net = Net::of_disks(disks.iter().map(SimDisk::copy).collect(), LOG_BYTES_MAX);
     (0..3).filter(|machine| *machine != AWAY).for_each(|machine| net.start(machine));
-    net.run_until("two of three serve", |net| net.host(0).is_ready() && net.host(1).is_ready());
+    net.run_until("two of three serve", |net| {
+        net.host(0).lifecycle.is_ready() && net.host(1).lifecycle.is_ready()
+    });
     (net, AWAY)
 }
 
@@ -38,7 +40,7 @@ fn has_all(net: &mut Net, machine: usize) -> bool {
 }
 
 fn is_receiving(net: &Net, machine: usize) -> bool {
-    lock(&net.host(machine).links).incoming.is_some()
+    lock(&net.host(machine).links.table).incoming.is_some()
 }
 
 #[test]
@@ -46,14 +48,14 @@ fn lagging_node_receives_snapshot_over_links() {
     let (mut net, away) = far_behind();
     net.start(away);
     net.run_until("a snapshot was sent", |net| net.snapshots_sent() > 0);
-    net.run_until("it serves", |net| net.host(away).is_ready());
+    net.run_until("it serves", |net| net.host(away).lifecycle.is_ready());
     assert!(has_all(&mut net, away));
     net.publish(away, "after", "it");
     assert_eq!(net.config(away, "after").as_deref(), Some("it"));
     // The installed snapshot is on disk.
     net.crash(away);
     net.start(away);
-    net.run_until("it serves again", |net| net.host(away).is_ready());
+    net.run_until("it serves again", |net| net.host(away).lifecycle.is_ready());
     assert!(has_all(&mut net, away));
     assert_eq!(net.snapshots_sent(), 1);
 }
@@ -69,7 +71,7 @@ fn interrupted_snapshot_transfer_restarts() {
     net.run(Duration::from_millis(500));
     net.heal();
     net.step_frames_max = usize::MAX;
-    net.run_until("it serves", |net| net.host(away).is_ready());
+    net.run_until("it serves", |net| net.host(away).lifecycle.is_ready());
     assert!(has_all(&mut net, away));
     let failed: u64 = (0..3).map(|m| net.host(m).counters.links.counts().snapshots_failed).sum();
     assert!(failed > 0);
@@ -85,7 +87,7 @@ fn snapshot_receiver_recovers_from_crash() {
         net.run(Duration::from_millis(ms));
         net.crash(away);
         net.start(away);
-        net.run_until("it serves", |net| net.host(away).is_ready());
+        net.run_until("it serves", |net| net.host(away).lifecycle.is_ready());
         assert!(has_all(&mut net, away), "crashed after {ms} ms");
     }
 }

@@ -44,7 +44,9 @@ impl Loop {
                 // These fail only when the server stops, or when the operator has given up.
                 Output::Account(request) => drop(self.requests.accounts.send(request)),
                 Output::Migrate(request) => drop(self.requests.migrations.send(request)),
-                Output::Audit(it) => self.context.host.audit_store(self.context.clock.now(), it),
+                Output::Audit(it) => {
+                    self.context.host.auditor.record_store(self.context.clock.now(), it)
+                }
                 Output::Node(mail) => {
                     if let Some(node) = &self.context.node {
                         node.send(mail);

@@ -28,7 +28,7 @@ impl Loop {
             }
         }
         overdue.into_iter().for_each(|client| self.close(client));
-        for client in edge::slowest(self.context.host.output_budget(), holders) {
+        for client in edge::slowest(self.context.host.views.output_budget(), holders) {
             self.context.host.counters.reject(host::limits::PUSH_BYTES_ALL);
             self.close(client);
         }

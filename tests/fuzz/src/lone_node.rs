@@ -5,7 +5,7 @@ use base::{
     Rng, Row,
 };
 use edge::{Reply, Request};
-use membership::{Address, Identity};
+use membership::{Address, ClusterId, Founder, Identity};
 use node::{DiskJob, Input, Node, Output, Recovered, Settings};
 
 const ID: NodeId = NodeId(1);
@@ -29,12 +29,12 @@ impl LoneNode {
     /// Starts a node with recovered data, and waits until it is ready or has halted.
     #[must_use]
     pub fn start(log: RecoveredLog, rows: Vec<Row>) -> Self {
-        // Same record that a node writes when it starts as a cluster of its own.
-        let identity = Identity::decode(&[&[1], &ID.0.to_be_bytes()[..]].concat());
-        let identity = identity.expect("a record of version 1");
+        let cluster = ClusterId::of_founders(&[Founder { node: ID, address: None }]);
+        let identity = Identity::fresh(ID).alone_in(cluster);
         let address = Address::new("10.0.0.2:7848").expect("plain text");
         let settings = Settings {
             cluster: membership::Settings::alone(identity, address),
+            has_cache_writes: false,
             journal_bytes_max: 1 << 20,
             log_bytes_max: host::LOG_BYTES_MAX,
             proposals_max: node::PROPOSALS_MAX,

@@ -24,8 +24,8 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "lease-from-start-of-turn",
         edits: &[Edit {
             file: "crates/cache/store/src/host/replies.rs",
-            text: "store.has_write_lease(now)",
-            replacement: "store.has_write_lease(store.state.now.instant)",
+            text: "store.may_acknowledge(now)",
+            replacement: "store.may_acknowledge(store.state.now.instant)",
         }],
         test: SUSPENSION,
         finding: "one writer:",
@@ -34,7 +34,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "held-reply-needs-no-lease",
         edits: &[Edit {
             file: "crates/cache/store/src/host/replies.rs",
-            text: " || reply.confirms_write && !has_lease",
+            text: " || reply.confirms_write && !may_acknowledge",
             replacement: "",
         }],
         test: SUSPENSION,
@@ -43,7 +43,7 @@ pub const MUTATIONS: &[Mutation] = &[
     Mutation {
         name: "replica-keeps-slot-map",
         edits: &[Edit {
-            file: "crates/cache/store/src/cluster/orders.rs",
+            file: "crates/cache/store/src/cluster/bus_orders.rs",
             text: "view.number > it.view.number",
             replacement: "view.number > it.view.number && it.view.map.primary.is_none()",
         }],
@@ -63,7 +63,7 @@ pub const MUTATIONS: &[Mutation] = &[
     Mutation {
         name: "promotion-lost",
         edits: &[Edit {
-            file: "crates/cache/store/src/cluster/orders.rs",
+            file: "crates/cache/store/src/cluster/bus_orders.rs",
             text: "BusOrder::Lead => self.state.assign_role(Assignment::Primary),",
             replacement: "BusOrder::Lead => {}",
         }],
@@ -73,7 +73,7 @@ pub const MUTATIONS: &[Mutation] = &[
     Mutation {
         name: "demotion-lost",
         edits: &[Edit {
-            file: "crates/cache/store/src/cluster/orders.rs",
+            file: "crates/cache/store/src/cluster/bus_orders.rs",
             text: "self.state.assign_role(Assignment::replica_of(address));",
             replacement: "if self.state.keyspace.len() == 0 { self.state.assign_role(Assignment::replica_of(address)); }",
         }],

@@ -10,6 +10,7 @@
 
 mod bus;
 mod bus_host;
+mod bus_orders;
 mod last_copy;
 mod lease;
 mod linearizable;
@@ -20,7 +21,6 @@ mod member;
 mod mode;
 mod move_request;
 mod moves;
-mod orders;
 mod outbox;
 mod redirect;
 mod settings;
@@ -32,8 +32,8 @@ mod traffic;
 
 pub use bus::{ClusterBus, ClusterView};
 pub use bus_host::{BusHost, BusInput, BusNotice, BusOutput, BusRefusal, SEARCH_INTERVAL};
+pub use bus_orders::BusOrder;
 pub use member::{Membership, PreferredEndpoint};
-pub use orders::BusOrder;
 pub use traffic::LinkTraffic;
 
 pub(crate) use linearizable::may_commit_expiry;

@@ -295,6 +295,11 @@ impl StoreHost {
         self.files.check_invariants();
         self.replies.check_invariants();
         let state = &self.store.state;
+        assert_eq!(
+            state.keyspace.is_replica,
+            state.role.is_replica(),
+            "only a primary expires and evicts keys"
+        );
         state.cluster.check_invariants(&state.role, state.position());
         if self.phase == Phase::Idle {
             assert!(!self.replies.has_next(), "released replies leave within their turn");

@@ -111,7 +111,7 @@ impl Store {
         if self.state.role.lacks_replica() {
             return Err("writes wait for a replica, and none is in sync".to_owned());
         }
-        if !self.has_write_lease(self.state.now.instant) {
+        if !self.may_acknowledge(self.state.now.instant) {
             return Err("the store has no write lease: most voters have not answered it".to_owned());
         }
         Ok(())

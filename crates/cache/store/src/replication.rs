@@ -16,7 +16,7 @@
 mod backlog;
 mod delivery;
 mod durable;
-mod failover;
+mod failover_command;
 mod guards;
 mod info;
 mod key_events;
@@ -28,7 +28,7 @@ mod stream_ids;
 mod transfer;
 
 pub(crate) use durable::{LogProgress, LogStage};
-pub(crate) use failover::{Failover, FailoverStep};
+pub(crate) use failover_command::{Failover, FailoverStep};
 pub(crate) use key_events::KEY_EVENTS;
 pub use link::LinkRequest;
 pub(crate) use link::{Link, LinkStatus, PrimaryAddress, Upstream};

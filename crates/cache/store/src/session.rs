@@ -249,7 +249,7 @@ impl Session {
             && !state.scripts.is_busy()
             && state.monitors.is_empty()
             && !state.refuses_commands()
-            && state.cluster.serves(self, command, at, &state.role, &state.keyspace)
+            && state.cluster.admit_fast(self, command, at, &state.role, &state.keyspace)
         {
             self.last_command = command.name;
             let started = state.timing.begin(command, args.len());

@@ -337,16 +337,16 @@ impl Store {
 
     /// Ends the writes of a turn, and returns the clients that have written. Without a lease, another store may have taken over
     /// the slots, so these clients are disconnected without a reply.
-    pub fn confirm_writes(&mut self, has_lease: bool) -> Vec<ClientId> {
+    pub fn confirm_writes(&mut self, may_acknowledge: bool) -> Vec<ClientId> {
         let writers = self.state.cluster.take_writers(&self.state.scripts);
-        if !writers.is_empty() && !has_lease {
+        if !writers.is_empty() && !may_acknowledge {
             self.output.drop_replies(&writers);
         }
         writers
     }
 
     /// Whether the store may still acknowledge writes that it has already run.
-    pub fn has_write_lease(&self, now: Instant) -> bool {
+    pub fn may_acknowledge(&self, now: Instant) -> bool {
         self.state.cluster.has_lease(now) && !self.state.role.lacks_replica()
     }
 

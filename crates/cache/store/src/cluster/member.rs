@@ -269,7 +269,7 @@ impl Member {
 
     /// Fast check whether this store can run a command. It succeeds if the command has one key, and this store serves the
     /// key's slot. A write also needs a valid write lease. If the result is false, the caller does the full check.
-    pub fn serves(
+    pub fn admit_fast(
         &mut self,
         client: ClientId,
         command: &Command,

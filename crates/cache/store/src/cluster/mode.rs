@@ -144,6 +144,9 @@ impl Cluster {
             Some(shard) => shard.check_invariants(role, position),
             None => assert!(role.leading().is_none(), "only the node grants the lease of a shard"),
         }
+        if self.shard().is_some() && role.leading().is_none() {
+            assert!(!self.has_lease(Instant::START), "a lease ends with its role");
+        }
         if let Some(switcher) = self.switcher() {
             switcher.check_invariants(self.shard().is_some());
         }
@@ -188,9 +191,10 @@ impl Cluster {
 
 /// Commands on keys, and their replies.
 impl Cluster {
-    /// Whether a command can use the fast path. If not, the caller does the full check of [`Session::check_slot`].
+    /// Whether a command can use the fast path, which records its client as a writer if it writes. If not,
+    /// the caller does the full check of [`Session::check_slot`].
     #[inline]
-    pub fn serves(
+    pub fn admit_fast(
         &mut self,
         session: &Session,
         command: &Command,
@@ -201,7 +205,7 @@ impl Cluster {
         let Some(member) = &mut self.member else { return true };
         session.asking != Asking::Next
             && (session.caller.database == Database::FIRST || member.is_standalone)
-            && member.serves(session.caller.client, command, at, role, keyspace.now().instant)
+            && member.admit_fast(session.caller.client, command, at, role, keyspace.now().instant)
     }
 
     /// Whether this store has all keys of a slot, and no other store can change them.
@@ -257,12 +261,17 @@ impl Cluster {
     }
 
     /// The barrier after this turn. With a bus it counts `CLUSTER` commands, and otherwise the bytes of the stream.
-    pub fn barrier(&self, has_lease: bool, role: &RoleState, replication: &Replication) -> Barrier {
+    pub fn barrier(
+        &self,
+        may_acknowledge: bool,
+        role: &RoleState,
+        replication: &Replication,
+    ) -> Barrier {
         match self.authority() {
             None => Barrier::default(),
             Some(Authority::Bus(manual)) => manual.barrier(),
-            // Without a lease, the waiting writes end with an unknown outcome.
-            Some(Authority::Node(_)) if !has_lease || !role.awaits_replicas() => {
+            // Nothing is left to wait for. If it may not acknowledge, `Replies::decide` closes the writers' connections.
+            Some(Authority::Node(_)) if !may_acknowledge || !role.awaits_replicas() => {
                 Barrier { needed: 0, reached: u64::MAX }
             }
             Some(Authority::Node(_)) => {

@@ -119,7 +119,12 @@ fn accept_offset(context: &mut Context<'_, '_>, number: usize) -> Result<(), Com
     let durable = context.integer(number + 2).ok().filter(|_| context.is_word(number + 1, "fack"));
     let now = context.state.now.instant;
     let durable = durable.and_then(|offset| u64::try_from(offset).ok());
-    context.state.replication.confirm(context.session.caller.client, offset, durable, now);
+    context.state.replication.note_replica_offset(
+        context.session.caller.client,
+        offset,
+        durable,
+        now,
+    );
     Ok(())
 }
 

@@ -136,7 +136,7 @@ struct Progress {
     now: Instant,
     disk: Durability,
     barrier: Barrier,
-    has_lease: bool,
+    may_acknowledge: bool,
     is_linearizable: bool,
 }
 
@@ -157,7 +157,8 @@ impl Progress {
 
     fn is_decided(&self, reply: &Held) -> bool {
         let is_logged = reply.end <= self.disk.durable || self.disk.has_failed;
-        let is_hopeless = || !self.has_lease || self.now.since(reply.since) >= COMMIT_WAIT_MAX;
+        let is_hopeless =
+            || !self.may_acknowledge || self.now.since(reply.since) >= COMMIT_WAIT_MAX;
         is_logged && reply.barrier <= self.barrier.reached || self.is_linearizable && is_hopeless()
     }
 }
@@ -264,14 +265,14 @@ impl Replies {
 
     /// Releases the earlier replies that no longer wait. Then releases or holds the replies of this turn.
     pub fn confirm(&mut self, store: &mut Store, disk: Durability, now: Instant) {
-        let has_lease = store.has_write_lease(now);
+        let may_acknowledge = store.may_acknowledge(now);
         let StoreState { cluster, role, replication, .. } = &mut store.state;
-        let barrier = cluster.barrier(has_lease, role, replication);
-        if has_lease {
+        let barrier = cluster.barrier(may_acknowledge, role, replication);
+        if may_acknowledge {
             role.acknowledge(barrier.reached.min(replication.offset()));
         }
         let is_linearizable = store.state.cluster.is_linearizable();
-        let mut progress = Progress { now, disk, barrier, has_lease, is_linearizable };
+        let mut progress = Progress { now, disk, barrier, may_acknowledge, is_linearizable };
         if is_linearizable || self.awaits_script {
             self.hold_for_script(store, &mut progress);
         }
@@ -283,7 +284,7 @@ impl Replies {
                 self.barred.clear();
             }
         }
-        let mut writers = store.confirm_writes(has_lease);
+        let mut writers = store.confirm_writes(may_acknowledge);
         let barred = store.state.cluster.take_barred(&writers, &store.state.role);
         self.barred.extend(barred.into_iter().filter(|_| progress.bars_writes()));
         // While older replies wait, newer ones must not overtake them.
@@ -293,7 +294,7 @@ impl Replies {
                 CacheReply::Set(Ok(())) | CacheReply::Import(Ok(_)) => true,
                 CacheReply::Key(_) => is_linearizable,
                 // A shard that is down to its last copy can still be backed up.
-                CacheReply::Keys(..) | CacheReply::Export(_) => is_linearizable && has_lease,
+                CacheReply::Keys(..) | CacheReply::Export(_) => is_linearizable && may_acknowledge,
                 _ => false,
             };
             let is_barred = confirms_write && progress.bars_writes();
@@ -374,9 +375,9 @@ impl Replies {
     /// Releases a reply that no longer waits. If the disk has failed, or the lease or the wait has ended, its change may be
     /// lost. The client is then disconnected, so it knows that the outcome is unknown.
     fn decide(&mut self, reply: Held, progress: &Progress) {
-        let Progress { disk, barrier, has_lease, .. } = *progress;
+        let Progress { disk, barrier, may_acknowledge, .. } = *progress;
         let is_incomplete = reply.end > disk.durable || reply.barrier > barrier.reached;
-        let is_lost = is_incomplete || reply.confirms_write && !has_lease;
+        let is_lost = is_incomplete || reply.confirms_write && !may_acknowledge;
         let released = match reply.receiver {
             Receiver::Operator(id, _) if is_lost => Released::Answer(id, CacheReply::Unavailable),
             Receiver::Operator(id, reply) => Released::Answer(id, reply),

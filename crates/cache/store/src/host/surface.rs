@@ -261,7 +261,7 @@ pub struct StoreStatus {
 /// State of the replication, for checkers.
 #[derive(Clone, Copy, Debug)]
 pub struct StoreProbe<'a> {
-    /// Assignment and offset.
+    /// Role and offset.
     pub replication: ReplicationStatus,
     /// Id of the stream that the offset belongs to.
     pub stream: &'a str,

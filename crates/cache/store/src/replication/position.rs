@@ -97,7 +97,7 @@ impl Replication {
     pub fn begin_epoch(&mut self, leading: &Leading, position: Option<Position>) -> Option<u64> {
         let Leading { lineage, epoch, .. } = *leading;
         let id = stream_id(Position { lineage, epoch, offset: 0 });
-        // A confirmation from an earlier epoch must not pass for one of this epoch.
+        // A confirmation from an earlier epoch must not pass for one of this epoch. `LeaseHandler::apply_role` asks anew.
         self.confirm_every_write(false);
         let inherited = position.filter(|position| position.lineage == lineage);
         if inherited.is_some() {

@@ -292,7 +292,13 @@ impl Replication {
     }
 
     /// Records how far a replica has applied the stream, and how far it has it on disk.
-    pub fn confirm(&mut self, client: ClientId, offset: u64, durable: Option<u64>, now: Instant) {
+    pub fn note_replica_offset(
+        &mut self,
+        client: ClientId,
+        offset: u64,
+        durable: Option<u64>,
+        now: Instant,
+    ) {
         let Some(replica) = self.replicas.get_mut(&client) else { return };
         replica.offset = offset;
         replica.durable_offset = durable;

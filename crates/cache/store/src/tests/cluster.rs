@@ -242,7 +242,7 @@ fn writes_without_lease_are_refused() {
     clients.begin_turn(cluster.now);
     clients.receive(*client, format!("set {MINE} 4\r\n").as_bytes());
     clients.confirm_writes(
-        clients.has_write_lease(cluster.now.after(Duration::from_secs(13)).instant),
+        clients.may_acknowledge(cluster.now.after(Duration::from_secs(13)).instant),
     );
     assert_eq!(clients.take_output(), Some((*client, &b""[..])), "the connection is closed");
 }
@@ -277,10 +277,10 @@ fn slow_script_is_confirmed_only_with_lease() {
     let slow = "redis.call(\"set\", KEYS[1], 1) for i = 1, 300 do redis.call(\"ping\") end";
     assert_eq!(cluster.ask(0, &format!("eval '{slow} return 7' 1 {MINE}")), "");
     let TestStore { clients, client, .. } = &mut cluster.stores[0];
-    clients.confirm_writes(clients.has_write_lease(cluster.now.instant));
+    clients.confirm_writes(clients.may_acknowledge(cluster.now.instant));
     let later = cluster.now.after(Duration::from_secs(13));
     clients.begin_turn(later);
-    clients.confirm_writes(clients.has_write_lease(later.instant));
+    clients.confirm_writes(clients.may_acknowledge(later.instant));
     assert_eq!(clients.take_output(), Some((*client, &b""[..])), "the connection is closed");
     assert_eq!(clients.take_output(), None);
 }

@@ -129,6 +129,7 @@ export const texts = {
   'warning.cache_memory_low': ['{stores}: 80 % of cache.max_memory is used, and cache.eviction is off', '{stores} 已使用 cache.max_memory 的 80%，且未启用 cache.eviction'],
   'warning.cache_down': ['Clients of the cache receive CLUSTERDOWN from {stores}', '缓存实例 {stores} 向客户端返回 CLUSTERDOWN'],
   'warning.cache_loading': ['A store of the cache still loads its keys', '有缓存实例仍在加载数据'],
+  'warning.store_damaged': ['A store has not started, and leaves its files as they are: {reason}', '有存储未能启动，其文件保持原样：{reason}'],
   'warning.cache_disk_failing': ['A store of the cache cannot write to its disk, and refuses writes', '有缓存实例无法写盘，正在拒绝写入'],
   'warning.slots_unassigned': ['The cache has no owner for {slots} of its slots', '缓存有 {slots} 个槽没有归属'],
   'warning.owner_down': ['Store {stores} does not answer, and still owns {slots} of the slots', '缓存实例 {stores} 没有应答，但仍持有 {slots} 个槽'],

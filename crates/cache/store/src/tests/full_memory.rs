@@ -167,8 +167,8 @@ fn transaction_evicts_no_keys_in_vain() {
     const SIZE: usize = 32 << 10;
 
     let scratch = [1, 2, 3, 4].map(|it| format!("copy kept t{it};del t{it}")).join(";");
-    let oversized =
-        format!("*3\r\n$3\r\nset\r\n$1\r\na\r\n${}\r\n{}", 6 * SIZE, "x".repeat(6 * SIZE));
+    let large = Client::new().used_memory() + 6 * SIZE;
+    let oversized = format!("*3\r\n$3\r\nset\r\n$1\r\na\r\n${}\r\n{}", large, "x".repeat(large));
     for commands in [
         format!("multi;{scratch}"),
         format!("multi;{oversized}"),

@@ -251,6 +251,21 @@ impl World {
         self.check_law(result);
     }
 
+    /// A former replica that founds a new shard is not promoted: it has dropped its keys, which stay with their primary.
+    pub(super) fn note_new_shard(&mut self, store: usize) {
+        if self.process(store).host.probe().replication.is_replica
+            || !self.cache.laws.received.contains_key(&store)
+        {
+            return;
+        }
+        let primary = self.shard_of(store).and_then(|shard| shard.primary);
+        if primary
+            .is_some_and(|it| it.cause == Cause::First && self.store_named(it.store) == Some(store))
+        {
+            self.cache.laws.received.remove(&store);
+        }
+    }
+
     /// Stops a machine as `SIGTERM` does. It stays off until `power_on`.
     pub fn stop_in_order(&mut self, machine: usize) {
         self.inject(machine, Fault::Leave);

@@ -95,7 +95,7 @@ pub(super) struct Laws {
     /// For each primary, the writes that its files must keep, in order.
     promised: BTreeMap<usize, Vec<u64>>,
     /// For each running replica, the last position at which it had all keys of its primary.
-    received: BTreeMap<usize, (String, u64)>,
+    pub received: BTreeMap<usize, (String, u64)>,
     /// The epochs of the mode `auto` whose primaries have begun.
     pub epochs: BTreeSet<shards::Epoch>,
     /// Writes that a failover was allowed to lose.

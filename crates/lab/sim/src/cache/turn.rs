@@ -137,6 +137,7 @@ impl World {
     fn carry_out_turn(&mut self, store: usize) {
         let now = self.store_now(store).instant;
         while self.carry_out_next(store, now).is_some() {}
+        self.note_new_shard(store);
         let process = self.cache.stores[store].process.as_ref().expect("the store runs");
         let content = || Content::of(&process.host);
         let result = self.cache.laws.end_turn(store, process.host.probe(), content);

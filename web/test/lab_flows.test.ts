@@ -127,8 +127,10 @@ test('free play by keyboard gives a story that the program replays', async () =>
   await page.getByRole('dialog').waitFor()
   expect(await violations(page)).toEqual([])
   await page.keyboard.press('Escape')
-  await page.getByRole('dialog').waitFor({ state: 'detached' })
+  // The menu loses its role when it is hidden, but returns the focus only when it is removed.
+  await page.locator('.menu[popover]').waitFor({ state: 'detached' })
   await page.keyboard.press('Enter')
+  await page.getByRole('dialog').waitFor()
   for (const key of ['ArrowDown', 'ArrowDown']) await page.keyboard.press(key)
   const changed = await answerTo<Trace>(page, 'runs', () => page.keyboard.press('Enter'))
   expect(changed.steps.slice(0, 3)).toEqual(trace.steps.slice(0, 3))

@@ -129,7 +129,16 @@ fn other_settings_and_spares_are_reported() {
 
 #[test]
 fn former_shard_of_a_standalone_cache_is_not_down() {
-    let view = fake_shards::view(&["3/1", "1/1", "2/1", "replicas=0", "down=3", "reported=1,2"]);
+    let view = fake_shards::view(&[
+        "1/1",
+        "1/2",
+        "2/1",
+        "2/2",
+        "3/1",
+        "replicas=0",
+        "down=3",
+        "reported=1,2",
+    ]);
     for cache in [None, Some(NodeId(3))] {
         let found = Warning::of_shards(
             NodeId(1),

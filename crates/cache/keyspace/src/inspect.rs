@@ -74,16 +74,16 @@ fn page(value: &Value, cursor: u64, hasher: KeyHasher, now: u64) -> (Vec<Element
             Fields { hash: Some(hash), hasher, now }
                 .scan(cursor, PAGE_LEN, |field| add(field.key, Some(field.value)))
         }
-        Value::Set(set) => set.scan(cursor, PAGE_LEN, &hasher, |member| add(member.key, None)),
+        Value::Set(set) => set.scan(cursor, PAGE_LEN, &hasher, |member| add(&member, None)),
         Value::List(list) => {
             let (ranks, next) = ranks(list.len());
-            ranks.for_each(|index| add(index.to_string().as_bytes(), list.elements.get(index)));
+            ranks.for_each(|index| add(index.to_string().as_bytes(), list.get(index).as_deref()));
             next
         }
         Value::SortedSet(set) => {
             let (ranks, next) = ranks(set.len());
             set.range(ranks)
-                .for_each(|(member, score)| add(member, Some(format_double(score).as_bytes())));
+                .for_each(|(member, score)| add(&member, Some(format_double(score).as_bytes())));
             next
         }
     };

@@ -35,6 +35,11 @@ pub(crate) fn block_size(len: usize) -> usize {
     len.next_multiple_of((len.next_power_of_two() / 8).max(16))
 }
 
+/// Bytes that the allocation of an `Arc<T>` occupies.
+pub(crate) fn shared_size<T>() -> usize {
+    block_size(size_of::<usize>() + size_of::<T>())
+}
+
 #[cfg(test)]
 mod tests {
     #[test]

@@ -16,6 +16,7 @@ use crate::{
     object::Object,
 };
 use std::sync::atomic::{AtomicU16, AtomicU32, Ordering};
+use triomphe::ThinArc;
 
 pub(crate) const ENTRIES_MAX: usize = 128;
 /// Maximum length of a key or value that is stored in `bytes`. Longer keys and values are stored in `objects`.
@@ -71,9 +72,16 @@ impl Clone for HorizonCell {
 
 #[derive(Clone, Debug)]
 struct Slot<V> {
-    /// The key, or empty if the key is in `bytes`.
-    key: Box<[u8]>,
+    /// The key, if it is too long for `bytes`. That is rare, so the pointer is a thin one.
+    long_key: Option<ThinArc<(), u8>>,
     value: V,
+}
+
+impl<V> Slot<V> {
+    /// The key, or nothing if the key is in `bytes`.
+    fn key(&self) -> &[u8] {
+        self.long_key.as_ref().map_or(&[], |key| &key.slice)
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -247,7 +255,7 @@ impl<V: Object> Segment<V> {
     pub fn key(&self, number: usize) -> &[u8] {
         let head = self.head(number);
         if head.flags & IS_OBJECT != 0 && head.key_len == 0 {
-            return &self.object(&head).key;
+            return self.object(&head).key();
         }
         &self.bytes[head.key..head.key + head.key_len]
     }
@@ -461,10 +469,11 @@ impl<V: Object> Segment<V> {
 
     /// Adds an object, and returns its index.
     fn push_object(&mut self, key: &[u8], value: V) -> usize {
-        let key: Box<[u8]> = if key.len() > INLINE_MAX { key.into() } else { Box::default() };
-        self.objects_bytes += key.len() + value.heap_size();
-        self.earliest_expiry = self.earliest_expiry.min(value.earliest_expiry());
-        let slot = Some(Slot { key, value });
+        let long_key = (key.len() > INLINE_MAX).then(|| ThinArc::from_header_and_slice((), key));
+        let slot = Slot { long_key, value };
+        self.objects_bytes += slot.key().len() + slot.value.heap_size();
+        self.earliest_expiry = self.earliest_expiry.min(slot.value.earliest_expiry());
+        let slot = Some(slot);
         if let Some(free) = self.objects.iter().position(Option::is_none) {
             self.objects[free] = slot;
             return free;
@@ -481,7 +490,7 @@ impl<V: Object> Segment<V> {
             return None;
         }
         let slot = self.objects[head.value_len].take()?;
-        self.objects_bytes -= slot.key.len() + slot.value.heap_size();
+        self.objects_bytes -= slot.key().len() + slot.value.heap_size();
         Some(slot.value)
     }
 
@@ -620,8 +629,8 @@ impl<V: Object> Segment<V> {
                 accept(number, OwnedEntry { tag, key, content, expires_at, access });
             } else {
                 let slot = objects[head.value_len].take().expect("an entry refers to its object");
-                if key.is_empty() {
-                    key = &slot.key;
+                if let Some(long_key) = &slot.long_key {
+                    key = &long_key.slice;
                 }
                 accept(
                     number,

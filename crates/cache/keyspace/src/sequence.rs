@@ -71,6 +71,7 @@ impl Sequence {
         Iter { sequence: self, range, front: None, back: None }
     }
 
+    #[cfg(test)]
     pub fn iter(&self) -> Iter<'_> {
         self.range(0..self.len())
     }

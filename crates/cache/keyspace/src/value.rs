@@ -18,7 +18,11 @@ pub(crate) use set::Set;
 pub(crate) use sorted_set::SortedSet;
 pub(crate) use text::Text;
 
-use crate::{object::Object, segment::NEVER, trash::Trash};
+use crate::{
+    object::{Object, shared_size},
+    segment::NEVER,
+    trash::Trash,
+};
 use stream::Stream;
 use triomphe::Arc;
 
@@ -28,9 +32,9 @@ pub(crate) enum Value {
     /// A string that is too long for the buffer of a segment.
     Text(Text),
     Hash(Hash),
-    List(Arc<List>),
+    List(List),
     Set(Set),
-    SortedSet(Arc<SortedSet>),
+    SortedSet(SortedSet),
     Stream(Arc<Stream>),
 }
 
@@ -73,9 +77,9 @@ macro_rules! collection {
     };
 }
 collection!(Hash);
-collection!(shared List);
+collection!(List);
 collection!(Set);
-collection!(shared SortedSet);
+collection!(SortedSet);
 // An empty stream keeps its key, so streams do not use `Keyspace::update`.
 collection!(shared Stream);
 
@@ -103,15 +107,13 @@ impl Object for Value {
     }
 
     fn heap_size(&self) -> usize {
-        /// Bytes that an `Arc` adds: 8 for its reference count, and 8 of allocator overhead.
-        const SHARED: usize = 8 + 8;
         match self {
             Self::Text(text) => text.heap_size(),
             Self::Hash(hash) => hash.heap_size(),
-            Self::List(list) => SHARED + size_of::<List>() + list.heap_size(),
+            Self::List(list) => list.heap_size(),
             Self::Set(set) => set.heap_size(),
-            Self::SortedSet(set) => SHARED + size_of::<SortedSet>() + set.heap_size(),
-            Self::Stream(stream) => SHARED + size_of::<Stream>() + stream.heap_size(),
+            Self::SortedSet(set) => set.heap_size(),
+            Self::Stream(stream) => shared_size::<Stream>() + stream.heap_size(),
         }
     }
 

@@ -13,6 +13,7 @@ pub(super) use add::{AddOptions, add_members};
 
 use crate::{
     command::Handler,
+    compact::Item,
     reply::{Protocol, Reply},
 };
 
@@ -57,7 +58,7 @@ pub(super) const COMMANDS: &[(&str, Handler)] = &[
 /// Replies with members. If the scores are included, RESP3 clients receive pairs, and RESP2 clients a flat array.
 fn reply_members<'a>(
     reply: &mut Reply<'_>,
-    members: impl ExactSizeIterator<Item = (&'a [u8], f64)>,
+    members: impl ExactSizeIterator<Item = (Item<'a>, f64)>,
     with_scores: bool,
 ) {
     let as_pairs = with_scores && reply.protocol() == Protocol::V3;
@@ -67,7 +68,7 @@ fn reply_members<'a>(
         if as_pairs {
             reply.array(2);
         }
-        reply.bulk(member);
+        reply.bulk(&member);
         if with_scores {
             reply.double(score);
         }

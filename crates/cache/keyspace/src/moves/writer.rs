@@ -9,17 +9,19 @@ use crate::{
     double::format_double,
     libraries::Library,
     log::write_command,
+    reply::{Protocol, Reply},
     segment::{Entry, NEVER, Segment, Stored},
     table::{IntoSegments, ReadCursor, Table},
     trash::{Part, Trash},
     value::Value,
 };
 use rdb::Element;
-use std::borrow::Cow;
 use triomphe::Arc;
 
 /// A command ends with the element that exceeds this size. So a large value delays no turn of the receiver.
 pub(super) const PART_BYTES: usize = 64 * 1024;
+/// What an argument counts towards [`PART_BYTES`] besides its length, so that many short ones end a command too.
+const ARGUMENT_BYTES: usize = 24;
 /// The commands for a value may repeat names for up to this many times its memory.
 const REPETITION_FACTOR_MAX: usize = 32;
 
@@ -157,30 +159,39 @@ fn write_elements(
     cursor: &mut ReadCursor,
     log: &mut Vec<u8>,
 ) -> bool {
-    let mut args: Vec<Cow<'_, [u8]>> = vec![name.as_bytes().into(), (*key).into()];
-    let (mut expiries, mut bytes) = (Vec::new(), 0);
+    let start = log.len();
+    let (mut expiries, mut count, mut bytes) = (Vec::new(), 0, 0);
     let has_more = value.visit(cursor, |element| {
-        let first = args.len();
+        let mut write = |args: &[&[u8]]| {
+            for arg in args {
+                Reply::new(log, Protocol::V2).bulk(arg);
+                count += 1;
+                bytes += ARGUMENT_BYTES + arg.len();
+            }
+        };
         match element {
             Element::Stream(_) => unreachable!("streams have their own writer"),
-            Element::Text(text) => args.push(text.into()),
-            Element::Member(member, score) => {
-                args.extend([format_double(score).into_bytes().into(), member.into()]);
-            }
+            Element::Text(text) => write(&[text]),
+            Element::Member(member, score) => write(&[format_double(score).as_bytes(), member]),
             Element::Field { name, value, expires_at } => {
-                args.extend([name.into(), value.into()]);
+                write(&[name, value]);
                 if let Some(time) = expires_at.map(|time| time.to_string()) {
                     let args = [b"HPEXPIREAT", *key, time.as_bytes(), b"FIELDS", b"1", name];
                     write_command(&mut expiries, args.into_iter());
                 }
             }
         }
-        bytes += args[first..].iter().map(|arg| size_of_val(arg) + arg.len()).sum::<usize>();
         bytes + expiries.len() >= PART_BYTES
     });
     // The last part may have ended exactly with the last element.
-    if args.len() > 2 {
-        write_command(log, args.iter().map(|arg| &**arg));
+    if count > 0 {
+        // Only now is the number of arguments known, with which the command begins.
+        let end = log.len();
+        let mut head = Reply::new(log, Protocol::V2);
+        head.array(2 + count);
+        head.bulk(name.as_bytes());
+        head.bulk(key);
+        log[start..].rotate_left(end - start);
     }
     log.append(&mut expiries);
     has_more

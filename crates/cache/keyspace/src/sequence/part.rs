@@ -1,6 +1,6 @@
 //! A part of a sequence, with a limited number of elements. One buffer holds the elements, followed by their offsets.
 
-use crate::object::block_size;
+use crate::{compact::partition_point, object::block_size};
 
 pub(super) const ELEMENTS_MAX: usize = 128;
 const BYTES_MAX: usize = 4096;
@@ -56,16 +56,7 @@ impl Part {
 
     /// Number of elements that are less than the given one.
     pub fn lower_bound(&self, element: &[u8]) -> usize {
-        let (mut low, mut high) = (0, self.len);
-        while low < high {
-            let middle = usize::midpoint(low, high);
-            if self.get(middle) < element {
-                low = middle + 1;
-            } else {
-                high = middle;
-            }
-        }
-        low
+        partition_point(self.len, |number| self.get(number) < element)
     }
 
     /// Whether an element can be added without a split.

@@ -4,11 +4,13 @@ use super::packed::Packed;
 use crate::{
     access::Access,
     location::KeyHasher,
-    object::Object,
+    object::{Object, shared_size},
+    sampling::draw,
     segment::{Content, Entry, NEVER, Stored},
     table::{ReadCursor, Table},
 };
 use base::Rng;
+use either::Either;
 use std::collections::BTreeSet;
 use triomphe::Arc;
 
@@ -91,11 +93,9 @@ impl<V: Object> Dictionary<V> {
 
     /// Heap memory in bytes.
     pub fn heap_size(&self) -> usize {
-        /// Bytes that the `Arc` adds: 8 for its reference count, and 8 of allocator overhead.
-        const SHARED: usize = 8 + 8;
         match self {
             Self::Packed(packed) => packed.heap_size(),
-            Self::Table(elements) => SHARED + size_of::<Expiring<V>>() + elements.table.heap_size(),
+            Self::Table(elements) => shared_size::<Expiring<V>>() + elements.table.heap_size(),
         }
     }
 
@@ -169,11 +169,10 @@ impl<V: Object> Dictionary<V> {
     }
 
     pub fn iter(&self) -> impl Iterator<Item = Element<'_>> {
-        let (packed, table) = match self {
-            Self::Packed(packed) => (Some(packed.iter()), None),
-            Self::Table(elements) => (None, Some(elements.table.iter().map(Element::from))),
-        };
-        packed.into_iter().flatten().chain(table.into_iter().flatten())
+        match self {
+            Self::Packed(packed) => Either::Left(packed.iter()),
+            Self::Table(elements) => Either::Right(elements.table.iter().map(Element::from)),
+        }
     }
 
     /// Passes about `count` elements to `accept`, and returns the cursor for the next call, see
@@ -239,13 +238,7 @@ impl<V: Object> Dictionary<V> {
                 return drawn;
             }
         }
-        let mut elements: Vec<_> = self.iter().filter(is_wanted).collect();
-        for drawn in 0..count.min(elements.len()) {
-            let other = drawn + rng.below((elements.len() - drawn) as u64) as usize;
-            elements.swap(drawn, other);
-        }
-        elements.truncate(count);
-        elements
+        draw(self.iter().filter(is_wanted).collect(), count, rng)
     }
 
     /// Passes elements to `accept`, starting at `cursor`, and advances the cursor. Stops and returns true when `accept`

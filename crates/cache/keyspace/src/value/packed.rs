@@ -5,38 +5,39 @@
 //! ```
 
 use super::dictionary::Element;
-use crate::{object::block_size, segment::NEVER};
+use crate::{compact::Block, segment::NEVER};
 use std::ops::Range;
-use triomphe::ThinArc;
 
-/// Maximum number of entries. It is low, because changes copy the whole allocation, and searches read all of it.
+/// Maximum number of entries. It is low, because a search reads all of them.
 const ENTRIES_MAX: usize = 128;
 /// Maximum length of a key or a value, in bytes.
-const LENGTH_MAX: usize = 64;
+const LENGTH_MAX: usize = u8::MAX as usize;
+/// Maximum size of all entries. It bounds the bytes that a change moves.
+const BYTES_MAX: usize = 20 * 1024;
 const HEAD: usize = 2;
 
 /// Entries in the order in which they were added.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Packed(Option<ThinArc<(), u8>>);
+#[derive(Clone, Debug)]
+pub(crate) struct Packed(Block);
+
+impl Default for Packed {
+    fn default() -> Self {
+        Self(Block::new(&[&[0]]))
+    }
+}
 
 impl Packed {
-    fn bytes(&self) -> &[u8] {
-        self.0.as_ref().map_or(&[0], |bytes| &bytes.slice)
-    }
-
     pub fn len(&self) -> usize {
-        self.bytes()[0] as usize
+        self.0[0] as usize
     }
 
     pub fn heap_size(&self) -> usize {
-        /// Bytes that the `ThinArc` adds: 8 for its reference count, and 8 for the length.
-        const SHARED: usize = 8 + 8;
-        self.0.as_ref().map_or(0, |bytes| block_size(SHARED + bytes.slice.len()))
+        self.0.heap_size()
     }
 
     /// Returns the entries, each with its byte range.
     fn places(&self) -> impl Iterator<Item = (Range<usize>, Element<'_>)> {
-        let bytes = self.bytes();
+        let bytes = &*self.0;
         let mut start = 1;
         std::iter::from_fn(move || {
             let (key, value) = (*bytes.get(start)? as usize, bytes[start + 1] as usize);
@@ -52,7 +53,8 @@ impl Packed {
     }
 
     fn find(&self, key: &[u8]) -> Option<(Range<usize>, Element<'_>)> {
-        self.places().find(|(_, element)| element.key == key)
+        // Names tend to differ at their ends, so the last byte saves most comparisons.
+        self.places().find(|(_, element)| element.key.last() == key.last() && element.key == key)
     }
 
     pub fn get(&self, key: &[u8]) -> Option<Element<'_>> {
@@ -65,36 +67,24 @@ impl Packed {
             return None;
         }
         let place = self.find(key).map(|(place, _)| place);
-        if place.is_none() && self.len() >= ENTRIES_MAX {
+        let (is_new, end) = (place.is_none(), self.0.len());
+        let place = place.unwrap_or(end..end);
+        let count = self.len() + usize::from(is_new);
+        let entry = [&[key.len() as u8, value.len() as u8], key, value].concat();
+        if count > ENTRIES_MAX || end - place.len() + entry.len() > BYTES_MAX {
             return None;
         }
-        let is_new = place.is_none();
-        let end = self.bytes().len();
-        let lengths = [key.len() as u8, value.len() as u8];
-        let count = self.len() + usize::from(is_new);
-        self.replace(place.unwrap_or(end..end), [&lengths, key, value], count);
+        self.0.splice(place, &entry);
+        self.0.overwrite(0, &[count as u8]);
         Some(is_new)
     }
 
     /// Removes a key. Returns whether it existed.
     pub fn remove(&mut self, key: &[u8]) -> bool {
         let Some((place, _)) = self.find(key) else { return false };
-        if self.len() == 1 {
-            self.0 = None;
-        } else {
-            self.replace(place, [&[]; 3], self.len() - 1);
-        }
+        let count = self.len() - 1;
+        self.0.remove(place);
+        self.0.overwrite(0, &[count as u8]);
         true
-    }
-
-    fn replace(&mut self, place: Range<usize>, new: [&[u8]; 3], count: usize) {
-        let old = self.bytes();
-        let length = old.len() - place.len() + new.iter().map(|part| part.len()).sum::<usize>();
-        let mut bytes = Vec::with_capacity(length);
-        bytes.extend_from_slice(&old[..place.start]);
-        new.iter().for_each(|part| bytes.extend_from_slice(part));
-        bytes.extend_from_slice(&old[place.end..]);
-        bytes[0] = count as u8;
-        self.0 = Some(ThinArc::from_header_and_slice((), &bytes));
     }
 }

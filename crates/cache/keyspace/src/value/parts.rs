@@ -14,11 +14,9 @@ impl Part for Value {
                 Arc::try_unwrap(stream).into_iter().for_each(|stream| stream.discard(trash))
             }
             Self::List(list) => {
-                Arc::try_unwrap(list).into_iter().for_each(|list| trash.add(list.elements));
+                list.into_sequence().into_iter().for_each(|elements| trash.add(elements))
             }
-            Self::SortedSet(set) => Arc::try_unwrap(set).into_iter().for_each(|set| {
-                set.into_sequences().for_each(|sequence| trash.add(sequence));
-            }),
+            Self::SortedSet(set) => set.into_sequences().for_each(|sequence| trash.add(sequence)),
         }
     }
 }

@@ -15,7 +15,7 @@ use triomphe::Arc;
 /// `write_part` stops after it has written this many bytes. The last element can exceed the limit.
 const PART_BYTES: usize = 64 * 1024;
 
-impl<'a> Stored<'a, Value> {
+impl Stored<'_, Value> {
     pub fn form(&self, dialect: Dialect) -> Form {
         match self {
             Self::Bytes(_) | Self::Object(Value::Text(_)) => Form::Plain(Kind::String),
@@ -78,7 +78,7 @@ impl<'a> Stored<'a, Value> {
     pub fn visit(
         &self,
         cursor: &mut ReadCursor,
-        mut write: impl FnMut(rdb::Element<'a>) -> bool,
+        mut write: impl FnMut(rdb::Element<'_>) -> bool,
     ) -> bool {
         match *self {
             Self::Object(Value::Stream(_)) => unreachable!("streams have their own writers"),
@@ -92,8 +92,8 @@ impl<'a> Stored<'a, Value> {
             }
             Self::Object(Value::List(list)) => {
                 let first = cursor.position as usize;
-                let mut elements = list.elements.range(first..list.len());
-                let is_full = elements.any(|element| write(rdb::Element::Text(element)));
+                let mut elements = list.range(first..list.len());
+                let is_full = elements.any(|element| write(rdb::Element::Text(&element)));
                 cursor.position = (list.len() - elements.len()) as u64;
                 is_full
             }
@@ -101,12 +101,12 @@ impl<'a> Stored<'a, Value> {
                 let first = cursor.position as usize;
                 let mut members = set.range(first..set.len());
                 let is_full =
-                    members.any(|(member, score)| write(rdb::Element::Member(member, score)));
+                    members.any(|(member, score)| write(rdb::Element::Member(&member, score)));
                 cursor.position = (set.len() - members.len()) as u64;
                 is_full
             }
             Self::Object(Value::Set(set)) => {
-                set.read_from(cursor, |member| write(rdb::Element::Text(member.key)))
+                set.read_from(cursor, |member| write(rdb::Element::Text(member)))
             }
             Self::Object(Value::Hash(hash)) => hash.read_from(cursor, |field| {
                 let expires_at = (field.expires_at != NEVER).then_some(field.expires_at);
@@ -137,14 +137,12 @@ impl Value {
                 true
             }
             (Self::List(list), rdb::Element::Text(element)) => {
-                Arc::make_mut(list).push(Side::Right, element);
+                list.push(Side::Right, element);
                 true
             }
-            (Self::Set(set), rdb::Element::Text(member)) => {
-                set.set(hasher, Element::member(member))
-            }
+            (Self::Set(set), rdb::Element::Text(member)) => set.insert(hasher, member),
             (Self::SortedSet(set), rdb::Element::Member(member, score)) => {
-                Arc::make_mut(set).set(*hasher, member, score).is_none()
+                set.set(*hasher, member, score).is_none()
             }
             (Self::Hash(hash), rdb::Element::Field { name, value, expires_at }) => {
                 let expires_at = expires_at.unwrap_or(NEVER);

@@ -180,8 +180,8 @@ fn elements(call: &mut Call<'_, '_>) -> Result<(Vec<Vec<u8>>, bool), CommandErro
         Some(_) => return Err(CommandError::WrongType),
     };
     match value {
-        Value::List(list) => Ok((list.elements.iter().map(<[u8]>::to_vec).collect(), false)),
-        Value::Set(set) => Ok((set.iter().map(|member| member.key.to_vec()).collect(), true)),
+        Value::List(list) => Ok((list.iter().map(|element| element.to_vec()).collect(), false)),
+        Value::Set(set) => Ok((set.iter().map(|member| member.to_vec()).collect(), true)),
         Value::SortedSet(set) => {
             Ok((set.iter().map(|(member, _)| member.to_vec()).collect(), false))
         }

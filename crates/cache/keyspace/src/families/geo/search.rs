@@ -7,12 +7,12 @@ use super::{
     reply_distance, reply_point,
 };
 use crate::{
-    call::Call, double::format_double, error::CommandError, observers::Class, reply::Reply,
-    value::SortedSet,
+    call::Call, compact::Item, double::format_double, error::CommandError, observers::Class,
+    reply::Reply, value::SortedSet,
 };
 
 struct Match<'a> {
-    member: &'a [u8],
+    member: Item<'a>,
     score: f64,
     /// Distance from the centre, in the unit of the query.
     distance: f64,
@@ -79,7 +79,7 @@ fn run<'a>(
     };
     let mut result = SortedSet::default();
     for Match { member, score, distance } in matches {
-        result.set(hasher, member, if query.stores_distance { distance } else { score });
+        result.set(hasher, &member, if query.stores_distance { distance } else { score });
     }
     store(call, destination, result);
     Ok(())
@@ -114,7 +114,7 @@ fn reply_matches(reply: &mut Reply<'_>, matches: &[Match<'_>], query: &Query<'_>
         if query.details() > 0 {
             reply.array(1 + query.details());
         }
-        reply.bulk(found.member);
+        reply.bulk(&found.member);
         if query.with_distance {
             reply_distance(reply, found.distance);
         }

@@ -2,6 +2,7 @@
 
 use crate::{
     call::Call,
+    compact::Item,
     error::CommandError,
     observers::Class,
     sequence::{resolve_index, resolve_range},
@@ -48,7 +49,7 @@ pub(super) fn lset(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let list = call.keyspace.collection::<List>(call.at, key)?.ok_or(CommandError::NoSuchKey)?;
     let index = resolve_index(index?, list.len()).ok_or("ERR index out of range")?;
     let element = &call.args[3];
-    call.keyspace.update(call.at, key, |list: &mut List| list.elements.set(index, element))?;
+    call.keyspace.update(call.at, key, |list: &mut List| list.set(index, element))?;
     call.keyspace.changed(key, Class::List, "lset");
     call.reply.ok();
     Ok(())
@@ -64,12 +65,12 @@ pub(super) fn linsert(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         call.reply.integer(0);
         return Ok(());
     };
-    let Some(found) = list.elements.iter().position(|element| element == pivot) else {
+    let Some(found) = list.iter().position(|element| *element == *pivot) else {
         call.reply.integer(-1);
         return Ok(());
     };
     let len = call.keyspace.update(call.at, key, |list: &mut List| {
-        list.elements.insert(found + usize::from(is_after), element);
+        list.insert(found + usize::from(is_after), element);
         list.len()
     })?;
     call.keyspace.changed(key, Class::List, "linsert");
@@ -84,8 +85,8 @@ pub(super) fn lrem(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         return Ok(());
     };
     let at_most = if count == 0 { usize::MAX } else { count.unsigned_abs() as usize };
-    let matches = |(index, element): (usize, &[u8])| (element == wanted).then_some(index);
-    let elements = list.elements.iter().enumerate();
+    let matches = |(index, element): (usize, Item<'_>)| (*element == *wanted).then_some(index);
+    let elements = list.iter().enumerate();
     // The indexes are in descending order, because removing an element changes the indexes of all later elements.
     let found: Vec<usize> = if count < 0 {
         elements.rev().filter_map(matches).take(at_most).collect()
@@ -96,7 +97,7 @@ pub(super) fn lrem(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     };
     if !found.is_empty() {
         call.keyspace.update(call.at, key, |list: &mut List| {
-            found.iter().for_each(|index| list.elements.remove(*index..index + 1));
+            found.iter().for_each(|index| list.remove(*index..index + 1));
         })?;
         call.keyspace.removed_elements(call.at, key, Class::List, "lrem");
     }
@@ -109,8 +110,8 @@ pub(super) fn ltrim(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     if call.keyspace.collection::<List>(call.at, key)?.is_some() {
         call.keyspace.update(call.at, key, |list: &mut List| {
             let kept = resolve_range(first, last, list.len());
-            list.elements.remove(kept.end..list.len());
-            list.elements.remove(0..kept.start);
+            list.remove(kept.end..list.len());
+            list.remove(0..kept.start);
         })?;
         call.keyspace.removed_elements(call.at, key, Class::List, "ltrim");
     }

@@ -44,7 +44,7 @@ pub(super) fn take_one(
 ) -> Result<(), CommandError> {
     let reply = &mut call.reply;
     call.keyspace.update(at, key, |list: &mut List| {
-        list.end(side).into_iter().for_each(|element| reply.bulk(element));
+        list.end(side).into_iter().for_each(|element| reply.bulk(&element));
         list.pop(side, 1);
     })?;
     call.keyspace.removed_elements(at, key, Class::List, side.pop_event());
@@ -63,9 +63,9 @@ pub(super) fn take_many(
     call.keyspace.update(at, key, |list: &mut List| {
         reply.array(count.min(list.len()));
         match side {
-            Side::Left => list.elements.iter().take(count).for_each(|element| reply.bulk(element)),
+            Side::Left => list.iter().take(count).for_each(|element| reply.bulk(&element)),
             Side::Right => {
-                list.elements.iter().rev().take(count).for_each(|element| reply.bulk(element));
+                list.iter().rev().take(count).for_each(|element| reply.bulk(&element));
             }
         }
         list.pop(side, count);

@@ -2,6 +2,7 @@
 
 use crate::{
     call::Call,
+    compact::Item,
     error::CommandError,
     sequence::{resolve_index, resolve_range},
     value::List,
@@ -19,8 +20,8 @@ pub(super) fn lindex(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         call.reply.null();
         return Ok(());
     };
-    match resolve_index(index?, list.len()).and_then(|index| list.elements.get(index)) {
-        Some(element) => call.reply.bulk(element),
+    match resolve_index(index?, list.len()).and_then(|index| list.get(index)) {
+        Some(element) => call.reply.bulk(&element),
         None => call.reply.null(),
     }
     Ok(())
@@ -34,7 +35,7 @@ pub(super) fn lrange(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     };
     let range = resolve_range(first, last, list.len());
     call.reply.array(range.len());
-    list.elements.range(range).for_each(|element| call.reply.bulk(element));
+    list.range(range).for_each(|element| call.reply.bulk(&element));
     Ok(())
 }
 
@@ -77,13 +78,13 @@ impl Search {
     /// Returns the indexes of the matches.
     fn find(&self, list: &List, wanted: &[u8]) -> Vec<usize> {
         let at_most = |count| if count == 0 { usize::MAX } else { count };
-        let matches = |(index, element): (usize, &[u8])| (element == wanted).then_some(index);
+        let matches = |(index, element): (usize, Item<'_>)| (*element == *wanted).then_some(index);
         let (compared, skipped, count) = (
             at_most(self.max_compared),
             self.rank.unsigned_abs() as usize - 1,
             at_most(self.count.unwrap_or(1)),
         );
-        let elements = list.elements.iter().enumerate();
+        let elements = list.iter().enumerate();
         if self.rank > 0 {
             elements.take(compared).filter_map(matches).skip(skipped).take(count).collect()
         } else {

@@ -74,7 +74,9 @@ fn transfer_or_wait(
 fn transfer(call: &mut Call<'_, '_>, sides: Sides) -> Result<bool, CommandError> {
     let (source, destination) = (&call.args[1], &call.args[2]);
     let Some(list) = call.keyspace.collection::<List>(call.at, source)? else { return Ok(false) };
-    let Some(element) = list.end(sides.from).map(<[u8]>::to_vec) else { return Ok(false) };
+    let Some(element) = list.end(sides.from).map(|element| element.to_vec()) else {
+        return Ok(false);
+    };
     if source == destination {
         // Pops and pushes in one update. Otherwise a list with one element would be removed in between, and lose its expiry.
         call.keyspace.update(call.at, source, |list: &mut List| {

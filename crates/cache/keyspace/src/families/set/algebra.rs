@@ -5,7 +5,7 @@ use crate::{
     error::CommandError,
     location::KeyHasher,
     observers::Class,
-    value::{Element, Set},
+    value::Set,
 };
 
 /// Returns clones of the sets at `keys`. A clone shares its members with the stored set.
@@ -21,25 +21,13 @@ fn sets<'a>(
     .collect()
 }
 
-/// Members that are in all sets. Iterates over the smallest set, and looks up each member in the other sets.
-fn intersection<'a>(
-    sets: &'a mut [Set],
-    hasher: &'a KeyHasher,
-) -> impl Iterator<Item = Element<'a>> {
-    sets.sort_by_key(Set::len);
-    let (smallest, others) =
-        sets.split_first().map_or((None, &[][..]), |(first, others)| (Some(first), others));
-    let members = smallest.into_iter().flat_map(Set::iter);
-    members.filter(|member| others.iter().all(|set| set.contains(hasher, member.key)))
-}
-
 /// Members that are in any set. Starts with a clone of the largest set, and adds the members of the others.
 /// The clone is cheap, because only the parts that change are copied.
 fn union(mut sets: Vec<Set>, hasher: &KeyHasher) -> Set {
     sets.sort_by_key(Set::len);
     let mut union = sets.pop().unwrap_or_default();
     for member in sets.iter().flat_map(Set::iter) {
-        union.set(hasher, member);
+        union.insert(hasher, &member);
     }
     union
 }
@@ -52,7 +40,7 @@ fn difference(mut sets: Vec<Set>, hasher: &KeyHasher) -> Set {
     // Chooses the way with fewer lookups. Either of them can be slower than the other by any factor.
     if members < first.len().saturating_mul(others.len()) {
         for member in others.iter().flat_map(Set::iter) {
-            first.remove(hasher, member.key);
+            first.remove(hasher, &member);
         }
         return first;
     }
@@ -60,8 +48,8 @@ fn difference(mut sets: Vec<Set>, hasher: &KeyHasher) -> Set {
     others.sort_by_key(|set| std::cmp::Reverse(set.len()));
     let mut difference = Set::default();
     for member in first.iter() {
-        if !others.iter().any(|set| set.contains(hasher, member.key)) {
-            difference.set(hasher, member);
+        if !others.iter().any(|set| set.contains(hasher, &member)) {
+            difference.insert(hasher, &member);
         }
     }
     difference
@@ -70,9 +58,9 @@ fn difference(mut sets: Vec<Set>, hasher: &KeyHasher) -> Set {
 pub(super) fn sinter(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let mut sets = sets(call, call.args.iter_from(1))?;
     let hasher = call.keyspace.keys.hasher();
-    let members: Vec<_> = intersection(&mut sets, &hasher).collect();
+    let members: Vec<_> = Set::intersection(&mut sets, &hasher).collect();
     call.reply.set(members.len());
-    members.iter().for_each(|member| call.reply.bulk(member.key));
+    members.iter().for_each(|member| call.reply.bulk(member));
     Ok(())
 }
 
@@ -80,8 +68,8 @@ pub(super) fn sinterstore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let mut sets = sets(call, call.args.iter_from(2))?;
     let hasher = call.keyspace.keys.hasher();
     let mut result = Set::default();
-    for member in intersection(&mut sets, &hasher) {
-        result.set(&hasher, member);
+    for member in Set::intersection(&mut sets, &hasher) {
+        result.insert(&hasher, &member);
     }
     store(call, result, "sinterstore")
 }
@@ -105,7 +93,7 @@ pub(super) fn sintercard(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         };
     }
     let mut sets = sets(call, args.iter_from(2).take(count))?;
-    let members = intersection(&mut sets, &call.keyspace.keys.hasher()).take(limit).count();
+    let members = Set::intersection(&mut sets, &call.keyspace.keys.hasher()).take(limit).count();
     call.reply.integer(members as i64);
     Ok(())
 }
@@ -134,7 +122,7 @@ pub(super) fn sdiffstore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 
 fn reply(call: &mut Call<'_, '_>, set: &Set) {
     call.reply.set(set.len());
-    set.iter().for_each(|member| call.reply.bulk(member.key));
+    set.iter().for_each(|member| call.reply.bulk(&member));
 }
 
 /// Stores `set` in the destination key, and replies with the number of its members.

@@ -1,18 +1,12 @@
 //! Commands for the members of one set.
 
-use crate::{
-    call::Call,
-    error::CommandError,
-    families::scan,
-    observers::Class,
-    value::{Element, Set},
-};
+use crate::{call::Call, error::CommandError, families::scan, observers::Class, value::Set};
 
 pub(super) fn sadd(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let (key, members) = (&call.args[1], call.args.iter_from(2));
     let hasher = call.keyspace.keys.hasher();
     let added = call.keyspace.update::<Set, _>(call.at, key, |set| {
-        members.filter(|member| set.set(&hasher, Element::member(member))).count()
+        members.filter(|member| set.insert(&hasher, member)).count()
     })?;
     if added > 0 {
         call.keyspace.changed(key, Class::Set, "sadd");
@@ -62,7 +56,7 @@ pub(super) fn scard(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 pub(super) fn smembers(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let set = call.keyspace.collection::<Set>(call.at, &call.args[1])?;
     call.reply.set(set.map_or(0, Set::len));
-    set.into_iter().flat_map(Set::iter).for_each(|member| call.reply.bulk(member.key));
+    set.into_iter().flat_map(Set::iter).for_each(|member| call.reply.bulk(&member));
     Ok(())
 }
 
@@ -78,10 +72,11 @@ pub(super) fn sscan(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let mut found = Vec::new();
     let cursor = set.map_or(0, |set| {
         set.scan(cursor, options.count, &hasher, |member| {
-            found.extend(options.matches(member.key).then_some(member.key));
+            found.extend(options.matches(&member).then_some(member));
         })
     });
     options.finish()?;
+    let found: Vec<&[u8]> = found.iter().map(|member| &**member).collect();
     scan::reply(&mut call.reply, cursor, &found);
     Ok(())
 }
@@ -99,9 +94,8 @@ pub(super) fn smove(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     if is_member && from != to {
         call.keyspace.update::<Set, _>(call.at, from, |set| set.remove(&hasher, member))?;
         call.keyspace.removed_elements(call.at, from, Class::Set, "srem");
-        let is_new = call
-            .keyspace
-            .update::<Set, _>(target, to, |set| set.set(&hasher, Element::member(member)))?;
+        let is_new =
+            call.keyspace.update::<Set, _>(target, to, |set| set.insert(&hasher, member))?;
         if is_new {
             call.keyspace.changed(to, Class::Set, "sadd");
         }

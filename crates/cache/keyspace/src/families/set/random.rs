@@ -22,11 +22,11 @@ pub(super) fn spop(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         }
         return Ok(());
     };
-    let drawn = set.sample(count, &mut call.keyspace.rng, |_| true);
+    let drawn = set.sample(count, &mut call.keyspace.rng);
     if has_count {
         call.reply.set(drawn.len());
     }
-    drawn.iter().for_each(|member| call.reply.bulk(member.key));
+    drawn.iter().for_each(|member| call.reply.bulk(member));
     if drawn.is_empty() {
         return Ok(());
     }
@@ -34,7 +34,7 @@ pub(super) fn spop(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         call.keyspace.remove(call.at, key);
         call.keyspace.effects.name([b"DEL", key]);
     } else {
-        let members: Vec<Box<[u8]>> = drawn.iter().map(|member| member.key.into()).collect();
+        let members: Vec<Box<[u8]>> = drawn.iter().map(|member| member[..].into()).collect();
         let members = members.iter().map(|member| &**member);
         call.keyspace.effects.name_in_parts(&[b"SREM", key], members.clone().map(|it| [it]), &[]);
         drop(set);
@@ -56,18 +56,18 @@ pub(super) fn srandmember(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let count = if call.args.len() == 3 { Some(Count::parse(call, 2)?) } else { None };
     let set = call.keyspace.collection::<Set>(call.at, &call.args[1])?.cloned().unwrap_or_default();
     let rng = &mut call.keyspace.rng;
-    let mut draw = || set.random(rng, |_| true).map(|member| member.key);
+    let mut draw = || set.random(rng);
     match count {
-        None => call.reply.optional(draw()),
+        None => call.reply.optional(draw().as_deref()),
         Some(Count::Different(count)) => {
-            let drawn = set.sample(count, rng, |_| true);
+            let drawn = set.sample(count, rng);
             call.reply.array(drawn.len());
-            drawn.iter().for_each(|member| call.reply.bulk(member.key));
+            drawn.iter().for_each(|member| call.reply.bulk(member));
         }
         Some(Count::Repeated(count)) => {
             call.reply.array(if set.len() == 0 { 0 } else { count });
             for member in std::iter::from_fn(draw).take(count) {
-                call.reply.bulk(member);
+                call.reply.bulk(&member);
                 call.reply.check_size()?;
             }
         }

@@ -3,6 +3,7 @@
 use super::reply_members;
 use crate::{
     call::{Call, parse_float},
+    compact::Item,
     error::CommandError,
     location::KeyHasher,
     observers::Class,
@@ -83,12 +84,10 @@ impl Source {
     }
 
     /// Members with their weighted scores.
-    fn iter(&self) -> Box<dyn Iterator<Item = (&[u8], f64)> + '_> {
+    fn iter(&self) -> Box<dyn Iterator<Item = (Item<'_>, f64)> + '_> {
         let weighted = |score| zero_if_nan(score * self.weight);
         match &self.members {
-            Members::Plain(set) => {
-                Box::new(set.iter().map(move |member| (member.key, weighted(1.0))))
-            }
+            Members::Plain(set) => Box::new(set.iter().map(move |member| (member, weighted(1.0)))),
             Members::Sorted(set) => {
                 Box::new(set.iter().map(move |(member, score)| (member, weighted(score))))
             }
@@ -177,7 +176,7 @@ impl Request {
     fn union(&mut self, hasher: KeyHasher) -> SortedSet {
         // Starts with the smallest source, as Redis does, because the order of additions affects the rounding of the sum.
         self.sources.sort_by_key(Source::len);
-        let mut scores: BTreeMap<&[u8], f64> = BTreeMap::new();
+        let mut scores: BTreeMap<Item<'_>, f64> = BTreeMap::new();
         for (member, score) in self.sources.iter().flat_map(Source::iter) {
             let combine = |sum: &mut f64| *sum = self.aggregate.combine(*sum, score);
             scores.entry(member).and_modify(combine).or_insert(score);
@@ -186,12 +185,12 @@ impl Request {
     }
 
     /// Members that are in all sources. Iterates over the smallest source, and looks up each member in the other sources.
-    fn intersection(&mut self, hasher: KeyHasher) -> impl Iterator<Item = (&[u8], f64)> {
+    fn intersection(&mut self, hasher: KeyHasher) -> impl Iterator<Item = (Item<'_>, f64)> {
         self.sources.sort_by_key(Source::len);
         let aggregate = self.aggregate;
         let (smallest, others) = self.sources.split_at(1);
         smallest.iter().flat_map(Source::iter).filter_map(move |(member, score)| {
-            let mut scores = others.iter().map(|source| source.score(hasher, member));
+            let mut scores = others.iter().map(|source| source.score(hasher, &member));
             let combined =
                 scores.try_fold(score, |sum, score| Some(aggregate.combine(sum, score?)));
             Some((member, combined?))
@@ -206,19 +205,20 @@ impl Request {
         if others.iter().map(Source::len).sum::<usize>()
             < first[0].len().saturating_mul(others.len())
         {
-            let taken: BTreeSet<&[u8]> =
+            let taken: BTreeSet<Item<'_>> =
                 others.iter().flat_map(Source::iter).map(|it| it.0).collect();
             return collect(hasher, members.filter(|(member, _)| !taken.contains(member)));
         }
-        let is_alone = |member| others.iter().all(|other| other.score(hasher, member).is_none());
+        let is_alone =
+            |member: &[u8]| others.iter().all(|other| other.score(hasher, member).is_none());
         collect(hasher, members.filter(|(member, _)| is_alone(member)))
     }
 }
 
-fn collect<'a>(hasher: KeyHasher, members: impl IntoIterator<Item = (&'a [u8], f64)>) -> SortedSet {
+fn collect<'a>(hasher: KeyHasher, members: impl IntoIterator<Item = (Item<'a>, f64)>) -> SortedSet {
     let mut set = SortedSet::default();
     for (member, score) in members {
-        set.set(hasher, member, score);
+        set.set(hasher, &member, score);
     }
     set
 }

@@ -1,6 +1,9 @@
 //! Ranges of members: by rank, by score, or by name.
 
-use crate::{call::parse_integer, error::CommandError, sequence::resolve_range, value::SortedSet};
+use crate::{
+    call::parse_integer, compact::partition_point, error::CommandError, sequence::resolve_range,
+    value::SortedSet,
+};
 use std::ops::Range;
 
 /// Specifies whether the ends of a range are ranks, scores or member names.
@@ -69,19 +72,10 @@ impl<'a> Bound<Name<'a>> {
             Name::Greatest => return set.len(),
             Name::Member(name) => name,
         };
-        let (mut low, mut high) = (0, set.len());
-        while low < high {
-            let middle = usize::midpoint(low, high);
-            let precedes = set
-                .range(middle..middle + 1)
-                .all(|(name, _)| name < wanted || with_equal && name == wanted);
-            if precedes {
-                low = middle + 1;
-            } else {
-                high = middle;
-            }
-        }
-        low
+        partition_point(set.len(), |rank| {
+            set.range(rank..rank + 1)
+                .all(|(name, _)| *name < *wanted || with_equal && *name == *wanted)
+        })
     }
 }
 

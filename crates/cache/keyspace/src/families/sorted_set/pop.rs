@@ -1,7 +1,7 @@
 //! Commands that remove the members with the lowest or highest scores. Blocking commands wait until there is a member.
 
 use crate::{
-    call::Call, error::CommandError, families::keys::ManyKeys, key_map::KeyLocation,
+    call::Call, compact::Item, error::CommandError, families::keys::ManyKeys, key_map::KeyLocation,
     observers::Class, reply::Protocol, value::SortedSet, waiting::Awaited,
 };
 
@@ -37,11 +37,11 @@ fn take(
     call.keyspace.effects.name([end.event().as_bytes(), key, count.to_string().as_bytes()]);
     call.keyspace.update(at, key, |set: &mut SortedSet| {
         let (len, count) = (set.len(), count.min(set.len()));
-        let mut append = |(member, score): (&[u8], f64)| {
+        let mut append = |(member, score): (Item<'_>, f64)| {
             if as_pairs {
                 reply.array(2);
             }
-            reply.bulk(member);
+            reply.bulk(&member);
             reply.double(score);
         };
         let range = if end == End::Least { 0..count } else { len - count..len };

@@ -2,10 +2,9 @@
 
 use super::reply_members;
 use crate::{
-    call::Call, error::CommandError, families::random::Count, reply::Protocol, value::SortedSet,
+    call::Call, compact::Item, error::CommandError, families::random::Count, reply::Protocol,
+    sampling::sample_indexes, value::SortedSet,
 };
-use base::Rng;
-use std::collections::BTreeSet;
 
 pub(super) fn zrandmember(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let count = if call.args.len() > 2 { Some(Count::parse(call, 2)?) } else { None };
@@ -33,10 +32,10 @@ pub(super) fn zrandmember(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     match count {
         None => {
             let member = member(&set, rng.below(set.len() as u64) as usize);
-            call.reply.optional(member.map(|(member, _)| member));
+            call.reply.optional(member.map(|(member, _)| member).as_deref());
         }
         Some(Count::Different(count)) => {
-            let members = sample(set.len(), count, rng);
+            let members = sample_indexes(set.len(), count, rng);
             let members: Vec<_> =
                 members.into_iter().filter_map(|rank| member(&set, rank)).collect();
             reply_members(&mut call.reply, members.into_iter(), with_scores);
@@ -46,21 +45,8 @@ pub(super) fn zrandmember(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     Ok(())
 }
 
-fn member(set: &SortedSet, rank: usize) -> Option<(&[u8], f64)> {
+fn member(set: &SortedSet, rank: usize) -> Option<(Item<'_>, f64)> {
     set.range(rank..rank + 1).next()
-}
-
-/// Draws up to `count` different numbers below `len`.
-fn sample(len: usize, count: usize, rng: &mut Rng) -> BTreeSet<usize> {
-    let mut drawn = BTreeSet::new();
-    // Floyd's algorithm: each step adds exactly one new number.
-    for last in len - count.min(len)..len {
-        let number = rng.below(last as u64 + 1) as usize;
-        if !drawn.insert(number) {
-            drawn.insert(last);
-        }
-    }
-    drawn
 }
 
 fn repeated(
@@ -77,7 +63,7 @@ fn repeated(
         if as_pairs {
             call.reply.array(2);
         }
-        call.reply.bulk(member);
+        call.reply.bulk(&member);
         if with_scores {
             call.reply.double(score);
         }

@@ -137,7 +137,7 @@ pub(super) fn zrangestore(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let mut result = SortedSet::default();
     if let Some(set) = call.keyspace.collection::<SortedSet>(at, source)? {
         for (member, score) in set.range(request.resolve(set)) {
-            result.set(hasher, member, score);
+            result.set(hasher, &member, score);
         }
     }
     call.reply.integer(result.len() as i64);

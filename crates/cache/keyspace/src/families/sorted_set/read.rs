@@ -95,14 +95,14 @@ pub(super) fn zscan(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
     let mut found = Vec::new();
     let cursor = set.map_or(0, |set| {
         set.scan(cursor, options.count, |member, score| {
-            if options.matches(member) {
+            if options.matches(&member) {
                 found.push((member, format_double(score)));
             }
         })
     });
     // `ZSCAN` returns scores as strings, even to RESP3 clients.
     let elements: Vec<&[u8]> =
-        found.iter().flat_map(|(member, score)| [*member, score.as_bytes()]).collect();
+        found.iter().flat_map(|(member, score)| [&**member, score.as_bytes()]).collect();
     options.finish()?;
     scan::reply(&mut call.reply, cursor, &elements);
     Ok(())

@@ -58,6 +58,32 @@ fn run(dictionary: &mut Dictionary<Text>, model: &mut Model, hasher: &KeyHasher,
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
+    /// Without expiries, a dictionary stays packed until it exceeds a limit: of entries, of one length, or of all bytes.
+    #[test]
+    fn outgrowing_the_packed_form_keeps_elements_and_snapshots(
+        changes in proptest::collection::vec((0..200_u8, 0..20_usize, 0..10_u8), 0..400),
+        shortest in prop::sample::select(vec![0, 100, 236, 237]),
+    ) {
+        let hasher = KeyHasher::new(&mut base::Rng::from_seed([4; 32]));
+        let (mut dictionary, mut model) = (Dictionary::<Text>::default(), Model::new());
+        let mut snapshots = Vec::new();
+        for (key, len, kind) in changes {
+            let step = if kind == 0 {
+                snapshots.push((dictionary.clone(), model.clone()));
+                Step::Remove(vec![key])
+            } else {
+                Step::Set(vec![key], vec![kind; shortest + len], NEVER)
+            };
+            run(&mut dictionary, &mut model, &hasher, step);
+        }
+        snapshots.push((dictionary, model));
+        for (dictionary, model) in snapshots {
+            let found = dictionary.iter().map(|it| (it.key.to_vec(), (it.value.to_vec(), NEVER)));
+            prop_assert_eq!(dictionary.len(), model.len());
+            prop_assert_eq!(found.collect::<Model>(), model);
+        }
+    }
+
     #[test]
     fn dictionary_behaves_like_a_map(steps in proptest::collection::vec(any_step(), 0..1000)) {
         let mut rng = base::Rng::from_seed([4; 32]);

@@ -20,7 +20,7 @@ use crate::{
     segment::{Content, Entry, NEVER, Stored},
     trash::{self, Trash},
     usage::{Lookups, Usage},
-    value::{Collection, Value},
+    value::{Collection, Shapes, Value},
     waiting::{self, Ticket, Waiter, Waiting},
 };
 use base::{Instant, Now, Rng};
@@ -75,6 +75,7 @@ pub struct Keyspace {
     pub(crate) clock_ms: u64,
     pub(crate) sweep: Sweep,
     pub(crate) trash: Trash,
+    shapes: Shapes,
     pub(crate) max_memory: usize,
     /// Maximum length of a key that clients create or add to.
     pub key_bytes_max: usize,
@@ -122,6 +123,7 @@ impl Keyspace {
             clock_ms: now.unix_ms,
             sweep: Sweep::default(),
             trash: Trash::default(),
+            shapes: Shapes::default(),
             max_memory: usize::MAX,
             key_bytes_max: KEY_BYTES_DEFAULT,
             eviction: EvictionPolicy::default(),
@@ -448,8 +450,13 @@ impl Keyspace {
         }
         let changed = self.keys.change(at, key, |value| {
             let collection = C::from_value_mut(value)?;
+            let old_len = collection.len();
             let result = change(collection);
-            Some((result, collection.len()))
+            let len = collection.len();
+            if len != old_len {
+                value.share_names(&mut self.shapes);
+            }
+            Some((result, len))
         });
         let (result, len) = changed.flatten().ok_or(CommandError::WrongType)?;
         if len == 0 {
@@ -463,9 +470,12 @@ impl Keyspace {
         &mut self,
         at: KeyLocation,
         key: &[u8],
-        content: Content<'_, Value>,
+        mut content: Content<'_, Value>,
         expires_at: u64,
     ) {
+        if let Content::Object(value) = &mut content {
+            value.share_names(&mut self.shapes);
+        }
         match self.keys.set(at, key, content, expires_at, self.access) {
             Some(Some(old)) => self.trash.add_value(old),
             None if !self.is_loading && !self.keys.foreign.contains(at.slot) => {

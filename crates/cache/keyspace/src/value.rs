@@ -7,6 +7,7 @@ mod packed;
 mod parts;
 mod portable;
 mod set;
+mod shapes;
 mod sorted_set;
 pub(crate) mod stream;
 mod text;
@@ -15,6 +16,7 @@ pub(crate) use dictionary::{Dictionary, Element};
 pub(crate) use hash::{Fields, Hash};
 pub(crate) use list::{List, Side};
 pub(crate) use set::Set;
+pub(crate) use shapes::Shapes;
 pub(crate) use sorted_set::SortedSet;
 pub(crate) use text::Text;
 
@@ -84,6 +86,13 @@ collection!(SortedSet);
 collection!(shared Stream);
 
 impl Value {
+    /// Lets a small hash share its field names with other hashes. Other values stay as they are.
+    pub fn share_names(&mut self, shapes: &mut Shapes) {
+        if let Self::Hash(Hash::Packed(fields)) = self {
+            fields.share_keys(shapes);
+        }
+    }
+
     /// Name of the type, as `TYPE` shows it.
     pub fn type_name(&self) -> &'static str {
         match self {

@@ -84,6 +84,13 @@ impl<V> Default for Dictionary<V> {
 }
 
 impl<V: Object> Dictionary<V> {
+    /// Creates an empty table, for elements that are known not to fit the packed form.
+    pub fn unpacked(hasher: &KeyHasher) -> Self {
+        let mut dictionary = Self::default();
+        dictionary.table_mut(hasher);
+        dictionary
+    }
+
     pub fn len(&self) -> usize {
         match self {
             Self::Packed(packed) => packed.len(),

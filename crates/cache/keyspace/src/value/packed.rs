@@ -1,10 +1,15 @@
 //! A few short keys with their values, in one allocation.
 //!
 //! ```text
-//!  number of entries · (key length · value length · key · value)*
+//!  number of entries · ([key length · key] · value length · value)*
 //! ```
+//!
+//! The keys are left out if the header of the block refers to a [`Shape`].
 
-use super::dictionary::Element;
+use super::{
+    dictionary::Element,
+    shapes::{SHAPE_BYTES_MAX, Shape, Shapes},
+};
 use crate::{compact::Block, segment::NEVER};
 use std::ops::Range;
 
@@ -14,16 +19,33 @@ const ENTRIES_MAX: usize = 128;
 const LENGTH_MAX: usize = u8::MAX as usize;
 /// Maximum size of all entries. It bounds the bytes that a change moves.
 const BYTES_MAX: usize = 20 * 1024;
-const HEAD: usize = 2;
+/// With fewer keys, sharing them saves too little to be worth the time.
+const SHARED_KEYS_MIN: usize = 3;
 
 /// Entries in the order in which they were added.
 #[derive(Clone, Debug)]
-pub(crate) struct Packed(Block);
+pub(crate) struct Packed(Block<Option<Shape>>);
 
 impl Default for Packed {
     fn default() -> Self {
-        Self(Block::new(&[&[0]]))
+        Self(Block::with_header(None, &[&[0]]))
     }
+}
+
+/// Takes a string that is preceded by its length.
+fn take<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
+    let length = usize::from(*bytes.split_off_first()?);
+    bytes.split_off(..length)
+}
+
+/// Joins strings, each preceded by its length.
+fn join<'a>(texts: impl IntoIterator<Item = &'a [u8]>) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(SHAPE_BYTES_MAX);
+    for text in texts {
+        bytes.push(text.len() as u8);
+        bytes.extend_from_slice(text);
+    }
+    bytes
 }
 
 impl Packed {
@@ -37,13 +59,16 @@ impl Packed {
 
     /// Returns the entries, each with its byte range.
     fn places(&self) -> impl Iterator<Item = (Range<usize>, Element<'_>)> {
-        let bytes = &*self.0;
-        let mut start = 1;
+        let (size, mut rest) = (self.0.len(), &self.0[1..]);
+        let mut shared_keys = self.0.header().as_ref().map(|shape| &shape.slice);
         std::iter::from_fn(move || {
-            let (key, value) = (*bytes.get(start)? as usize, bytes[start + 1] as usize);
-            let place = start..start + HEAD + key + value;
-            start = place.end;
-            let (key, value) = bytes[place.start + HEAD..place.end].split_at(key);
+            let start = size - rest.len();
+            let key = match &mut shared_keys {
+                Some(keys) => take(keys)?,
+                None => take(&mut rest)?,
+            };
+            let value = take(&mut rest)?;
+            let place = start..size - rest.len();
             Some((place, Element { key, value, expires_at: NEVER }))
         })
     }
@@ -66,25 +91,59 @@ impl Packed {
         if key.len() > LENGTH_MAX || value.len() > LENGTH_MAX {
             return None;
         }
-        let place = self.find(key).map(|(place, _)| place);
-        let (is_new, end) = (place.is_none(), self.0.len());
-        let place = place.unwrap_or(end..end);
-        let count = self.len() + usize::from(is_new);
-        let entry = [&[key.len() as u8, value.len() as u8], key, value].concat();
-        if count > ENTRIES_MAX || end - place.len() + entry.len() > BYTES_MAX {
+        if let Some((place, old)) = self.find(key) {
+            let start = place.end - old.value.len();
+            if self.0.len() - old.value.len() + value.len() > BYTES_MAX {
+                return None;
+            }
+            self.0.splice(start..place.end, value);
+            self.0.overwrite(start - 1, &[value.len() as u8]);
+            return Some(false);
+        }
+        self.unshare_keys();
+        let (end, count) = (self.0.len(), self.len() + 1);
+        let entry = [&[key.len() as u8], key, &[value.len() as u8], value].concat();
+        if count > ENTRIES_MAX || end + entry.len() > BYTES_MAX {
             return None;
         }
-        self.0.splice(place, &entry);
+        self.0.insert(end, &entry);
         self.0.overwrite(0, &[count as u8]);
-        Some(is_new)
+        Some(true)
     }
 
     /// Removes a key. Returns whether it existed.
     pub fn remove(&mut self, key: &[u8]) -> bool {
         let Some((place, _)) = self.find(key) else { return false };
+        if self.0.header().is_some() {
+            self.unshare_keys();
+            return self.remove(key);
+        }
         let count = self.len() - 1;
         self.0.remove(place);
         self.0.overwrite(0, &[count as u8]);
         true
+    }
+
+    /// Replaces the keys by a shape, if other hashes have the same keys.
+    pub fn share_keys(&mut self, shapes: &mut Shapes) {
+        let keys = || self.iter().map(|element| element.key);
+        let fits = || {
+            keys().try_fold(SHAPE_BYTES_MAX, |room, key| room.checked_sub(1 + key.len())).is_some()
+        };
+        if self.0.header().is_none()
+            && self.len() >= SHARED_KEYS_MIN
+            && fits()
+            && let Some(shape) = shapes.intern(&join(keys()))
+        {
+            let values = join(self.iter().map(|element| element.value));
+            self.0 = Block::with_header(Some(shape), &[&self.0[..1], &values]);
+        }
+    }
+
+    fn unshare_keys(&mut self) {
+        if self.0.header().is_some() {
+            let entries = join(self.iter().flat_map(|element| [element.key, element.value]));
+            self.0 = Block::with_header(None, &[&self.0[..1], &entries]);
+        }
     }
 }

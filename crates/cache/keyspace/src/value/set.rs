@@ -6,7 +6,7 @@ mod tests;
 use super::{Dictionary, Element};
 use crate::{
     call::parse_integer,
-    compact::{Block, Integers, Item},
+    compact::{Block, Integers, Item, Strings},
     location::KeyHasher,
     object::Object,
     sampling::{draw, sample_indexes},
@@ -17,6 +17,8 @@ use either::Either;
 
 /// Maximum number of members that are stored as integers. It bounds the work of a conversion, and a reply to `SSCAN`.
 const INTEGERS_MAX: usize = 512;
+/// Maximum number of members of any other compact set. It is low, because a search reads all of them.
+const TEXTS_MAX: usize = 128;
 
 /// Placeholder for the value of an element, because members of sets have no values.
 #[derive(Clone, Copy, Debug)]
@@ -39,19 +41,33 @@ impl Object for Nothing {
 /// The members of a set. Clones share memory.
 #[derive(Clone, Debug)]
 pub(crate) enum Set {
-    /// A sorted column of [`Integers`], while all members are integers in canonical notation.
-    Integers(Block),
-    Texts(Dictionary<Nothing>),
+    /// A few short members, as a column of [`Strings`]. It is sorted while it stores them as integers.
+    Compact(Block),
+    Dictionary(Dictionary<Nothing>),
 }
 
 impl Default for Set {
     fn default() -> Self {
-        Self::Integers(Block::new(&[&Integers::EMPTY]))
+        Self::Compact(Block::new(&[&Strings::EMPTY]))
     }
 }
 
-fn position(block: &Block, member: &[u8]) -> Option<usize> {
-    Integers::new(block).binary_search(parse_integer(member)?).ok()
+/// Returns the index of a member in a compact set, or else the index at which it belongs.
+fn search(block: &Block, member: &[u8]) -> Result<usize, usize> {
+    match (Strings::new(block), parse_integer(member)) {
+        (Strings::Integers(integers), Some(integer)) => integers.binary_search(integer),
+        (column, _) => column.position(member).ok_or(column.len()),
+    }
+}
+
+fn has_room_for(block: &Block, member: &[u8]) -> bool {
+    match Strings::new(block) {
+        column if column.len() < TEXTS_MAX => member.len() <= Strings::LENGTH_MAX,
+        Strings::Integers(integers) => {
+            integers.len() < INTEGERS_MAX && parse_integer(member).is_some()
+        }
+        Strings::Texts { .. } => false,
+    }
 }
 
 fn item(member: Element<'_>) -> Item<'_> {
@@ -74,73 +90,71 @@ fn retain_common(integers: &mut Vec<i64>, column: Integers<'_>) {
 
 impl Set {
     fn integers(&self) -> Option<Integers<'_>> {
-        if let Self::Integers(block) = self { Some(Integers::new(block)) } else { None }
+        let Self::Compact(block) = self else { return None };
+        if let Strings::Integers(integers) = Strings::new(block) { Some(integers) } else { None }
     }
 
     pub fn len(&self) -> usize {
         match self {
-            Self::Integers(block) => Integers::new(block).len(),
-            Self::Texts(texts) => texts.len(),
+            Self::Compact(block) => Strings::new(block).len(),
+            Self::Dictionary(members) => members.len(),
         }
     }
 
     pub fn heap_size(&self) -> usize {
         match self {
-            Self::Integers(block) => block.heap_size(),
-            Self::Texts(texts) => texts.heap_size(),
+            Self::Compact(block) => block.heap_size(),
+            Self::Dictionary(members) => members.heap_size(),
         }
     }
 
     /// Returns the table, unless the set is compact or a snapshot shares it.
     pub fn into_table(self) -> Option<Table<Nothing>> {
-        if let Self::Texts(texts) = self { texts.into_table() } else { None }
+        if let Self::Dictionary(members) = self { members.into_table() } else { None }
     }
 
     pub fn contains(&self, hasher: &KeyHasher, member: &[u8]) -> bool {
         match self {
-            Self::Integers(block) => position(block, member).is_some(),
-            Self::Texts(texts) => texts.contains(hasher, member),
+            Self::Compact(block) => search(block, member).is_ok(),
+            Self::Dictionary(members) => members.contains(hasher, member),
         }
     }
 
     /// Adds a member. Returns whether it is new.
     pub fn insert(&mut self, hasher: &KeyHasher, member: &[u8]) -> bool {
         let block = match self {
-            Self::Integers(block) => block,
-            Self::Texts(texts) => return texts.set(hasher, Element::member(member)),
+            Self::Compact(block) => block,
+            Self::Dictionary(members) => return members.set(hasher, Element::member(member)),
         };
-        if let Some(integer) = parse_integer(member) {
-            let integers = Integers::new(block);
-            let Err(index) = integers.binary_search(integer) else { return false };
-            if integers.len() < INTEGERS_MAX {
-                Integers::insert(block, 0, index, integer);
-                return true;
-            }
+        let Err(index) = search(block, member) else { return false };
+        if has_room_for(block, member) {
+            Strings::insert(block, 0, index, member);
+            return true;
         }
-        let mut texts = Dictionary::default();
+        let mut members = Dictionary::unpacked(hasher);
         for member in self.iter().chain([Item::Borrowed(member)]) {
-            texts.set(hasher, Element::member(&member));
+            members.set(hasher, Element::member(&member));
         }
-        *self = Self::Texts(texts);
+        *self = Self::Dictionary(members);
         true
     }
 
     /// Removes a member. Returns whether it existed.
     pub fn remove(&mut self, hasher: &KeyHasher, member: &[u8]) -> bool {
         match self {
-            Self::Integers(block) => {
-                let Some(index) = position(block, member) else { return false };
-                Integers::remove(block, 0, index..index + 1);
+            Self::Compact(block) => {
+                let Ok(index) = search(block, member) else { return false };
+                Strings::remove(block, 0, index..index + 1);
                 true
             }
-            Self::Texts(texts) => texts.remove(hasher, member),
+            Self::Dictionary(members) => members.remove(hasher, member),
         }
     }
 
     pub fn iter(&self) -> impl Iterator<Item = Item<'_>> {
         match self {
-            Self::Integers(block) => Either::Left(Integers::new(block).iter().map(Item::from)),
-            Self::Texts(texts) => Either::Right(texts.iter().map(item)),
+            Self::Compact(block) => Either::Left(Strings::new(block).range(0..self.len())),
+            Self::Dictionary(members) => Either::Right(members.iter().map(item)),
         }
     }
 
@@ -166,7 +180,7 @@ impl Set {
         )
     }
 
-    /// Passes about `count` members to `accept`, see [`Dictionary::scan`]. Integers are passed in one call.
+    /// Passes about `count` members to `accept`, see [`Dictionary::scan`]. A compact set is passed in one call.
     pub fn scan<'a>(
         &'a self,
         cursor: u64,
@@ -174,21 +188,21 @@ impl Set {
         hasher: &KeyHasher,
         mut accept: impl FnMut(Item<'a>),
     ) -> u64 {
-        if let Self::Texts(texts) = self {
-            return texts.scan(cursor, count, hasher, |member| accept(item(member)));
+        if let Self::Dictionary(members) = self {
+            return members.scan(cursor, count, hasher, |member| accept(item(member)));
         }
         self.iter().for_each(accept);
         0
     }
 
-    /// Passes members to `accept`, see [`Dictionary::read_from`]. Integers are always read to their end.
+    /// Passes members to `accept`, see [`Dictionary::read_from`]. A compact set is always read to its end.
     pub fn read_from(
         &self,
         cursor: &mut ReadCursor,
         mut accept: impl FnMut(&[u8]) -> bool,
     ) -> bool {
-        if let Self::Texts(texts) = self {
-            return texts.read_from(cursor, |member| accept(member.key));
+        if let Self::Dictionary(members) = self {
+            return members.read_from(cursor, |member| accept(member.key));
         }
         for member in self.iter() {
             accept(&member);
@@ -198,24 +212,24 @@ impl Set {
 
     pub fn random(&self, rng: &mut Rng) -> Option<Item<'_>> {
         match self {
-            Self::Integers(_) if self.len() == 0 => None,
-            Self::Integers(block) => {
-                Some(Integers::new(block).get(rng.below(self.len() as u64) as usize).into())
+            Self::Compact(_) if self.len() == 0 => None,
+            Self::Compact(block) => {
+                Some(Strings::new(block).get(rng.below(self.len() as u64) as usize))
             }
-            Self::Texts(texts) => texts.random(rng, |_| true).map(item),
+            Self::Dictionary(members) => members.random(rng, |_| true).map(item),
         }
     }
 
     /// Returns `count` different random members in random order, or all if there are fewer.
     pub fn sample(&self, count: usize, rng: &mut Rng) -> Vec<Item<'_>> {
         match self {
-            Self::Integers(block) => {
+            Self::Compact(block) => {
                 let indexes =
                     draw(Vec::from_iter(sample_indexes(self.len(), count, rng)), count, rng);
-                indexes.into_iter().map(|index| Integers::new(block).get(index).into()).collect()
+                indexes.into_iter().map(|index| Strings::new(block).get(index)).collect()
             }
-            Self::Texts(texts) => {
-                texts.sample(count, rng, |_| true).into_iter().map(item).collect()
+            Self::Dictionary(members) => {
+                members.sample(count, rng, |_| true).into_iter().map(item).collect()
             }
         }
     }

@@ -5,6 +5,7 @@ mod effects;
 mod idle_keys;
 mod laws;
 mod log;
+mod memory;
 mod rights;
 mod snapshots;
 mod streams;

@@ -1,5 +1,5 @@
 use super::{Dictionary, Element, KeyHasher, NEVER};
-use crate::value::Text;
+use crate::value::{Shapes, Text};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 
@@ -62,12 +62,18 @@ proptest! {
     #[test]
     fn outgrowing_the_packed_form_keeps_elements_and_snapshots(
         changes in proptest::collection::vec((0..200_u8, 0..20_usize, 0..10_u8), 0..400),
+        keys in prop::sample::select(vec![6, 200_u8]),
         shortest in prop::sample::select(vec![0, 100, 236, 237]),
     ) {
         let hasher = KeyHasher::new(&mut base::Rng::from_seed([4; 32]));
         let (mut dictionary, mut model) = (Dictionary::<Text>::default(), Model::new());
-        let mut snapshots = Vec::new();
+        let (mut snapshots, mut shapes) = (Vec::new(), Shapes::default());
         for (key, len, kind) in changes {
+            if let Dictionary::Packed(packed) = &mut dictionary {
+                // Keys are shared from the second attempt on.
+                (0..len % 3).for_each(|_| packed.share_keys(&mut shapes));
+            }
+            let key = key % keys;
             let step = if kind == 0 {
                 snapshots.push((dictionary.clone(), model.clone()));
                 Step::Remove(vec![key])

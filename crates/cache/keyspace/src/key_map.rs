@@ -17,7 +17,7 @@ use slots::{SLOTS, SlotSet};
 use triomphe::Arc;
 
 /// Number of keys that [`KeyMap::touch`] prefetches in one batch.
-const TOUCHED: usize = 16;
+pub(crate) const TOUCHED: usize = 16;
 /// Number of neighbouring slots that form a group. A snapshot clones one `Arc` per group instead of
 /// one per slot.
 pub(crate) const GROUP: usize = 128;
@@ -246,6 +246,13 @@ impl KeyMap {
         }
         for (segment, [first, last]) in segments.iter().zip(places) {
             sum += segment.map_or(0, |it| it.touch_bytes(first) + it.touch_bytes(last));
+        }
+        let mut strings = [None; TOUCHED];
+        for ((segment, [first, _]), string) in segments.iter().zip(places).zip(&mut strings) {
+            *string = segment.and_then(|segment| segment.long_string(first));
+        }
+        for string in strings.iter().flatten() {
+            sum += string.first().copied().map_or(0, usize::from);
         }
         std::hint::black_box(sum);
     }

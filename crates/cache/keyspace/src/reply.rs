@@ -309,13 +309,18 @@ impl<'a> Reply<'a> {
     }
 
     fn length(&mut self, mark: u8, number: i64) {
-        self.output.push(mark);
-        if (0..10).contains(&number) {
-            self.output.push(b'0' + number as u8);
-        } else {
-            self.output.extend_from_slice(itoa::Buffer::new().format(number).as_bytes());
+        // Most lengths are short, and an array of constant size is appended without a call.
+        match u8::try_from(number) {
+            Ok(short @ 0..10) => self.raw(&[mark, b'0' + short, b'\r', b'\n']),
+            Ok(short @ 10..100) => {
+                self.raw(&[mark, b'0' + short / 10, b'0' + short % 10, b'\r', b'\n'])
+            }
+            _ => {
+                self.output.push(mark);
+                self.raw(itoa::Buffer::new().format(number).as_bytes());
+                self.raw(b"\r\n");
+            }
         }
-        self.raw(b"\r\n");
     }
 }
 

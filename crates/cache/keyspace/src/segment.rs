@@ -298,6 +298,16 @@ impl<V: Object> Segment<V> {
         byte(offset) + byte(offset + TOUCHED_BYTES)
     }
 
+    /// Returns the long string of the entry at `offset`, if it has one, without reading its bytes.
+    pub fn long_string(&self, offset: usize) -> Option<&[u8]> {
+        // `touch_index` returns an offset even if there is no entry.
+        if self.objects.is_empty() || self.places.is_empty() {
+            return None;
+        }
+        let head = Head::read(&self.bytes, offset as u16);
+        if head.flags & IS_OBJECT == 0 { None } else { self.object(&head).value.as_bytes() }
+    }
+
     pub fn entry(&self, number: usize) -> Entry<'_, V> {
         let head = self.head(number);
         let expires_at = self.expiry(&head);

@@ -64,7 +64,8 @@ fn reply_members<'a>(
     let as_pairs = with_scores && reply.protocol() == Protocol::V3;
     let is_flat = with_scores && !as_pairs;
     reply.array(members.len() * if is_flat { 2 } else { 1 });
-    for (member, score) in members {
+    // Unlike a loop, `for_each` tells the encodings of a set apart only once.
+    members.for_each(|(member, score)| {
         if as_pairs {
             reply.array(2);
         }
@@ -72,5 +73,5 @@ fn reply_members<'a>(
         if with_scores {
             reply.double(score);
         }
-    }
+    });
 }

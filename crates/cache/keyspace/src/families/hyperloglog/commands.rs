@@ -1,11 +1,6 @@
 //! `PFADD`, `PFCOUNT` and `PFMERGE`.
 
-use super::{
-    estimate::{self, Histogram},
-    registers::Registers,
-    sketch,
-    sparse::Corrupt,
-};
+use super::{estimate, registers::Registers, sketch, sparse::Corrupt};
 use crate::{call::Call, error::CommandError, keyspace::Keyspace, observers::Class};
 
 impl From<Corrupt> for CommandError {
@@ -80,9 +75,7 @@ fn count_union(call: &mut Call<'_, '_>) -> Result<u64, CommandError> {
             sketch::merge_into(bytes, &mut registers)?;
         }
     }
-    let mut histogram: Histogram = [0; 64];
-    registers.0.iter().for_each(|value| histogram[usize::from(*value)] += 1);
-    Ok(estimate::estimate(&histogram))
+    Ok(estimate::from_registers(&registers))
 }
 
 pub fn pfmerge(call: &mut Call<'_, '_>) -> Result<(), CommandError> {

@@ -1,13 +1,25 @@
 //! Estimates the number of elements from the registers. Source: Otmar Ertl, arXiv:1702.01284,
 //! Algorithm 6.
 
-use super::registers::REGISTERS;
+use super::registers::{REGISTERS, Registers};
 
 /// Counts registers by value: the entry at index `v` is the number of registers that hold `v`.
 pub type Histogram = [u32; 64];
 
 /// Greatest value that a register can have.
 const VALUE_MAX: usize = 64 - REGISTERS.trailing_zeros() as usize + 1;
+
+pub fn from_registers(registers: &Registers) -> u64 {
+    /// Neighbours often have equal values. With a histogram for each, an increment need not wait for the one before.
+    const LANES: usize = 8;
+    let mut lanes: [Histogram; LANES] = [[0; _]; _];
+    for values in registers.0.as_chunks::<LANES>().0 {
+        for (histogram, value) in lanes.iter_mut().zip(values) {
+            histogram[usize::from(*value) % histogram.len()] += 1;
+        }
+    }
+    estimate(&std::array::from_fn(|value| lanes.iter().map(|histogram| histogram[value]).sum()))
+}
 
 pub fn estimate(histogram: &Histogram) -> u64 {
     let total = REGISTERS as f64;

@@ -4,7 +4,7 @@ use super::{
     dense,
     estimate::{self, Histogram},
     hash,
-    registers::{REGISTERS, Registers},
+    registers::Registers,
     sparse::{self, Corrupt, Raised},
 };
 
@@ -77,9 +77,7 @@ pub fn merge_into(bytes: &[u8], registers: &mut Registers) -> Result<(), Corrupt
     if !is_dense(bytes) {
         return sparse::merge_into(&bytes[HEAD..], registers);
     }
-    for register in 0..REGISTERS {
-        registers.raise(register, dense::get(&bytes[HEAD..], register));
-    }
+    dense::merge_into(&bytes[HEAD..], registers);
     Ok(())
 }
 
@@ -100,16 +98,15 @@ pub fn store_estimate(bytes: &mut [u8], estimate: u64) {
 
 /// Estimates the number of elements.
 pub fn estimate(bytes: &[u8]) -> Result<u64, Corrupt> {
-    let mut histogram: Histogram = [0; 64];
     if is_dense(bytes) {
-        for register in 0..REGISTERS {
-            histogram[usize::from(dense::get(&bytes[HEAD..], register))] += 1;
-        }
-    } else {
-        sparse::for_each_run(&bytes[HEAD..], |_, len, value| {
-            histogram[usize::from(value)] += len as u32;
-        })?;
+        let mut registers = Registers::new();
+        dense::merge_into(&bytes[HEAD..], &mut registers);
+        return Ok(estimate::from_registers(&registers));
     }
+    let mut histogram: Histogram = [0; 64];
+    sparse::for_each_run(&bytes[HEAD..], |_, len, value| {
+        histogram[usize::from(value)] += len as u32;
+    })?;
     Ok(estimate::estimate(&histogram))
 }
 

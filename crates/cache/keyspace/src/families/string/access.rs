@@ -3,6 +3,7 @@
 use crate::{
     call::Call,
     error::CommandError,
+    key_map::{KeyLocation, TOUCHED},
     observers::Class,
     segment::{Entry, Stored},
 };
@@ -43,14 +44,21 @@ pub fn getdel(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 pub fn mget(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
-    let keys = call.args.iter_from(1);
-    call.reply.array(keys.len());
-    for key in keys {
-        match call.keyspace.entry(call.keyspace.locate(key), key) {
-            Some(Entry { value: Stored::Bytes(value), .. }) => call.reply.bulk(value),
-            _ => call.reply.null(),
+    call.reply.array(call.args.len() - 1);
+    for first in (1..call.args.len()).step_by(TOUCHED) {
+        let keys = call.args.iter_from(first).take(TOUCHED);
+        let mut locations = [KeyLocation::default(); TOUCHED];
+        for (at, key) in locations.iter_mut().zip(keys.clone()) {
+            *at = call.keyspace.locate(key);
         }
-        call.reply.check_size()?;
+        call.keyspace.keys.touch(&locations[..keys.len()]);
+        for (at, key) in locations.into_iter().zip(keys) {
+            match call.keyspace.entry(at, key) {
+                Some(Entry { value: Stored::Bytes(value), .. }) => call.reply.bulk(value),
+                _ => call.reply.null(),
+            }
+            call.reply.check_size()?;
+        }
     }
     Ok(())
 }

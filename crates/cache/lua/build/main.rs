@@ -1,9 +1,10 @@
-//! Compiles Lua 5.1 from the published `lua-src` crate, with two changes to its hash tables.
+//! Compiles Lua 5.1 from the published `lua-src` crate, with three changes.
 //!
 //! | file | change | without it |
 //! |---|---|---|
 //! | `ltable.c` | a table does not grow if too many of its keys would collide | one assignment takes minutes, and no time limit can end it |
 //! | `lstring.c` | the hash of a string covers all its bytes, as in Redis | long keys of honest scripts collide |
+//! | `lapi.c` | a C function without upvalues is allocated only once | each value that Rust passes to Lua leaves two closures as garbage |
 //!
 //! A hash with a secret key would also help, but `pairs` and `cjson.encode` would then not have the order that they have in
 //! Redis. The `external` feature of `mlua-sys` leaves the build to this script. Switch to its `vendored` feature when `mlua`
@@ -13,6 +14,7 @@
 use std::{
     env,
     error::Error,
+    fmt::Write,
     fs,
     path::{Path, PathBuf},
     process::Command,
@@ -31,7 +33,17 @@ struct Insertion {
     text: &'static str,
 }
 
-const INSERTIONS: [Insertion; 3] = [
+const INSERTIONS: [Insertion; 5] = [
+    Insertion {
+        file: "lapi.c",
+        before: "LUA_API void lua_pushcclosure",
+        text: include_str!("closures.h"),
+    },
+    Insertion {
+        file: "lapi.c",
+        before: "luaC_checkGC(L);\n  api_checknelems(L, n);\n  cl = ",
+        text: "if (n == 0) { pushsharedclosure(L, fn); lua_unlock(L); return; }\n",
+    },
     Insertion { file: "lstring.c", before: "for (l1=l;", text: "step = 1;\n" },
     Insertion {
         file: "ltable.c",
@@ -59,13 +71,23 @@ fn main() -> Result<()> {
         fs::write(path, source.replace(before, &format!("{text}{before}")))?;
     }
 
+    // With `luaall_c`, Lua is one translation unit, so the compiler can inline across its files.
+    // `stdio.h` comes first, because Lua defines a macro named `getline`.
+    let mut unit = "#define luaall_c\n#include <stdio.h>\n".to_owned();
+    for file in files {
+        writeln!(unit, "#include \"{}\"", file.display())?;
+    }
+    let all = scratch.join("all.c");
+    fs::write(&all, unit)?;
+
     let mut compiler = cc::Build::new();
     if env::var_os("CARGO_CFG_UNIX").is_some() {
         compiler.define("LUA_USE_POSIX", None);
     }
+    compiler.flag_if_supported("-fno-semantic-interposition");
     // The linker reads this crate before `mlua-sys`, when it does not yet know which functions are needed.
     compiler.link_lib_modifier("+whole-archive");
-    compiler.warnings(false).include(published).files(files).try_compile("lua5.1")?;
+    compiler.warnings(false).include(published).file(all).try_compile("lua5.1")?;
     Ok(())
 }
 
@@ -98,7 +120,7 @@ fn locate_lua_src(scratch: &Path) -> Result<PathBuf> {
     Ok(Path::new(manifest.ok_or("cargo does not list lua-src")?).with_file_name(""))
 }
 
-/// Returns the copies in sorted order, which gives the same binary on every machine.
+/// Returns the names of the copies in sorted order, which gives the same binary on every machine.
 fn copy_c_files(from: &Path, to: &Path) -> Result<Vec<PathBuf>> {
     let mut copies = Vec::new();
     for entry in fs::read_dir(from)? {
@@ -107,7 +129,7 @@ fn copy_c_files(from: &Path, to: &Path) -> Result<Vec<PathBuf>> {
         if copy.extension().is_some_and(|extension| extension == "c") {
             // `fs::copy` would keep the permissions, and vendored sources can be read-only.
             fs::write(&copy, fs::read(entry.path())?)?;
-            copies.push(copy);
+            copies.push(entry.file_name().into());
         }
     }
     copies.sort();

@@ -80,6 +80,12 @@ pub struct OwnedArguments {
 }
 
 impl OwnedArguments {
+    /// Reserves room for `count` arguments with `bytes` bytes in total.
+    #[must_use]
+    pub fn with_capacity(count: usize, bytes: usize) -> Self {
+        Self { bytes: Vec::with_capacity(bytes), spans: Vec::with_capacity(count) }
+    }
+
     /// Appends an argument.
     pub fn push(&mut self, argument: &[u8]) {
         let start = self.bytes.len() as u32;

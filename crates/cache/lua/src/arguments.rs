@@ -7,21 +7,27 @@ use mlua::{Lua, MultiValue, Value};
 /// Memory of an argument besides its text. Also enough for the digits of a number.
 const ARGUMENT_BYTES: usize = 40;
 
+/// Converts the arguments of `redis.call`, or returns why they are no command. Numbers keep all their significant digits.
+///
 /// # Errors
-/// If the budget has no room for a copy of `values`.
-pub(crate) fn check_size(lua: &Lua, values: &MultiValue) -> mlua::Result<()> {
+/// If the budget has no room for a copy of `values`, or the script must end.
+pub(crate) fn command(
+    lua: &Lua,
+    budget: &Budget,
+    values: &MultiValue,
+) -> mlua::Result<Result<OwnedArguments, &'static str>> {
     let len = |value: &Value| value.as_string().map_or(0, |text| text.as_bytes().len());
-    let budget = Budget::of(lua);
-    budget.check_room(values.iter().map(|value| ARGUMENT_BYTES + len(value)).sum())?;
-    budget.check(lua)
+    let bytes = values.iter().map(|value| ARGUMENT_BYTES + len(value)).sum();
+    budget.check_room(bytes)?;
+    budget.check(lua)?;
+    Ok(convert(values, bytes))
 }
 
-/// Converts the arguments of `redis.call`. Numbers keep all their significant digits.
-pub(crate) fn command(values: &MultiValue) -> Result<OwnedArguments, &'static str> {
+fn convert(values: &MultiValue, bytes: usize) -> Result<OwnedArguments, &'static str> {
     if values.is_empty() {
         return Err("Please specify at least one argument for this redis lib call");
     }
-    let mut command = OwnedArguments::default();
+    let mut command = OwnedArguments::with_capacity(values.len(), bytes);
     for value in values {
         match value {
             Value::String(text) => command.push(&text.as_bytes()),

@@ -4,7 +4,7 @@
 //! report to [`Budget::spend`], which pauses the script, or ends it. All bytes that a script produces are in a [`Buffer`], or
 //! are counted with [`Budget::keep`].
 
-use crate::{error::ScriptError, sandbox::Registered, surface::Clock};
+use crate::{error::ScriptError, registry::Registered, surface::Clock};
 use base::{Duration, Instant};
 use mlua::{Lua, LuaString};
 use std::{
@@ -37,6 +37,8 @@ const SLICE_TIME: Duration = Duration::from_millis(1);
 const STEP_BYTES: usize = 32;
 /// A pause is a call, so it fails while the call stack is full. After this many failures in a row, the script ends.
 const FAILED_PAUSES_MAX: usize = 100;
+/// Initial capacity of a [`Buffer`], which is enough for most keys and replies.
+const BUFFER_BYTES: usize = 64;
 /// Size of caught errors at which the garbage is collected.
 const GARBAGE_BYTES_MAX: usize = 8 << 20;
 
@@ -102,11 +104,17 @@ impl Budget {
     ///
     /// # Errors
     /// If the script must end.
+    #[inline]
     pub fn spend(&self, lua: &Lua, steps: usize) -> mlua::Result<()> {
         self.steps.set(self.steps.get() + steps);
         if self.steps.get() < self.next_check.get() {
             return Ok(());
         }
+        self.check_slice(lua)
+    }
+
+    #[cold]
+    fn check_slice(&self, lua: &Lua) -> mlua::Result<()> {
         self.check_abort()?;
         self.next_check.set(self.steps.get() + CHECK_STEPS);
         let elapsed = (self.clock)().since(self.slice_start.get());
@@ -154,16 +162,12 @@ impl Budget {
 
     /// # Errors
     /// If `len` more bytes would exceed the budget.
+    #[inline]
     pub fn check_room(&self, len: usize) -> mlua::Result<()> {
         if len <= OUTPUT_BYTES_MAX.saturating_sub(self.output_bytes.get()) {
             return Ok(());
         }
-        let mebibytes = OUTPUT_BYTES_MAX >> 20;
-        Err(ScriptError::Reply(format!(
-            "ERR the script has produced more than {mebibytes} MiB of replies, strings, arguments, log lines and writes: \
-             split its work into several scripts"
-        ))
-        .into())
+        Err(output_limit_error())
     }
 
     /// Counts bytes that stay in memory until the run ends.
@@ -180,6 +184,16 @@ impl Budget {
     }
 }
 
+#[cold]
+fn output_limit_error() -> mlua::Error {
+    let mebibytes = OUTPUT_BYTES_MAX >> 20;
+    ScriptError::Reply(format!(
+        "ERR the script has produced more than {mebibytes} MiB of replies, strings, arguments, log lines and writes: \
+         split its work into several scripts"
+        ))
+        .into()
+}
+
 /// Bytes that count against the budget until the buffer is dropped.
 pub(crate) struct Buffer<'l> {
     pub lua: &'l Lua,
@@ -190,7 +204,12 @@ pub(crate) struct Buffer<'l> {
 
 impl<'l> Buffer<'l> {
     pub fn new(lua: &'l Lua) -> Self {
-        Self { lua, budget: Budget::of(lua), bytes: Vec::new(), reserved: 0 }
+        Self::with_budget(lua, Budget::of(lua))
+    }
+
+    /// Like `new`, for a caller that already has the budget of `lua`.
+    pub fn with_budget(lua: &'l Lua, budget: Rc<Budget>) -> Self {
+        Self { lua, budget, bytes: Vec::with_capacity(BUFFER_BYTES), reserved: 0 }
     }
 
     pub fn len(&self) -> usize {
@@ -202,6 +221,7 @@ impl<'l> Buffer<'l> {
         self.budget.spend(self.lua, 1)
     }
 
+    #[inline]
     pub fn push(&mut self, bytes: &[u8]) -> mlua::Result<()> {
         self.write(bytes.len(), |output| output.extend_from_slice(bytes))
     }
@@ -218,6 +238,7 @@ impl<'l> Buffer<'l> {
     }
 
     /// Calls `write`, which appends at most `len_max` bytes.
+    #[inline]
     pub fn write(&mut self, len_max: usize, write: impl FnOnce(&mut Vec<u8>)) -> mlua::Result<()> {
         self.budget.check_room(len_max)?;
         let start = self.bytes.len();

@@ -7,14 +7,18 @@ use crate::{
     libraries,
     random::Random48,
     registration::Registration,
+    registry::Registry,
     sandbox::{self, LIBRARY, SCRIPT, Sandbox},
     surface::{Globals, Input, Invocation, Output, ScriptId},
+    tables::create_list,
     value_to_reply::ResultWriter,
 };
 use corosensei::Yielder;
 use keyspace::{Arguments, Protocol, Reply};
-use mlua::{Function, HookTriggers, Lua, LuaOptions, StdLib, Table, Value, VmState};
-use std::{cell::Cell, fmt::Display, rc::Rc};
+use mlua::{
+    Function, HookTriggers, IntoLua, Lua, LuaOptions, RegistryKey, StdLib, Table, Value, VmState,
+};
+use std::{cell::Cell, collections::BTreeMap, fmt::Display, rc::Rc};
 
 /// Maximum memory by which one run, or one compilation, may grow the Lua state.
 const MEMORY_BYTES_MAX: usize = 64 << 20;
@@ -25,9 +29,9 @@ pub(crate) struct Engine<'e> {
     lua: &'e Lua,
     host: &'e Host<'e>,
     sandbox: Sandbox,
-    /// Compiled scripts, and the functions of each library, by id. They are in a Lua table, because Rust can hold references
+    /// Compiled scripts, and the functions of each library, by id. They are in Lua's registry, because Rust can hold references
     /// to only a few thousand Lua values.
-    scripts: Table,
+    scripts: BTreeMap<ScriptId, RegistryKey>,
     /// Gives each run its own seed for `math.random`.
     seeds: Random48,
 }
@@ -57,7 +61,7 @@ impl Engine<'_> {
             lua.set_global_hook(triggers, move |lua, _| {
                 budget.check(lua).map(|()| VmState::Continue)
             })?;
-            let scripts = lua.create_table()?;
+            let scripts = BTreeMap::new();
             let mut engine = Engine { lua: &lua, host: &host, sandbox, scripts, seeds };
             let mut next = first;
             while let Some(input) = next {
@@ -80,7 +84,7 @@ impl Engine<'_> {
                 .load(id, &code, globals)
                 .unwrap_or_else(|error| Output::Invalid(message(&error))),
             Input::Forget(id) => {
-                self.scripts.raw_set(self.lua.create_string(id.as_bytes())?, Value::Nil)?;
+                self.forget(id)?;
                 Output::Done
             }
             Input::Run(invocation) => Output::Result(self.invoke(&invocation, None)),
@@ -96,8 +100,9 @@ impl Engine<'_> {
     /// Frees what a run has left behind, so that it does not add to the memory of the next one.
     fn clean(&mut self) -> mlua::Result<()> {
         self.lua.set_memory_limit(self.lua.used_memory() + MEMORY_BYTES_MAX)?;
-        self.sandbox.globals.raw_set("KEYS", false)?;
-        self.sandbox.globals.raw_set("ARGV", false)?;
+        let names = &Registry::of(self.lua).names;
+        self.sandbox.globals.raw_set(&names.keys, false)?;
+        self.sandbox.globals.raw_set(&names.argv, false)?;
         let live_bytes = &self.host.budget.live_bytes;
         if self.lua.used_memory() > live_bytes.get() / 4 * 5 + GARBAGE_BYTES_MAX {
             // Each collection halves Lua's buffer for concatenations and its table of strings.
@@ -113,8 +118,17 @@ impl Engine<'_> {
         Ok(())
     }
 
+    fn store(&mut self, id: ScriptId, value: impl IntoLua) -> mlua::Result<()> {
+        let key = self.lua.create_registry_value(value)?;
+        self.scripts.insert(id, key).map_or(Ok(()), |old| self.lua.remove_registry_value(old))
+    }
+
+    fn forget(&mut self, id: ScriptId) -> mlua::Result<()> {
+        self.scripts.remove(&id).map_or(Ok(()), |key| self.lua.remove_registry_value(key))
+    }
+
     /// Compiles and stores a script.
-    fn define(&self, id: ScriptId, code: &[u8]) -> mlua::Result<Output> {
+    fn define(&mut self, id: ScriptId, code: &[u8]) -> mlua::Result<Output> {
         let before = self.lua.used_memory();
         let script = match libraries::compile(self.lua, code, SCRIPT.as_bytes())? {
             Ok(script) => script,
@@ -124,12 +138,12 @@ impl Engine<'_> {
         };
         // Strings that Lua already has need no memory now, but the script keeps them alive.
         let bytes = self.lua.used_memory().saturating_sub(before).max(code.len());
-        self.scripts.raw_set(self.lua.create_string(id.as_bytes())?, script)?;
+        self.store(id, script)?;
         Ok(Output::Defined(bytes))
     }
 
     /// Compiles and runs a library, and stores the functions that it registers.
-    fn load(&self, id: ScriptId, code: &[u8], globals: Globals) -> mlua::Result<Output> {
+    fn load(&mut self, id: ScriptId, code: &[u8], globals: Globals) -> mlua::Result<Output> {
         let invalid = |step: &str, reason: Value| {
             let reason = sandbox::text(self.lua, reason)?.unwrap_or_default();
             Ok(Output::Invalid(format!("Error {step}: {reason}")))
@@ -157,7 +171,7 @@ impl Engine<'_> {
             }
             (false, reason) => return invalid("registering functions", reason),
         }
-        self.scripts.raw_set(self.lua.create_string(id.as_bytes())?, registration.callbacks)?;
+        self.store(id, registration.callbacks)?;
         self.lua.gc_collect()?;
         let bytes = self.lua.used_memory().saturating_sub(before) + registration.bytes;
         Ok(Output::Loaded(registration.declarations, bytes))
@@ -194,16 +208,15 @@ impl Engine<'_> {
         function: Option<&str>,
         label: &dyn Display,
     ) -> mlua::Result<Result<Vec<u8>, String>> {
-        let id = self.lua.create_string(invocation.script.as_bytes())?;
+        let script = self.scripts.get(&invocation.script);
+        let script = script.ok_or_else(|| mlua::Error::runtime("the script is not defined"))?;
         let keys = self.list(invocation.keys.borrow())?;
         let arguments = self.list(invocation.arguments.borrow())?;
         let outcome = if let Some(name) = function {
-            let function: Function = self.scripts.raw_get::<Table>(id)?.raw_get(name)?;
+            let function: Function = self.lua.registry_value::<Table>(script)?.raw_get(name)?;
             self.sandbox.run.call((function, keys, arguments))?
         } else {
-            self.sandbox.globals.raw_set("KEYS", keys)?;
-            self.sandbox.globals.raw_set("ARGV", arguments)?;
-            self.sandbox.run.call(self.scripts.raw_get::<Function>(id)?)?
+            self.sandbox.run_script.call((script, keys, arguments))?
         };
         match outcome {
             (true, result) => {
@@ -224,13 +237,12 @@ impl Engine<'_> {
     }
 
     fn list(&self, arguments: Arguments<'_>) -> mlua::Result<Table> {
-        let list = self.lua.create_table_with_capacity(arguments.len(), 0)?;
-        for (number, argument) in arguments.iter_from(0).enumerate() {
+        create_list(self.lua, arguments.len(), |offset| {
+            let argument = &arguments[offset];
             // Strings can be chosen to collide in Lua's table of strings, which makes each one slow.
             self.host.budget.spend_bytes(self.lua, argument.len())?;
-            list.raw_set(number + 1, self.lua.create_string(argument)?)?;
-        }
-        Ok(list)
+            self.lua.create_string(argument).map(Value::String)
+        })
     }
 }
 

@@ -51,8 +51,7 @@ impl Host<'_> {
 
     /// `redis.call` and `redis.pcall`
     fn call(&self, lua: &Lua, values: &MultiValue, raises: bool) -> mlua::Result<Value> {
-        arguments::check_size(lua, values)?;
-        let reply = match arguments::command(values) {
+        let reply = match arguments::command(lua, &self.budget, values)? {
             Err(error) => [b"-ERR ", error.as_bytes()].concat(),
             Ok(command) => self.request(Output::Call { command, protocol: self.protocol.get() })?,
         };
@@ -69,8 +68,7 @@ impl Host<'_> {
 
     /// `redis.acl_check_cmd`
     fn check_rights(&self, lua: &Lua, values: &MultiValue) -> mlua::Result<bool> {
-        arguments::check_size(lua, values)?;
-        let command = arguments::command(values).map_err(reply_error)?;
+        let command = arguments::command(lua, &self.budget, values)?.map_err(reply_error)?;
         let reply = self.request(Output::CheckRights(command))?;
         if reply.starts_with(b"-") {
             return Err(reply_error("Invalid command passed to redis.acl_check_cmd()"));

@@ -5,7 +5,7 @@
 //! clients. So a script needs no thread, and the store needs no callback.
 //!
 //! Parser and virtual machine are those of Lua 5.1, in C. Scripts see only the names that `sandbox.lua` lists. Library
-//! functions that loop, recurse or compute positions from the input of a script are written in Rust (`libraries`), and
+//! functions that the input of a script could make unsafe, or slower than one copy of a string, are written in Rust (`libraries`), and
 //! count their time and memory (`budget`). `tests/reachable.txt` lists all that a script can reach.
 #![forbid(unsafe_code)]
 
@@ -18,9 +18,11 @@ mod interpreter;
 mod libraries;
 mod random;
 mod registration;
+mod registry;
 mod reply_to_lua;
 mod sandbox;
 mod surface;
+mod tables;
 mod value_to_reply;
 
 pub use budget::is_limit_error;

@@ -13,6 +13,7 @@ mod table;
 pub(crate) use basic::compile;
 pub(crate) use json::SharedSettings as JsonSettings;
 
+use crate::budget::Budget;
 use mlua::{IntoLuaMulti, Lua, MultiValue, Table};
 use parameters::Parameters;
 
@@ -42,6 +43,9 @@ fn add<R: IntoLuaMulti>(
     name: &str,
     function: impl Fn(&Parameters<'_>) -> mlua::Result<R> + 'static,
 ) -> mlua::Result<()> {
-    let function = move |lua: &Lua, values: MultiValue| function(&Parameters::new(lua, values));
+    let budget = Budget::of(lua);
+    let function = move |lua: &Lua, values: MultiValue| {
+        function(&Parameters::with_budget(lua, values, budget.clone()))
+    };
     library.raw_set(name, lua.create_function(function)?)
 }

@@ -1,7 +1,11 @@
 //! Converts the replies of commands to Lua values.
 
-use crate::budget::Budget;
-use mlua::{Lua, Table, Value};
+use crate::{
+    budget::Budget,
+    registry::{Names, Registry},
+    tables::create_list,
+};
+use mlua::{Lua, RegistryKey, Value};
 use std::rc::Rc;
 
 /// Reads encoded replies of the store.
@@ -28,13 +32,13 @@ impl<'l, 'r> ReplyReader<'l, 'r> {
                 let bytes = self.bytes(text);
                 self.lua.create_string(bytes).map(Value::String)
             }
-            b'+' => self.single("ok", self.lua.create_string(text)?),
+            b'+' => self.single(|names| &names.ok, self.lua.create_string(text)?),
             b'-' => crate::error::error_table(self.lua, text).map(Value::Table),
             b'*' if text == b"-1" => Ok(Value::Boolean(false)),
-            b'*' | b'>' => self.array(length(text)).map(Value::Table),
+            b'*' | b'>' => create_list(self.lua, length(text), |_| self.read()).map(Value::Table),
             b'#' => Ok(Value::Boolean(text == b"t")),
-            b',' => self.single("double", number(text)),
-            b'(' => self.single("big_number", self.lua.create_string(text)?),
+            b',' => self.single(|names| &names.double, number(text)),
+            b'(' => self.single(|names| &names.big_number, self.lua.create_string(text)?),
             b'=' => self.verbatim(text),
             b'%' => self.map(length(text)),
             b'~' => self.set(length(text)),
@@ -55,18 +59,14 @@ impl<'l, 'r> ReplyReader<'l, 'r> {
         bytes
     }
 
-    fn single(&self, name: &str, value: impl mlua::IntoLua) -> mlua::Result<Value> {
-        let table = self.lua.create_table()?;
-        table.raw_set(name, value)?;
+    fn single(
+        &self,
+        name: fn(&Names) -> &RegistryKey,
+        value: impl mlua::IntoLua,
+    ) -> mlua::Result<Value> {
+        let table = self.lua.create_table_with_capacity(0, 1)?;
+        table.raw_set(name(&Registry::of(self.lua).names), value)?;
         Ok(Value::Table(table))
-    }
-
-    fn array(&mut self, len: usize) -> mlua::Result<Table> {
-        let table = self.lua.create_table_with_capacity(len, 0)?;
-        for number in 1..=len {
-            table.raw_set(number, self.read()?)?;
-        }
-        Ok(table)
     }
 
     fn map(&mut self, len: usize) -> mlua::Result<Value> {
@@ -75,7 +75,7 @@ impl<'l, 'r> ReplyReader<'l, 'r> {
             let key = self.read()?;
             table.raw_set(key, self.read()?)?;
         }
-        self.single("map", table)
+        self.single(|names| &names.map, table)
     }
 
     fn set(&mut self, len: usize) -> mlua::Result<Value> {
@@ -83,7 +83,7 @@ impl<'l, 'r> ReplyReader<'l, 'r> {
         for _ in 0..len {
             table.raw_set(self.read()?, true)?;
         }
-        self.single("set", table)
+        self.single(|names| &names.set, table)
     }
 
     /// Reads a verbatim string: three letters that name its format, a colon, and the text.
@@ -93,7 +93,7 @@ impl<'l, 'r> ReplyReader<'l, 'r> {
         let table = self.lua.create_table()?;
         table.raw_set("format", self.lua.create_string(format)?)?;
         table.raw_set("string", self.lua.create_string(text.get(1..).unwrap_or_default())?)?;
-        self.single("verbatim_string", table)
+        self.single(|names| &names.verbatim_string, table)
     }
 }
 

@@ -10,6 +10,8 @@ local check, is_aborted, to_lua, explain = native.check, native.is_aborted, nati
 
 -- Maximum nesting of coroutines. Each coroutine has its own limit of nested calls.
 local COROUTINES_MAX = 12
+-- Unpacking a list of up to this length takes too little time to count its steps.
+local SHORT_LIST_LEN = 64
 
 -- Adds the fields with these names to a table.
 local function copy(to, from, names)
@@ -94,6 +96,8 @@ end
 local spread, unpack = unpack, libraries.basic.unpack
 
 local function unpack_checked(...)
+  local whole, first, last = ...
+  if first == nil and last == nil and type(whole) == "table" and #whole <= SHORT_LIST_LEN then return spread(whole) end
   local list, count = unpack(...)
   -- Arguments and results share the limit of the stack.
   if count == #list then return spread(list) end
@@ -108,6 +112,9 @@ local function iterator(next_match, text, pattern)
   end
   return function() return advance(next_match(text, pattern, offset)) end
 end
+
+-- These clamp their positions to the string. They copy it at most once, like `..`, or handle at most one stack of values.
+copy(libraries.string, string, {"byte", "char", "len", "sub"})
 
 local strings = getmetatable("")
 strings.__index, strings.__metatable = libraries.string, locked
@@ -160,6 +167,10 @@ return {
   globals = globals, loading_globals = loading_globals,
   locked = locked, iterator = iterator, load = load, next = next, pcall = pcall,
   index = function(table, key) return table[key] end,
+  run_script = function(script, keys, arguments)
+    depth, globals.KEYS, globals.ARGV = 0, keys, arguments
+    return xpcall(script, explain)
+  end,
   run = function(script, keys, arguments)
     depth = 0
     if keys then return xpcall(function() return script(keys, arguments) end, explain) end

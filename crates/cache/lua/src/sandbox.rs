@@ -4,6 +4,7 @@ use crate::{
     budget::Budget,
     error::{self, ScriptError},
     libraries::{self, JsonSettings},
+    registry::{Registered, Registry},
 };
 use mlua::{Function, IntoLuaMulti, Lua, Table, Value};
 
@@ -19,60 +20,22 @@ const LOCKED: &str = "locked";
 /// Number of stack levels that are searched for the line of an error. Each tail call counts as a level.
 const LEVELS_MAX: usize = 1000;
 
-/// Functions in Lua's registry, which scripts cannot reach.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Registered {
-    /// Lua's `pcall`.
-    Call,
-    /// Reads a field with the metamethods of its table.
-    Index,
-    /// Creates the iterator of `string.gmatch`.
-    Iterator,
-    /// Lua's `load`.
-    Load,
-    /// Lua's `next`.
-    Next,
-    /// A step of `string.gmatch`.
-    NextMatch,
-    /// Returns to the caller of the interpreter.
-    Pause,
-}
-
-impl Registered {
-    fn name(self) -> &'static str {
-        match self {
-            Self::Call => "pcall",
-            Self::Index => "index",
-            Self::Iterator => "iterator",
-            Self::Load => "load",
-            Self::Next => "next",
-            Self::NextMatch => "next_match",
-            Self::Pause => "pause",
-        }
-    }
-
-    pub fn get(self, lua: &Lua) -> mlua::Result<Function> {
-        lua.named_registry_value(self.name())
-    }
-
-    pub fn set(self, lua: &Lua, function: Function) -> mlua::Result<()> {
-        lua.set_named_registry_value(self.name(), function)
-    }
-}
-
 pub(crate) struct Sandbox {
     /// Global variables of scripts. `KEYS` and `ARGV` are added to this table.
     pub globals: Table,
     /// Global variables for [`Globals::Restricted`](crate::Globals::Restricted).
     pub loading_globals: Table,
-    /// Runs a script, or a function with its keys and arguments. Returns true and the result, or false and an error from [`explain`].
+    /// Runs a library, or a function with its keys and arguments. Returns true and the result, or false and an error from [`explain`].
     pub run: Function,
+    /// Like `run`, but passes keys and arguments in `KEYS` and `ARGV`.
+    pub run_script: Function,
     pub json: JsonSettings,
 }
 
 impl Sandbox {
     /// Creates the sandbox, and replaces the globals of the Lua state by it.
     pub fn new(lua: &Lua, native: Table) -> mlua::Result<Self> {
+        Registry::install(lua)?;
         let json = JsonSettings::default();
         Registered::Pause.set(lua, native.raw_get("pause")?)?;
         native.raw_set("explain", lua.create_function(explain)?)?;
@@ -82,14 +45,14 @@ impl Sandbox {
         native.raw_set("is_aborted", lua.create_function(is_aborted)?)?;
         let setup = lua.load(include_str!("sandbox.lua")).set_name(SANDBOX);
         let parts: Table = setup.call((native, libraries::create(lua, json.clone())?))?;
-        for function in [
-            Registered::Call,
-            Registered::Index,
-            Registered::Iterator,
-            Registered::Load,
-            Registered::Next,
+        for (function, name) in [
+            (Registered::Call, "pcall"),
+            (Registered::Index, "index"),
+            (Registered::Iterator, "iterator"),
+            (Registered::Load, "load"),
+            (Registered::Next, "next"),
         ] {
-            function.set(lua, parts.raw_get(function.name())?)?;
+            function.set(lua, parts.raw_get(name)?)?;
         }
         lua.set_named_registry_value(LOCKED, parts.raw_get::<Table>(LOCKED)?)?;
         let globals: Table = parts.raw_get("globals")?;
@@ -98,6 +61,7 @@ impl Sandbox {
             globals,
             loading_globals: parts.raw_get("loading_globals")?,
             run: parts.raw_get("run")?,
+            run_script: parts.raw_get("run_script")?,
             json,
         })
     }

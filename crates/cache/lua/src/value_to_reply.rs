@@ -1,8 +1,11 @@
 //! Converts the results of scripts to replies.
 
-use crate::budget::{Budget, Buffer};
+use crate::{
+    budget::{Budget, Buffer},
+    registry::Registry,
+};
 use keyspace::{Protocol, Reply};
-use mlua::{Lua, LuaString, Table, Value};
+use mlua::{Lua, LuaString, RegistryKey, Table, Value};
 
 /// Maximum nesting of a result. There must be a limit, because a table can contain itself.
 const DEPTH_MAX: usize = 1000;
@@ -49,25 +52,26 @@ impl ResultWriter<'_> {
 
     /// Writes a table. A field such as `ok`, `err` or `map` selects the type of the reply; any other table is an array.
     fn write_table(&mut self, table: &Table, depth: usize) -> mlua::Result<()> {
-        let field = |name: &str| table.raw_get::<Value>(name);
-        if let Some(text) = field("err")?.as_string().map(LuaString::as_bytes) {
+        let names = &Registry::of(self.output.lua).names;
+        let field = |name: &RegistryKey| table.raw_get::<Value>(name);
+        if let Some(text) = field(&names.err)?.as_string().map(LuaString::as_bytes) {
             self.reply(text.len() * REPLACEMENT_BYTES, |reply| {
                 reply.error(&String::from_utf8_lossy(&text));
             })
-        } else if let Some(text) = field("ok")?.as_string().map(LuaString::as_bytes) {
+        } else if let Some(text) = field(&names.ok)?.as_string().map(LuaString::as_bytes) {
             self.reply(text.len() * REPLACEMENT_BYTES, |reply| {
                 reply.status(&String::from_utf8_lossy(&text).replace(['\r', '\n'], " "));
             })
-        } else if let Some(number) = float(&field("double")?) {
+        } else if let Some(number) = float(&field(&names.double)?) {
             self.reply(0, |reply| reply.double(number))
-        } else if let Some(text) = field("big_number")?.as_string().map(LuaString::as_bytes) {
+        } else if let Some(text) = field(&names.big_number)?.as_string().map(LuaString::as_bytes) {
             self.reply(text.len(), |reply| reply.big_number(&text))
-        } else if let Some((format, text)) = verbatim(&field("verbatim_string")?)? {
+        } else if let Some((format, text)) = verbatim(&field(&names.verbatim_string)?)? {
             let (format, text) = (format.as_bytes(), text.as_bytes());
             self.reply(format.len() + text.len(), |reply| reply.verbatim_as(&format, &text))
-        } else if let Value::Table(map) = field("map")? {
+        } else if let Value::Table(map) = field(&names.map)? {
             self.write_pairs(&map, depth)
-        } else if let Value::Table(set) = field("set")? {
+        } else if let Value::Table(set) = field(&names.set)? {
             self.write_members(&set, depth)
         } else {
             self.write_array(table, depth)
@@ -91,7 +95,7 @@ impl ResultWriter<'_> {
     /// Writes an array, which ends before the first nil.
     fn write_array(&mut self, table: &Table, depth: usize) -> mlua::Result<()> {
         let mut len = 0;
-        while !table.raw_get::<Value>(len + 1)?.is_nil() {
+        while table.raw_get::<Option<bool>>(len + 1)?.is_some() {
             self.output.spend()?;
             len += 1;
         }

@@ -7,7 +7,8 @@ use super::{
 use crate::{
     budget::{Budget, Buffer},
     error::{self, raise},
-    sandbox::{Registered, try_call},
+    registry::Registered,
+    sandbox::try_call,
 };
 use mlua::{Function, IntoLua, IntoLuaMulti, Lua, LuaString, MultiValue, Table, Value};
 use std::cell::Cell;

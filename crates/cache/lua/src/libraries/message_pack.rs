@@ -4,6 +4,8 @@ use super::{DEPTH_MAX, parameters::Parameters};
 use crate::{
     budget::{Budget, Buffer},
     error::raise,
+    registry::Registry,
+    tables::{Constructors, TableBuilder},
 };
 use mlua::{IntoLua, Lua, MultiValue, Table, Value};
 
@@ -188,7 +190,8 @@ fn read_values(
     let Some(rest) = data.get(offset as usize..) else {
         return raise(lua, format!("Start offset {offset} greater than input length {len}."));
     };
-    let mut reader = Reader { lua, budget: &Budget::of(lua), rest };
+    let constructors = &Registry::of(lua).constructors;
+    let mut reader = Reader { lua, constructors, budget: &Budget::of(lua), rest };
     let mut values = Vec::new();
     while !reader.rest.is_empty() && limit.is_none_or(|limit| (values.len() as f64) < limit) {
         if values.len() >= DEPTH_MAX {
@@ -209,6 +212,7 @@ fn read_values(
 
 struct Reader<'l, 'd> {
     lua: &'l Lua,
+    constructors: &'l Constructors,
     budget: &'l Budget,
     rest: &'d [u8],
 }
@@ -290,19 +294,19 @@ impl<'d> Reader<'_, 'd> {
     }
 
     fn list(&mut self, len: usize, depth: usize) -> mlua::Result<Value> {
-        let table = self.lua.create_table()?;
+        let mut table = TableBuilder::new(self.constructors, depth);
         for number in 1..=len {
-            table.raw_set(number, self.read(depth + 1)?)?;
+            table.set(Value::Integer(number as i64), self.read(depth + 1)?)?;
         }
-        Ok(Value::Table(table))
+        table.finish()
     }
 
     fn map(&mut self, len: usize, depth: usize) -> mlua::Result<Value> {
-        let table = self.lua.create_table()?;
+        let mut table = TableBuilder::new(self.constructors, depth);
         for _ in 0..len {
             let key = self.read(depth + 1)?;
-            table.raw_set(key, self.read(depth + 1)?)?;
+            table.set(key, self.read(depth + 1)?)?;
         }
-        Ok(Value::Table(table))
+        table.finish()
     }
 }

@@ -1,6 +1,10 @@
 //! Reads the arguments of library functions.
 
-use crate::{arguments, budget::Budget, error::raise};
+use crate::{
+    arguments,
+    budget::{Budget, Buffer},
+    error::raise,
+};
 use mlua::{BorrowedBytes, Function, Lua, LuaString, MultiValue, Table, Value};
 use std::rc::Rc;
 
@@ -13,7 +17,17 @@ pub(super) struct Parameters<'l> {
 
 impl<'l> Parameters<'l> {
     pub fn new(lua: &'l Lua, values: MultiValue) -> Self {
-        Self { lua, values, budget: Budget::of(lua) }
+        Self::with_budget(lua, values, Budget::of(lua))
+    }
+
+    /// Like `new`, for a caller that already has the budget of `lua`.
+    pub fn with_budget(lua: &'l Lua, values: MultiValue, budget: Rc<Budget>) -> Self {
+        Self { lua, values, budget }
+    }
+
+    /// An empty buffer for the result.
+    pub fn buffer(&self) -> Buffer<'l> {
+        Buffer::with_budget(self.lua, self.budget.clone())
     }
 
     /// See [`Budget::spend`].
@@ -42,7 +56,7 @@ impl<'l> Parameters<'l> {
     }
 
     pub fn get(&self, number: usize) -> Option<&Value> {
-        self.values.get(number - 1).filter(|value| !value.is_nil())
+        self.values.get(number - 1).filter(|value| !matches!(value, Value::Nil))
     }
 
     fn expected<T>(&self, number: usize, kind: &str) -> mlua::Result<T> {
@@ -92,7 +106,10 @@ impl<'l> Parameters<'l> {
 
     /// Returns the bytes of [`Self::string`], without copying them.
     pub fn text(&self, number: usize) -> mlua::Result<BorrowedBytes> {
-        self.string(number).map(|text| text.as_bytes())
+        match self.get(number) {
+            Some(Value::String(text)) => Ok(text.as_bytes()),
+            _ => self.string(number).map(|text| text.as_bytes()),
+        }
     }
 
     pub fn table(&self, number: usize) -> mlua::Result<&Table> {

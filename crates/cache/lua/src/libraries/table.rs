@@ -9,7 +9,8 @@ use super::{
 use crate::{
     budget::Buffer,
     error::{ScriptError, raise},
-    sandbox::{Registered, call, is_read_only},
+    registry::Registered,
+    sandbox::{call, is_read_only},
 };
 use mlua::{Lua, LuaString, MultiValue, Table, Value};
 
@@ -74,7 +75,7 @@ fn insert(parameters: &Parameters<'_>) -> mlua::Result<()> {
         parameters.spend(1)?;
         list.raw_set(number + 1, list.raw_get::<Value>(number)?)?;
     }
-    list.raw_set(position, parameters.values.back().cloned())
+    list.raw_set(position, parameters.values.back())
 }
 
 /// `table.remove(list [, position])`

@@ -120,11 +120,57 @@ fn lists_change_as_in_c() {
         show(function(...) return all(table.concat(...)) end, t, pick(nil, ',', 1, {}), position(), position())
         show(function(...) return all(unpack(...)) end, t, position(), position())
         show(function(...) table.insert(...) return unpack(t, -2, 14) end, t, pick(0, 1, 3, 13, -1, 'x'), 5)
+        show(function(...) return all(unpack(...)) end, pick(t, t, nil, 's'), pick(nil, false))
         show(function(...) return table.remove(...), table.maxn(t), unpack(t, -2, 14) end, t, position())
         show(function(...) return all(table.foreachi(...)) end, t, function(i, v) return v == 7 and i or nil end)
         show(function(...) return all(table.foreach(...)) end, t, pick(function(k, v) return v == 7 and k or nil end, 1))
         t = list()
         show(function(...) table.sort(...) return unpack(t) end, t, pick(nil, 1, function(a, b) return a % 3 > b % 3 end,
           function() return true end, function() return below(2) == 0 end, function() error({}) end))",
+    );
+}
+
+/// Runs assertions.
+fn check(code: &str) {
+    let code = format!("{} {code} return 1", PRELUDE.replace("SEED", "1"));
+    assert_eq!(String::from_utf8_lossy(&in_rust(&code)), ":1\r\n");
+}
+
+#[test]
+fn json_numbers_are_written_like_printf() {
+    check(
+        "for _ = 1, 5000 do
+          local number = pick(1, -1) * below(10 ^ below(10)) * pick(1, 1, 100003) / 10 ^ below(7)
+          local precision = cjson.encode_number_precision(pick(14, below(14) + 1))
+          assert(cjson.encode(number) == ('%.' .. precision .. 'g'):format(number), number)
+        end",
+    );
+}
+
+#[test]
+fn decoded_tables_equal_assigned_ones_at_each_size_and_depth() {
+    check(
+        r#"for len = 0, 40 do
+          local object, array, fields = {}, {}, {}
+          for i = 1, len do
+            local key, value = pick('k' .. below(30), text()), pick(i, false, text(), cjson.null)
+            object[key], array[i], fields[i] = value, value, cjson.encode(key) .. ':' .. cjson.encode(value)
+          end
+          local json = '{' .. table.concat(fields, ',') .. '}'
+          json = '[' .. json .. ',' .. json .. ',' .. cjson.encode(array) .. ']'
+          assert(cjson.encode(cjson.decode(json)) == cjson.encode({object, object, array}), json)
+        end
+        cjson.decode_max_depth(2000)
+        assert(cjson.decode(('{"a":"1","b":"2","c":"3","d":"4","e":'):rep(2000) .. 1 .. ('}'):rep(2000)).e.d == '4')"#,
+    );
+}
+
+#[test]
+fn message_pack_keeps_unusual_keys_and_gaps() {
+    check(
+        r"local map = cmsgpack.unpack(cmsgpack.pack({a = 1, [false] = 2, [true] = 3, [1.5] = 4}))
+        assert(map.a .. map[false] .. map[true] .. map[1.5] == '1234')
+        assert(cmsgpack.unpack('\147\1\192\3')[3] == 3)
+        assert(select(2, pcall(cmsgpack.unpack, '\129\192\1')) == 'table index is nil')",
     );
 }

@@ -13,6 +13,10 @@ use mlua::{Lua, LuaString, Table, Value};
 const TEXT_PART_BYTES: usize = 4096;
 /// Length of the longest escape, such as `\u0000`.
 const ESCAPE_BYTES_MAX: usize = 6;
+/// Upper bound for the length of a number.
+const NUMBER_BYTES_MAX: usize = 32;
+/// Numbers with up to four decimals, such as prices, become integers when they are multiplied by this.
+const DECIMAL_SCALE: u64 = 10_000;
 
 struct Encoder<'l> {
     lua: &'l Lua,
@@ -35,8 +39,8 @@ impl Encoder<'_> {
     fn value(&mut self, value: &Value, depth: usize) -> mlua::Result<()> {
         match value {
             Value::Nil => self.output.push(b"null")?,
-            value if *value == Value::NULL => self.output.push(b"null")?,
-            Value::Boolean(value) => self.output.push(value.to_string().as_bytes())?,
+            Value::LightUserData(_) if value.is_null() => self.output.push(b"null")?,
+            Value::Boolean(value) => self.output.push(if *value { b"true" } else { b"false" })?,
             Value::Integer(number) => self.number(value, *number as f64)?,
             Value::Number(number) => self.number(value, *number)?,
             Value::String(text) => self.text(&text.as_bytes())?,
@@ -57,16 +61,14 @@ impl Encoder<'_> {
                 }
             }
         }
-        let text = format_general(number, self.settings.precision as i32);
-        self.output.push(text.as_bytes())?;
-        Ok(())
+        let precision = self.settings.precision as i32;
+        self.output.write(NUMBER_BYTES_MAX, |output| write_number(number, precision, output))
     }
 
     fn text(&mut self, text: &[u8]) -> mlua::Result<()> {
         self.output.push(b"\"")?;
         for part in text.chunks(TEXT_PART_BYTES) {
-            let escape_all = |output: &mut Vec<u8>| part.iter().for_each(|it| escape(*it, output));
-            self.output.write(part.len() * ESCAPE_BYTES_MAX, escape_all)?;
+            self.output.write(part.len() * ESCAPE_BYTES_MAX, |output| escape_all(part, output))?;
         }
         self.output.push(b"\"")
     }
@@ -84,7 +86,8 @@ impl Encoder<'_> {
     /// Length of the array in a table, or `None` if the table must be written as an object.
     fn array_length(&self, value: &Value, table: &Table) -> mlua::Result<Option<usize>> {
         let (mut last, mut count) = (0.0, 0.0);
-        for pair in table.pairs::<Value, Value>() {
+        // Reading the values as booleans saves a reference to each.
+        for pair in table.pairs::<Value, bool>() {
             match pair?.0 {
                 Value::Integer(key) if key > 0 => last = f64::max(last, key as f64),
                 _ => return Ok(None),
@@ -137,6 +140,38 @@ impl Encoder<'_> {
     }
 }
 
+/// Writes the same text as [`format_general`], but faster if the number needs no rounding.
+#[allow(clippy::float_cmp)] // only an exact match proves that
+fn write_number(number: f64, precision: i32, output: &mut Vec<u8>) {
+    let scaled = (number.abs() * DECIMAL_SCALE as f64 + 0.5) as u64;
+    let fits = (1..10_u64.pow(precision as u32)).contains(&scaled);
+    if !fits || scaled as f64 / DECIMAL_SCALE as f64 != number.abs() {
+        return output.extend_from_slice(format_general(number, precision).as_bytes());
+    }
+    if number < 0.0 {
+        output.push(b'-');
+    }
+    let mut digits = itoa::Buffer::new();
+    output.extend_from_slice(digits.format(scaled / DECIMAL_SCALE).as_bytes());
+    let fraction = scaled % DECIMAL_SCALE;
+    if fraction > 0 {
+        // The added digit keeps the leading zeros.
+        let decimals = &digits.format(DECIMAL_SCALE + fraction)[1..];
+        output.push(b'.');
+        output.extend_from_slice(decimals.trim_end_matches('0').as_bytes());
+    }
+}
+
+fn escape_all(mut text: &[u8], output: &mut Vec<u8>) {
+    let is_special = |byte: &u8| matches!(byte, 0..0x20 | b'"' | b'\\' | b'/' | 0x7f);
+    while let Some(at) = text.iter().position(is_special) {
+        output.extend_from_slice(&text[..at]);
+        escape(text[at], output);
+        text = &text[at + 1..];
+    }
+    output.extend_from_slice(text);
+}
+
 fn escape(byte: u8, output: &mut Vec<u8>) {
     match byte {
         b'"' | b'\\' | b'/' => output.extend([b'\\', byte]),
@@ -145,7 +180,6 @@ fn escape(byte: u8, output: &mut Vec<u8>) {
         b'\t' => output.extend(b"\\t"),
         0x08 => output.extend(b"\\b"),
         0x0c => output.extend(b"\\f"),
-        0..0x20 | 0x7f => output.extend(format!("\\u{byte:04x}").as_bytes()),
-        _ => output.push(byte),
+        _ => output.extend(format!("\\u{byte:04x}").as_bytes()),
     }
 }

@@ -1,15 +1,25 @@
 //! Reads JSON. Also accepts numbers that JSON does not allow, such as hexadecimal ones, unless a script forbids them.
 
 use super::Settings;
-use crate::{budget::Budget, error::raise, libraries::DEPTH_MAX};
-use mlua::{Lua, Value};
+use crate::{
+    budget::Budget,
+    error::raise,
+    libraries::DEPTH_MAX,
+    registry::Registry,
+    tables::{Constructors, TableBuilder},
+};
+use mlua::{Lua, LuaString, Value};
+use std::borrow::Cow;
+
+/// Number of keys that the parser remembers.
+const KNOWN_KEYS_MAX: usize = 16;
 
 /// A token of JSON.
-#[derive(Clone, Debug, PartialEq)]
-enum Token {
+#[derive(Debug)]
+enum Token<'t> {
     /// One of `{}[]:,`.
     Mark(u8),
-    Text(Vec<u8>),
+    Text(Cow<'t, [u8]>),
     Number(f64),
     Boolean(bool),
     Null,
@@ -17,7 +27,7 @@ enum Token {
     Invalid(&'static str),
 }
 
-impl Token {
+impl Token<'_> {
     fn name(&self) -> &'static str {
         match self {
             Self::Mark(b'{') => "T_OBJ_BEGIN",
@@ -39,6 +49,9 @@ impl Token {
 struct Parser<'l, 't> {
     lua: &'l Lua,
     budget: &'l Budget,
+    constructors: &'l Constructors,
+    /// The first keys of nested objects. The objects of an array usually repeat them.
+    known_keys: Vec<(&'t [u8], LuaString)>,
     settings: Settings,
     text: &'t [u8],
     at: usize,
@@ -51,7 +64,17 @@ pub(super) fn parse(lua: &Lua, settings: Settings, text: &[u8]) -> mlua::Result<
         return raise(lua, "JSON parser does not support UTF-16 or UTF-32");
     }
     let budget = &Budget::of(lua);
-    let mut parser = Parser { lua, budget, settings, text, at: 0, token_at: 0 };
+    let constructors = &Registry::of(lua).constructors;
+    let mut parser = Parser {
+        lua,
+        budget,
+        constructors,
+        known_keys: Vec::new(),
+        settings,
+        text,
+        at: 0,
+        token_at: 0,
+    };
     let first = parser.next();
     let value = parser.value(first, 0)?;
     match parser.next() {
@@ -60,8 +83,8 @@ pub(super) fn parse(lua: &Lua, settings: Settings, text: &[u8]) -> mlua::Result<
     }
 }
 
-impl Parser<'_, '_> {
-    fn refuse<T>(&self, expected: &str, found: &Token) -> mlua::Result<T> {
+impl<'t> Parser<'_, 't> {
+    fn refuse<T>(&self, expected: &str, found: &Token<'_>) -> mlua::Result<T> {
         let (found, at) = (found.name(), self.token_at + 1);
         raise(self.lua, format!("Expected {expected} but found {found} at character {at}"))
     }
@@ -70,23 +93,25 @@ impl Parser<'_, '_> {
         self.text.get(self.at + offset).copied().unwrap_or(0)
     }
 
-    fn next(&mut self) -> Token {
+    /// Moves past `word` if it comes next.
+    fn skip(&mut self, word: &[u8]) -> bool {
+        let is_next = self.text[self.at..].starts_with(word);
+        if is_next {
+            self.at += word.len();
+        }
+        is_next
+    }
+
+    fn next(&mut self) -> Token<'t> {
         while matches!(self.peek(0), b' ' | b'\t' | b'\n' | b'\r') {
             self.at += 1;
         }
         self.token_at = self.at;
-        let rest = self.text.get(self.at..).unwrap_or_default();
-        let words: [(&[u8], Token); 3] = [
-            (b"true", Token::Boolean(true)),
-            (b"false", Token::Boolean(false)),
-            (b"null", Token::Null),
-        ];
-        if let Some((word, token)) = words.into_iter().find(|(word, _)| rest.starts_with(word)) {
-            self.at += word.len();
-            return token;
-        }
         match self.peek(0) {
             0 => Token::End,
+            b't' if self.skip(b"true") => Token::Boolean(true),
+            b'f' if self.skip(b"false") => Token::Boolean(false),
+            b'n' if self.skip(b"null") => Token::Null,
             mark @ (b'{' | b'}' | b'[' | b']' | b':' | b',') => {
                 self.at += 1;
                 Token::Mark(mark)
@@ -109,7 +134,7 @@ impl Parser<'_, '_> {
         }
     }
 
-    fn number(&mut self) -> Token {
+    fn number(&mut self) -> Token<'t> {
         let (number, len) = read_number(&self.text[self.at..]);
         let is_strict = is_json_number(&self.text[self.at..]);
         if len == 0 || !is_strict && !self.settings.reads_invalid_numbers {
@@ -121,9 +146,18 @@ impl Parser<'_, '_> {
 
     /// Reads a string. The position must be at the opening quote. After an error, the position is at the invalid
     /// character.
-    fn string(&mut self) -> Result<Vec<u8>, &'static str> {
-        let mut text = Vec::new();
-        self.at += 1;
+    fn string(&mut self) -> Result<Cow<'t, [u8]>, &'static str> {
+        let rest = &self.text[self.at + 1..];
+        let plain = &rest[..memchr::memchr3(b'"', b'\\', 0, rest).unwrap_or(rest.len())];
+        self.at += 1 + plain.len();
+        if self.skip(b"\"") {
+            return Ok(Cow::Borrowed(plain));
+        }
+        self.unescape(plain.to_vec()).map(Cow::Owned)
+    }
+
+    /// Appends the rest of a string to `text`.
+    fn unescape(&mut self, mut text: Vec<u8>) -> Result<Vec<u8>, &'static str> {
         loop {
             match self.peek(0) {
                 b'"' => {
@@ -171,7 +205,7 @@ impl Parser<'_, '_> {
         Some(letter)
     }
 
-    fn value(&mut self, token: Token, depth: usize) -> mlua::Result<Value> {
+    fn value(&mut self, token: Token<'_>, depth: usize) -> mlua::Result<Value> {
         self.budget.spend_bytes(self.lua, self.at - self.token_at)?;
         match token {
             Token::Text(text) => self.lua.create_string(text).map(Value::String),
@@ -195,24 +229,36 @@ impl Parser<'_, '_> {
         )
     }
 
+    fn key(&mut self, key: Cow<'t, [u8]>, depth: usize) -> mlua::Result<LuaString> {
+        let (&Cow::Borrowed(key), 2..) = (&key, depth) else { return self.lua.create_string(key) };
+        if let Some((_, known)) = self.known_keys.iter().find(|(text, _)| *text == key) {
+            return Ok(known.clone());
+        }
+        let created = self.lua.create_string(key)?;
+        if self.known_keys.len() < KNOWN_KEYS_MAX {
+            self.known_keys.push((key, created.clone()));
+        }
+        Ok(created)
+    }
+
     fn object(&mut self, depth: usize) -> mlua::Result<Value> {
         self.check_depth(depth)?;
-        let table = self.lua.create_table()?;
+        let mut table = TableBuilder::new(self.constructors, depth);
         let mut token = self.next();
-        if token == Token::Mark(b'}') {
-            return Ok(Value::Table(table));
+        if matches!(token, Token::Mark(b'}')) {
+            return table.finish();
         }
         loop {
             let Token::Text(key) = token else { return self.refuse("object key string", &token) };
             let colon = self.next();
-            if colon != Token::Mark(b':') {
+            if !matches!(colon, Token::Mark(b':')) {
                 return self.refuse("colon", &colon);
             }
             let first = self.next();
             let value = self.value(first, depth)?;
-            table.raw_set(self.lua.create_string(key)?, value)?;
+            table.set(Value::String(self.key(key, depth)?), value)?;
             match self.next() {
-                Token::Mark(b'}') => return Ok(Value::Table(table)),
+                Token::Mark(b'}') => return table.finish(),
                 Token::Mark(b',') => token = self.next(),
                 other => return self.refuse("comma or object end", &other),
             }
@@ -221,20 +267,20 @@ impl Parser<'_, '_> {
 
     fn array(&mut self, depth: usize) -> mlua::Result<Value> {
         self.check_depth(depth)?;
-        let table = self.lua.create_table()?;
+        let mut table = TableBuilder::new(self.constructors, depth);
         let mut token = self.next();
-        if token == Token::Mark(b']') {
-            return Ok(Value::Table(table));
+        if matches!(token, Token::Mark(b']')) {
+            return table.finish();
         }
         for number in 1.. {
-            table.raw_set(number, self.value(token, depth)?)?;
+            table.set(Value::Integer(number), self.value(token, depth)?)?;
             match self.next() {
                 Token::Mark(b']') => break,
                 Token::Mark(b',') => token = self.next(),
                 other => return self.refuse("comma or array end", &other),
             }
         }
-        Ok(Value::Table(table))
+        table.finish()
     }
 }
 

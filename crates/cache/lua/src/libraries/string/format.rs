@@ -22,7 +22,7 @@ struct Conversion<'f> {
 /// `string.format(format, value...)`
 pub(super) fn format(parameters: &Parameters<'_>) -> mlua::Result<LuaString> {
     let format = parameters.text(1)?;
-    let (mut rest, mut output, mut number) = (&*format, Buffer::new(parameters.lua), 1);
+    let (mut rest, mut output, mut number) = (&*format, parameters.buffer(), 1);
     while let Some(mark) = memchr::memchr(b'%', rest) {
         output.push(&rest[..mark])?;
         rest = &rest[mark + 1..];
@@ -56,6 +56,10 @@ fn take_number(rest: &mut &[u8]) -> usize {
 
 impl<'f> Conversion<'f> {
     fn parse(lua: &Lua, rest: &mut &'f [u8]) -> mlua::Result<Self> {
+        if let [letter @ b'a'..=b'z', next @ ..] = *rest {
+            *rest = next;
+            return Ok(Self { flags: &[], width: 0, precision: None, letter: *letter });
+        }
         let flags = take(rest, FLAGS.len() + 1, |byte| FLAGS.contains(byte));
         if flags.len() > FLAGS.len() {
             return raise(lua, "invalid format (repeated flags)");
@@ -70,6 +74,11 @@ impl<'f> Conversion<'f> {
         Ok(Self { flags, width, precision, letter })
     }
 
+    /// Whether the conversion is only a letter, so that its value needs no padding.
+    fn is_plain(&self) -> bool {
+        self.flags.is_empty() && self.width == 0 && self.precision.is_none()
+    }
+
     fn has(&self, flag: u8) -> bool {
         self.flags.contains(&flag)
     }
@@ -81,6 +90,10 @@ impl<'f> Conversion<'f> {
         output: &mut Buffer<'_>,
     ) -> mlua::Result<()> {
         let text = match self.letter {
+            b'd' | b'i' if self.is_plain() => {
+                return output
+                    .push(itoa::Buffer::new().format(parameters.long(number)?).as_bytes());
+            }
             b'c' => self.pad("", &[parameters.long(number)? as u8], false),
             b'd' | b'i' => {
                 let value = parameters.long(number)?;
@@ -93,6 +106,9 @@ impl<'f> Conversion<'f> {
                 let text = parameters.text(number)?;
                 if self.precision.is_none() && text.len() >= LONG_STRING_BYTES {
                     return output.push(&text);
+                }
+                if self.is_plain() {
+                    return output.push(c_string(&text));
                 }
                 let len = text.len().min(self.precision.unwrap_or(usize::MAX));
                 self.pad("", c_string(&text[..len]), false)

@@ -5,7 +5,8 @@ use crate::{
     budget::Buffer,
     error::raise,
     libraries::parameters::{Parameters, c_string, is_true, to_string, type_name},
-    sandbox::{Registered, call},
+    registry::Registered,
+    sandbox::call,
 };
 use mlua::{Function, LuaString, MultiValue, Value};
 use std::ops::Range;

@@ -11,11 +11,7 @@ const DOUBLING: f64 = 55.0;
 /// One bar for each workload that both servers have run. The scale is logarithmic, so gains and losses look equally large.
 pub(crate) fn beside(rows: &[Row], peer: &str) -> String {
     let (mut body, mut y) = (String::new(), 2 * LINE);
-    for group in row::by_workload(rows) {
-        let (own, other) = (group[0], group[1..].iter().find(|row| row.server == peer));
-        let Some((other, ratio)) = other.and_then(|it| Some((it, own.cost_beside(it)?))) else {
-            continue;
-        };
+    for (own, other, ratio) in row::pairs(rows, peer) {
         y += LINE;
         let end = TIE + DOUBLING * ratio.log2().clamp(-3.0, 2.0);
         let colour = if ratio < 0.9 {
@@ -38,6 +34,10 @@ pub(crate) fn beside(rows: &[Row], peer: &str) -> String {
             "<path d='M{x} 48V{}' stroke='#0003'/><text x='{x}' y='42' text-anchor='middle'>{label}</text>\n",
             y + 6
         );
+    }
+    for line in row::summary(rows, peer) {
+        y += LINE;
+        body += &format!("<text x='8' y='{y}' font-weight='bold'>{line}</text>\n");
     }
     format!(
         "<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 1000 {}' font-family='sans-serif' font-size='13'>\n\
@@ -102,6 +102,28 @@ pub(crate) fn over_time(samples: &[Sample], churn: Duration) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn comparison_shows_wins_losses_and_the_mean_of_common_rows() {
+        let rows = [
+            ("win", "trine", 1.0),
+            ("win", "valkey", 2.0),
+            ("loss", "trine", 8.0),
+            ("loss", "valkey", 1.0),
+            ("alone", "trine", 100.0),
+        ]
+        .map(|(name, server, bytes)| Row {
+            server,
+            categories: &["memory"],
+            ..Row::of(name, bytes, "B")
+        });
+        let chart = beside(&rows, "valkey");
+        for part in
+            ["'#1a7f37'>0.50<", "'#cf222e'>8.00<", "2 rows: geometric mean 2.00, worst 8.00"]
+        {
+            assert!(chart.contains(part), "{part} in {chart}");
+        }
+    }
 
     #[test]
     fn memory_and_disk_share_a_scale_from_zero() {

@@ -1,4 +1,4 @@
-//! Load generator: simulates thousands of Nacos clients and measures their cost for the server.
+//! Load generator: simulates Nacos and Redis clients and measures their cost for the server.
 //!
 //! # The problem
 //!
@@ -9,7 +9,7 @@
 //!
 //! # Method
 //!
-//! One thread sends gRPC (HTTP/2) and HTTP/1.1 requests over loopback; the server uses the other
+//! One thread sends gRPC (HTTP/2), HTTP/1.1 and RESP requests over loopback; the server uses the other
 //! cores. Each workload starts a new server on free ports with an empty folder, unless a running
 //! one is given. Every reply is verified. Wrong replies are counted, the first one is shown, and
 //! the run fails. Time and number of operations are limited.
@@ -23,6 +23,7 @@
 #![forbid(unsafe_code)]
 #![allow(clippy::disallowed_methods)] // it measures real time on a real machine
 
+mod affinity;
 mod callgrind;
 mod chart;
 mod cluster;
@@ -41,10 +42,10 @@ use crate::{
     problem::Problem,
     row::Row,
     server::{ServerKind, ServerSource},
-    workload::Workload,
+    workload::{Workload, cache::Scenario},
 };
 use base::Engine;
-use clap::Parser;
+use clap::{Parser, ValueEnum};
 use std::{net::SocketAddr, path::PathBuf, process::ExitCode, time::Duration};
 use tokio::task::LocalSet;
 
@@ -77,6 +78,9 @@ struct Cli {
     /// Binary of Redis 7.2 or later to compare with
     #[arg(long, value_name = "PATH")]
     redis: Option<PathBuf>,
+    /// Binary of Valkey to compare with
+    #[arg(long, value_name = "PATH")]
+    valkey: Option<PathBuf>,
     /// Another build of Trine to compare with
     #[arg(long, value_name = "PATH")]
     other: Option<PathBuf>,
@@ -92,6 +96,9 @@ struct Cli {
     /// Number of subscribers in push and three-push
     #[arg(long, default_value_t = 500, value_parser = clap::value_parser!(u16).range(1..=10_000))]
     subscribers: u16,
+    /// Run only these scenarios of cache
+    #[arg(long, value_enum, value_delimiter = ',', conflicts_with = "charts")]
+    scenarios: Vec<Scenario>,
     #[command(flatten)]
     soak: workload::soak::Options,
     /// Workloads; default: those of the charts
@@ -99,7 +106,31 @@ struct Cli {
     workload: Vec<Workload>,
 }
 
+/// What one server runs before it is the next server's turn.
+#[derive(Clone, Copy, Debug)]
+struct Turn {
+    workload: Workload,
+    /// Only the cache workload has scenarios. The machine's speed would drift during all of them.
+    scenario: Option<Scenario>,
+}
+
 impl Cli {
+    fn turns(&self) -> Vec<Turn> {
+        let workloads =
+            if self.workload.is_empty() { &Workload::CHARTED[..] } else { &self.workload };
+        let scenarios =
+            if self.scenarios.is_empty() { Scenario::value_variants() } else { &self.scenarios };
+        let mut turns = Vec::new();
+        for &workload in workloads {
+            if workload == Workload::Cache {
+                turns.extend(scenarios.iter().map(|&it| Turn { workload, scenario: Some(it) }));
+            } else {
+                turns.push(Turn { workload, scenario: None });
+            }
+        }
+        turns
+    }
+
     fn sources(&self) -> Vec<ServerSource> {
         let trine = |engine: Option<Engine>| ServerSource::Binary {
             name: engine.map_or("trine", Engine::name),
@@ -115,6 +146,7 @@ impl Cli {
             ("r-nacos", ServerKind::RNacos, &self.r_nacos),
             ("etcd", ServerKind::Etcd, &self.etcd),
             ("redis", ServerKind::Redis, &self.redis),
+            ("valkey", ServerKind::Redis, &self.valkey),
             ("other", ServerKind::Trine(None), &self.other),
         ];
         let peers = peers.map(|(name, kind, path)| {
@@ -140,10 +172,16 @@ fn main() -> ExitCode {
 
 /// Returns whether all workloads have run without a wrong reply.
 fn report(cli: &Cli) -> Result<bool, Problem> {
+    if !cli.scenarios.is_empty() && !cli.workload.contains(&Workload::Cache) {
+        return Err(Problem::UnusedFlag { flag: "--scenarios", workload: "cache" });
+    }
     let (mut rows, failed) = LocalSet::new().block_on(&runtime()?, run(cli));
     println!("{}", row::table(&rows));
-    if let Some(directory) = &cli.charts {
-        for peer in cli.sources()[1..].iter().map(ServerSource::name) {
+    for peer in cli.sources()[1..].iter().map(ServerSource::name) {
+        for line in row::summary(&rows, peer) {
+            println!("{line}");
+        }
+        if let Some(directory) = &cli.charts {
             std::fs::write(directory.join(format!("{peer}.svg")), chart::beside(&rows, peer))
                 .map_err(|source| Problem::System { what: "a chart", source })?;
         }
@@ -158,19 +196,20 @@ fn report(cli: &Cli) -> Result<bool, Problem> {
 
 /// Runs every workload with every server. Returns the rows, and true if a workload failed.
 async fn run(cli: &Cli) -> (Vec<Row>, bool) {
-    let works = if cli.workload.is_empty() { &Workload::CHARTED[..] } else { &cli.workload };
     let (mut rows, mut failed) = (Vec::new(), false);
-    for &workload in works {
+    for turn in cli.turns() {
+        let workload = turn.workload;
+        let name = turn.scenario.map_or_else(|| format!("{workload:?}"), |it| format!("{it:?}"));
         for source in cli.sources() {
             if matches!(source, ServerSource::Binary { kind, .. } if !workload.runs_with(kind)) {
                 continue;
             }
-            eprintln!("{workload:?} with {} …", source.name());
-            match measure(workload, &source, cli).await {
+            eprintln!("{name} with {} …", source.name());
+            match measure(turn, &source, cli).await {
                 Ok(measured) => rows
                     .extend(measured.into_iter().map(|row| Row { server: source.name(), ..row })),
                 Err(problem) => {
-                    eprintln!("{workload:?} with {}: {problem}", source.name());
+                    eprintln!("{name} with {}: {problem}", source.name());
                     failed = true;
                 }
             }
@@ -179,14 +218,16 @@ async fn run(cli: &Cli) -> (Vec<Row>, bool) {
     (rows, failed)
 }
 
-async fn measure(
-    workload: Workload,
-    source: &ServerSource,
-    cli: &Cli,
-) -> Result<Vec<Row>, Problem> {
+async fn measure(turn: Turn, source: &ServerSource, cli: &Cli) -> Result<Vec<Row>, Problem> {
     let length = Duration::from_secs(cli.seconds);
     let subscribers = usize::from(cli.subscribers);
-    match workload {
+    match turn.workload {
+        Workload::Cache => {
+            let scenario = turn.scenario.expect("each turn of the cache has a scenario");
+            workload::cache::run(scenario, source, length).await
+        }
+        Workload::CacheBounds => workload::cache::bounds::run(source, length).await,
+        Workload::CacheFailover => workload::cache::failover::run(source).await,
         Workload::Startup => workload::startup::run(source, length).await,
         Workload::Baseline => workload::baseline::run(&source.server().await?, length).await,
         Workload::Memory => workload::memory::run(&source.server().await?, length).await,

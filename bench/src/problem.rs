@@ -17,6 +17,12 @@ pub(crate) enum Problem {
     Process { pid: u32, source: io::Error },
     #[error("a running server is not a cluster: use --bin instead of --server")]
     NoCluster,
+    #[error("this workload starts its own server: use --bin instead of --server")]
+    NoBinary,
+    #[error("{} has failed: {reason}; tests/conformance/README.md lists what it needs", path.display())]
+    Client { path: PathBuf, reason: String },
+    #[error("{flag} would have no effect: add the workload `{workload}`")]
+    UnusedFlag { flag: &'static str, workload: &'static str },
     #[error("no cluster with a leader after {0:?}: start the servers by hand to see their logs")]
     NotFormed(Duration),
     #[error("the traffic between nodes cannot be read: {0}; is `ss` of iproute2 installed?")]

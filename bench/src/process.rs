@@ -16,6 +16,8 @@ fn unreadable(pid: u32, what: &'static str) -> Problem {
 }
 
 /// CPU time of all threads of a process so far, in user and system mode.
+///
+/// It includes children that have ended, because Redis and Valkey fork to rewrite their files.
 pub(crate) fn cpu(pid: u32) -> Result<Duration, Problem> {
     let stat = read(pid, "stat")?;
     ticks(&stat)
@@ -28,22 +30,47 @@ pub(crate) fn cpu_of(pids: &[u32]) -> Result<Duration, Problem> {
     pids.iter().map(|pid| cpu(*pid)).sum()
 }
 
-/// `utime` + `stime` from a line of `/proc/PID/stat` (fields 14 and 15; field 2, the name, may
-/// contain anything).
+/// Sum of `utime`, `stime`, `cutime` and `cstime` from a line of `/proc/PID/stat` (fields 14 to 17;
+/// field 2, the name, may contain anything).
 fn ticks(stat: &str) -> Option<u32> {
     let (_, fields) = stat.rsplit_once(')')?;
     let mut fields = fields.split_whitespace().skip(11);
-    let user: u32 = fields.next()?.parse().ok()?;
-    let system: u32 = fields.next()?.parse().ok()?;
-    Some(user + system)
+    (0..4).map(|_| fields.next()?.parse::<u32>().ok()).sum()
 }
 
 /// Resident memory in bytes.
 pub(crate) fn rss_bytes(pid: u32) -> Result<u64, Problem> {
+    status_bytes(&read(pid, "status")?, "VmRSS:")
+        .ok_or_else(|| unreadable(pid, "status has no VmRSS"))
+}
+
+/// Highest resident memory so far, in bytes.
+pub(crate) fn peak_rss_bytes(pid: u32) -> Result<u64, Problem> {
+    status_bytes(&read(pid, "status")?, "VmHWM:")
+        .ok_or_else(|| unreadable(pid, "status has no VmHWM"))
+}
+
+fn status_bytes(status: &str, label: &str) -> Option<u64> {
+    let line = status.lines().find_map(|line| line.strip_prefix(label))?;
+    let kib: u64 = line.split_whitespace().next()?.parse().ok()?;
+    Some(kib * 1024)
+}
+
+/// The cores on which a process may run.
+pub(crate) fn allowed_cores(pid: u32) -> Result<Vec<usize>, Problem> {
     let status = read(pid, "status")?;
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
-    let kib = line.and_then(|rest| rest.split_whitespace().next()?.parse::<u64>().ok());
-    kib.map(|kib| kib * 1024).ok_or_else(|| unreadable(pid, "status has no VmRSS"))
+    let list = status.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:"));
+    list.and_then(cores).ok_or_else(|| unreadable(pid, "status has no Cpus_allowed_list"))
+}
+
+/// Expands a list such as `0-2,5`.
+fn cores(list: &str) -> Option<Vec<usize>> {
+    let mut cores = Vec::new();
+    for range in list.trim().split(',') {
+        let (first, last) = range.split_once('-').unwrap_or((range, range));
+        cores.extend(first.parse::<usize>().ok()?..=last.parse().ok()?);
+    }
+    Some(cores)
 }
 
 /// Bytes that a process has written to block devices so far.
@@ -103,7 +130,13 @@ fn sent_between(listed: &str, pids: &[u32]) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use super::{sent_between, ticks};
+    use super::{cores, sent_between, ticks};
+
+    #[test]
+    fn core_list_is_expanded() {
+        assert_eq!(cores("\t0-2,5"), Some(vec![0, 1, 2, 5]));
+        assert_eq!(cores(""), None);
+    }
 
     #[test]
     fn only_connections_between_processes_are_counted() {
@@ -119,8 +152,8 @@ ESTAB 0 0 127.0.0.1:8 127.0.0.1:9 users:(("a",pid=1,fd=7)) cubic
 
     #[test]
     fn cpu_ticks_are_parsed_after_any_process_name() {
-        let line = "7 (a) b (c) S 1 7 7 0 -1 4194560 9 0 0 0 123 45 0 0 20 0 5 0 100 0 0";
-        assert_eq!(ticks(line), Some(168));
+        let line = "7 (a) b (c) S 1 7 7 0 -1 4194560 9 0 0 0 123 45 3 1 20 0 5 0 100 0 0";
+        assert_eq!(ticks(line), Some(172));
         assert_eq!(ticks("7 (a) S 1"), None);
     }
 }

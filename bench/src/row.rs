@@ -2,7 +2,7 @@
 
 use crate::problem::WrongReply;
 use comfy_table::{CellAlignment, Table};
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 /// One row of the table. Values that the workload does not measure are `None`.
 #[derive(Clone, Debug, Default)]
@@ -10,6 +10,8 @@ pub(crate) struct Row {
     pub(crate) workload: String,
     pub(crate) server: &'static str,
     pub(crate) measure: Measure,
+    /// The geometric means in which this row counts.
+    pub(crate) categories: &'static [&'static str],
     pub(crate) operations: u64,
     pub(crate) per_second: Option<f64>,
     /// Server CPU per operation, in µs.
@@ -126,6 +128,32 @@ pub(crate) fn by_workload(rows: &[Row]) -> Vec<Vec<&Row>> {
         }
     }
     groups
+}
+
+/// For each workload that both have run: the row of the first server, that of `peer`, and the ratio of their costs.
+pub(crate) fn pairs<'a>(rows: &'a [Row], peer: &str) -> Vec<(&'a Row, &'a Row, f64)> {
+    let pair = |group: Vec<&'a Row>| {
+        let other = *group[1..].iter().find(|row| row.server == peer)?;
+        Some((group[0], other, group[0].cost_beside(other)?))
+    };
+    by_workload(rows).into_iter().filter_map(pair).collect()
+}
+
+/// One line for each category, with the geometric mean and the worst of its ratios to `peer`.
+pub(crate) fn summary(rows: &[Row], peer: &str) -> Vec<String> {
+    let mut categories: BTreeMap<&str, Vec<f64>> = BTreeMap::new();
+    for (own, _, ratio) in pairs(rows, peer) {
+        for category in own.categories {
+            categories.entry(category).or_default().push(ratio);
+        }
+    }
+    let line = |(category, ratios): (&str, Vec<f64>)| {
+        let count = ratios.len();
+        let mean = (ratios.iter().map(|ratio| ratio.ln()).sum::<f64>() / count as f64).exp();
+        let worst = ratios.into_iter().fold(0.0, f64::max);
+        format!("{category} ÷ {peer}, {count} rows: geometric mean {mean:.2}, worst {worst:.2}")
+    };
+    categories.into_iter().map(line).collect()
 }
 
 /// Formats all rows as a table. `ratio` is the cost of the first server relative to that of the row.

@@ -33,6 +33,7 @@ pub(crate) enum ServerKind {
     Trine(Option<Engine>),
     RNacos,
     Etcd,
+    /// Redis or Valkey.
     Redis,
 }
 

@@ -1,7 +1,8 @@
-//! The workloads: typical operations of registry and config clients. One module each.
+//! The workloads: typical operations of registry, config and cache clients. One module each.
 
 pub(crate) mod baseline;
 pub(crate) mod beat_http;
+pub(crate) mod cache;
 pub(crate) mod commit;
 pub(crate) mod config;
 pub(crate) mod disk;
@@ -77,6 +78,12 @@ pub(crate) enum Workload {
     LongPolls,
     /// Time from the start of the process until its ports are open
     Startup,
+    /// Memory and CPU of the cache with realistic data; also with Valkey; needs Node.js and Maven
+    Cache,
+    /// Longest turns of the cache with 10 million keys, and its memory during a snapshot
+    CacheBounds,
+    /// Write downtime after a primary of a Redis Cluster is killed; also with Valkey
+    CacheFailover,
     /// Three nodes: durable writes of 512 B to 1 MB; also with etcd
     ThreeCommit,
     /// Three nodes: writes and reads of the linearizable cache; also with etcd and Redis
@@ -122,8 +129,13 @@ impl Workload {
                     | Self::Linearizable
                     | Self::Disk
                     | Self::Soak
+                    | Self::Cache
+                    | Self::CacheBounds
+                    | Self::CacheFailover
             ),
-            ServerKind::Redis => self == Self::Linearizable,
+            ServerKind::Redis => {
+                matches!(self, Self::Linearizable | Self::Cache | Self::CacheFailover)
+            }
             ServerKind::Etcd => {
                 matches!(
                     self,

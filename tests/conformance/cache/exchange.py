@@ -128,10 +128,10 @@ def all_content(client):
     return {key: content(client, key) for key in sorted(client.keys())}
 
 
-def start_ours(data, scratch, prefix=()):
+def start_ours(data, scratch):
     port = reserve_port()
     command = trine_command("server", "--auth=off", "--cache-cluster=single", f"--data={data}", f"--listen-redis=127.0.0.1:{port}")
-    return start([*prefix, *command], port, scratch)
+    return start(command, port, scratch)
 
 
 def start_theirs(binary, directory, scratch, *options, prefix=()):

@@ -100,6 +100,8 @@ struct Cli {
     #[arg(long, value_enum, value_delimiter = ',', conflicts_with = "charts")]
     scenarios: Vec<Scenario>,
     #[command(flatten)]
+    recorded: workload::instructions::recorded::Options,
+    #[command(flatten)]
     soak: workload::soak::Options,
     /// Workloads; default: those of the charts
     #[arg(value_enum)]
@@ -172,6 +174,9 @@ fn main() -> ExitCode {
 
 /// Returns whether all workloads have run without a wrong reply.
 fn report(cli: &Cli) -> Result<bool, Problem> {
+    if cli.recorded.has_file() && !cli.workload.contains(&Workload::Instructions) {
+        return Err(Problem::UnusedFlag { flag: "--counts", workload: "instructions" });
+    }
     if !cli.scenarios.is_empty() && !cli.workload.contains(&Workload::Cache) {
         return Err(Problem::UnusedFlag { flag: "--scenarios", workload: "cache" });
     }
@@ -246,7 +251,9 @@ async fn measure(turn: Turn, source: &ServerSource, cli: &Cli) -> Result<Vec<Row
         Workload::Disk => workload::disk::run(&source.server().await?).await,
         Workload::Read => workload::read::run(&source.server().await?, length).await,
         Workload::Stall => workload::stall::run(&source.server().await?, length).await,
-        Workload::Instructions => workload::instructions::of_operations(source).await,
+        Workload::Instructions => {
+            workload::instructions::operations::run(source, &cli.recorded).await
+        }
         Workload::Steps => workload::instructions::of_steps(source).await,
         Workload::Scale => {
             workload::scale::run(source.cluster().await?, (cli.instances / 100_000) as u16).await

@@ -21,8 +21,12 @@ pub(crate) enum Problem {
     NoBinary,
     #[error("{} has failed: {reason}; tests/conformance/README.md lists what it needs", path.display())]
     Client { path: PathBuf, reason: String },
+    #[error("the recorded counts in {}: {source}; `--record REASON` creates a missing file", path.display())]
+    Counts { path: PathBuf, source: io::Error },
     #[error("{flag} would have no effect: add the workload `{workload}`")]
     UnusedFlag { flag: &'static str, workload: &'static str },
+    #[error("valgrind has counted no instructions: may `vgdb` attach to processes (ptrace)?")]
+    NotCounted,
     #[error("no cluster with a leader after {0:?}: start the servers by hand to see their logs")]
     NotFormed(Duration),
     #[error("the traffic between nodes cannot be read: {0}; is `ss` of iproute2 installed?")]

@@ -1,12 +1,10 @@
 //! Instructions of whole operations, and of the longest step of a node.
 
+pub(crate) mod operations;
+pub(crate) mod recorded;
 mod registry;
 
-use super::{
-    config, listen,
-    naming::{self, Framework},
-    push, register,
-};
+use super::{config, listen, naming, push};
 use crate::{
     callgrind::Callgrind,
     grpc::Grpc,
@@ -18,7 +16,6 @@ use crate::{
 use http::Method;
 use std::time::{Duration, Instant};
 
-const OPERATIONS: u64 = 500;
 /// Time within which a change reaches the warm-start snapshot.
 const SETTLE: Duration = Duration::from_secs(7);
 const PUSH_TIMEOUT: Duration = Duration::from_secs(120);
@@ -33,38 +30,6 @@ const SUBSCRIBERS: usize = 1_000;
 const STEP_AIM: u64 = 10_000_000;
 /// Instructions of a step above which the run fails.
 const STEP_MAX: u64 = 5 * STEP_AIM;
-
-/// Instructions of all threads outside of the kernel, for each operation.
-pub(crate) async fn of_operations(source: &ServerSource) -> Result<Vec<Row>, Problem> {
-    let counter = Callgrind::new(source, false)?;
-    let server = counter.source.server().await?;
-    let (mut grpc, mut http) =
-        (Grpc::open(server.grpc, None).await?, Http::open(server.api).await?);
-    let mut rows = Vec::new();
-    for name in ["write", "read, HTTP", "read, gRPC", "Spring, HTTP", "Spring, gRPC", "Dubbo, gRPC"]
-    {
-        let first = rows.len() as u64 * OPERATIONS;
-        let work = async {
-            for number in 0..OPERATIONS {
-                let (key, content) = (number.to_string(), config::content_of(number, 512));
-                match name {
-                    "write" => config::publish_grpc(&mut grpc, &key, &content).await,
-                    "read, HTTP" => config::read_http(&mut http, &key, &content).await,
-                    "read, gRPC" => config::read_grpc(&mut grpc, &key, &content).await,
-                    "Spring, HTTP" => register::over_http(&mut http, first + number).await,
-                    "Spring, gRPC" => {
-                        register::over_grpc(&mut grpc, Framework::Spring, first + number).await
-                    }
-                    _ => register::over_grpc(&mut grpc, Framework::Dubbo, first + number).await,
-                }?;
-            }
-            Ok(())
-        };
-        let total: u64 = counter.count(&[server.pid], work).await?.iter().sum();
-        rows.push(Row::of(name, (total / OPERATIONS) as f64, "instructions"));
-    }
-    Ok(rows)
-}
 
 /// Reports the longest steps with large services, configs and audiences, and compares them with the aim.
 pub(crate) async fn of_steps(source: &ServerSource) -> Result<Vec<Row>, Problem> {

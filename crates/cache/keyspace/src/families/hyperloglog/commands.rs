@@ -94,9 +94,7 @@ pub fn pfmerge(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
         if is_dense {
             sketch::make_dense(bytes)?;
         }
-        for (register, value) in registers.0.iter().enumerate().filter(|(_, value)| **value > 0) {
-            sketch::raise(bytes, register, *value)?;
-        }
+        sketch::store_union(bytes, &registers)?;
         sketch::forget_estimate(bytes);
         Ok::<_, Corrupt>(())
     })??;

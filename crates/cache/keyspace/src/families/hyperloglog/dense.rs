@@ -34,6 +34,23 @@ fn unpack(word: u64) -> [u8; 8] {
     (pairs & 0x003F_003F_003F_003F | (pairs << 2) & 0x3F00_3F00_3F00_3F00).to_le_bytes()
 }
 
+/// The inverse of [`unpack`].
+fn pack(registers: [u8; 8]) -> u64 {
+    let word = u64::from_le_bytes(registers);
+    let pairs = word & 0x003F_003F_003F_003F | (word & 0x3F00_3F00_3F00_3F00) >> 2;
+    let halves = pairs & 0x0000_0FFF_0000_0FFF | (pairs & 0x0FFF_0000_0FFF_0000) >> 4;
+    halves & 0x00FF_FFFF | (halves & 0x00FF_FFFF_0000_0000) >> 8
+}
+
+/// Overwrites all packed registers.
+pub fn store(bytes: &mut [u8], registers: &Registers) {
+    for (packed, values) in
+        bytes.as_chunks_mut::<BITS>().0.iter_mut().zip(registers.0.as_chunks().0)
+    {
+        packed.copy_from_slice(&pack(*values).to_le_bytes()[..BITS]);
+    }
+}
+
 /// Raises each of `registers` to its packed counterpart. Works in batches, so that the compiler can use vector instructions.
 pub fn merge_into(bytes: &[u8], registers: &mut Registers) {
     const WORDS: usize = 32;
@@ -64,5 +81,9 @@ mod tests {
         merge_into(&a, &mut registers);
         merge_into(&b, &mut registers);
         assert!((0..REGISTERS).all(|it| registers.0[it] == get(&a, it).max(get(&b, it))));
+
+        let mut stored = a;
+        store(&mut stored, &registers);
+        assert!((0..REGISTERS).all(|it| get(&stored, it) == registers.0[it]));
     }
 }

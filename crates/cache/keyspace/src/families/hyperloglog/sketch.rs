@@ -81,6 +81,18 @@ pub fn merge_into(bytes: &[u8], registers: &mut Registers) -> Result<(), Corrupt
     Ok(())
 }
 
+/// Stores `registers`, into which this sketch must have been merged.
+pub fn store_union(bytes: &mut Vec<u8>, registers: &Registers) -> Result<(), Corrupt> {
+    if is_dense(bytes) {
+        dense::store(&mut bytes[HEAD..], registers);
+        return Ok(());
+    }
+    for (register, value) in registers.0.iter().enumerate().filter(|(_, value)| **value > 0) {
+        raise(bytes, register, *value)?;
+    }
+    Ok(())
+}
+
 /// Marks the stored estimate as outdated.
 pub fn forget_estimate(bytes: &mut [u8]) {
     bytes[HEAD - 1] |= OUTDATED;

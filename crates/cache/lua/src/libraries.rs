@@ -4,6 +4,7 @@
 mod basic;
 mod bit;
 mod json;
+mod math;
 mod message_pack;
 mod parameters;
 mod string;
@@ -30,6 +31,7 @@ pub(crate) fn create(lua: &Lua, json: JsonSettings) -> mlua::Result<Table> {
     libraries.raw_set("bit", bit::create(lua)?)?;
     libraries.raw_set("cjson", json::create(lua, json)?)?;
     libraries.raw_set("cmsgpack", message_pack::create(lua)?)?;
+    libraries.raw_set("math", math::create(lua)?)?;
     libraries.raw_set("string", string::create(lua)?)?;
     libraries.raw_set("struct", structure::create(lua)?)?;
     libraries.raw_set("table", table::create(lua)?)?;

@@ -114,7 +114,9 @@ local function iterator(next_match, text, pattern)
 end
 
 -- These clamp their positions to the string. They copy it at most once, like `..`, or handle at most one stack of values.
-copy(libraries.string, string, {"byte", "char", "len", "sub"})
+copy(libraries.string, string, {"byte", "len", "sub"})
+
+copy(libraries.math, native, {"random", "randomseed"})
 
 local strings = getmetatable("")
 strings.__index, strings.__metatable = libraries.string, locked
@@ -136,9 +138,9 @@ local globals = {
   redis = protect(redis),
   os = protect({clock = native.clock}),
   coroutine = protect(copy({resume = resume_checked, wrap = wrap}, coroutine, {"create", "running", "status", "yield"})),
-  math = protect(copy({random = native.random, randomseed = native.randomseed}, math, {
+  math = protect(copy(libraries.math, math, {
     "abs", "acos", "asin", "atan", "atan2", "ceil", "cos", "cosh", "deg", "exp", "floor", "fmod", "frexp", "huge", "ldexp",
-    "log", "log10", "max", "min", "mod", "modf", "pi", "pow", "rad", "sin", "sinh", "sqrt", "tan", "tanh",
+    "log", "log10", "mod", "modf", "pi", "pow", "rad", "sin", "sinh", "sqrt", "tan", "tanh",
   })),
 }
 -- Valkey's name.

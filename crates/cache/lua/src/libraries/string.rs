@@ -1,4 +1,4 @@
-//! `string`: operations on bytes. Letters are those of ASCII. `sandbox.lua` adds Lua's own `byte`, `char`, `len` and `sub`.
+//! `string`: operations on bytes. Letters are those of ASCII. `sandbox.lua` adds Lua's own `byte`, `len` and `sub`.
 
 mod format;
 mod pattern;
@@ -10,6 +10,7 @@ use mlua::{Lua, LuaString, Table, Value};
 
 pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
     let library = lua.create_table()?;
+    add(lua, &library, "char", from_bytes)?;
     add(lua, &library, "dump", dump)?;
     add(lua, &library, "find", search::find)?;
     add(lua, &library, "format", format::format)?;
@@ -29,6 +30,18 @@ pub(super) fn create(lua: &Lua) -> mlua::Result<Table> {
 /// Converts a position that counts from the end if it is negative. The first byte has position 1.
 fn position(position: i64, len: usize) -> i64 {
     if position < 0 { (position + len as i64 + 1).max(0) } else { position }
+}
+
+/// `string.char(byte...)`
+fn from_bytes(parameters: &Parameters<'_>) -> mlua::Result<LuaString> {
+    let mut output = parameters.buffer();
+    for number in 1..=parameters.values.len() {
+        match u8::try_from(parameters.int(number)?) {
+            Ok(byte) => output.push(&[byte])?,
+            Err(_) => return parameters.refuse(number, "invalid value"),
+        }
+    }
+    output.into_string()
 }
 
 /// `string.lower`, `string.upper` and `string.reverse`

@@ -75,6 +75,14 @@ fn table_with_colliding_keys_does_not_grow() {
     );
 }
 
+#[test]
+fn conversion_of_many_long_strings_to_numbers_can_be_killed() {
+    let list = "local s, t = ('0'):rep(1e5), {} for i = 1, 200 do t[i] = s end";
+    for function in ["string.char", "math.max", "math.min", "bit.bor"] {
+        check(PAUSES_MAX, &[(&format!("{list} {function}(unpack(t))"), "killed")]);
+    }
+}
+
 // Redis 7.0 gives this order.
 #[test]
 fn long_keys_have_the_order_of_redis() {

@@ -17,6 +17,8 @@ pub const KEY_BYTES_DEFAULT: usize = 64 << 10;
 /// Size by which all transactions and scripts together may exceed the memory limit, so that it does not interrupt them.
 /// One script can produce half as much.
 pub(crate) const OVERDRAFT_BYTES: usize = 128 << 20;
+/// Size by which changes of encoding may exceed the memory limit.
+const CONVERSION_OVERDRAFT_BYTES: usize = OVERDRAFT_BYTES / 2;
 /// A larger result of a script's command gets no overdraft, because it would use up most of what the script may produce.
 const SCRIPT_RESULT_BYTES_MAX: usize = OVERDRAFT_BYTES / 4;
 
@@ -70,6 +72,15 @@ impl Call<'_, '_> {
             self.ensure_growth(bytes)?;
         }
         Ok(())
+    }
+
+    /// Checks a command that adds no data, but can make a value leave its compact encoding. As in Redis, it works in a full
+    /// store, but only within an overdraft. Can evict keys, so it must precede all lookups.
+    pub fn check_conversion(&mut self) -> Result<(), CommandError> {
+        if self.keyspace.excess_bytes() < CONVERSION_OVERDRAFT_BYTES {
+            return Ok(());
+        }
+        self.ensure_growth(0)
     }
 
     /// The size up to which this command may fill the store without evicting keys.

@@ -1,5 +1,6 @@
 //! All keys of a store, by hash slot.
 
+mod expansion;
 mod walk;
 
 pub(crate) use walk::Cursor;
@@ -13,6 +14,7 @@ use crate::{
     value::Value,
 };
 use base::Rng;
+use expansion::Expansion;
 use slots::{SLOTS, SlotSet};
 use triomphe::Arc;
 
@@ -50,6 +52,7 @@ pub(crate) struct KeyMap {
     len: usize,
     expiring: usize,
     heap_size: usize,
+    expansion: Expansion,
 }
 
 /// Memory of a keyspace without keys.
@@ -75,6 +78,7 @@ impl KeyMap {
             len: 0,
             expiring: 0,
             heap_size: EMPTY_SIZE,
+            expansion: Expansion::default(),
         }
     }
 
@@ -83,6 +87,7 @@ impl KeyMap {
         self.earliest_expiry.fill(NEVER);
         self.next_expiry = NEVER;
         (self.len, self.expiring, self.heap_size) = (0, 0, EMPTY_SIZE);
+        self.expansion = Expansion::default();
         std::mem::replace(&mut self.groups, empty_groups()).into_iter().map(|group| group.tables)
     }
 
@@ -98,6 +103,11 @@ impl KeyMap {
     /// Memory of all keys and values in bytes.
     pub fn heap_size(&self) -> usize {
         self.heap_size
+    }
+
+    /// Sum of [`Value::expansion`] over all values.
+    pub fn expansion(&self) -> usize {
+        self.expansion.total()
     }
 
     /// Number of keys in a slot.
@@ -121,6 +131,7 @@ impl KeyMap {
     /// Removes all keys of a slot, and returns their table.
     pub fn take_slot(&mut self, slot: u16) -> Table<Value> {
         self.earliest_expiry[usize::from(slot)] = NEVER;
+        self.expansion.clear_slot(slot);
         self.update(slot, |table, _| std::mem::take(table))
     }
 
@@ -172,12 +183,17 @@ impl KeyMap {
         expires_at: u64,
         access: Access,
     ) -> Option<Option<Value>> {
-        let part =
-            if let Content::Object(value) = &content { value.earliest_expiry() } else { NEVER };
+        let (part, after) = match &content {
+            Content::Object(value) => (value.earliest_expiry(), value.expansion()),
+            Content::Bytes(_) => (NEVER, 0),
+        };
         self.will_expire(at.slot, expires_at.min(part));
-        self.update(at.slot, |table, hasher| {
+        let former = self.update(at.slot, |table, hasher| {
             table.set(at.at, key, content, expires_at, access, hasher)
-        })
+        });
+        let before = former.iter().flatten().map(Value::expansion).sum();
+        self.expansion.replace(at.slot, before, after);
+        former
     }
 
     fn will_expire(&mut self, slot: u16, expires_at: u64) {
@@ -201,9 +217,13 @@ impl KeyMap {
         change: impl FnOnce(&mut Value) -> R,
     ) -> Option<R> {
         let changed = self.update(at.slot, |table, _| {
-            table.change(at.at, key, |value| (change(value), value.earliest_expiry()))
+            table.change(at.at, key, |value| {
+                let before = value.expansion();
+                (change(value), value.earliest_expiry(), before, value.expansion())
+            })
         });
-        let (result, earliest_expiry) = changed?;
+        let (result, earliest_expiry, before, after) = changed?;
+        self.expansion.replace(at.slot, before, after);
         self.will_expire(at.slot, earliest_expiry);
         Some(result)
     }
@@ -211,7 +231,9 @@ impl KeyMap {
     /// Removes a key. Returns `None` if the key does not exist. Otherwise, the inner option contains the value, unless it was
     /// stored inline (a short string under a short key).
     pub fn remove(&mut self, at: KeyLocation, key: &[u8]) -> Option<Option<Value>> {
-        self.update(at.slot, |table, _| table.remove(at.at, key))
+        let former = self.update(at.slot, |table, _| table.remove(at.at, key))?;
+        self.expansion.replace(at.slot, former.as_ref().map_or(0, Value::expansion), 0);
+        Some(former)
     }
 
     /// Returns a copy-on-write snapshot of all tables, in slot order. Takes constant time and memory.

@@ -193,6 +193,12 @@ impl Keyspace {
         self.keys.heap_size() + self.databases.heap_size
     }
 
+    /// Estimated size of a snapshot in bytes. The real size is rarely larger.
+    #[must_use]
+    pub fn snapshot_size(&self) -> usize {
+        self.heap_size() + self.key_maps().map(|(_, keys)| keys.expansion()).sum::<usize>()
+    }
+
     /// Computes the location of a key from its hash. The caller can use the result twice: to prefetch the key, and to run the
     /// command.
     #[must_use]

@@ -21,6 +21,7 @@ pub(crate) use sorted_set::SortedSet;
 pub(crate) use text::Text;
 
 use crate::{
+    compact::Strings,
     object::{Object, shared_size},
     segment::NEVER,
     trash::Trash,
@@ -90,6 +91,17 @@ impl Value {
     pub fn share_names(&mut self, shapes: &mut Shapes) {
         if let Self::Hash(Hash::Packed(fields)) = self {
             fields.share_keys(shapes);
+        }
+    }
+
+    /// Bytes by which the value can be larger in an RDB file than in memory, where its numbers are compact. Takes constant time.
+    pub fn expansion(&self) -> usize {
+        match self {
+            Self::Set(Set::Compact(block)) | Self::List(List::Compact(block)) => {
+                Strings::new(block).expansion()
+            }
+            Self::SortedSet(SortedSet::Compact(columns)) => columns.expansion(),
+            _ => 0,
         }
     }
 

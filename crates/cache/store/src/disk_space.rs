@@ -38,7 +38,7 @@ impl Default for DiskSpace {
 pub(crate) struct DiskUse {
     /// The base and the logs, including what has not been written yet.
     pub files: u64,
-    /// Memory of the keys. It stands for the size of the next base, which is rarely larger.
+    /// Estimated size of the next base.
     pub keys: u64,
     /// Size of the logs and of the deleted keys since the last base began.
     pub changes: u64,

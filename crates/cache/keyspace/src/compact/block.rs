@@ -52,6 +52,11 @@ impl<H: Clone> Block<H> {
         Self::HEAD + self.0.slice.len()
     }
 
+    /// The memory that the block would take with `added` more bytes.
+    pub fn heap_size_with(&self, added: usize) -> usize {
+        block_size(Self::HEAD + LENGTH + self.len() + added).max(self.heap_size())
+    }
+
     /// Replaces a range of bytes. Moves to a new allocation if the block is shared, too small, or a third empty.
     #[inline]
     pub fn splice(&mut self, range: Range<usize>, new: &[u8]) {

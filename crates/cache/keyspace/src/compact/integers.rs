@@ -51,6 +51,13 @@ impl Frame {
         integer.wrapping_sub(self.base).cast_unsigned()
     }
 
+    /// Maximum length of an integer in decimal notation, with its sign.
+    fn text_len_max(self) -> usize {
+        let greatest = self.base.saturating_add_unsigned(self.distance_max());
+        let magnitude = self.base.unsigned_abs().max(greatest.unsigned_abs());
+        magnitude.ilog10() as usize + 2
+    }
+
     /// Offset of an integer in its column.
     fn offset(self, index: usize) -> usize {
         HEAD + index * self.width
@@ -97,6 +104,11 @@ impl<'a> Integers<'a> {
     /// Length of the column in bytes.
     pub fn size(self) -> usize {
         self.frame.offset(self.len)
+    }
+
+    /// Upper bound for the growth of the column if each integer is written as text, after a byte with its length.
+    pub fn expansion(self) -> usize {
+        self.len * (1 + self.frame.text_len_max() - self.frame.width)
     }
 
     pub fn get(self, index: usize) -> i64 {

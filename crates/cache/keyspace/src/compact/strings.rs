@@ -52,6 +52,11 @@ impl<'a> Strings<'a> {
         }
     }
 
+    /// See [`Integers::expansion`].
+    pub fn expansion(self) -> usize {
+        if let Self::Integers(integers) = self { integers.expansion() } else { 0 }
+    }
+
     pub fn get(self, index: usize) -> Item<'a> {
         match self {
             Self::Integers(integers) => integers.get(index).into(),

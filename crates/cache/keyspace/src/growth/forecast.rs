@@ -81,7 +81,8 @@ impl<'a> Forecast<'a> {
                 self.keyspace.check_key_length(&args[2])?;
                 self.add_draining(args);
             }
-            "xreadgroup" | "xclaim" | "xautoclaim" => self.add_draining(args),
+            "xreadgroup" | "xclaim" | "xautoclaim" | "hexpire" | "hpexpire" | "hexpireat"
+            | "hpexpireat" | "hgetex" => self.add_draining(args),
             _ => {}
         }
         Ok(())

@@ -2,7 +2,7 @@
 
 use crate::common::run;
 use base::{Now, Rng};
-use keyspace::{Dialect, Keyspace, Loader};
+use keyspace::{Dialect, EvictionPolicy, Keyspace, Loader};
 
 const KEYS: usize = 100;
 
@@ -40,7 +40,68 @@ fn ids_and_timestamps_are_stored_as_integers() {
 }
 
 #[test]
-fn hashes_stay_packed_and_share_their_names() {
+fn hashes_stay_packed() {
     assert_size("hset", (0..5).map(|number| format!("field{number} {number:0100}")), 720);
-    assert_size("hset", (0..10).map(|number| format!("field{number} value{number}")), 170);
+    assert_size("hset", (0..10).map(|number| format!("field{number} value{number}")), 230);
+}
+
+fn empty() -> Keyspace {
+    Keyspace::new(Now::START, Rng::from_seed([1; 32]))
+}
+
+fn ask(keyspace: &mut Keyspace, line: &str) -> String {
+    String::from_utf8_lossy(&run(keyspace, line.split(' ').map(str::as_bytes))).into_owned()
+}
+
+#[test]
+fn hash_that_stops_sharing_its_names_does_not_grow() {
+    let mut keyspace = empty();
+    for key in 0..3 {
+        ask(&mut keyspace, &format!("hset {key} {:0120} 1 {:0120} 1 c 1", 1, 2));
+    }
+    let before = keyspace.heap_size();
+    assert_eq!(ask(&mut keyspace, "hdel 2 c"), ":1\r\n");
+    assert!(keyspace.heap_size() <= before);
+}
+
+#[test]
+fn estimate_of_a_snapshot_covers_compact_numbers() {
+    for (command, score) in [("sadd", ""), ("rpush", ""), ("zadd", "7 ")] {
+        for first in [0, 1_800_000_000_000, i64::MIN, i64::MAX - 100] {
+            let mut keyspace = empty();
+            let unused = keyspace.snapshot_size();
+            let elements = Vec::from_iter((first..first + 100).map(|id| format!("{score}{id}")));
+            for key in 0..20 {
+                ask(&mut keyspace, &format!("{command} {{slot}}{key} {}", elements.join(" ")));
+            }
+            let mut snapshot = keyspace.snapshot(Dialect::Redis, &[]);
+            let size = std::iter::from_fn(|| snapshot.next_part()).map(|part| part.len()).sum();
+            let estimate = keyspace.snapshot_size() - unused;
+            assert!((size..4 * size).contains(&estimate), "{command} {first}: {estimate}, {size}");
+
+            ask(&mut keyspace, "rename {slot}0 {slot}1");
+            ask(&mut keyspace, "set {slot}2 text");
+            ask(&mut keyspace, &format!("{command} {{slot}}3 {score}text"));
+            for key in 0..20 {
+                ask(&mut keyspace, &format!("del {{slot}}{key}"));
+            }
+            assert_eq!(keyspace.snapshot_size(), unused);
+        }
+    }
+}
+
+#[test]
+fn changes_of_encoding_have_a_bounded_overdraft() {
+    let mut keyspace = empty();
+    for line in ["hset hash a 1", "sadd ids 1", "sadd names a", "setrange filler 70000000 x"] {
+        ask(&mut keyspace, line);
+    }
+    for (limit, is_rejected) in [(1 << 20, true), (32 << 20, false)] {
+        keyspace.limit_memory(Some(limit), EvictionPolicy::NoEviction);
+        for line in
+            ["hexpire hash 9 fields 1 a", "hgetex hash ex 9 fields 1 a", "smove names ids a"]
+        {
+            assert_eq!(ask(&mut keyspace, line).starts_with("-OOM"), is_rejected, "{line}");
+        }
+    }
 }

@@ -254,8 +254,8 @@ pub(super) struct Log {
     has_failed: bool,
     retry_at: Instant,
     wants_base: bool,
-    /// Memory of the keys when the last base began, if that was in this run.
-    base_memory: Option<u64>,
+    /// Estimated size of the last base when it began, if that was in this run.
+    base_estimate: Option<u64>,
     /// See [`crate::DiskSpace::is_full`].
     is_disk_full: bool,
     /// After `FLUSHALL` on a failed disk, replies wait until this many attempts to write a base have ended.
@@ -380,11 +380,11 @@ impl Log {
 
     /// Decides whether growing writes are accepted, and returns whether a rewrite is due.
     fn plan_space(&mut self, store: &mut Store, now: Instant) -> bool {
-        let keys = store.state.keyspace.heap_size() as u64;
+        let keys = store.state.keyspace.snapshot_size() as u64;
         let persistence = &mut store.state.persistence;
         let logs = persistence.status().log_bytes + self.end - self.written;
         let deleted =
-            self.base_memory.unwrap_or(persistence.status().base_bytes).saturating_sub(keys);
+            self.base_estimate.unwrap_or(persistence.status().base_bytes).saturating_sub(keys);
         let used = DiskUse {
             files: persistence.status().base_bytes + logs,
             keys,
@@ -403,7 +403,7 @@ impl Log {
 
     fn save(&mut self, store: &mut Store, request: SaveRequest, outputs: &mut Outputs) {
         if request == SaveRequest::Base {
-            self.base_memory = Some(store.state.keyspace.heap_size() as u64);
+            self.base_estimate = Some(store.state.keyspace.snapshot_size() as u64);
         }
         if self.has_failed && request == SaveRequest::Base {
             return self.replace(store, outputs);
@@ -413,7 +413,7 @@ impl Log {
 
     fn replace(&mut self, store: &mut Store, outputs: &mut Outputs) {
         self.is_replacing = true;
-        self.base_memory = Some(store.state.keyspace.heap_size() as u64);
+        self.base_estimate = Some(store.state.keyspace.snapshot_size() as u64);
         self.unsynced.clear();
         // A retry after a disk error can write the same keys again. Then nothing is overwritten.
         let overwritten = self.stored.filter(|_| self.has_other_keys);

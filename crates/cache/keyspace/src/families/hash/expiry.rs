@@ -88,6 +88,9 @@ pub(super) fn change(
     expires_at: u64,
     mut answer: impl FnMut(&mut Reply<'_>, Option<Element<'_>>) -> bool,
 ) -> Result<(), CommandError> {
+    if expires_at > call.keyspace.now.unix_ms && expires_at != NEVER {
+        call.check_conversion()?;
+    }
     let (key, names) = (&call.args[1], call.args.iter_from(names.start));
     call.keyspace.expire_named_fields(call.at, key, names.clone())?;
     let (hasher, now) = (call.keyspace.keys.hasher(), call.keyspace.now.unix_ms);

@@ -82,6 +82,7 @@ pub(super) fn sscan(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
 }
 
 pub(super) fn smove(call: &mut Call<'_, '_>) -> Result<(), CommandError> {
+    call.check_conversion()?;
     call.check_transfer(call.arg(1)?, call.arg(2)?, call.args.size())?;
     let (from, to, member) = (&call.args[1], &call.args[2], &call.args[3]);
     let (hasher, target) = (call.keyspace.keys.hasher(), call.keyspace.locate(to));

@@ -62,6 +62,12 @@ impl Columns {
         self.0.heap_size()
     }
 
+    /// Upper bound for the growth if members are written as text, and scores as `f64`.
+    pub fn expansion(&self) -> usize {
+        let scores = (self.len() * size_of::<f64>()).saturating_sub(self.stored_scores().size());
+        scores + self.members().expansion()
+    }
+
     /// Returns the rank and the score of a member.
     pub fn find(&self, member: &[u8]) -> Option<(usize, f64)> {
         self.members().position(member).map(|rank| (rank, self.scores()(rank)))

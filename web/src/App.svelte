@@ -39,6 +39,8 @@
     cluster: () => import('./pages/Cluster.svelte'),
     access: () => import('./pages/Access.svelte'),
     audit: () => import('./pages/Audit.svelte'),
+    reviews: () => import('./pages/Reviews.svelte'),
+    review: () => import('./pages/Review.svelte'),
     past_service: () => import('./pages/PastService.svelte'),
   }
 

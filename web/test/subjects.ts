@@ -21,6 +21,9 @@ export async function createSubjects(cluster: Cluster, name: string) {
   await cluster.call('PUT', `v1/roles/${name}/users/${name}`)
   await cluster.call('PUT', `v1/roles/${name}/permissions?resource=${name}:*:*&action=r`)
   await cluster.call('POST', 'v1/tokens', { name: 'nightly-deploy', role: name, ttl_s: 86_400 })
+  await cluster.call('PUT', `v1/namespaces/${name}/protection`)
+  await cluster.call('PUT', `v1/configs/${name}?${scope}&description=${name}-2&request=${name}`, `${name}: 5\n`)
+  await cluster.call('DELETE', `v1/namespaces/${name}/protection?reason=${name}`)
   await cluster.runApplication(1, { namespace: name, group: name, name, address: '10.0.0.1:80' })
 }
 
@@ -60,6 +63,10 @@ export function places(name: string): Place[] {
     [config, 'Clone'],
     [config, 'Delete'],
     [to(`config/${subject}/absent`)],
+    [to('reviews')],
+    [to('reviews'), 'Closed'],
+    [to('review/1')],
+    [to('review/1'), 'Withdraw'],
     [to('explain')],
     [to(`explain/instance/${subject}/${subject}/10.0.0.1:80`)],
     [to(`explain/instance/${subject}/${subject}/10.0.0.9:80`)],

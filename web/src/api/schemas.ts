@@ -215,6 +215,40 @@ export interface components {
             more_keys: number;
             namespace: string;
         };
+        ChangeRequest: {
+            author: string;
+            changes: components["schemas"]["RequestedChange"][];
+            configs: string[];
+            created_at: string;
+            decision?: components["schemas"]["ReviewDecision"];
+            id: number;
+            may_review: boolean;
+            may_withdraw: boolean;
+            namespace: string;
+            note: string;
+            outdated: boolean;
+            rollout?: components["schemas"]["RequestedRollout"];
+            state: components["schemas"]["ChangeRequestState"];
+            token?: string;
+        };
+        ChangeRequestState: "pending" | "approved" | "rejected" | "withdrawn" | "purged";
+        ChangeRequestSummary: {
+            author: string;
+            configs: string[];
+            created_at: string;
+            decision?: components["schemas"]["ReviewDecision"];
+            id: number;
+            namespace: string;
+            note: string;
+            outdated: boolean;
+            state: components["schemas"]["ChangeRequestState"];
+            token?: string;
+        };
+        ChangeRequestSummaryList: {
+            count: number;
+            items: components["schemas"]["ChangeRequestSummary"][];
+            offset: number;
+        };
         CheckLine: {
             detail: string;
             name: string;
@@ -843,6 +877,7 @@ export interface components {
             id: string;
             implicit?: boolean;
             name: string;
+            protected?: boolean;
         };
         NamespaceAccess: {
             configs: components["schemas"]["AccessLevel"];
@@ -1006,6 +1041,32 @@ export interface components {
         };
         Repair: {
             node: string;
+        };
+        RequestedChange: {
+            after?: components["schemas"]["RequestedVersion"];
+            base_revision?: number;
+            before?: components["schemas"]["RequestedVersion"];
+            data_id: string;
+            group: string;
+            outdated: boolean;
+        };
+        RequestedRollout: {
+            guard?: components["schemas"]["RolloutGuard"];
+            interval_ms: number;
+            steps: number[];
+        };
+        RequestedVersion: {
+            attributes: {
+                [key: string]: string;
+            };
+            content: string;
+            md5: string;
+        };
+        ReviewDecision: {
+            at: string;
+            comment: string;
+            revision: number;
+            user: string;
         };
         RevocationResult: {
             changed: boolean;
@@ -1414,6 +1475,10 @@ export type CacheSwitches = components['schemas']['CacheSwitches'];
 export type CallerCause = components['schemas']['CallerCause'];
 export type Cause = components['schemas']['Cause'];
 export type ChangeEffect = components['schemas']['ChangeEffect'];
+export type ChangeRequest = components['schemas']['ChangeRequest'];
+export type ChangeRequestState = components['schemas']['ChangeRequestState'];
+export type ChangeRequestSummary = components['schemas']['ChangeRequestSummary'];
+export type ChangeRequestSummaryList = components['schemas']['ChangeRequestSummaryList'];
 export type CheckLine = components['schemas']['CheckLine'];
 export type Cluster = components['schemas']['Cluster'];
 export type ComparedBy = components['schemas']['ComparedBy'];
@@ -1502,6 +1567,10 @@ export type RegistrationResult = components['schemas']['RegistrationResult'];
 export type Registrations = components['schemas']['Registrations'];
 export type Reload = components['schemas']['Reload'];
 export type Repair = components['schemas']['Repair'];
+export type RequestedChange = components['schemas']['RequestedChange'];
+export type RequestedRollout = components['schemas']['RequestedRollout'];
+export type RequestedVersion = components['schemas']['RequestedVersion'];
+export type ReviewDecision = components['schemas']['ReviewDecision'];
 export type RevocationResult = components['schemas']['RevocationResult'];
 export type Role = components['schemas']['Role'];
 export type RoleList = components['schemas']['RoleList'];

@@ -1,6 +1,7 @@
 <script lang="ts">
   import { path, send } from '../api/client'
   import { live } from '../api/live.svelte'
+  import { t as reviewText } from '../lib/review_text'
   import { resourceOf } from '../lib/roles'
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
@@ -11,9 +12,11 @@
   let group = $state('*')
   let kind = $state<'*' | 'naming' | 'config'>('*')
   let action = $state('r')
-  const resource = $derived(resourceOf(namespace, group, kind))
+  /** The permissions of the review are prefixes of a pattern. */
+  const isForReview = $derived(action.endsWith('/'))
+  const resource = $derived((isForReview ? action : '') + resourceOf(namespace, group, kind))
 
-  const submit = () => send('PUT', path`v1/roles/${role}/permissions`, { query: { resource, action } })
+  const submit = () => send('PUT', path`v1/roles/${role}/permissions`, { query: { resource, action: isForReview ? 'w' : action } })
 </script>
 
 <Dialog title={t('roles.permit', { role })} action={t('act.save')} {submit} {close}>
@@ -28,7 +31,10 @@
   </label>
   <label>
     {t('roles.action')}
-    <select bind:value={action}><option value="r">{t('right.read')}</option><option value="w">{t('right.write')}</option><option value="rw">{t('roles.both')}</option></select>
+    <select bind:value={action}>
+      <option value="r">{t('right.read')}</option><option value="w">{t('right.write')}</option><option value="rw">{t('roles.both')}</option>
+      {#if kind !== 'naming'}<option value="approve/">{reviewText('review.may_approve')}</option><option value="direct/">{reviewText('review.may_write_directly')}</option>{/if}
+    </select>
   </label>
   <p class="mono">{resource}</p>
 </Dialog>

@@ -1,8 +1,8 @@
 <script lang="ts">
-  import { send } from '../api/client'
   import { live } from '../api/live.svelte'
   import type { Config } from '../api/types'
   import { notify } from '../lib/notice.svelte'
+  import { sendChange } from '../lib/review'
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
 
@@ -14,8 +14,8 @@
   async function submit() {
     const { content, type, description, tags, app, encrypted_data_key } = config
     // An empty md5 requires that the config does not exist.
-    await send('POST', 'v1/configs', { body: [{ namespace, group, data_id, content, type, description, tags, app, encrypted_data_key, cas_md5: '' }] })
-    notify(t('config.cloned', { name: data_id }))
+    const written = await sendChange(namespace, 'POST', 'v1/configs', { body: [{ namespace, group, data_id, content, type, description, tags, app, encrypted_data_key, cas_md5: '' }] })
+    if (written) notify(t('config.cloned', { name: data_id }))
   }
 </script>
 

@@ -1,8 +1,9 @@
 <!-- Format, description, tags and application of a config. -->
 <script lang="ts">
-  import { path, send } from '../api/client'
+  import { path } from '../api/client'
   import type { Config } from '../api/types'
   import { CONFIG_TYPES } from '../lib/config_types'
+  import { sendChange } from '../lib/review'
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
 
@@ -14,7 +15,7 @@
   async function submit() {
     const { namespace, group, data_id, md5, content } = config
     const headers = { 'if-match': `"${md5}"` }
-    await send('PUT', path`v1/configs/${data_id}`, { query: { namespace, group, type, description, tags, app }, body: content, headers })
+    await sendChange(namespace, 'PUT', path`v1/configs/${data_id}`, { query: { namespace, group, type, description, tags, app }, body: content, headers })
   }
 </script>
 

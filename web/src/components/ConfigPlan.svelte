@@ -4,6 +4,8 @@
   import { Loader } from '../api/load.svelte'
   import type { ConfigPlan, Problem } from '../api/types'
   import type { DraftState } from '../lib/draft.svelte'
+  import { needsReview } from '../lib/review'
+  import { t as reviewText } from '../lib/review_text'
   import { t } from '../lib/text'
   import ProblemView from './ProblemView.svelte'
   import Say from './Say.svelte'
@@ -31,6 +33,7 @@
   const change = $derived(plan.data?.changes[0])
   const shown = $derived(problem ?? plan.problem ?? plan.data?.refusal)
   const gray = $derived(change?.gray.reduce((sum, { listeners }) => sum + listeners, 0) ?? 0)
+  const isReviewed = $derived(needsReview(config.namespace))
 </script>
 
 <h2>{t('plan.title')}</h2>
@@ -48,8 +51,8 @@
 {/if}
 {#if shown}<ProblemView problem={shown} />{/if}
 <div class="acts">
-  <button class="button strong" onclick={publish}>{t('plan.publish')}</button>
-  {#if draft.base.md5}<button class="button" onclick={publishGray}>{t('plan.some')}</button>{/if}
+  <button class="button strong" onclick={publish}>{isReviewed ? reviewText('review.request') : t('plan.publish')}</button>
+  {#if draft.base.md5}<button class="button" onclick={publishGray}>{isReviewed ? reviewText('review.rollout_request') : t('plan.some')}</button>{/if}
   <button class="button" onclick={compare}>{t('plan.compare')}</button>
   <button class="button" onclick={discard}>{t('plan.discard')}</button>
 </div>

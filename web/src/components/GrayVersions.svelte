@@ -1,9 +1,10 @@
 <!-- Versions of a config for some clients only. -->
 <script lang="ts">
-  import { get, path, problemOf, send } from '../api/client'
+  import { get, path, problemOf } from '../api/client'
   import { Loader } from '../api/load.svelte'
   import type { Config, GrayVersion, List, Problem } from '../api/types'
   import { rights } from '../lib/me.svelte'
+  import { sendChange } from '../lib/review'
   import { t } from '../lib/text'
   import Diff from './Diff.svelte'
   import Empty from './Empty.svelte'
@@ -27,9 +28,9 @@
       problem = problemOf(error)
     }
   }
-  const end = ({ name }: GrayVersion) => attempt(() => send('DELETE', `${route}/${encodeURIComponent(name)}`, { query }))
+  const end = ({ name }: GrayVersion) => attempt(() => sendChange(config.namespace, 'DELETE', `${route}/${encodeURIComponent(name)}`, { isBypassOnly: true, query }))
   const publish = ({ name }: GrayVersion) =>
-    attempt(() => send('POST', `${route}/${encodeURIComponent(name)}/publish`, { query, headers: { 'if-match': `"${config.md5}"` } }))
+    attempt(() => sendChange(config.namespace, 'POST', `${route}/${encodeURIComponent(name)}/publish`, { isBypassOnly: true, query, headers: { 'if-match': `"${config.md5}"` } }))
 </script>
 
 {#if problem}<ProblemView {problem} />{/if}

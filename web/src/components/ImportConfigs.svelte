@@ -1,6 +1,6 @@
 <script lang="ts">
-  import { send } from '../api/client'
   import type { ImportResult } from '../api/types'
+  import { sendChange } from '../lib/review'
   import { router } from '../lib/router.svelte'
   import { t, type TextKey } from '../lib/text'
   import Dialog from './Dialog.svelte'
@@ -13,8 +13,8 @@
   let policy = $state('abort')
 
   async function submit() {
-    const response = await send('POST', 'v1/config-archive', { query: { namespace: router.namespace, policy }, body: files![0], isLong: true })
-    done((await response.json()) as ImportResult)
+    const response = await sendChange(router.namespace, 'POST', 'v1/config-archive', { query: { namespace: router.namespace, policy }, body: files![0], isLong: true })
+    if (response) done((await response.json()) as ImportResult)
   }
 </script>
 

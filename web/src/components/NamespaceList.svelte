@@ -3,9 +3,11 @@
   import { live } from '../api/live.svelte'
   import type { Namespace } from '../api/types'
   import { rights } from '../lib/me.svelte'
+  import { t as reviewText } from '../lib/review_text'
   import { DEFAULT_NAMESPACE } from '../lib/router.svelte'
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
+  import NamespaceProtection from './NamespaceProtection.svelte'
   import Row from './Row.svelte'
   import Table from './Table.svelte'
 
@@ -15,6 +17,8 @@
   let isNew = $state(false)
   let floor = $state<{ id: string; consistency: string }>()
   let removed = $state.raw<Namespace>()
+  let reason = $state<string>()
+  let protection = $state.raw<Namespace>()
   let open = $state('')
 
   function edit(namespace: Namespace, asNew = false) {
@@ -29,7 +33,7 @@
 
   const saveFloor = () => send('PUT', path`v1/namespaces/${floor!.id}/consistency`, { body: { consistency: floor!.consistency.trim() || 'default' } })
 
-  const remove = (force?: true) => send('DELETE', path`v1/namespaces/${removed!.id}`, { query: { force } })
+  const remove = (force?: true) => send('DELETE', path`v1/namespaces/${removed!.id}`, { query: { force, reason } })
 </script>
 
 <div class="tools">
@@ -42,7 +46,7 @@
   {#each live.namespaces as namespace (namespace.id)}
     <Row onclick={!rights.isAdmin ? undefined : () => (open = open === namespace.id ? '' : namespace.id)} isOpen={open === namespace.id}>
       {#snippet name()}<span class="mono">{namespace.id}</span>{/snippet}
-      <span role="cell">{namespace.name}</span>
+      <span role="cell">{namespace.name} {#if namespace.protected}<span class="quiet">· {reviewText('review.protected')}</span>{/if}</span>
       <span role="cell" class="quiet">{namespace.description}</span>
       <span role="cell" class="mono">{namespace.consistency ?? ''}</span>
     </Row>
@@ -50,6 +54,7 @@
       <div class="detail" role="row">
         <div class="acts" role="cell">
           <button class="button" onclick={() => (floor = { id: namespace.id, consistency: namespace.consistency ?? '' })}>{t('namespaces.consistency')}</button>
+          <button class="button" onclick={() => (protection = namespace)}>{reviewText(namespace.protected ? 'review.unprotect' : 'review.protect')}</button>
           {#if namespace.id !== DEFAULT_NAMESPACE}
             <button class="button" onclick={() => edit(namespace)}>{t('act.edit')}</button>
             <button class="button" onclick={() => (removed = namespace)}>{t('act.delete')}</button>
@@ -67,6 +72,7 @@
     <label>{t('config.description')}<input bind:value={edited.description}></label>
   </Dialog>
 {/if}
+{#if protection}<NamespaceProtection namespace={protection} close={() => (protection = undefined)} />{/if}
 {#if floor}
   <Dialog title={floor.id} action={t('act.save')} submit={saveFloor} close={() => (floor = undefined)}>
     <label>{t('namespaces.consistency')}<input bind:value={floor.consistency} spellcheck="false" placeholder="auto(2s,50ms)"></label>
@@ -74,8 +80,9 @@
   </Dialog>
 {/if}
 {#if removed}
-  <Dialog title={t('config.delete', { name: removed.id })} action={t('act.delete')} isDangerous submit={() => remove()} force={{ action: t('namespaces.delete_force'), submit: () => remove(true) }} close={() => (removed = undefined)}>
+  <Dialog title={t('config.delete', { name: removed.id })} action={t('act.delete')} isDangerous submit={() => remove()} force={{ action: t('namespaces.delete_force'), submit: () => remove(true) }} close={() => (removed = reason = undefined)}>
     <p>{t('namespaces.delete_why')}</p>
+    {#if removed.protected}<label>{reviewText('review.reason')}<input bind:value={reason} required maxlength="512"></label>{/if}
   </Dialog>
 {/if}
 

@@ -2,10 +2,19 @@
 <script lang="ts">
   import type { Problem } from '../api/types'
   import { past } from '../lib/past.svelte'
-  import { t } from '../lib/text'
+  import { t, type TextKey } from '../lib/text'
+
+  /** The errors of the review, by code. */
+  const TEXTS: Record<string, TextKey> = {
+    'auth-off': 'error.auth_off',
+    'author-forbidden': 'error.author_forbidden',
+    'request-closed': 'error.request_closed',
+    'request-outdated': 'error.request_outdated',
+  }
 
   let { problem, retry }: { problem: Problem; retry?: () => void } = $props()
   const lines = $derived.by(() => {
+    if (problem.code in TEXTS) return [t(TEXTS[problem.code])]
     if (problem.code === 'unreachable') return [t('error.unreachable'), t('error.unreachable_why')]
     if (problem.code === 'forbidden') return [t('error.forbidden'), t('error.forbidden_next')]
     return [problem.what, problem.why, problem.next]

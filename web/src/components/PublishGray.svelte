@@ -1,9 +1,9 @@
 <script lang="ts">
-  import { send, type Query } from '../api/client'
+  import { sendChange } from '../lib/review'
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
 
-  let { route, query, content, done, close }: { route: string; query: Query; content: string; done: () => void; close: () => void } = $props()
+  let { route, query, content, done, close }: { route: string; query: { namespace: string; group: string }; content: string; done: () => void; close: () => void } = $props()
 
   let by = $state<'ips' | 'tag'>('ips')
   let ips = $state('')
@@ -12,8 +12,8 @@
   async function submit() {
     const name = by === 'ips' ? 'beta' : `tag_${tag}`
     const addresses = ips.split(/[\s,]+/).filter(Boolean)
-    await send('PUT', `${route}/gray/${encodeURIComponent(name)}`, { query, body: { content, ips: by === 'ips' ? addresses : undefined } })
-    done()
+    const written = await sendChange(query.namespace, 'PUT', `${route}/gray/${encodeURIComponent(name)}`, { isBypassOnly: true, query, body: { content, ips: by === 'ips' ? addresses : undefined } })
+    if (written) done()
   }
 </script>
 

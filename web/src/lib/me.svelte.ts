@@ -4,7 +4,7 @@ import { get } from '../api/client'
 import { Loader } from '../api/load.svelte'
 import { session } from '../api/session.svelte'
 import type { Me } from '../api/types'
-import { allowsChange, allowsSomeChange, type Kind } from './permissions'
+import { allowsChange, allowsSomeChange, allowsSomeDirectWrite, type Kind } from './permissions'
 import { router } from './router.svelte'
 
 const INTERVAL_MS = 10_000
@@ -35,6 +35,7 @@ class Rights {
     this.#loader = new Loader((signal) => (session.isRefused ? undefined : get<Me>('v1/me', { node: undefined }, signal)), INTERVAL_MS)
   }
 
+  mayWriteDirectly = (namespace: string) => allowsSomeDirectWrite(this.#me?.permissions ?? [], namespace)
   mayChangeService = (group: string, name: string) => this.#mayChange(group, 'naming', name)
   mayChangeConfig = (group: string, dataId: string) => this.#mayChange(group, 'config', dataId)
 

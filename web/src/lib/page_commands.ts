@@ -37,11 +37,12 @@ export function configCommand(group: string, dataId: string, action: 'get' | 'hi
 }
 
 /** Publishes a file, if the config still has the content with this md5. */
-export function publishCommand(group: string, dataId: string, md5 = ''): Command {
+export function publishCommand(group: string, dataId: string, md5 = '', needsReview = false): Command {
+  const request = needsReview ? 'NOTE' : undefined
   const header = md5 ? ` -H ${shell(`If-Match: "${md5}"`)}` : ''
   return {
-    cli: trine('config put', [dataId, dataId], [...(md5 ? option('--if-md5', md5) : []), ...scope(group)]),
-    curl: curl(path`v1/configs/${dataId}`, { namespace: router.namespace, group }, ` -X PUT${header} --data-binary @FILE`),
+    cli: trine('config put', [dataId, dataId], [...(md5 ? option('--if-md5', md5) : []), ...(request ? option('--request', request) : []), ...scope(group)]),
+    curl: curl(path`v1/configs/${dataId}`, { namespace: router.namespace, group, request }, ` -X PUT${header} --data-binary @FILE`),
   }
 }
 

@@ -12,6 +12,7 @@ const PAGES: PageLink[] = [
   { page: '', text: 'nav.overview', icon: 'overview' },
   { page: 'services', text: 'nav.services', icon: 'services' },
   { page: 'configs', text: 'nav.configs', icon: 'configs' },
+  { page: 'reviews', text: 'nav.reviews', icon: 'reviews' },
   { page: 'locks', text: 'nav.locks', icon: 'locks' },
   { page: 'cache', text: 'nav.cache', icon: 'cache' },
   { page: 'explain', text: 'nav.explain', icon: 'explain' },
@@ -24,4 +25,4 @@ const LAB: PageLink = { page: 'lab', text: 'nav.lab', icon: 'lab' }
 export const navigation = () => (hasLab.current ? [...PAGES, LAB] : PAGES)
 
 /** Page of the navigation that contains a detail page. */
-export const parentPage = (page: string) => ({ service: 'services', config: 'configs', audit: 'access' })[page] ?? page
+export const parentPage = (page: string) => ({ service: 'services', config: 'configs', review: 'reviews', audit: 'access' })[page] ?? page

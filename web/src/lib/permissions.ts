@@ -6,7 +6,7 @@ export type Kind = 'naming' | 'config'
 
 /** Patterns that start with `:` are about the default namespace, as in Nacos. */
 const patterns = (permissions: Permission[]) =>
-  permissions.filter(({ action }) => action.includes('w')).map(({ resource }) => (resource.startsWith(':') ? `public${resource}` : resource))
+  permissions.filter(({ action, resource }) => action.includes('w') && !/^(approve|direct)\//.test(resource)).map(({ resource }) => (resource.startsWith(':') ? `public${resource}` : resource))
 
 /** Whether a pattern, in which `*` stands for any text, matches the whole text. */
 function matches(pattern: string, text: string): boolean {
@@ -33,3 +33,9 @@ export const allowsSomeChange = (permissions: Permission[], kind: Kind, namespac
     const [of, , names = '*'] = pattern.split(':')
     return (namespace === undefined || matches(of, namespace)) && (names.startsWith('*') || names.startsWith(`${kind}/`))
   })
+
+/** Whether any config of a protected namespace may be changed without a review. */
+export function allowsSomeDirectWrite(permissions: Permission[], namespace: string): boolean {
+  const direct = permissions.filter(({ resource }) => resource.startsWith('direct/'))
+  return allowsSomeChange(direct.map((it) => ({ ...it, resource: it.resource.slice('direct/'.length) })), 'config', namespace)
+}

@@ -22,6 +22,7 @@ export const texts = {
   'nav.overview': ['Overview', '总览'],
   'nav.services': ['Services', '服务'],
   'nav.configs': ['Configs', '配置'],
+  'nav.reviews': ['Reviews', '审批'],
   'nav.locks': ['Locks', '分布式锁'],
   'nav.cache': ['Cache', '缓存'],
   'nav.explain': ['Explain', '溯源'],
@@ -772,6 +773,10 @@ export const texts = {
   'palette.language': ['切换到中文', 'Switch to English'],
   'palette.leave': ['Log out', '退出登录'],
 
+  'error.auth_off': ['This node does not require a login. Use a node with auth = on for protected namespaces.', '此节点不要求登录。请通过 auth = on 的节点操作受保护的命名空间。'],
+  'error.author_forbidden': ['The author may no longer write these configs. Reject the request.', '申请人已无权写入这些配置。请驳回此申请。'],
+  'error.request_closed': ['This request is already closed.', '此申请已关闭。'],
+  'error.request_outdated': ['A config has changed since the request was submitted. Nothing was applied.', '提交申请后已有配置发生变化。未应用任何变更。'],
   'error.unreachable': ['The server does not answer', '服务端没有应答'],
   'error.unreachable_why': ['The connection failed. Another node may still answer.', '连接失败。其他节点可能仍可访问。'],
   'error.forbidden': ['You have no permission for this', '你没有此权限'],

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { get, path, problemOf, send } from '../api/client'
+  import { get, path, problemOf } from '../api/client'
   import { Loader } from '../api/load.svelte'
   import { session } from '../api/session.svelte'
   import type { Config, ConfigListeners, Problem, Rollout } from '../api/types'
@@ -18,6 +18,7 @@
   import Page from '../components/Page.svelte'
   import ProblemView from '../components/ProblemView.svelte'
   import PublishGray from '../components/PublishGray.svelte'
+  import RequestRollout from '../components/RequestRollout.svelte'
   import RolloutStatus from '../components/RolloutStatus.svelte'
   import Skeleton from '../components/Skeleton.svelte'
   import Tabs from '../components/Tabs.svelte'
@@ -27,6 +28,8 @@
   import { rights } from '../lib/me.svelte'
   import { notify } from '../lib/notice.svelte'
   import { configCommand, publishCommand } from '../lib/page_commands'
+  import { needsReview, sendChange } from '../lib/review'
+  import { t as reviewText } from '../lib/review_text'
   import { isNews } from '../lib/rollout'
   import { link, router } from '../lib/router.svelte'
   import { t } from '../lib/text'
@@ -82,6 +85,8 @@
     if (!draft.current && tab === 'changes') tab = 'text'
   }
 
+  const discard = () => draft.set(undefined)
+
   function restore(text: string, key = '') {
     draft.set({ text, base: current, restored: { text, key } })
     tab = 'text'
@@ -94,8 +99,10 @@
     const encrypted_data_key = restored?.text === text ? restored.key : undefined
     problem = undefined
     try {
-      if (base.md5) await send('PUT', route, { query: { ...query, encrypted_data_key }, body: text, headers: { 'if-match': `"${base.md5}"` } })
-      else await send('POST', 'v1/configs', { body: [{ ...query, data_id: dataId, content: text, type, encrypted_data_key, cas_md5: '' }] })
+      const written = base.md5
+        ? await sendChange(namespace, 'PUT', route, { query: { ...query, encrypted_data_key }, body: text, headers: { 'if-match': `"${base.md5}"` }, requested: discard })
+        : await sendChange(namespace, 'POST', 'v1/configs', { body: [{ ...query, data_id: dataId, content: text, type, encrypted_data_key, cas_md5: '' }], requested: discard })
+      if (!written) return
       // The stream delivers the new version later. Until then, the next draft would have the wrong base.
       config = await get<Config>(route, query)
       draft.set(undefined)
@@ -115,13 +122,13 @@
   }
 
   async function remove() {
-    await send('DELETE', route, { query })
+    if (!(await sendChange(namespace, 'DELETE', route, { query }))) return
     draft.set(undefined)
     location.hash = link('configs')
   }
 
   showCommand(() => {
-    if (tab !== 'history' && own) return publishCommand(group, dataId, own.base.md5)
+    if (tab !== 'history' && own) return publishCommand(group, dataId, own.base.md5, needsReview(namespace))
     return configCommand(group, dataId, tab === 'history' ? 'history' : 'get')
   })
 </script>
@@ -158,7 +165,7 @@
         <aside>
           {#if own}
             <ConfigPlan config={{ ...query, data_id: dataId, type }} draft={own} problem={isOutdated ? undefined : problem}
-              publish={requestPublish} publishGray={() => (dialog = 'gray')} discard={() => draft.set(undefined)} compare={() => (tab = 'changes')} />
+              publish={requestPublish} publishGray={() => (dialog = 'gray')} {discard} compare={() => (tab = 'changes')} />
           {:else}
             {#if config}<ConfigFacts {config} listeners={listeners.data?.items} />{/if}
             {#if !mayChange}<p class="quiet">{t('access.read_only')}</p>
@@ -176,7 +183,9 @@
 
 {#if dialog === 'clone' && config}<CloneConfig {config} close={() => (dialog = undefined)} />{/if}
 {#if dialog === 'details' && config}<ConfigDetails {config} close={() => (dialog = undefined)} />{/if}
-{#if dialog === 'gray' && own}
+{#if dialog === 'gray' && own && needsReview(namespace)}
+  <RequestRollout {route} {query} draft={own} done={discard} close={() => (dialog = undefined)} />
+{:else if dialog === 'gray' && own}
   <PublishGray {route} {query} content={own.text} done={() => { draft.set(undefined); tab = 'gray' }} close={() => (dialog = undefined)} />
 {/if}
 {#if dialog === 'invalid'}
@@ -185,7 +194,7 @@
   </Dialog>
 {/if}
 {#if dialog === 'delete'}
-  <Dialog title={t('config.delete', { name: dataId })} action={t('act.delete')} isDangerous submit={remove} close={() => (dialog = undefined)}>
+  <Dialog title={t('config.delete', { name: dataId })} action={needsReview(namespace) ? reviewText('review.continue') : t('act.delete')} isDangerous submit={remove} close={() => (dialog = undefined)}>
     <p>{listeners.data?.items.length ? t('config.delete_listeners', { n: listeners.data.items.length }) : t('config.delete_why')}</p>
   </Dialog>
 {/if}

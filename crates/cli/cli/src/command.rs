@@ -45,6 +45,7 @@ mod permission;
 mod perspectives;
 mod recover;
 mod reload;
+mod review;
 mod revocation;
 mod role;
 mod scale_in;
@@ -92,6 +93,9 @@ pub enum Command {
     /// Show, publish and remove configs
     #[command(subcommand)]
     Config(config::Verb),
+    /// Show, approve and reject the change requests of protected namespaces
+    #[command(subcommand)]
+    Review(review::Verb),
     /// Show the cache and its keys
     #[command(subcommand)]
     Cache(cache::Verb),
@@ -172,6 +176,7 @@ pub(crate) async fn run(
         Command::Drain(args) => drain::run(&Client::new(global)?, format, &args).await,
         Command::Config(verb) => config::run(&Client::new(global)?, format, verb).await,
         Command::Cache(verb) => cache::run(&Client::new(global)?, format, verb).await,
+        Command::Review(verb) => review::run(&Client::new(global)?, format, verb).await,
         Command::Ns(verb) => ns::run(&Client::new(global)?, format, verb).await,
         Command::Whoami => whoami::run(&Client::new(global)?, format).await,
         // This command needs no server and no login.

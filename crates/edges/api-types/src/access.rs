@@ -24,6 +24,9 @@ pub struct Namespace {
     /// Whether the namespace is listed only because it has configs or services. It was never created, or it was removed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub implicit: bool,
+    /// Whether changes of its configs need a review.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub protected: bool,
     /// Lowest consistency at which SDKs read its configs, such as `auto(2000ms,50ms)`. Absent if they always get an answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub consistency: Option<String>,

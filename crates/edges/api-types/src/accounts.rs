@@ -87,7 +87,8 @@ pub struct Permission {
     /// Pattern `NAMESPACE:GROUP:TYPE/NAME`, such as `public:*:*`. `TYPE` is `naming` or `config`,
     /// and `*` matches any text. Locks and the cache have other forms: `lock/NAME` for one lock,
     /// `grpc/lock` for all locks, `cache/PATTERN` for keys of the cache, and `cache-acl/RULES` for
-    /// Redis ACL rules.
+    /// Redis ACL rules. In protected namespaces, `approve/PATTERN` allows reviews, and
+    /// `direct/PATTERN` allows writes without one.
     pub resource: Arc<str>,
     /// `r`, `w` or `rw`.
     pub action: Arc<str>,

@@ -15,6 +15,7 @@ mod cache_stores;
 mod cache_switch;
 mod cache_warnings;
 mod cause;
+mod change_requests;
 mod config_archive;
 mod config_gray;
 mod config_listeners;
@@ -72,6 +73,10 @@ pub use cache_switch::{CacheSwitch, CacheSwitches};
 pub use cause::{
     Advice, CallerCause, Cause, ConfigCause, EventGap, Finding, ListedCause, LockCause,
     MissingCause, Time, Trigger,
+};
+pub use change_requests::{
+    ChangeRequest, ChangeRequestState, ChangeRequestSummary, RequestedChange, RequestedRollout,
+    RequestedVersion, ReviewComment, ReviewDecision,
 };
 pub use config_archive::{ImportResult, UnpublishedConfig};
 pub use config_gray::{GrayLabels, GrayUpdate, GrayVersion};

@@ -69,6 +69,7 @@ mod operation;
 mod params;
 mod past;
 mod problem;
+mod review;
 mod route;
 mod session;
 mod stream;

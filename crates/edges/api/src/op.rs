@@ -3,6 +3,7 @@
 pub(crate) mod accounts;
 pub(crate) mod audit_log;
 pub(crate) mod cache;
+pub(crate) mod change_requests;
 pub(crate) mod cluster;
 pub(crate) mod configs;
 pub(crate) mod events;
@@ -185,6 +186,7 @@ fn config_refusal(refusal: &config::Refusal) -> Problem {
         config::Refusal::TooManyListeners { .. } | config::Refusal::TooManyPatterns { .. } => {
             Problem::limit("nothing is watched", refusal.to_string(), "use another connection")
         }
+        config::Refusal::Review(why) => crate::review::problem(why),
         config::Refusal::InvalidRetention(_) => {
             Problem::invalid("nothing was changed", refusal.to_string(), "correct the limits")
         }

@@ -14,6 +14,7 @@ use crate::{
     operation::{HttpRequest, Plan},
     params::Params,
     problem,
+    review::ReviewOptions,
     route::{ROUTES, Route, SchemaOf, TokenRule},
 };
 use access::{Action, Resource};
@@ -99,7 +100,7 @@ fn parse_example(route: &Route, body: &'static str) -> Result<(Plan, Params), pr
         uri: http::Uri::default(),
         node_only: true,
     };
-    let plan = (route.parse)(&mut request)?;
+    let plan = route.plan(&mut request)?;
     request.params.finish()?;
     Ok((plan, request.params))
 }
@@ -175,7 +176,7 @@ fn permission(right: &Right, token: TokenRule) -> String {
         Some(Resource::Server) => "the server",
         Some(Resource::Backup) => "backups",
         None if matches!(right, Right::Cache(_)) => "cache",
-        None => "nothing",
+        None => return "The required permission depends on the item.".into(),
     };
     format!("Requires permission to {verb} {object}.")
 }
@@ -212,6 +213,13 @@ fn responses(route: &Route, right: &Right, schemas: &mut SchemaGenerator) -> Val
         "200": { "description": "Done.", "content": content },
         "default": { "$ref": "#/components/responses/Problem" },
     });
+    if route.review == ReviewOptions::RequestOrBypass {
+        let schema = schemas.subschema_for::<api_types::ChangeRequestSummary>();
+        responses["202"] = json!({
+            "description": "With `request`: the change waits for a review.",
+            "content": { "application/json": { "schema": schema } },
+        });
+    }
     if route.token != TokenRule::Ignored {
         responses["401"] = json!({ "$ref": "#/components/responses/Problem" });
     }

@@ -1,7 +1,7 @@
 //! Common parts of all operations. An operation first parses its HTTP request into a `Plan`, and then runs as a chain of
 //! [`edge::Step`]s.
 
-use crate::{ConsoleFacts, params::Params, problem::Problem, stream::Watch};
+use crate::{ConsoleFacts, params::Params, problem::Problem, review::ReviewChoice, stream::Watch};
 use access::Principal;
 use api_types::WriteResult;
 use base::{Demand, Now};
@@ -84,6 +84,7 @@ impl HttpRequest {
 pub(crate) struct Plan {
     pub(crate) requirement: Requirement,
     pub(crate) start: Start,
+    pub(crate) review: Option<ReviewChoice>,
 }
 
 /// First step of an operation.
@@ -100,7 +101,7 @@ impl Plan {
         right: Right,
         start: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
     ) -> Self {
-        Self { requirement: Requirement::new(right), start: Start(Box::new(start)) }
+        Self { requirement: Requirement::new(right), start: Start(Box::new(start)), review: None }
     }
 
     /// Requires views with this consistency.

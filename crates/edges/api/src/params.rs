@@ -48,6 +48,11 @@ impl Params {
         self.given.remove(name)
     }
 
+    /// Whether a parameter was sent, and has not been taken yet.
+    pub(crate) fn has(&self, name: &str) -> bool {
+        self.given.contains_key(name)
+    }
+
     /// Takes and parses a parameter, if it was sent. `form` describes a valid value.
     pub(crate) fn take_as<T: FromStr>(
         &mut self,

@@ -26,6 +26,7 @@ use api_types::{
     ShardPromotion, SlotMoveStart, Status, SubscriberCounts, Subscribers, Token, TokenKeyRotation,
     TopicEvent, User, UserUpdate, Verification, Warnings, WriteResult,
 };
+use api_types::{ChangeRequest, ChangeRequestSummary, ReviewComment};
 use description::{probe, route};
 use http::Method;
 
@@ -272,6 +273,7 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("List the configs of a namespace, without their contents")
         .returns::<List<ConfigSummary>>(),
     route(Method::POST, "/v1/configs", op::configs::publish::parse)
+        .reviewable()
         .summary("Publish and remove several configs, or none of them")
         .body::<Vec<PlannedChange>>(r#"[{"data_id": "app", "content": "a: 1"}]"#)
         .returns::<WriteResult>(),
@@ -283,10 +285,12 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Export configs as a zip archive, which Nacos can read, too")
         .returns_archive(),
     route(Method::POST, "/v1/config-archive", op::configs::archive::import)
+        .reviewable()
         .summary("Import the configs of a zip archive")
         .archive_body()
         .returns::<ImportResult>(),
     route(Method::POST, "/v1/config-history", op::configs::past::parse)
+        .bypassable()
         .summary("Record the past versions of configs from another server, before their first publish here")
         .body::<Vec<PastChange>>(
             r#"[{"data_id": "app", "operation": "insert", "content": "a: 1", "modified_at": "2026-11-21T03:44:55Z"}]"#,
@@ -308,17 +312,20 @@ pub(crate) static ROUTES: &[Route] = &[
         .returns::<Config>()
         .streams::<Config>(),
     route(Method::PUT, "/v1/configs/{}", op::configs::put::parse)
+        .reviewable()
         .summary("Publish a config")
         .text_body("a: 1")
         .header("If-Match", "md5 of the content to replace, in double quotes")
         .returns::<WriteResult>(),
     route(Method::DELETE, "/v1/configs/{}", op::configs::delete::parse)
+        .reviewable()
         .summary("Delete a config")
         .returns::<WriteResult>(),
     route(Method::GET, "/v1/configs/{}/history", op::configs::history::parse)
         .summary("Show the past versions of a config")
         .returns::<ConfigHistory>(),
     route(Method::DELETE, "/v1/configs/{}/history", op::configs::retention::purge)
+        .bypassable()
         .summary("Remove the past versions of a config")
         .returns::<PurgeResult>(),
     route(Method::GET, "/v1/configs/{}/explain", op::explain::of_config)
@@ -331,14 +338,17 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("List the gray versions of a config")
         .returns::<List<GrayVersion>>(),
     route(Method::PUT, "/v1/configs/{}/gray/{}", op::configs::gray::put)
+        .bypassable()
         .summary("Publish a content for some clients only")
         .body::<GrayUpdate>(r#"{"content": "a: 2", "ips": ["10.0.0.7"]}"#)
         .header("If-Match", "md5 of the content to replace, in double quotes")
         .returns::<WriteResult>(),
     route(Method::DELETE, "/v1/configs/{}/gray/{}", op::configs::gray::delete)
+        .bypassable()
         .summary("Delete a gray version")
         .returns::<WriteResult>(),
     route(Method::POST, "/v1/configs/{}/gray/{}/publish", op::configs::gray::publish)
+        .bypassable()
         .summary("Publish the content of a gray version to all clients")
         .header("If-Match", "md5 of the formal content to replace, in double quotes")
         .returns::<WriteResult>(),
@@ -346,6 +356,7 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Show the running rollout of a config, or the result of the last one")
         .returns::<Rollout>(),
     route(Method::POST, "/v1/configs/{}/rollout", op::configs::rollout::start)
+        .reviewable()
         .summary("Publish a content to more and more clients")
         .body::<RolloutStart>(
             r#"{"content": "a: 2", "steps": [10, 50, 100], "interval_ms": 300000, "guard": {"service": "web", "max_unhealthy": 0}}"#,
@@ -355,6 +366,24 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::DELETE, "/v1/configs/{}/rollout", op::configs::rollout::stop)
         .summary("Roll back the running rollout of a config")
         .returns::<WriteResult>(),
+    route(Method::GET, "/v1/change-requests", op::change_requests::list)
+        .summary("List the change requests whose configs the client may read")
+        .returns::<List<ChangeRequestSummary>>(),
+    route(Method::GET, "/v1/change-requests/{}", op::change_requests::get)
+        .summary("Show a change request with its contents")
+        .returns::<ChangeRequest>(),
+    route(Method::POST, "/v1/change-requests/{}/approve", op::change_requests::approve)
+        .summary("Approve another person's change request, and apply it")
+        .body::<ReviewComment>(r#"{"comment": "Tested in staging"}"#)
+        .returns::<ChangeRequestSummary>(),
+    route(Method::POST, "/v1/change-requests/{}/reject", op::change_requests::reject)
+        .summary("Reject another person's change request")
+        .body::<ReviewComment>(r#"{"comment": "The timeout is too short"}"#)
+        .returns::<ChangeRequestSummary>(),
+    route(Method::POST, "/v1/change-requests/{}/withdraw", op::change_requests::withdraw)
+        .summary("Withdraw one's own change request")
+        .body::<ReviewComment>(r#"{"comment": "No longer needed"}"#)
+        .returns::<ChangeRequestSummary>(),
     route(Method::GET, "/v1/locks/{}/explain", op::explain::of_lock)
         .summary("Explain the state of a lock")
         .returns::<Explanation>(),
@@ -469,6 +498,13 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::PUT, "/v1/namespaces/{}/consistency", op::namespaces::consistency::parse)
         .summary("Set the lowest consistency at which SDKs read the configs of a namespace")
         .body::<NamespaceConsistency>(r#"{"consistency": "auto(2s,50ms)"}"#)
+        .returns::<WriteResult>(),
+    route(Method::PUT, "/v1/namespaces/{}/protection", op::namespaces::protection::protect)
+        .summary("Require a review for changes of the namespace's configs")
+        .returns::<WriteResult>(),
+    route(Method::DELETE, "/v1/namespaces/{}/protection", op::namespaces::protection::unprotect)
+        .summary("End the protection of a namespace")
+        .query("reason=retired")
         .returns::<WriteResult>(),
     route(Method::GET, "/v1/namespaces/{}/history", op::history::of_namespace)
         .summary("Show the events of a namespace")

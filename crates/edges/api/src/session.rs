@@ -11,6 +11,7 @@ use crate::{
     operation::{Api, Context, Done, HttpRequest, HttpResponse, Next, Plan, Start, Step, relay},
     params::Params,
     problem::Problem,
+    review::{self, ReviewChoice},
     route,
     stream::Stream,
 };
@@ -100,6 +101,7 @@ pub(crate) struct Call {
     /// Set for the write of a user.
     authorization: Option<Authorization>,
     pub(crate) requirement: Requirement,
+    review: Option<ReviewChoice>,
     pub(crate) freshness: Option<Freshness>,
 
     /// Log index that the client has seen so far.
@@ -260,7 +262,7 @@ impl Session {
                 let (headers, uri) = (head.headers, head.uri);
                 let mut request =
                     HttpRequest { call, segments, params, headers, body, uri, node_only };
-                let plan = (route.parse)(&mut request)?;
+                let plan = route.plan(&mut request)?;
                 request.params.finish()?;
                 plan
             }
@@ -274,6 +276,7 @@ impl Session {
             principal,
             authorization: authorization.filter(|_| !head.method.is_safe()),
             requirement: plan.requirement,
+            review: plan.review,
             freshness: None,
             seen,
             may_write: !head.method.is_safe(),
@@ -321,7 +324,9 @@ impl Session {
                     let views = views.freshness(now, Consistency::Stale, LogIndex(0));
                     call.freshness = views.map(|views| Freshness { level, staleness, ..views });
                 }
-                self.run(views, call, |cx| operation.resume(cx, reply));
+                self.run(views, call, |cx| {
+                    review::accepted(&reply).unwrap_or_else(|| operation.resume(cx, reply))
+                });
             }
         }
     }
@@ -374,6 +379,10 @@ impl Session {
         if let Some(user) = logged_in.take() {
             self.logins.push(audit::Event::login(&user, address, path_of(&call.location)));
         }
+        let next = match &call.review {
+            Some(choice) => next.and_then(|step| choice.wrap(views, principal.name(), step)),
+            None => next,
+        };
         match next {
             Ok(Step::Ask(request, operation)) => {
                 if let edge::Request::Naming(naming::Request::Subscribe { service, .. }) = &request

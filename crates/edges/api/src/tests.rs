@@ -4,6 +4,7 @@ mod explanation;
 mod fake;
 mod fake_cache;
 mod fake_provider;
+mod fake_review;
 mod fake_shards;
 mod limits;
 mod permissions;

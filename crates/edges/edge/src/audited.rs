@@ -9,6 +9,7 @@
 mod accounts;
 mod data;
 mod outcome;
+mod review;
 
 use crate::{CacheRequest, ExportRequest, HostRequest, Request, Right};
 use access::{Action, Resource};

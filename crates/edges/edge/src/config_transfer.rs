@@ -14,7 +14,7 @@ use crate::{
     },
 };
 use archive::Archive;
-use config::{Author, CHANGES_MAX, ConfigKey, DetailsPatch, Patch};
+use config::{Author, CHANGES_MAX, ConfigKey, DetailsPatch, Patch, Refusal};
 use std::{collections::VecDeque, sync::Arc};
 
 /// Treatment of configs that exist already. Whether a config exists is checked when it is published.
@@ -121,6 +121,30 @@ impl ConfigTransfer {
         &self.skipped
     }
 
+    /// The whole transfer as one atomic change, for a review.
+    ///
+    /// # Errors
+    /// The first config that cannot be published.
+    pub fn to_patches(
+        &self,
+        exists: impl Fn(&ConfigKey) -> bool,
+    ) -> Result<Vec<Patch>, UnpublishedConfig> {
+        let is_wanted =
+            |item: &&TransferItem| self.policy != TransferPolicy::Skip || !exists(&item.key);
+        let patch = |TransferItem { key, content, details }: &TransferItem| {
+            if self.policy == TransferPolicy::Abort && exists(key) {
+                return Err(unpublished(key, "it exists already".to_owned()));
+            }
+            let text = content
+                .read(self.archive.as_ref())
+                .map_err(|why| unpublished(key, why.to_owned()))?;
+            let to = Some((text.into(), details.clone()));
+            Ok(Patch { key: key.clone(), cas_md5: self.cas_condition(), to })
+        };
+        // One more than the limit suffices for the plane to refuse them.
+        self.remaining.iter().filter(is_wanted).take(CHANGES_MAX + 1).map(patch).collect()
+    }
+
     /// Publishes the configs, and continues with the result.
     ///
     /// # Errors
@@ -145,6 +169,9 @@ impl ConfigTransfer {
         Step::try_ask(PatchMany { patches, author: self.author.clone() }, |cx, published| {
             match published {
                 Ok(Ok(_)) => self.published = std::mem::take(&mut self.remaining).len(),
+                Err(failure @ Failure::Config(Refusal::Review(_))) => {
+                    return then(cx, (self, Some(failure)));
+                }
                 Ok(Err(_)) | Err(Failure::Config(_)) => {}
                 Err(failure) => return then(cx, (self, Some(failure))),
             }
@@ -163,6 +190,9 @@ impl ConfigTransfer {
             match published {
                 Ok(Ok(_)) => self.published += 1,
                 Ok(Err(reason)) => self.leave_out(&key, reason),
+                Err(failure @ Failure::Config(Refusal::Review(_))) => {
+                    return then(cx, (self, Some(failure)));
+                }
                 Err(Failure::Config(why)) => self.failed.push(unpublished(&key, why.to_string())),
                 Err(failure) => return then(cx, (self, Some(failure))),
             }

@@ -51,6 +51,7 @@ mod output;
 mod password;
 mod reply;
 mod request;
+mod review;
 mod session;
 mod status;
 mod views;
@@ -101,6 +102,7 @@ pub use output::{
 pub use password::Password;
 pub use reply::{HostReply, Reloaded, Reply, Unavailable};
 pub use request::{HostRequest, Request, RequestKind};
+pub use review::ReviewAuthority;
 pub use session::{Notification, Session, SessionEvent};
 pub use status::{Counters, ListenAddress, ListenerKind, ServerInfo, Status};
 pub use views::{Format, NodePhase, Page, Views};

@@ -103,9 +103,16 @@ impl Counters {
                 config::Outcome::Conflicts(_) => &mut self.publish_conflicts,
                 config::Outcome::QuotaExceeded { .. }
                 | config::Outcome::Missing
+                | config::Outcome::ReviewRefused(_)
                 | config::Outcome::KeyMissing(_)
                 | config::Outcome::TooManyVersions { .. }
                 | config::Outcome::RolloutRefused(_) => &mut self.publish_refused,
+                config::Outcome::ChangeRequest(request) => match request.state {
+                    config::RequestState::Decided { verdict: config::Verdict::Approve, .. } => {
+                        &mut self.published
+                    }
+                    _ => return,
+                },
                 config::Outcome::Removed { existed: true } => &mut self.removed,
                 config::Outcome::Removed { existed: false } | config::Outcome::Purged { .. } => {
                     return;

@@ -159,6 +159,7 @@ impl View {
             config_consistency: BTreeMap::new(),
             origins: BTreeMap::new(),
             ended_sessions: BTreeMap::new(),
+            review: crate::ReviewTables::default(),
         }
     }
 }

@@ -23,6 +23,10 @@ enum Scope<'a> {
     Services(&'a str),
     /// `NAMESPACE:GROUP:config/NAME`
     Configs(&'a str),
+    /// `approve/PATTERN`
+    Approvals(&'a str),
+    /// `direct/PATTERN`
+    DirectWrites(&'a str),
     /// `backup`
     Backup,
     /// Any other pattern of Nacos, such as `public:*:*` or `grpc/lock`.
@@ -38,6 +42,8 @@ impl<'a> Scope<'a> {
         match whole.split_once('/') {
             Some(("cache", pattern)) => Self::CacheKeys(pattern),
             Some(("lock", pattern)) => Self::Locks(pattern),
+            Some(("approve", pattern)) => Self::Approvals(pattern),
+            Some(("direct", pattern)) => Self::DirectWrites(pattern),
             Some((head, _)) if head.ends_with(":naming") => Self::Services(whole),
             Some((head, _)) if head.ends_with(":config") => Self::Configs(whole),
             None if whole == "backup" => Self::Backup,
@@ -113,6 +119,29 @@ impl View {
         if allowed { Ok(()) } else { Err(Denied::NotPermitted) }
     }
 
+    /// Whether the user has the permission to approve changes of a config. No wildcard implies it.
+    #[must_use]
+    pub fn allows_approval(&self, user: &str, namespace: &str, group: &str, data_id: &str) -> bool {
+        let name = resource_name(namespace, group, "config", data_id);
+        let covers = |scope| matches!(scope, Scope::Approvals(it) if matches_resource(it, &name));
+        self.is_administrator(user) || self.scopes(user, Action::Write).any(covers)
+    }
+
+    /// Whether the user's writes of a config need no review. Neither a wildcard nor the administrators' role implies this.
+    #[must_use]
+    pub fn allows_direct_write(
+        &self,
+        user: &str,
+        namespace: &str,
+        group: &str,
+        data_id: &str,
+    ) -> bool {
+        let name = resource_name(namespace, group, "config", data_id);
+        let covers =
+            |scope| matches!(scope, Scope::DirectWrites(it) if matches_resource(it, &name));
+        self.scopes(user, Action::Write).any(covers)
+    }
+
     /// Collects a user's permissions for the cache. An administrator needs none, see [`Self::is_administrator`].
     #[must_use]
     pub fn cache_permissions(&self, user: &str) -> CachePermissions<'_> {
@@ -125,6 +154,8 @@ impl View {
                 Scope::Locks(_)
                 | Scope::Services(_)
                 | Scope::Configs(_)
+                | Scope::Approvals(_)
+                | Scope::DirectWrites(_)
                 | Scope::Backup
                 | Scope::Nacos(_) => {}
             }
@@ -168,6 +199,10 @@ fn allows_guest(resource: &Resource) -> Result<(), Denied> {
         | Resource::Server
         | Resource::Backup => Err(Denied::NotLoggedIn),
     }
+}
+
+pub(crate) fn is_for_review(permission: &Permission) -> bool {
+    matches!(Scope::of(permission), Scope::Approvals(_) | Scope::DirectWrites(_))
 }
 
 fn resource_name(namespace: &str, group: &str, kind: &str, name: &str) -> String {

@@ -3,7 +3,7 @@
 use crate::{
     ADMINISTRATOR, ADMINISTRATOR_ROLE, Access, Applied, Change, Command, ConfigConsistency,
     Namespace, Outcome, Output, Permission, Secret, User, View, api_token, cache_user, edit::Edit,
-    external_user, origin, session, token_key,
+    external_user, origin, review, session, token_key,
 };
 use base::{LogIndex, Revision};
 use std::{collections::BTreeSet, sync::Arc};
@@ -102,6 +102,11 @@ fn decide(view: &View, revision: Revision, command: &Command) -> Decision {
         Change::CreateApiToken { name, role, token } => {
             api_token::create(view, revision, name, role, token)
         }
+        Change::CreateApiTokenBy { name, role, token, creator } => {
+            let mut edits = api_token::create(view, revision, name, role, token)?;
+            edits.extend(review::record_creator(view, name, creator));
+            Ok(edits)
+        }
         Change::RevokeApiToken { name } => remove_user(view, &api_token::user_of(name)),
         Change::Grant { user, role } => grant(view, user, role),
         Change::Revoke { user: Some(user), role } => revoke(view, user, role),
@@ -120,10 +125,9 @@ fn decide(view: &View, revision: Revision, command: &Command) -> Decision {
             let description = Arc::clone(description.as_ref().unwrap_or(&current.description));
             update_namespace(view, id, &Namespace { name, description })
         }
-        Change::RemoveNamespace { id } => {
-            let drop = view.namespaces.contains_key(id).then(|| Edit::DropNamespace(id.clone()));
-            Ok(drop.into_iter().chain(edit_consistency(view, id, None)).collect())
-        }
+        Change::RemoveNamespace { id } if view.is_protected(id) => Err(Outcome::Protected),
+        Change::RemoveNamespace { id } => Ok(remove_namespace(view, id)),
+        Change::SetProtection { id, protection } => protection.decide(view, id),
         Change::SetConfigConsistency { id, consistency } => {
             let exists = **id == *crate::PUBLIC_NAMESPACE || view.namespaces.contains_key(id);
             let edit = edit_consistency(view, id, *consistency);
@@ -200,6 +204,7 @@ pub(crate) fn remove_user(view: &View, name: &Arc<str>) -> Decision {
         .map(revoke)
         .chain(origin)
         .chain(session::forget(view, name))
+        .chain(review::forget_creator(view, name))
         .chain([Edit::DropUser(Arc::clone(name))])
         .collect())
 }
@@ -259,6 +264,11 @@ fn create_namespace(view: &View, id: &Arc<str>, namespace: &Namespace) -> Decisi
     }
     check_limit(view.namespaces.len(), "namespaces", NAMESPACES_MAX)?;
     Ok(vec![Edit::PutNamespace(Arc::clone(id), namespace.clone())])
+}
+
+pub(crate) fn remove_namespace(view: &View, id: &Arc<str>) -> Vec<Edit> {
+    let drop = view.namespaces.contains_key(id).then(|| Edit::DropNamespace(id.clone()));
+    drop.into_iter().chain(edit_consistency(view, id, None)).collect()
 }
 
 fn edit_consistency(view: &View, id: &Arc<str>, new: Option<ConfigConsistency>) -> Option<Edit> {

@@ -67,6 +67,7 @@ impl Change {
             | Self::ReplaceCacheUser { .. }
             | Self::SyncExternalUser(_)
             | Self::CreateApiToken { .. }
+            | Self::CreateApiTokenBy { .. }
             | Self::RevokeApiToken { .. }
             | Self::Grant { .. }
             | Self::Revoke { .. }
@@ -76,6 +77,7 @@ impl Change {
             | Self::UpdateNamespace { .. }
             | Self::PatchNamespace { .. }
             | Self::RemoveNamespace { .. }
+            | Self::SetProtection { .. }
             | Self::SetConfigConsistency { .. } => Resource::Namespaces,
         }
     }

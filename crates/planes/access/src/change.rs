@@ -76,9 +76,15 @@ impl fmt::Debug for Change {
             Self::SetConfigConsistency { id, consistency } => {
                 fields(f, "SetConfigConsistency", &[("id", id), ("consistency", consistency)])
             }
-            Self::RemoveNamespace { id } => {
-                f.debug_struct("RemoveNamespace").field("id", id).finish()
+            Self::RemoveNamespace { id } => fields(f, "RemoveNamespace", &[("id", id)]),
+            Self::SetProtection { id, protection } => {
+                fields(f, "SetProtection", &[("id", id), ("protection", protection)])
             }
+            Self::CreateApiTokenBy { name, role, token, creator: by } => fields(
+                f,
+                "CreateApiTokenBy",
+                &[("name", name), ("role", role), ("token", token), ("creator", by)],
+            ),
             Self::ReplaceCacheUser { name, before, after } => f
                 .debug_struct("ReplaceCacheUser")
                 .field("name", name)
@@ -138,6 +144,7 @@ impl Change {
             | Self::EndSession { name, .. }
             | Self::SyncExternalUser(ExternalUser { name, .. })
             | Self::CreateApiToken { name, .. }
+            | Self::CreateApiTokenBy { name, .. }
             | Self::RevokeApiToken { name }
             | Self::ReplaceCacheUser { name, .. }
             | Self::Grant { user: name, .. }
@@ -149,6 +156,7 @@ impl Change {
             | Self::UpdateNamespace { id, .. }
             | Self::PatchNamespace { id, .. }
             | Self::SetConfigConsistency { id, .. }
+            | Self::SetProtection { id, .. }
             | Self::RemoveNamespace { id } => id,
         }
     }

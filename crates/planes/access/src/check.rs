@@ -1,7 +1,7 @@
 //! Validation of changes, independent of the state.
 
 use crate::{
-    Change, Namespace, PUBLIC_NAMESPACE, Permission, api_token,
+    Change, Namespace, PUBLIC_NAMESPACE, Permission, Protection, api_token,
     cache_user::{self, RULES_PREFIX},
     means_public,
     token_key::{check_key, check_rotation},
@@ -37,7 +37,10 @@ pub fn change(change: &Change) -> Result<(), String> {
         }
         Change::RemoveUser { name } => external_user(name),
         Change::SyncExternalUser(external) => external.check(),
-        Change::CreateApiToken { name, role: of, .. } => api_token::check_name(name).and(role(of)),
+        Change::CreateApiToken { name, role: of, .. }
+        | Change::CreateApiTokenBy { name, role: of, .. } => {
+            api_token::check_name(name).and(role(of))
+        }
         Change::RevokeApiToken { name } => api_token::check_name(name),
         Change::Grant { user: name, role: given } => {
             user(name)?;
@@ -71,6 +74,13 @@ pub fn change(change: &Change) -> Result<(), String> {
         Change::SetConfigConsistency { id, .. } if **id == *PUBLIC_NAMESPACE => Ok(()),
         Change::SetConfigConsistency { id, .. } | Change::RemoveNamespace { id } => {
             namespace_id(id)
+        }
+        Change::SetProtection { id, protection } => {
+            if **id != *PUBLIC_NAMESPACE || matches!(protection, Protection::RemoveNamespace { .. })
+            {
+                namespace_id(id)?;
+            }
+            protection.check()
         }
         Change::ReplaceCacheUser { name, before: _, after } => {
             user(name)?;
@@ -129,6 +139,12 @@ pub(crate) fn role(name: &str) -> Result<(), String> {
 }
 
 fn granted_permission(right: &Permission) -> Result<(), String> {
+    if crate::allow::is_for_review(right) && *right.action == *"r" {
+        return Err(format!(
+            "resource {}: it allows no reads, so use the action w",
+            shown(&right.resource)
+        ));
+    }
     if right.resource.starts_with(RULES_PREFIX) {
         return Err(format!(
             "resource {}: only the cache can validate ACL rules, so set them with `ACL SETUSER`",

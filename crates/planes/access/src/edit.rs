@@ -2,12 +2,15 @@
 //! the same state.
 
 use crate::{
-    ConfigConsistency, EndedSessions, Namespace, Origin, Permission, RetiredKeys, Secret,
+    ConfigConsistency, EndedSessions, Namespace, Origin, Permission, Person, RetiredKeys, Secret,
     TokenKeyRow, User, View,
 };
 use base::{Revision, Row, push_part};
 use serde::{Serialize, de::DeserializeOwned};
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 const META: u8 = 0;
 const USERS: u8 = 1;
@@ -17,6 +20,8 @@ const NAMESPACES: u8 = 4;
 const CONFIG_CONSISTENCY: u8 = 5;
 const ORIGINS: u8 = 6;
 const ENDED_SESSIONS: u8 = 7;
+const PROTECTED: u8 = 8;
+const TOKEN_CREATORS: u8 = 9;
 
 /// Format version, the first byte of every value.
 const VERSION: u8 = 1;
@@ -44,6 +49,8 @@ pub(crate) enum Edit {
     SetConfigConsistency(Arc<str>, Option<ConfigConsistency>),
     SetOrigin(Arc<str>, Option<Origin>),
     SetEndedSessions(Arc<str>, Option<Arc<EndedSessions>>),
+    SetProtected(Arc<str>, bool),
+    SetTokenCreator(Arc<str>, Option<Person>),
 }
 
 impl Edit {
@@ -82,23 +89,17 @@ impl Edit {
             Self::DropNamespace(id) => {
                 view.namespaces.remove(&id);
             }
-            Self::SetConfigConsistency(id, Some(consistency)) => {
-                view.config_consistency.insert(id, consistency);
+            Self::SetConfigConsistency(id, level) => set(&mut view.config_consistency, id, level),
+            Self::SetOrigin(user, origin) => set(&mut view.origins, user, origin),
+            Self::SetEndedSessions(user, ended) => set(&mut view.ended_sessions, user, ended),
+            Self::SetProtected(id, true) => {
+                view.review.protected.insert(id);
             }
-            Self::SetConfigConsistency(id, None) => {
-                view.config_consistency.remove(&id);
+            Self::SetProtected(id, false) => {
+                view.review.protected.remove(&id);
             }
-            Self::SetOrigin(user, Some(origin)) => {
-                view.origins.insert(user, origin);
-            }
-            Self::SetOrigin(user, None) => {
-                view.origins.remove(&user);
-            }
-            Self::SetEndedSessions(user, Some(ended)) => {
-                view.ended_sessions.insert(user, ended);
-            }
-            Self::SetEndedSessions(user, None) => {
-                view.ended_sessions.remove(&user);
+            Self::SetTokenCreator(user, creator) => {
+                set(&mut view.review.token_creators, user, creator)
             }
         }
     }
@@ -136,6 +137,12 @@ impl Edit {
                 put(ENDED_SESSIONS, &[user], &(user, ended))
             }
             Self::SetEndedSessions(user, None) => delete(ENDED_SESSIONS, &[user]),
+            Self::SetProtected(id, true) => put(PROTECTED, &[id], id),
+            Self::SetProtected(id, false) => delete(PROTECTED, &[id]),
+            Self::SetTokenCreator(user, Some(creator)) => {
+                put(TOKEN_CREATORS, &[user], &(user, creator))
+            }
+            Self::SetTokenCreator(user, None) => delete(TOKEN_CREATORS, &[user]),
         }
     }
 }
@@ -171,6 +178,10 @@ pub(crate) fn read(row: &Row) -> Result<Edit, String> {
         ENDED_SESSIONS => {
             decoded(value).map(|(user, ended)| Edit::SetEndedSessions(user, Some(ended)))
         }
+        PROTECTED => decoded(value).map(|id| Edit::SetProtected(id, true)),
+        TOKEN_CREATORS => {
+            decoded(value).map(|(user, creator)| Edit::SetTokenCreator(user, Some(creator)))
+        }
         table => Err(format!("there is no table {table}, because a newer build wrote the data")),
     });
     let place = || format!("access table {}, row {}", row.table, row.key.escape_ascii());
@@ -180,6 +191,13 @@ pub(crate) fn read(row: &Row) -> Result<Edit, String> {
         Ok(_) => Err(format!("{}: its value belongs to another row; {todo}", place())),
         Err(why) => Err(format!("{}: {why}; {todo}", place())),
     }
+}
+
+fn set<T>(map: &mut BTreeMap<Arc<str>, T>, name: Arc<str>, value: Option<T>) {
+    match value {
+        Some(value) => map.insert(name, value),
+        None => map.remove(&name),
+    };
 }
 
 fn remove_item<T: Ord>(set: &mut BTreeSet<T>, item: &T) -> bool {

@@ -35,13 +35,15 @@
 //! | 5 | namespace id | (id, `ConfigConsistency`) |
 //! | 6 | user | (user, `Origin`) |
 //! | 7 | user | (user, `EndedSessions`) |
+//! | 8 | id of a protected namespace | id |
+//! | 9 | user of an API token | (user, `Person` who created it) |
 //!
 //! # Invariants
 //!
 //! * `view.revision` is the index of the last command with the outcome `Changed`. Commands with any other
 //!   outcome change no table.
 //! * Only existing users have roles: `roles.keys() ⊆ users.keys()`. No set in `roles` or `permissions` is empty.
-//! * Only `public` and existing namespaces have a `config_consistency`.
+//! * Only `public` and existing namespaces have a `config_consistency`, or are protected.
 //! * Once there is a local administrator, there is always one.
 //! * Only existing users have an `Origin`, and they have no password.
 //! * Once there is a token key, only `RotateTokenKey` changes it.
@@ -79,6 +81,7 @@ mod model;
 mod origin;
 mod password;
 mod request;
+mod review;
 mod session;
 mod surface;
 #[cfg(test)]
@@ -106,6 +109,7 @@ pub use password::{
     PASSWORD_BYTES_MAX, PASSWORD_CHARS_MIN, check_new_password, password_fingerprint,
 };
 pub use request::{Change, Command, LoginAttempt, Outcome, PasswordDigest, Reply, Request};
+pub use review::{Person, Protection, ReviewTables};
 pub use session::{ENDED_SESSIONS_MAX, EndedSessions, LoginStatus, SessionId, VerifiedLogin};
 pub use surface::{Applied, Input, Output};
 pub use token::{TOKEN_BYTES_MAX, TOKEN_CLOCK_SKEW_MAX, TOKEN_TTL, TokenError};

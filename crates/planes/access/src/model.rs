@@ -1,6 +1,6 @@
 //! Data types of the access plane.
 
-use crate::{ConfigConsistency, EndedSessions, Origin, RetiredKeys};
+use crate::{ConfigConsistency, EndedSessions, Origin, RetiredKeys, ReviewTables};
 use base::Revision;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -141,6 +141,7 @@ pub struct Namespace {
 pub struct Permission {
     /// `<namespace>:<group>:<config|naming|*>/<name>`, in which `*` matches any text, e.g. `public:*:*`. For locks
     /// `lock/<key>` or `grpc/lock`. For the cache `cache/<key>` or `cache-acl/<rules>`. For backups `backup`.
+    /// For protected namespaces `approve/<pattern>` or `direct/<pattern>`.
     pub resource: Arc<str>,
     /// `r`, `w` or `rw`.
     pub action: Arc<str>,
@@ -167,4 +168,5 @@ pub struct View {
     pub origins: BTreeMap<Arc<str>, Origin>,
     /// The users who have logged out.
     pub ended_sessions: BTreeMap<Arc<str>, Arc<EndedSessions>>,
+    pub review: ReviewTables,
 }

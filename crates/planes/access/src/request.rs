@@ -1,8 +1,8 @@
 //! Requests, replicated commands and replies of the access plane.
 
 use crate::{
-    ApiToken, CacheUser, ConfigConsistency, ExternalUser, Namespace, Permission, Secret, SessionId,
-    limits,
+    ApiToken, CacheUser, ConfigConsistency, ExternalUser, Namespace, Permission, Protection,
+    Secret, SessionId, limits,
 };
 use serde::{Deserialize, Serialize};
 use std::{sync::Arc, time::Duration};
@@ -152,6 +152,18 @@ pub enum Change {
         name: Arc<str>,
         session: SessionId,
     },
+    /// Protect a namespace, which may be `public`, or end its protection.
+    SetProtection {
+        id: Arc<str>,
+        protection: Protection,
+    },
+    /// Like `CreateApiToken`, and records the user who has requested it.
+    CreateApiTokenBy {
+        name: Arc<str>,
+        role: Arc<str>,
+        token: ApiToken,
+        creator: Arc<str>,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -175,6 +187,8 @@ pub enum Outcome {
     LastAdministrator,
     /// Nothing changed, because an identity provider manages the user's password and roles.
     NotLocal,
+    /// Nothing changed, because the removal of a protected namespace needs a reason.
+    Protected,
     /// Nothing changed, because another change of the user came first.
     Conflict,
     /// Nothing changed, because there are already as many items of this kind as allowed.
@@ -217,6 +231,7 @@ impl Reply {
                 | Outcome::Unknown(_)
                 | Outcome::LastAdministrator
                 | Outcome::NotLocal
+                | Outcome::Protected
                 | Outcome::Conflict,
             )
             | Self::Proceed

@@ -57,7 +57,7 @@ impl Config {
         applied
     }
 
-    fn apply_command(&mut self, index: LogIndex, command: Command) -> Applied {
+    pub(crate) fn apply_command(&mut self, index: LogIndex, command: Command) -> Applied {
         let by = |author, at_ms| Publication { revision: index.into(), at_ms, author };
         match command {
             Command::Publish { changes, author, at_ms, message } => {
@@ -87,6 +87,7 @@ impl Config {
             Command::Rollout(command) => self.apply_rollout(index.into(), command),
             Command::RecordPast { versions } => self.apply_past(index.into(), versions),
             Command::History(command) => self.apply_history(index.into(), command),
+            Command::Review(command) => self.apply_review(index, command),
         }
     }
 
@@ -120,6 +121,7 @@ impl Config {
                 | RolloutCommand::Stop { key, .. },
             ) => gray(key, &GrayName::Rollout),
             Command::PublishGray { .. } | Command::RecordPast { .. } | Command::History(_) => 0,
+            Command::Review(command) => return self.copied_by_review(command),
         };
         // One row is for the current version, and one for the history.
         2 * bytes

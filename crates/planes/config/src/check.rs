@@ -1,8 +1,8 @@
 //! Validation of requests, independent of the state.
 
 use crate::{
-    Author, Command, ConfigKey, Content, Details, GrayName, GrayRule, Refusal, RolloutCommand,
-    RolloutGuard, RolloutPlan, labels, rollout,
+    Author, Command, ConfigKey, Content, Details, GrayName, GrayRule, Refusal, ReviewRefusal,
+    RolloutCommand, RolloutGuard, RolloutPlan, labels, rollout,
 };
 use std::{sync::Arc, time::Duration};
 
@@ -110,12 +110,25 @@ pub(crate) fn conditions(command: &Command) -> Result<(), Refusal> {
         | Command::Rollout(_)
         | Command::RecordPast { .. }
         | Command::Describe { .. }
+        | Command::Review(_)
         | Command::History(_) => Ok(()),
     }
 }
 
 pub(crate) fn message(message: &str) -> Result<(), Refusal> {
     no_longer_than("changeMessage", message, MESSAGE_CHARS_MAX)
+}
+
+/// Checks the note of a change request, or the reason for a bypass.
+pub(crate) fn explanation(what: &'static str, text: &str) -> Result<(), Refusal> {
+    if text.trim().is_empty() {
+        return Err(ReviewRefusal::Blank(what).into());
+    }
+    no_longer_than(what, text, MESSAGE_CHARS_MAX)
+}
+
+pub(crate) fn comment(comment: &str) -> Result<(), Refusal> {
+    no_longer_than("comment", comment, MESSAGE_CHARS_MAX)
 }
 
 pub(crate) fn gray_rule(rule: &GrayRule) -> Result<(), Refusal> {

@@ -11,6 +11,7 @@ use crate::{
     model::Pattern,
     restore::CurrentVersion,
     retention::{HISTORY_DELETED_ROWS_MAX, HistoryCommand, Retention},
+    review::RequestStore,
     rollout::Driver,
 };
 use base::{ConnectionId, Instant, Now, RequestId, Revision};
@@ -75,6 +76,7 @@ pub struct Config {
     /// For each config, its running rollout or the result of its most recent rollout.
     pub(crate) rollouts: BTreeMap<ConfigKey, Arc<Rollout>>,
     pub(crate) driver: Driver,
+    pub(crate) change_requests: RequestStore,
     pub(crate) restoring: bool,
     /// False between `Input::CatchingUp` and `Input::CaughtUp`.
     pub(crate) is_caught_up: bool,
@@ -129,6 +131,7 @@ impl Config {
             published_grays: BTreeMap::new(),
             rollouts: BTreeMap::new(),
             driver: Driver::default(),
+            change_requests: RequestStore::default(),
             restoring: false,
             is_caught_up: true,
             withheld: crate::notify::Withheld::default(),
@@ -219,6 +222,19 @@ impl Config {
     }
 
     fn request(&mut self, now: Now, to: ConnectionId, id: RequestId, request: Request) {
+        let refuse = |refusal| Output::Reply { to, id, reply: Reply::Refused(refusal) };
+        let answer = self.answer(now, to, id, request).unwrap_or_else(refuse);
+        self.outputs.push_back(answer);
+    }
+
+    /// The proposal, the reply or the disk read that a request leads to.
+    pub(crate) fn answer(
+        &mut self,
+        now: Now,
+        to: ConnectionId,
+        id: RequestId,
+        request: Request,
+    ) -> Result<Output, Refusal> {
         let propose = |command| Output::Propose { to, id, command };
         let reply = |reply| Output::Reply { to, id, reply };
         let at_ms = now.unix_ms;
@@ -243,6 +259,7 @@ impl Config {
                 changes.and_then(|changes| publish_all(changes, author, at_ms)).map(propose)
             }
             Request::Rollout(request) => self.rollout_request(now, to, id, request),
+            Request::Review(request) => self.review_request(now, to, id, request),
             Request::RecordPast { versions } => self.record_past(now, versions).map(propose),
             Request::PatchMany { patches, author } => {
                 let changes = self.stamp_patches(patches);
@@ -284,8 +301,7 @@ impl Config {
             Request::ListenersAt { address } => Ok(reply(self.listeners.at(&address))),
             Request::Listeners { key } => Ok(reply(self.listeners.list(&key))),
         };
-        let answer = answer.and_then(check_proposal);
-        self.outputs.push_back(answer.unwrap_or_else(|refusal| reply(Reply::Refused(refusal))));
+        answer.and_then(check_proposal)
     }
 
     fn publish(

@@ -33,6 +33,8 @@
 //! | 3 | key of table 0 | version byte, postcard of `Rollout` |
 //! | 4 | as in table 1 | version byte, postcard of a content to which rows of the tables 0 to 2 refer (`rows.rs`) |
 //! | 5 | empty | version byte, postcard of `Retention` |
+//! | 6 | id in 8 bytes, big-endian | version byte, postcard of a `ChangeRequest` (`review/rows.rs`) |
+//! | 7 | key of table 6, then 0 or 1 | version byte, postcard of the old or the new versions of that request |
 //!
 //! Current contents are held in memory. The history is on disk. Memory holds only an index of the history (revision, time,
 //! size), which suffices to decide which rows to drop. A `Request::History` causes one `Effect::Load`, which reads exactly
@@ -56,6 +58,11 @@
 //!
 //! `Request::PublishMany` changes several configs atomically: either all changes take effect, or none. It becomes one
 //! command, which checks all CAS conditions before it changes anything.
+//!
+//! # Review
+//!
+//! In a protected namespace, a second person approves each change. The node calls `Config::admit` before each `apply`.
+//! `review.rs` describes the details.
 //!
 //! # Versions from another server
 //!
@@ -118,6 +125,7 @@ mod patch;
 mod request;
 mod restore;
 mod retention;
+mod review;
 mod rollout;
 mod rows;
 mod surface;
@@ -148,6 +156,11 @@ pub use request::{Command, KeyListener, Outcome, Refusal, Reply, Request};
 pub use retention::{
     HISTORY_DELETED_ROWS_MAX, HISTORY_VERSIONS_KEPT, HistoryCommand, Retention, RetentionPatch,
     SizeLimit, VoterDisks,
+};
+pub use review::{
+    Authority, CHANGE_REQUESTS_MAX, ChangeRequest, Decision, PENDING_REQUESTS_MAX, Person,
+    Privilege, RequestState, RequestedChange, ReviewCommand, ReviewRefusal, ReviewRequest,
+    Submission, Verdict, Versions,
 };
 pub use rollout::{
     Baseline, GUARDED_INSTANCES_MAX, GuardedInstances, GuardedService, ROLLOUTS_MAX, Rollout,

@@ -12,3 +12,5 @@ pub const CONFIG_QUOTA: Limit = Limit::new("config_quota");
 pub const CONFIG_DETAILS: Limit = Limit::new("config_details");
 /// Limit on the number of configs that one connection or long poll listens to.
 pub const LISTENERS: Limit = Limit::new("listeners");
+/// Limit on the number and size of pending change requests.
+pub const CHANGE_REQUESTS: Limit = Limit::new("change_requests");

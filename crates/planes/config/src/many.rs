@@ -6,7 +6,7 @@
 
 use crate::{
     Applied, Config, ConfigKey, Content, Details, DetailsPatch, Entry, Outcome, Output, Patch,
-    Refusal,
+    Refusal, ReviewCommand,
     apply::Publication,
     check,
     config::{subject, weight_of},
@@ -85,12 +85,18 @@ impl crate::Command {
                 *content = equal;
             }
         };
-        match self {
-            Self::Publish { changes, .. } => {
-                for StampedChange { key, to, .. } in changes {
-                    to.iter_mut().for_each(|to| share(key, &to.md5, &mut to.content));
-                }
+        let share_all = |changes: &mut [StampedChange]| {
+            for StampedChange { key, to, .. } in changes {
+                to.iter_mut().for_each(|to| share(key, &to.md5, &mut to.content));
             }
+        };
+        let command = match self {
+            Self::Review(ReviewCommand::Bypass(write)) => &mut **write,
+            other => other,
+        };
+        match command {
+            Self::Publish { changes, .. } => share_all(changes),
+            Self::Review(ReviewCommand::Submit(submission)) => share_all(&mut submission.changes),
             Self::PublishGray { key, md5, content, .. } => share(key, md5, content),
             Self::PatchGray { patch, .. } => {
                 share(&patch.key, &patch.content.md5, &mut patch.content.content);
@@ -241,7 +247,7 @@ impl Config {
     }
 
     /// Completes patches with the current details of their configs, and checks all conditions and the quota.
-    fn complete_and_check(&self, changes: &mut [StampedChange]) -> Result<(), Outcome> {
+    pub(crate) fn complete_and_check(&self, changes: &mut [StampedChange]) -> Result<(), Outcome> {
         for StampedChange { key, to, patch, .. } in &mut *changes {
             if let (Some(to), Some(patch), Some(current)) = (to, patch, self.entry(key)) {
                 to.details = patch.applied_to(current, &to.md5)?;

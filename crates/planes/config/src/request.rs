@@ -1,10 +1,11 @@
 //! Requests, replicated commands and replies of the config plane.
 
 use crate::{
-    Audience, Author, Change, ConfigKey, Conflict, Content, Details, DetailsPatch, GrayName,
-    GrayPatch, GrayRule, HistoryCommand, HistoryRow, LabelRuleError, PastVersion, Patch, Pattern,
-    RetentionPatch, Rollout, RolloutCommand, RolloutRefusal, RolloutRequest, StampedChange,
-    StampedContent, StampedPastVersion, limits,
+    Audience, Author, Change, ChangeRequest, ConfigKey, Conflict, Content, Details, DetailsPatch,
+    GrayName, GrayPatch, GrayRule, HistoryCommand, HistoryRow, LabelRuleError, PastVersion, Patch,
+    Pattern, RetentionPatch, ReviewCommand, ReviewRefusal, ReviewRequest, Rollout, RolloutCommand,
+    RolloutRefusal, RolloutRequest, StampedChange, StampedContent, StampedPastVersion, Verdict,
+    limits,
 };
 use base::{Limit, Revision};
 use serde::{Deserialize, Serialize};
@@ -61,6 +62,7 @@ pub enum Request {
         author: Author,
     },
     Rollout(RolloutRequest),
+    Review(ReviewRequest),
     /// Import past versions into the history of configs that do not exist here yet. These versions are never served as the
     /// content of a config.
     RecordPast {
@@ -233,6 +235,7 @@ pub enum Command {
         at_ms: u64,
     },
     History(HistoryCommand),
+    Review(ReviewCommand),
 }
 
 impl Command {
@@ -246,10 +249,13 @@ impl Command {
                 matches!(command, RolloutCommand::Stop { .. } | RolloutCommand::Unhealthy { .. })
             }
             Self::Remove { .. } | Self::RemoveGray { .. } | Self::History(_) => true,
+            Self::Review(ReviewCommand::Bypass(write)) => write.frees_space(),
+            Self::Review(ReviewCommand::Decide { verdict, .. }) => *verdict != Verdict::Approve,
             Self::PublishGray { .. }
             | Self::RecordPast { .. }
             | Self::Describe { .. }
             | Self::PatchGray { .. }
+            | Self::Review(ReviewCommand::Submit(_))
             | Self::PromoteGray { .. } => false,
         }
     }
@@ -271,7 +277,7 @@ pub enum Outcome {
         /// Whether the command removed something.
         existed: bool,
     },
-    /// This many history rows were dropped.
+    /// This many versions were dropped from the history and from change requests.
     Purged { versions: usize },
     /// Nothing changed, because the CAS conditions of these changes were not met.
     Conflicts(Vec<Conflict>),
@@ -284,6 +290,10 @@ pub enum Outcome {
     TooManyVersions { limit: usize },
     /// Nothing changed, because this rollout cannot start.
     RolloutRefused(RolloutRefusal),
+    /// This change request was submitted or closed.
+    ChangeRequest(Arc<ChangeRequest>),
+    /// Nothing changed, because of the rules or limits of the review.
+    ReviewRefused(ReviewRefusal),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -307,6 +317,8 @@ pub enum Reply {
     Rollout(Option<Arc<Rollout>>),
     /// Answer to `CheckMany`: the outcome with which the changes would be refused, if any.
     Checked(Option<Outcome>),
+    /// Newest first.
+    ChangeRequests(Vec<Arc<ChangeRequest>>),
     /// Answer to `ListenersAt`: the keys, each with the md5 of the content that the client holds. Contains at most
     /// `LISTENERS_SHOWN_MAX` keys. If several clients listen to a key, the md5 is that of the first client.
     ListenersAt(BTreeMap<ConfigKey, Arc<str>>),
@@ -381,6 +393,8 @@ pub enum Refusal {
     /// The same read can succeed later, or on another node.
     #[error("history is unavailable: {0}")]
     HistoryBusy(String),
+    #[error(transparent)]
+    Review(#[from] ReviewRefusal),
 }
 
 impl Reply {
@@ -388,6 +402,7 @@ impl Reply {
     pub fn limit(&self) -> Option<Limit> {
         match self {
             Self::Refused(refusal) => refusal.limit(),
+            Self::Outcome(Outcome::ReviewRefused(why)) => why.limit(),
             Self::Outcome(
                 Outcome::QuotaExceeded { .. }
                 | Outcome::TooManyVersions { .. }
@@ -397,6 +412,7 @@ impl Reply {
                 Outcome::Published(_)
                 | Outcome::Unchanged
                 | Outcome::Missing
+                | Outcome::ChangeRequest(_)
                 | Outcome::Purged { .. }
                 | Outcome::Removed { .. }
                 | Outcome::KeyMissing(_)
@@ -406,6 +422,7 @@ impl Reply {
             | Self::Listening(_)
             | Self::ListenersAt(_)
             | Self::Watching
+            | Self::ChangeRequests(_)
             | Self::History(_)
             | Self::HistoryPage { .. }
             | Self::Listeners(_)
@@ -425,6 +442,7 @@ impl Refusal {
             Self::DetailTooLong { .. } | Self::TooManyTags { .. } => Some(limits::CONFIG_DETAILS),
             Self::TooManyListeners { .. } | Self::ListenersFull { .. } => Some(limits::LISTENERS),
             Self::TooManyPatterns { .. } => Some(plane::limits::PATTERNS),
+            Self::Review(why) => why.limit(),
             Self::NoChanges
             | Self::ChangedTwice { .. }
             | Self::ContentBlank

@@ -3,6 +3,7 @@
 use crate::{
     Config, Entry, Gray, GrayRule, HistoryRow, Output, Retention, ViewUpdate,
     history::{History, RowSummary},
+    review::RequestStore,
     rows::{self, ContentRow, DecodedRow, DecodedRows},
 };
 use plane::Usage;
@@ -25,6 +26,7 @@ impl Config {
         self.history = History::default();
         self.retention = Retention::default();
         self.rollouts.clear();
+        self.change_requests = RequestStore::default();
         self.driver.reset();
     }
 
@@ -55,6 +57,11 @@ impl Config {
                 self.rollouts.insert(rollout.key.clone(), rollout);
             }
             DecodedRow::Retention(retention) => self.retention = retention,
+            DecodedRow::ChangeRequest(row) => {
+                if let Err(why) = self.change_requests.restore(row) {
+                    self.outputs.push_back(Output::Halt(why));
+                }
+            }
         }
     }
 
@@ -91,6 +98,9 @@ impl Config {
         }
         if let Some(key) = self.awaiting_content.keys().next() {
             let why = rows::unreadable(rows::CONTENTS, key, "it is missing");
+            return self.outputs.push_back(Output::Halt(why));
+        }
+        if let Err(why) = self.change_requests.check_restored() {
             return self.outputs.push_back(Output::Halt(why));
         }
         self.publish_retention();

@@ -194,7 +194,8 @@ impl Config {
             HistoryCommand::Purge(key) => {
                 let past: Vec<Revision> = self.history.past(&key).collect();
                 self.drop_history(&key, &past, &mut rows);
-                return Applied { outcome: Outcome::Purged { versions: past.len() }, rows };
+                let versions = past.len() + self.change_requests.purge(&key, &mut rows);
+                return Applied { outcome: Outcome::Purged { versions }, rows };
             }
             HistoryCommand::SetRetention(patch) => {
                 self.retention.age_ms = patch.age_ms.unwrap_or(before.age_ms);

@@ -6,6 +6,7 @@
 
 use crate::{
     ConfigKey, Entry, Gray, GrayName, HistoryRow, Retention, Rollout, restore::CurrentVersion,
+    review::rows::RequestRow,
 };
 use base::{Deferred, Revision, Row, push_part};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
@@ -20,6 +21,8 @@ pub(crate) const ROLLOUTS: u8 = 3;
 /// Must be greater than the tables that refer to it, so that a restore knows which contents to keep in memory.
 pub(crate) const CONTENTS: u8 = 4;
 pub(crate) const RETENTION: u8 = 5;
+pub(crate) const REQUESTS: u8 = 6;
+pub(crate) const REQUEST_VERSIONS: u8 = 7;
 
 /// Up to this size, a second copy of a content costs less than another row.
 /// All builds that share a log must agree on it, because the size of the history decides which rows are dropped.
@@ -55,6 +58,7 @@ pub(crate) enum DecodedRow {
     Rollout(Arc<Rollout>),
     Content { key: Vec<u8>, content: Arc<str> },
     Retention(Retention),
+    ChangeRequest(RequestRow),
 }
 
 impl From<Vec<Row>> for DecodedRows {
@@ -97,6 +101,9 @@ fn read(Row { table, key, value }: Row) -> Result<DecodedRow, String> {
         CONTENTS => Ok(DecodedRow::Content { content: read_content(&key, &value)?, key }),
         RETENTION => Ok(DecodedRow::Retention(read_retention(&key, &value)?)),
         ROLLOUTS => Ok(DecodedRow::Rollout(read_rollout(&key, &value)?.into())),
+        REQUESTS | REQUEST_VERSIONS => {
+            RequestRow::decode(table, &key, &value).map(DecodedRow::ChangeRequest)
+        }
         _ => Err(format!(
             "config has no table {table}: a newer build wrote the data, so upgrade this node"
         )),
@@ -261,7 +268,7 @@ fn without_content(entry: &Entry) -> Entry {
 }
 
 /// Leaves the encoding of a row, which copies the content, to the thread that stores it.
-fn deferred<T: Clone + Send + Sync + 'static>(
+pub(crate) fn deferred<T: Clone + Send + Sync + 'static>(
     value: &T,
     encode: impl Fn(&T) -> Row + Send + Sync + 'static,
 ) -> Deferred<Row> {
@@ -269,7 +276,7 @@ fn deferred<T: Clone + Send + Sync + 'static>(
     Deferred::new(move || encode(&value))
 }
 
-fn encoded(value: &impl Serialize) -> Vec<u8> {
+pub(crate) fn encoded(value: &impl Serialize) -> Vec<u8> {
     encoded_as(VERSION, value)
 }
 
@@ -291,7 +298,7 @@ fn decoded_stored<T: DeserializeOwned>(bytes: &[u8]) -> Result<Stored<T>, String
     Ok((decoded(bytes)?, None))
 }
 
-fn decoded<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, String> {
+pub(crate) fn decoded<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, String> {
     let Some((&version, bytes)) = bytes.split_first() else {
         return Err("the value is empty".into());
     };

@@ -8,5 +8,6 @@ mod many_clients;
 mod patches;
 mod refusals;
 mod retention;
+mod review;
 mod rollouts;
 mod scripts;

@@ -146,9 +146,14 @@ impl ViewStore {
         self.providers.get_or_init(|| providers);
     }
 
-    /// Sets the flag in the server status that shows whether clients must log in.
+    /// Sets whether clients must log in. The server status shows it, and protected namespaces require it.
     pub fn set_auth(&self, is_required: bool) {
         self.server.auth.store(is_required, Ordering::Relaxed);
+    }
+
+    /// Whether the node runs with `auth = on`.
+    pub(crate) fn requires_login(&self) -> bool {
+        self.server.auth.load(Ordering::Relaxed)
     }
 
     /// Sets the resident memory of the process, which the API shows.

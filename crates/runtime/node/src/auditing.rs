@@ -84,9 +84,12 @@ impl Node {
     pub(crate) fn audit_entry(
         &mut self,
         origin: Origin,
-        request: AuditedRequest,
+        mut request: AuditedRequest,
         reply: Option<&Reply>,
     ) {
+        if let Some(reply) = reply {
+            reply.complete_audit_event(&mut request.event);
+        }
         let outcome = reply.map_or(Outcome::Begun, Reply::audit_outcome);
         let record = request.into_record(origin.node, outcome);
         if self.proposals.is_own(origin) {

@@ -13,7 +13,7 @@
 use crate::{Node, command::Entry, planes::Command, reads, requests::Waiter};
 use access::{Authorization, Resource};
 use base::{Consistency, Demand};
-use edge::{Reply, Request, Unavailable};
+use edge::{Reply, Request, ReviewAuthority, Unavailable};
 use std::collections::BTreeMap;
 
 /// The users of requests that have not been checked again yet.
@@ -61,10 +61,17 @@ impl Node {
         }
     }
 
-    /// Whether a committed entry takes effect. This depends only on the replicated state.
-    pub(crate) fn is_authorized(&self, entry: &Entry) -> bool {
-        let Some(user) = &entry.requester.authorization else { return true };
-        self.planes.access.view().still_allows(user, || written_by(&entry.command))
+    /// The reply to a committed entry that must not take effect. This depends only on the replicated state.
+    pub(crate) fn denial_of(&self, entry: &Entry) -> Option<Reply> {
+        let access = self.planes.access.view();
+        let login = entry.requester.authorization.as_ref();
+        if login.is_some_and(|login| !access.still_allows(login, || written_by(&entry.command))) {
+            return Some(Reply::Unavailable(Unavailable::Revoked));
+        }
+        let Command::Config(command) = &entry.command else { return None };
+        let user = login.map(|login| &*login.user);
+        let why = self.planes.config.admit(command, user, &ReviewAuthority(access)).err()?;
+        Some(Reply::Config(config::Reply::Outcome(why.into())))
     }
 }
 
@@ -94,6 +101,8 @@ fn written_configs(command: &config::Command) -> Vec<Resource> {
     match command {
         C::Publish { changes, .. } => changes.iter().map(|change| resource(&change.key)).collect(),
         C::PatchGray { patch, .. } => vec![resource(&patch.key)],
+        // `Config::admit` checks the permissions for these.
+        C::Review(_) => Vec::new(),
         C::Remove { key, .. }
         | C::Describe { key, .. }
         | C::PublishGray { key, .. }

@@ -284,7 +284,10 @@ impl Node {
 fn must_survive_restart(command: &Command) -> bool {
     match command {
         Command::Access(command) => !matches!(command.change, access::Change::Initialize { .. }),
-        Command::Config(config::Command::History(config::HistoryCommand::Purge(_))) => true,
+        Command::Config(command) => matches!(
+            command.without_bypass(),
+            config::Command::History(config::HistoryCommand::Purge(_))
+        ),
         _ => false,
     }
 }

@@ -20,7 +20,7 @@ use crate::{Halt, NO_CLIENT, Node, Output, Settings, command::Entry};
 use base::{
     ConnectionId, Deferred, HybridClock, HybridTime, LogIndex, NodeId, Now, RequestId, Rng, Row,
 };
-use edge::{Reply, Unavailable};
+use edge::Reply;
 use std::ops::Range;
 
 /// Maximum number of tables per plane. Table `t` of plane `p` has the number `16 * p + t` on disk.
@@ -197,10 +197,9 @@ impl Node {
     pub(crate) fn apply_entry(&mut self, index: LogIndex, entry: Entry) -> Option<Reply> {
         let rows = self.planes.membership.use_protocol(entry.command.protocol());
         self.add_rows::<::membership::Cluster>(rows);
-        let reply = if self.is_authorized(&entry) {
-            entry.command.apply(self, index)
-        } else {
-            Some(Reply::Unavailable(Unavailable::Revoked))
+        let reply = match self.denial_of(&entry) {
+            None => entry.command.apply(self, index),
+            denial => denial,
         };
         if let Some(request) = entry.requester.audit {
             self.audit_entry(entry.origin, request, reply.as_ref());

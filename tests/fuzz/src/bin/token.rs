@@ -56,6 +56,7 @@ fn view() -> View {
         config_consistency: Default::default(),
         origins: Default::default(),
         ended_sessions: Default::default(),
+        review: access::ReviewTables::default(),
         revision: Revision(1),
         token_key: Some(Secret::new(KEY.to_vec())),
         retired_keys: Default::default(),

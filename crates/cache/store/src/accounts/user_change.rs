@@ -112,7 +112,10 @@ impl UserChange {
             Outcome::Full { what, limit } => {
                 return Err(format!("there are {limit} {what} already: remove unused ones"));
             }
-            Outcome::Exists(_) | Outcome::Unknown(_) | Outcome::LastAdministrator => {
+            Outcome::Exists(_)
+            | Outcome::Unknown(_)
+            | Outcome::LastAdministrator
+            | Outcome::Protected => {
                 panic!("`ReplaceCacheUser` cannot have the outcome {outcome:?}")
             }
         }

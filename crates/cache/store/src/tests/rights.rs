@@ -35,6 +35,7 @@ impl TestStore {
             config_consistency: BTreeMap::new(),
             origins: BTreeMap::new(),
             ended_sessions: BTreeMap::new(),
+            review: access::ReviewTables::default(),
         };
         let permission = |it: &&str| Permission { resource: (*it).into(), action: "rw".into() };
         for (name, resources) in [("ann", resources), ("bob", &["cache/*"])] {

@@ -4,6 +4,7 @@ use super::{
     config_apply::{self, ApplyArgs},
     config_archive::{self, ExportArgs, ImportArgs},
     config_gray, config_listeners, config_plan, config_retention, config_rollback, config_rollout,
+    review::{BypassOption, ReviewOptions},
     service, watch,
 };
 use crate::{
@@ -55,7 +56,12 @@ pub(crate) enum Verb {
         publish: PublishArgs,
     },
     /// Publish several files in one step: all of them or none
-    Apply(ApplyArgs),
+    Apply {
+        #[command(flatten)]
+        apply: ApplyArgs,
+        #[command(flatten)]
+        review: ReviewOptions,
+    },
     /// Show what `apply` would change, and how many clients would receive it
     Plan(ApplyArgs),
     /// Write the configs of a namespace to a zip archive, which Nacos can read, too
@@ -78,11 +84,23 @@ pub(crate) enum Verb {
         /// Revision from `trine config history`; default: the last one with another content, so a second rollback undoes the first
         #[arg(long, value_name = "REVISION")]
         to: Option<u64>,
+        #[command(flatten)]
+        review: ReviewOptions,
     },
     /// Remove a config
-    Delete(ConfigArgs),
+    Delete {
+        #[command(flatten)]
+        config: ConfigArgs,
+        #[command(flatten)]
+        review: ReviewOptions,
+    },
     /// Remove the past versions of a config permanently, for example after a leaked password
-    Purge(ConfigArgs),
+    Purge {
+        #[command(flatten)]
+        config: ConfigArgs,
+        #[command(flatten)]
+        bypass: BypassOption,
+    },
     /// Show or change how much config history the cluster keeps
     Retention(config_retention::RetentionArgs),
     /// Show each change of a config, until interrupted
@@ -148,6 +166,8 @@ pub(crate) struct PublishArgs {
     /// Key of an encrypted content, as `-o json` shows it; "" for plain text in place of an encrypted content
     #[arg(long, value_name = "KEY")]
     encrypted_data_key: Option<String>,
+    #[command(flatten)]
+    review: ReviewOptions,
 }
 
 impl ConfigArgs {
@@ -184,7 +204,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             Ok(())
         }
         Verb::Put { config, publish } => put(client, format, &config, publish).await,
-        Verb::Apply(apply) => config_apply::run(client, format, apply).await,
+        Verb::Apply { apply, review } => config_apply::run(client, format, apply, &review).await,
         Verb::Plan(apply) => config_plan::run(client, format, apply).await,
         Verb::Listeners(config) => {
             config_listeners::run(client, format, config.call(Method::GET, &["listeners"])).await
@@ -193,13 +213,13 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::Import(args) => config_archive::import(client, format, args).await,
         Verb::Gray(verb) => config_gray::run(client, format, verb).await,
         Verb::Rollout(verb) => config_rollout::run(client, format, verb).await,
-        Verb::Rollback { config, to } => config_rollback::run(client, &config, to).await,
-        Verb::Delete(config) => {
-            let written: WriteResult = client.call(config.call(Method::DELETE, &[])).await?;
-            service::print_write_result(format, &written, "removed", "there was nothing to remove");
-            Ok(())
+        Verb::Rollback { config, to, review } => {
+            config_rollback::run(client, &config, to, &review).await
         }
-        Verb::Purge(config) => config_retention::purge(client, format, &config).await,
+        Verb::Delete { config, review } => delete(client, format, &config, &review).await,
+        Verb::Purge { config, bypass } => {
+            config_retention::purge(client, format, &config, &bypass).await
+        }
         Verb::Retention(args) => config_retention::run(client, format, args).await,
         Verb::Watch { config, content } => watch_config(client, format, &config, content).await,
         Verb::History { config, limit, before, revision, consistency } => {
@@ -240,8 +260,21 @@ async fn put(
     if let Some(md5) = publish.if_md5 {
         call = call.header(header::IF_MATCH, format!("\"{md5}\""));
     }
-    let written: WriteResult = client.call(call).await?;
-    print_published(format, &written);
+    if let Some(written) = publish.review.send(client, call).await? {
+        print_published(format, &written);
+    }
+    Ok(())
+}
+
+async fn delete(
+    client: &Client,
+    format: Format,
+    config: &ConfigArgs,
+    review: &ReviewOptions,
+) -> Result<(), Failure> {
+    if let Some(written) = review.send(client, config.call(Method::DELETE, &[])).await? {
+        service::print_write_result(format, &written, "removed", "there was nothing to remove");
+    }
     Ok(())
 }
 

@@ -1,5 +1,6 @@
 //! `trine config apply FILE…`: changes several configs in one step, all of them or none.
 
+use super::review::ReviewOptions;
 use crate::{
     client::{Call, Client},
     options::ScopeOptions,
@@ -31,10 +32,15 @@ pub(crate) struct ApplyArgs {
     scope: ScopeOptions,
 }
 
-pub(crate) async fn run(client: &Client, format: Format, apply: ApplyArgs) -> Result<(), Failure> {
+pub(crate) async fn run(
+    client: &Client,
+    format: Format,
+    apply: ApplyArgs,
+    review: &ReviewOptions,
+) -> Result<(), Failure> {
     let changes = changes(&apply)?;
     let call = Call::new(Method::POST, &["v1", "configs"]).json(&changes);
-    let written: WriteResult = client.call(call).await?;
+    let Some(written) = review.send::<WriteResult>(client, call).await? else { return Ok(()) };
     match (format, written.revision) {
         (Format::Json, _) => output::json(&written),
         (Format::Table, revision) => {

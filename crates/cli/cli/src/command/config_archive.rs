@@ -1,5 +1,6 @@
 //! `trine config export|import`.
 
+use super::review::ReviewOptions;
 use crate::{
     client::{Call, Client},
     options::NamespaceOption,
@@ -39,6 +40,8 @@ pub(crate) struct ImportArgs {
     /// Treatment of configs that exist already
     #[arg(long, value_enum, default_value = "abort")]
     policy: Policy,
+    #[command(flatten)]
+    review: ReviewOptions,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -79,7 +82,7 @@ pub(super) async fn import(
         .with("namespace", Some(args.namespace.namespace))
         .with("policy", Some(policy))
         .body(archive);
-    let result: ImportResult = client.call(call).await?;
+    let Some(result) = args.review.send::<ImportResult>(client, call).await? else { return Ok(()) };
     if format == Format::Json {
         output::json(&result);
     } else {

@@ -2,6 +2,7 @@
 
 use super::{
     config::{ConfigArgs, print_published, text_content},
+    review::BypassOption,
     service,
 };
 use crate::{
@@ -53,13 +54,15 @@ pub(crate) struct VersionArgs {
     /// Name of an existing gray version that selects its clients by labels
     #[arg(long = "name", id = "gray_name", conflicts_with = "tag", value_name = "NAME")]
     name: Option<String>,
+    #[command(flatten)]
+    bypass: BypassOption,
 }
 
 impl VersionArgs {
     fn call(&self, method: Method, subpath: &[&str]) -> Call {
         let of_tag = self.tag.as_ref().map(|tag| format!("tag_{tag}"));
         let name = self.name.clone().or(of_tag).unwrap_or_else(|| "beta".to_owned());
-        self.config.call(method, &[&["gray", &name], subpath].concat())
+        self.bypass.add_to(self.config.call(method, &[&["gray", &name], subpath].concat()))
     }
 }
 

@@ -1,6 +1,6 @@
 //! `trine config retention` and `trine config purge`.
 
-use super::{cache::mebibytes, config::ConfigArgs};
+use super::{cache::mebibytes, config::ConfigArgs, review::BypassOption};
 use crate::{
     client::{Call, Client},
     options,
@@ -49,8 +49,10 @@ pub(super) async fn purge(
     client: &Client,
     format: Format,
     config: &ConfigArgs,
+    bypass: &BypassOption,
 ) -> Result<(), Failure> {
-    let result: PurgeResult = client.call(config.call(Method::DELETE, &["history"])).await?;
+    let call = bypass.add_to(config.call(Method::DELETE, &["history"]));
+    let result: PurgeResult = client.call(call).await?;
     // A mistyped name must not look as if a secret was removed.
     if result.purged == 0 && !result.exists {
         return Err(Failure::new(

@@ -1,6 +1,9 @@
 //! `trine config rollback`: publishes an earlier content again, as a new revision.
 
-use super::config::{ConfigArgs, read_revision};
+use super::{
+    config::{ConfigArgs, read_revision},
+    review::ReviewOptions,
+};
 use crate::{
     client::{Call, Client},
     output,
@@ -17,6 +20,7 @@ pub(super) async fn run(
     client: &Client,
     config: &ConfigArgs,
     to: Option<u64>,
+    review: &ReviewOptions,
 ) -> Result<(), Failure> {
     let current: Option<ConfigSummary> = client.find(fresh_read(config, &[])).await?;
     if to.is_none()
@@ -57,7 +61,7 @@ pub(super) async fn run(
         encrypted_data_key: Some(earlier.encrypted_data_key),
     };
     let call = Call::new(Method::POST, &["v1", "configs"]).json(&[change]);
-    let written: WriteResult = client.call(call).await?;
+    let Some(written) = review.send::<WriteResult>(client, call).await? else { return Ok(()) };
     let result =
         json!({ "changed": written.changed, "revision": written.revision, "restored": revision });
     output::result(&result, &format!("published the content of revision {revision} again"));

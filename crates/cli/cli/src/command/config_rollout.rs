@@ -2,6 +2,7 @@
 
 use super::{
     config::{ConfigArgs, text_content},
+    review::ReviewOptions,
     service,
 };
 use crate::{
@@ -33,6 +34,8 @@ pub(crate) enum Verb {
         config: ConfigArgs,
         #[command(flatten)]
         start: StartArgs,
+        #[command(flatten)]
+        review: ReviewOptions,
     },
     /// Show the state of the running rollout, or the result of the last one
     Status {
@@ -76,11 +79,13 @@ pub(crate) struct StartArgs {
 
 pub(super) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(), Failure> {
     match verb {
-        Verb::Start { config, start } => {
+        Verb::Start { config, start, review } => {
             let no_wait = start.no_wait;
             let call = config.call(Method::POST, &["rollout"]).json(&rollout(start)?);
-            let written: WriteResult = client.call(call).await?;
-            if no_wait {
+            let Some(written) = review.send::<WriteResult>(client, call).await? else {
+                return Ok(());
+            };
+            if no_wait || !written.changed {
                 service::print_write_result(format, &written, "started", "nothing was started");
                 return Ok(());
             }

@@ -1,4 +1,4 @@
-//! `trine ns list|get|put|consistency|delete|watch|history`.
+//! `trine ns list|get|put|consistency|protect|unprotect|delete|watch|history`.
 
 use super::{events, service, watch};
 use crate::{
@@ -52,6 +52,19 @@ pub(crate) enum Verb {
         /// stale, bounded(2s), linearizable or auto(2s,50ms); `default` removes the setting
         level: String,
     },
+    /// Require a second person's approval for changes of the namespace's configs
+    Protect {
+        /// Id of the namespace
+        id: String,
+    },
+    /// Allow changes without a review again
+    Unprotect {
+        /// Id of the namespace
+        id: String,
+        /// Reason for the audit log
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+    },
     /// Delete an empty namespace
     Delete {
         /// Id of the namespace
@@ -59,6 +72,9 @@ pub(crate) enum Verb {
         /// Delete it even if it has services or configs; they stay, and so it stays listed
         #[arg(long)]
         force: bool,
+        /// Reason for the audit log; required for a protected namespace
+        #[arg(long, value_name = "TEXT")]
+        reason: Option<String>,
     },
     /// Show all namespaces after each change, until interrupted
     Watch,
@@ -103,9 +119,12 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let written: WriteResult = client.call(call).await?;
             service::print_write_result(format, &written, "saved", "nothing to change");
         }
-        Verb::Delete { id, force } => {
+        Verb::Protect { id } => protect(client, format, &id).await?,
+        Verb::Unprotect { id, reason } => unprotect(client, format, &id, &reason).await?,
+        Verb::Delete { id, force, reason } => {
             let call = Call::new(Method::DELETE, &["v1", "namespaces", &id])
-                .with("force", force.then_some(true));
+                .with("force", force.then_some(true))
+                .with("reason", reason);
             let written: WriteResult = client.call(call).await?;
             service::print_write_result(format, &written, "removed", "there was nothing to remove");
         }
@@ -129,14 +148,29 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
     Ok(())
 }
 
+async fn protect(client: &Client, format: Format, id: &str) -> Result<(), Failure> {
+    let written =
+        client.call(Call::new(Method::PUT, &["v1", "namespaces", id, "protection"])).await?;
+    service::print_write_result(format, &written, "protected", "it was already protected");
+    Ok(())
+}
+
+async fn unprotect(client: &Client, format: Format, id: &str, reason: &str) -> Result<(), Failure> {
+    let call = Call::new(Method::DELETE, &["v1", "namespaces", id, "protection"]);
+    let written = client.call(call.with("reason", Some(reason))).await?;
+    service::print_write_result(format, &written, "unprotected", "it was not protected");
+    Ok(())
+}
+
 fn rows(namespaces: &[Namespace]) -> Rows {
-    let mut rows = Rows::new(&["ID", "NAME", "DESCRIPTION", "CONSISTENCY"]);
+    let mut rows = Rows::new(&["ID", "NAME", "DESCRIPTION", "CONSISTENCY", "PROTECTED"]);
     for namespace in namespaces {
         rows.push([
             namespace.id.to_string(),
             namespace.name.to_string(),
             if namespace.implicit { IMPLICIT } else { &*namespace.description }.to_owned(),
             namespace.consistency.as_deref().unwrap_or("default").to_owned(),
+            if namespace.protected { "yes" } else { "no" }.to_owned(),
         ]);
     }
     rows

@@ -17,4 +17,5 @@ mod migrate;
 mod password_reset;
 mod redis_cluster;
 mod replication;
+mod review;
 mod tls;

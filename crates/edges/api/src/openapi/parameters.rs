@@ -22,6 +22,7 @@ const fn path(
 }
 
 const PATH: &[PathParameter] = &[
+    path("change-requests", "id", "Number of the change request", "1"),
     path("configs", "data_id", "Data id of the config", "app"),
     path("gray", "version", "Name of the gray version: `beta` or `tag_…`", "beta"),
     path("instances", "instance", "Address of the instance: `ip:port`", "10.0.0.1:8080"),
@@ -129,6 +130,14 @@ const QUERY: &[QueryParameter] = &[
         "result",
         "Only records with this result: `ok`, `unchanged`, `begun`, `failed`, `denied` or `unknown`",
     ),
+    text(
+        "request",
+        "Submit the change for review, with this note, instead of applying it. Only for protected namespaces",
+    ),
+    text("bypass", "An administrator's reason to change a protected namespace without a review"),
+    text("reason", "Reason for the audit log. Required for a protected namespace"),
+    text("in_namespace", "Only entries of this namespace. The default is all namespaces"),
+    flag("pending", "`true` for only pending requests, `false` for only closed ones"),
     text("role", "Name of a role"),
     text("user", "Name of a user"),
     text("resource", "Pattern `NAMESPACE:GROUP:TYPE/NAME`, in which `*` matches any text"),

@@ -3,6 +3,7 @@
 use crate::{
     operation::{ARCHIVE, BINARY, EVENTS, HttpRequest, Plan},
     problem::Problem,
+    review::ReviewOptions,
 };
 use http::Method;
 #[cfg(test)]
@@ -22,12 +23,13 @@ pub(crate) struct Route {
     /// Path pattern. `{}` matches one segment of any text.
     pub(crate) path: &'static str,
     /// Parses the request into a plan.
-    pub(crate) parse: fn(&mut HttpRequest) -> Result<Plan, Problem>,
+    parse: fn(&mut HttpRequest) -> Result<Plan, Problem>,
     /// Whether the route is served before the node is ready.
     pub(crate) probe: bool,
     pub(crate) token: TokenRule,
     /// See [`Route::side_effect`].
     pub(crate) has_side_effect: bool,
+    pub(crate) review: ReviewOptions,
     pub(crate) description: Description,
 }
 
@@ -110,6 +112,7 @@ pub(super) const fn route(
         probe: false,
         token: TokenRule::Required,
         has_side_effect: false,
+        review: ReviewOptions::None,
         description,
     }
 }
@@ -130,6 +133,24 @@ impl Route {
         self.method == Method::GET
             && self.token == TokenRule::Required
             && self.description.response.is_some()
+    }
+
+    /// Parses a request for this route.
+    pub(crate) fn plan(&self, request: &mut HttpRequest) -> Result<Plan, Problem> {
+        let plan = (self.parse)(request)?;
+        Ok(Plan { review: self.review.take(&mut request.params)?, ..plan })
+    }
+
+    /// Marks a write of configs that can become a change request. Its operation must send all changes in one request.
+    pub(super) const fn reviewable(mut self) -> Self {
+        self.review = ReviewOptions::RequestOrBypass;
+        self
+    }
+
+    /// Marks a write of configs that no change request can contain.
+    pub(super) const fn bypassable(mut self) -> Self {
+        self.review = ReviewOptions::Bypass;
+        self
     }
 
     pub(super) const fn token(mut self, rule: TokenRule) -> Self {

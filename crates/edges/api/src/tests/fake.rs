@@ -64,6 +64,7 @@ impl Fake {
             config_consistency: BTreeMap::new(),
             origins: BTreeMap::new(),
             ended_sessions: BTreeMap::new(),
+            review: access::ReviewTables::default(),
         };
         Self {
             state: NodePhase::Ready,

@@ -148,6 +148,9 @@ fn respond(mut conversation: Conversation, mut input: Input) -> http::Response<B
             Request::Host(HostRequest::Identity(request, _)) => {
                 super::fake_provider::answer(&request)
             }
+            Request::Config(config::Request::Review(request)) => {
+                super::fake_review::answer(&conversation.views.access, request)
+            }
             request => conversation.answer(success(&request)),
         };
         input = SessionEvent::Reply { id, reply }.into();
@@ -227,7 +230,9 @@ fn check_response(
     place: &str,
 ) {
     let (status, body) = (response.status().as_u16(), String::from_utf8_lossy(response.body()));
-    assert!([200, 401, 403].contains(&status), "{place}: {status} {body}");
+    // A change request does not exist for those who may not read it.
+    let is_hidden = status == 404 && place.contains("/change-requests/");
+    assert!(is_hidden || [200, 401, 403].contains(&status), "{place}: {status} {body}");
     let json = &operation["responses"]["200"]["content"]["application/json"];
     // Skips archives, which are not JSON, and streams, whose body is still empty.
     if status == 200 && !body.is_empty() && !json.is_null() {

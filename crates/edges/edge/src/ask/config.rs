@@ -4,9 +4,9 @@ use super::{Failure, unavailable, wrong_reply};
 use crate::Request::Config as wrap;
 use base::Revision;
 use config::{
-    Audience, Author, Change, ConfigKey, Conflict, Content, Details, DetailsPatch, GrayName,
-    GrayPatch, HistoryRow, KeyListener, Outcome, PastVersion, Patch, Reply, Request, Rollout,
-    RolloutPlan, RolloutRefusal, RolloutRequest,
+    Audience, Author, Change, ChangeRequest, ConfigKey, Conflict, Content, Details, DetailsPatch,
+    GrayName, GrayPatch, HistoryRow, KeyListener, Outcome, PastVersion, Patch, Reply, Request,
+    ReviewRequest, Rollout, RolloutPlan, RolloutRefusal, RolloutRequest,
 };
 use std::sync::Arc;
 
@@ -71,9 +71,21 @@ requests! {
     /// The answer is the number of dropped versions.
     Purge { key: ConfigKey } -> usize { Reply::Outcome(Outcome::Purged { versions }) => versions }
     SetRetention { patch: config::RetentionPatch } -> Published { Reply::Outcome(outcome) => published(outcome) }
+    Decide { id: u64, verdict: config::Verdict, comment: Arc<str>, author: Author }
+        [Request::Review(ReviewRequest::Decide { id, verdict, comment, author })] -> Result<Arc<ChangeRequest>, NotPublished>
+        { Reply::Outcome(outcome) => decided(outcome) }
+    ReadChangeRequests { id: Option<u64> } [Request::Review(ReviewRequest::Read { id })] -> Vec<Arc<ChangeRequest>>
+        { Reply::ChangeRequests(requests) => requests }
     Watch { pattern: config::Pattern } -> () { Reply::Watching => () }
     Unwatch { pattern: config::Pattern } -> () { Reply::Watching => () }
     ListenersAt { address: Arc<str> } -> Vec<(ConfigKey, Arc<str>)> { Reply::ListenersAt(md5s) => Vec::from_iter(md5s) }
+}
+
+fn decided(outcome: Outcome) -> Result<Arc<ChangeRequest>, NotPublished> {
+    match outcome {
+        Outcome::ChangeRequest(request) => Ok(request),
+        other => wrong_reply(&published(other)?),
+    }
 }
 
 fn published(outcome: Outcome) -> Published {
@@ -86,7 +98,10 @@ fn published(outcome: Outcome) -> Published {
         Outcome::QuotaExceeded { bytes_max } => NotPublished::QuotaExceeded { bytes_max },
         Outcome::TooManyVersions { limit } => NotPublished::TooManyVersions { limit },
         Outcome::RolloutRefused(why) => NotPublished::RolloutRefused(why),
-        Outcome::Removed { .. } | Outcome::Purged { .. } => wrong_reply(&outcome),
+        Outcome::Removed { .. }
+        | Outcome::Purged { .. }
+        | Outcome::ChangeRequest(_)
+        | Outcome::ReviewRefused(_) => wrong_reply(&outcome),
     })
 }
 
@@ -96,6 +111,7 @@ fn read<T>(reply: crate::Reply, answer: fn(Reply) -> T) -> Result<T, Failure> {
     let crate::Reply::Config(reply) = reply else { return Err(unavailable(reply)) };
     match reply {
         Reply::Refused(why) => Err(Failure::Config(why)),
+        Reply::Outcome(Outcome::ReviewRefused(why)) => Err(Failure::Config(why.into())),
         reply => Ok(answer(reply)),
     }
 }

@@ -1,6 +1,6 @@
 //! Audit events for users, roles, permissions and namespaces.
 
-use access::{Change, Permission, Request};
+use access::{Change, Permission, Protection, Request};
 use audit::{Category, Event};
 
 pub(super) fn of_access(request: &Request, actor: &str) -> Option<Event> {
@@ -36,7 +36,9 @@ fn of_change(change: &Change, actor: &str) -> Event {
         C::SyncExternalUser(user) => Event::new(Category::Login, "user.sync", &user.name)
             .with(audit::list(user.roles.iter()))
             .with_identity(user.provider.label(), &user.subject),
-        C::CreateApiToken { name, role, .. } => event("token.create", name).with(role),
+        C::CreateApiToken { name, role, .. } | C::CreateApiTokenBy { name, role, .. } => {
+            event("token.create", name).with(role)
+        }
         C::RevokeApiToken { name } => event("token.revoke", name),
         C::RotateTokenKey { grace_ms, .. } => {
             event("token_key.rotate", "cluster").with(format_args!("grace={}s", grace_ms / 1000))
@@ -56,5 +58,14 @@ fn of_change(change: &Change, actor: &str) -> Event {
         }
         C::SetConfigConsistency { id, .. } => event("namespace.set_consistency", id),
         C::RemoveNamespace { id } => event("namespace.remove", id),
+        C::SetProtection { id, protection } => match protection {
+            Protection::Protect => event("namespace.protect", id),
+            Protection::Unprotect { reason } => {
+                event("namespace.unprotect", id).with(format_args!("reason={reason:?}"))
+            }
+            Protection::RemoveNamespace { reason } => {
+                event("namespace.remove", id).with(format_args!("reason={reason:?}"))
+            }
+        },
     }
 }

@@ -29,6 +29,7 @@ pub(super) fn of_configs(request: &config::Request) -> Option<Event> {
         R::PromoteGray { key, name, .. } => event("config.gray.promote", key).with(name),
         R::Rollout(RolloutRequest::Start { key, .. }) => event("config.rollout.start", key),
         R::Rollout(RolloutRequest::Stop { key, .. }) => event("config.rollout.stop", key),
+        R::Review(request) => super::review::of_review(request)?,
         R::RecordPast { versions } => {
             let keys = list(versions.iter().map(|version| &version.key));
             Event::new(Category::Config, "config.history.import", keys)

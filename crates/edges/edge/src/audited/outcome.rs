@@ -38,11 +38,15 @@ impl Reply {
 fn of_configs(outcome: &config::Outcome) -> Outcome {
     use config::Outcome as O;
     match outcome {
-        O::Published(_) | O::Removed { existed: true } | O::Purged { .. } => Outcome::Ok,
+        O::Published(_) | O::Removed { existed: true } | O::Purged { .. } | O::ChangeRequest(_) => {
+            Outcome::Ok
+        }
+        O::ReviewRefused(why) if why.is_denial() => Outcome::Denied,
         O::Unchanged | O::Removed { existed: false } => Outcome::Unchanged,
         O::Missing
         | O::Conflicts(_)
         | O::KeyMissing(_)
+        | O::ReviewRefused(_)
         | O::QuotaExceeded { .. }
         | O::TooManyVersions { .. }
         | O::RolloutRefused(_) => Outcome::Failed,
@@ -58,6 +62,7 @@ fn of_access(outcome: &access::Outcome) -> Outcome {
         | O::Unknown(_)
         | O::LastAdministrator
         | O::NotLocal
+        | O::Protected
         | O::Conflict
         | O::Full { .. } => Outcome::Failed,
     }

@@ -28,6 +28,9 @@ pub(super) fn apply(change: Change, then: impl Then<Nacos, Applied>) -> Next {
             "the last administrator cannot be removed: make another one first",
         )),
         Outcome::NotLocal => Err(ApiError::caused("an identity provider manages this user")),
+        Outcome::Protected => Err(ApiError::caused(
+            "this is a protected namespace: remove it with `trine ns delete --reason`",
+        )),
         Outcome::Conflict => Err(ApiError::caused("another client changed the user: try again")),
         Outcome::Full { what, limit } => {
             Err(ApiError::caused(format!("there are {limit} {what} already: nothing was changed")))

@@ -172,6 +172,7 @@ pub(crate) fn config_error(refusal: &Refusal) -> ApiError {
             (StatusCode::SERVICE_UNAVAILABLE, 503)
         }
         Refusal::Unreadable(_) => (StatusCode::INTERNAL_SERVER_ERROR, 500),
+        Refusal::Review(_) => (StatusCode::FORBIDDEN, 403),
     };
     ApiError::new(ErrorFormat::Caused, status, code, refusal.to_string())
 }

@@ -34,6 +34,7 @@ mod planted_peers;
 mod preservation;
 mod regressions;
 mod replacement;
+mod review;
 mod rollouts;
 mod scenarios;
 mod seeds;

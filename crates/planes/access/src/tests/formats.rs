@@ -23,5 +23,7 @@ fn rows_keep_their_encoding() {
         samples().into_iter().map(|(id, level)| Edit::SetConfigConsistency(id, Some(level))),
     );
     edits.extend(samples().into_iter().map(|(user, origin)| Edit::SetOrigin(user, Some(origin))));
+    edits.extend(samples().into_iter().map(|id| Edit::SetProtected(id, true)));
+    edits.extend(samples().into_iter().map(|(user, by)| Edit::SetTokenCreator(user, Some(by))));
     format.check(env!("CARGO_MANIFEST_DIR"), &edits);
 }

@@ -169,7 +169,11 @@ impl Model {
                 stored.description = description.unwrap_or_else(|| stored.description.clone());
             }
             Change::SetConfigConsistency { id, consistency } => self.set_floor(id, consistency)?,
-            Change::RotateTokenKey { .. } | Change::RecordBackup | Change::EndSession { .. } => {
+            Change::RotateTokenKey { .. }
+            | Change::RecordBackup
+            | Change::EndSession { .. }
+            | Change::SetProtection { .. }
+            | Change::CreateApiTokenBy { .. } => {
                 unreachable!("not generated")
             }
             Change::RemoveNamespace { id } => {

@@ -2,6 +2,7 @@
 
 use crate::{
     Entry, Gray, HistoryRow, Retention, Rollout,
+    review::rows::RequestRow,
     rows::{self, ContentRow, Stored},
 };
 use base::Row;
@@ -97,4 +98,15 @@ fn rows_of_contents_and_retention_keep_their_encoding() {
         decode: |bytes| read(bytes, rows::read_retention),
     };
     retention.check(directory, &samples());
+}
+
+#[test]
+fn rows_of_change_requests_keep_their_encoding() {
+    let format: Format<RequestRow> = Format {
+        name: "change-requests",
+        version_at: 0,
+        encode: |row| encode_row(row.encode()),
+        decode: |bytes| read(bytes, |key, value| RequestRow::decode(rows::REQUESTS, key, value)),
+    };
+    format.check(env!("CARGO_MANIFEST_DIR"), &samples());
 }

@@ -257,6 +257,7 @@ impl Model {
             }
             Command::History(_) => unreachable!("`retention.rs` tests them"),
             Command::Rollout(_) => unreachable!("`rollouts.rs` tests them"),
+            Command::Review(_) => unreachable!("`review.rs` tests them"),
             Command::RecordPast { .. } => {
                 unreachable!("a script tests it")
             }

@@ -15,21 +15,21 @@ use testkit::Tables;
 const MIB: u64 = 1 << 20;
 const DAY_MS: u64 = 86_400_000;
 
-struct Node {
-    config: Config,
-    tables: Tables,
+pub(super) struct Node {
+    pub(super) config: Config,
+    pub(super) tables: Tables,
     index: LogIndex,
     /// Size of all values that were written to the tables.
     written_bytes: usize,
 }
 
 impl Node {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         let config = Config::new(Settings::default());
         Self { config, tables: Tables::default(), index: LogIndex(0), written_bytes: 0 }
     }
 
-    fn run(&mut self, request: Request) -> Outcome {
+    pub(super) fn run(&mut self, request: Request) -> Outcome {
         let command = proposed(&mut self.config, Now { unix_ms: 7, ..Now::START }, request);
         self.apply(command)
     }
@@ -54,7 +54,7 @@ impl Node {
     }
 
     /// Returns the reason if the node halts.
-    fn restart(&mut self) -> Option<String> {
+    pub(super) fn restart(&mut self) -> Option<String> {
         self.config = Config::new(Settings::default());
         self.config.step(Now::START, Input::Restore(self.tables.rows().into()));
         self.config.step(Now::START, Input::Restored);

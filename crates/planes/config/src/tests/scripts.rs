@@ -523,6 +523,7 @@ impl Conversation {
                 format!("rollout {state:?} by {by:?}, unhealthy {:?}", rollout.unhealthy)
             }
             Reply::Checked(refusal) => format!("checked: {refusal:?}"),
+            Reply::ChangeRequests(requests) => format!("{requests:?}"),
             Reply::Watching => "watching".to_owned(),
             Reply::ListenersAt(held) => {
                 let line = |(key, md5): (&ConfigKey, &std::sync::Arc<str>)| {

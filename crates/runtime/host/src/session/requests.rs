@@ -72,6 +72,7 @@ impl RequestRouter {
         if let (Request::Naming(request), Some(login)) = (&request, &authorization) {
             self.views.http_users.record(&*self.views, request, &login.user);
         }
+        let authorization = authorization.filter(|_| self.vouches_for_user(&request));
         let mut audit = audit.map(|event| Box::new(self.auditor.identify(*event)));
         let is_answered_by_host = matches!(request, Request::Host(_) | Request::Backup);
         if let Some(event) = audit.take_if(|_| is_answered_by_host) {
@@ -80,6 +81,22 @@ impl RequestRouter {
         match request {
             Request::Host(request) => self.request_host(now, slot, id, request),
             request => self.request_node(slot, id, request, authorization, audit),
+        }
+    }
+
+    /// A node without `auth = on` lets anybody write configs, so it names no user for such a write. The config plane then
+    /// rejects the write if its namespace is protected.
+    fn vouches_for_user(&self, request: &Request) -> bool {
+        use config::Request::{Purge, RecordPast, SetRetention};
+        match request {
+            // These are for administrators, whose role must still be checked again.
+            Request::Config(Purge { .. } | SetRetention { .. }) => true,
+            Request::Config(RecordPast { versions }) if !self.views.requires_login() => {
+                let access = self.views.access();
+                !versions.iter().any(|it| access.is_protected(&it.key.namespace))
+            }
+            Request::Config(_) => self.views.requires_login(),
+            _ => true,
         }
     }
 

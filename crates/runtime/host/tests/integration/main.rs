@@ -2,6 +2,7 @@
 
 mod audit_log;
 mod expensive_entries;
+mod review;
 mod routes;
 mod scaling;
 mod server;

@@ -24,6 +24,7 @@ const COUNTED_LIMITS: &[Limit] = &[
     config::limits::CONFIG_DETAILS,
 ];
 
+#[derive(Clone)]
 pub enum Call {
     /// A request line such as `GET /v1/status`, and a form, JSON or a file.
     Http(String, Bytes),
@@ -102,7 +103,7 @@ impl Server {
 
     /// Sends a call on a new connection, which stays open.
     pub fn send(&mut self, call: Call) -> TransportId {
-        self.send_to(Login::Open, call)
+        self.send_to(Login::Open, None, call)
     }
 
     /// Executes a call at a listener with this login mode. The identity providers give `answer`.
@@ -113,13 +114,29 @@ impl Server {
         answer: &Result<IdentityReply, IdentityError>,
     ) -> Result<String, String> {
         self.host.views.enable_providers(vec![Provider::Ldap, Provider::Oidc]);
-        let connection = self.send_to(login, call);
+        let connection = self.send_to(login, None, call);
         self.settle();
         for (call, _) in self.host.identity_requests.take() {
             self.host.identity_answered(self.now, call, answer.clone());
         }
         self.settle();
         self.response(connection)
+    }
+
+    /// Switches the node to a login mode, and executes a call.
+    pub fn call_as(
+        &mut self,
+        login: Login,
+        token: Option<&str>,
+        call: Call,
+    ) -> Result<String, String> {
+        self.host.views.set_auth(login == Login::Required);
+        let connection = self.send_to(login, token, call);
+        self.settle();
+        let response = self.response(connection);
+        self.connections.pop();
+        self.host.close(self.now, connection, "the call is complete");
+        response
     }
 
     /// Lets time pass.
@@ -130,21 +147,27 @@ impl Server {
         }
     }
 
-    fn send_to(&mut self, login: Login, call: Call) -> TransportId {
+    fn send_to(&mut self, login: Login, token: Option<&str>, call: Call) -> TransportId {
         let address = ([127, 0, 0, 1], 8848).into();
         let connection = self.host.connections.open(self.now, address, address, login);
         self.connections.push(connection);
         let deliver = |arrival| self.host.deliver(self.now, connection, arrival);
         match call {
             Call::Http(line, body) => {
-                let request = http_request(&line, body);
+                let mut request = http_request(&line, body);
+                if let Some(token) = token {
+                    let value = format!("Bearer {token}").parse().expect("a token is ASCII");
+                    request.headers_mut().insert("authorization", value);
+                }
                 deliver(Arrival::Http { call: CallId(1), forwarded: None, request });
             }
             Call::Grpc(kind, body) => {
                 let setup = json!({"clientVersion": "test"}).to_string().into();
                 deliver(Arrival::StreamOpened);
                 deliver(Arrival::StreamPayload(payload("ConnectionSetupRequest", setup)));
-                let payload = payload(kind, body);
+                let mut payload = payload(kind, body);
+                let headers = &mut payload.metadata.as_mut().expect("it has a type").headers;
+                headers.extend(token.map(|token| ("accessToken".to_owned(), token.to_owned())));
                 deliver(Arrival::Unary { call: CallId(1), forwarded: None, payload });
             }
         }
@@ -258,8 +281,11 @@ impl Server {
 
 fn http_request(line: &str, body: Bytes) -> http::Request<Bytes> {
     let (method, uri) = line.split_once(' ').expect("a method and a path");
-    let is_json = body.starts_with(b"[");
-    let kind = if is_json { "application/json" } else { "application/x-www-form-urlencoded" };
+    let kind = match body.first() {
+        Some(b'[') => "application/json",
+        Some(b'-') => "multipart/form-data; boundary=xx",
+        _ => "application/x-www-form-urlencoded",
+    };
     let request = http::Request::builder().method(method).uri(uri).header("content-type", kind);
     request.header("long-pulling-timeout", "30000").body(body).expect("a request")
 }

@@ -35,7 +35,7 @@ impl Plane for Access {
             | C::RevokeApiToken { .. }
             | C::RotateTokenKey { .. }
             | C::RecordBackup => 3,
-            C::EndSession { .. } => 4,
+            C::EndSession { .. } | C::SetProtection { .. } | C::CreateApiTokenBy { .. } => 4,
         }
     }
 

@@ -35,6 +35,7 @@ pub(crate) const COUNTED_LIMITS: &[Limit] = &[
     nacos::limits::UDP_SUBSCRIBERS,
     config::limits::CONFIG_CONTENT,
     config::limits::CONFIG_QUOTA,
+    config::limits::CHANGE_REQUESTS,
     config::limits::CONFIG_DETAILS,
     naming::limits::INSTANCE_METADATA,
     config::limits::LISTENERS,

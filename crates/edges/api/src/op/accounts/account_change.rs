@@ -82,6 +82,15 @@ pub(crate) fn respond(outcome: &Outcome) -> Next {
                 "make another user an administrator first: `trine role grant ROLE_ADMIN USER`",
             ));
         }
+        Outcome::Protected => {
+            return Err(Problem::new(
+                403,
+                "protected",
+                "the namespace was not removed",
+                "it is a protected namespace",
+                "give a reason with `--reason` (`reason=`)",
+            ));
+        }
         Outcome::NotLocal => {
             return Err(Problem::conflict(
                 "nothing was changed",

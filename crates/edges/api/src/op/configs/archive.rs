@@ -54,11 +54,18 @@ pub(crate) fn import(request: &mut HttpRequest) -> Result<Plan, Problem> {
     };
     let right = Right::To(Action::Write, config_scope(&namespace, None));
     let body = request.body.clone();
-    Ok(Plan::new(right, move |cx| unpack(cx, namespace, policy, body))
+    let is_request = request.params.has("request");
+    Ok(Plan::new(right, move |cx| unpack(cx, namespace, policy, body, is_request))
         .with_consistency(Demand::Prefer(Consistency::Linearizable)))
 }
 
-fn unpack(cx: &Context<'_>, namespace: Arc<str>, policy: TransferPolicy, archive: Bytes) -> Next {
+fn unpack(
+    cx: &Context<'_>,
+    namespace: Arc<str>,
+    policy: TransferPolicy,
+    archive: Bytes,
+    is_request: bool,
+) -> Next {
     if *namespace != *PUBLIC_NAMESPACE && !cx.views.listed_namespaces().contains_key(&namespace) {
         return Err(no_namespace(&namespace));
     }
@@ -70,7 +77,24 @@ fn unpack(cx: &Context<'_>, namespace: Arc<str>, policy: TransferPolicy, archive
             return Err(invalid_archive("it has no files GROUP/DATA_ID".to_owned()));
         }
         let transfer = ConfigTransfer::new(policy, cx.author(), items, Some(archive));
+        if is_request {
+            return submit(cx, transfer, unrecognized);
+        }
         transfer.run::<Api>(cx, |_, transfer| report(&transfer, unrecognized))
+    })
+}
+
+/// Sends the whole import as one write, which the session turns into a change request.
+fn submit(cx: &Context<'_>, transfer: ConfigTransfer, unrecognized: Vec<Unrecognized>) -> Next {
+    let patches = transfer.to_patches(|key| cx.views.config(key).is_some()).map_err(|it| {
+        let next = "correct the archive, or choose another policy for existing configs";
+        Problem::conflict("nothing was imported", format!("{}: {}", it.key, it.reason), next)
+    })?;
+    let keys: Vec<_> = patches.iter().map(|patch| patch.key.clone()).collect();
+    Step::ask(ask::config::PatchMany { patches, author: cx.author() }, move |_, published| {
+        published.map_err(|reason| super::put::refusal(&keys, reason))?;
+        // No config differs, so no request was needed.
+        report(&transfer, unrecognized)
     })
 }
 

@@ -1,14 +1,14 @@
 //! DELETE /v1/namespaces/{id}: removes a namespace, but not its services and configs. If it has any, this needs
-//! `force=true`, and lists show the namespace as implicit until it is empty.
+//! `force=true`, and lists show the namespace as implicit until it is empty. A protected namespace needs a `reason`.
 
-use super::put;
+use super::{protection, put};
 use crate::{
     names,
-    op::no_namespace,
+    op::{accounts::account_change, no_namespace},
     operation::{Context, HttpRequest, Next, Plan, Step, written},
     problem::Problem,
 };
-use access::{Action, Change, Outcome, Resource};
+use access::{Action, Change, Outcome, Protection, Resource};
 use base::{Consistency, Demand};
 use edge::{Right, ask};
 use std::sync::Arc;
@@ -17,13 +17,14 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let id = names::namespace(request.segment(0))?;
     put::refuse_public(&id)?;
     let force = request.params.take_as("force", "`true` or `false`")?.unwrap_or(false);
+    let reason = request.params.take("reason").map(Arc::from);
     let right = Right::To(Action::Write, Resource::Namespaces);
     // The views tell whether the namespace has content, so they must be current.
-    Ok(Plan::new(right, move |cx| remove(cx, id, force))
+    Ok(Plan::new(right, move |cx| remove(cx, id, force, reason))
         .with_consistency(Demand::Prefer(Consistency::Linearizable)))
 }
 
-fn remove(cx: &Context<'_>, id: Arc<str>, force: bool) -> Next {
+fn remove(cx: &Context<'_>, id: Arc<str>, force: bool, reason: Option<Arc<str>>) -> Next {
     if !force && cx.views.occupied_namespaces().contains(&id) {
         let configs = cx.views.config_count(&id);
         let services = cx.views.services(Some(&id), &|_| true, 0, 0).count;
@@ -37,9 +38,12 @@ fn remove(cx: &Context<'_>, id: Arc<str>, force: bool) -> Next {
             ),
         ));
     }
+    if let Some(reason) = reason {
+        return protection::set(cx, id, Protection::RemoveNamespace { reason });
+    }
     let change = Change::RemoveNamespace { id: Arc::clone(&id) };
     Step::ask(ask::access::Change { change }, move |cx, outcome| match outcome {
-        Outcome::Changed => written(true),
+        Outcome::Changed | Outcome::Protected => account_change::respond(&outcome),
         _ if cx.views.occupied_namespaces().contains(&id) => written(false),
         _ => Err(no_namespace(&id)),
     })

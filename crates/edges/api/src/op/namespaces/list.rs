@@ -34,11 +34,15 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
 pub(crate) fn all(views: &dyn Views) -> Vec<Namespace> {
     let others = views.listed_namespaces().into_iter().map(|(id, known)| describe(id, known));
     let access = views.access();
-    let with_consistency = |namespace: Namespace| {
+    let with_settings = |namespace: Namespace| {
         let setting = access.config_consistency.get(&namespace.id);
-        Namespace { consistency: setting.map(|it| it.demand().to_string()), ..namespace }
+        Namespace {
+            consistency: setting.map(|it| it.demand().to_string()),
+            protected: access.is_protected(&namespace.id),
+            ..namespace
+        }
     };
-    std::iter::once(public()).chain(others).map(with_consistency).collect()
+    std::iter::once(public()).chain(others).map(with_settings).collect()
 }
 
 /// The default namespace, which always exists.
@@ -48,6 +52,7 @@ fn public() -> Namespace {
         name: PUBLIC_NAMESPACE.into(),
         description: "the default namespace".into(),
         implicit: false,
+        protected: false,
         consistency: None,
     }
 }
@@ -56,5 +61,5 @@ fn describe(id: Arc<str>, known: Option<access::Namespace>) -> Namespace {
     let implicit = known.is_none();
     let (name, description) =
         known.map_or_else(|| (id.clone(), Arc::default()), |it| (it.name, it.description));
-    Namespace { id, name, description, implicit, consistency: None }
+    Namespace { id, name, description, implicit, protected: false, consistency: None }
 }

@@ -43,6 +43,7 @@ impl TestViews {
                 config_consistency: BTreeMap::new(),
                 origins: BTreeMap::new(),
                 ended_sessions: BTreeMap::new(),
+                review: access::ReviewTables::default(),
             },
             switches: ::naming::Switches::default(),
             cluster: None,

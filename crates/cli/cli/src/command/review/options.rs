@@ -1,0 +1,60 @@
+//! `--request` and `--bypass`, for all commands that write configs.
+
+use crate::{
+    client::{Call, Client},
+    output,
+    problem::Failure,
+};
+use api_types::ChangeRequestSummary;
+use serde::{Deserialize, de::DeserializeOwned};
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct ReviewOptions {
+    /// In a protected namespace, submit the change for review with this note
+    #[arg(long, value_name = "NOTE", conflicts_with = "bypass")]
+    request: Option<String>,
+    #[command(flatten)]
+    bypass: BypassOption,
+}
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct BypassOption {
+    /// As an administrator, change a protected namespace without a review; the audit log records the reason
+    #[arg(long, value_name = "REASON")]
+    bypass: Option<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum Response<T> {
+    Requested(Box<ChangeRequestSummary>),
+    Written(T),
+}
+
+impl ReviewOptions {
+    /// Sends a write. If it becomes a change request, prints that and returns `None`.
+    pub(crate) async fn send<T: DeserializeOwned>(
+        &self,
+        client: &Client,
+        call: Call,
+    ) -> Result<Option<T>, Failure> {
+        let call = self.bypass.add_to(call).with("request", self.request.as_ref());
+        match client.call(call).await? {
+            Response::Written(result) => Ok(Some(result)),
+            Response::Requested(request) => {
+                let id = request.id;
+                output::result(
+                    &request,
+                    &format!("change request {id} waits for a review: `trine review show {id}`"),
+                );
+                Ok(None)
+            }
+        }
+    }
+}
+
+impl BypassOption {
+    pub(crate) fn add_to(&self, call: Call) -> Call {
+        call.with("bypass", self.bypass.as_ref())
+    }
+}

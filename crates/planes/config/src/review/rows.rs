@@ -1,0 +1,74 @@
+//! Encoding of change requests as rows of the state tables.
+
+use super::{ChangeRequest, Versions};
+use crate::rows::{REQUEST_VERSIONS, REQUESTS, decoded, deferred, encoded, unreadable};
+use base::{Deferred, Row};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Side {
+    Before,
+    After,
+}
+
+/// The value of a row.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) enum RequestRow {
+    Request(Arc<ChangeRequest>),
+    Versions { id: u64, side: Side, versions: Versions },
+}
+
+impl RequestRow {
+    pub(crate) fn encode(&self) -> Row {
+        Row { value: Some(encoded(self)), ..self.place() }
+    }
+
+    pub(crate) fn decode(table: u8, key: &[u8], value: &[u8]) -> Result<Self, String> {
+        let row: Self = decoded(value).map_err(|why| unreadable(table, key, &why))?;
+        if row.place().key != key {
+            return Err(unreadable(table, key, "its value belongs to another row"));
+        }
+        match &row {
+            Self::Request(request) if request.changes.is_empty() => Err(incomplete(request.id)),
+            Self::Request(_) | Self::Versions { .. } => Ok(row),
+        }
+    }
+
+    /// The row without its value.
+    fn place(&self) -> Row {
+        match self {
+            Self::Request(request) => place_of_request(request.id),
+            Self::Versions { id, side, .. } => place_of_versions(*id, *side),
+        }
+    }
+}
+
+pub(super) fn request(request: &Arc<ChangeRequest>) -> Deferred<Row> {
+    deferred(&RequestRow::Request(Arc::clone(request)), RequestRow::encode)
+}
+
+pub(super) fn versions(id: u64, side: Side, versions: &Versions) -> Deferred<Row> {
+    deferred(&RequestRow::Versions { id, side, versions: Arc::clone(versions) }, RequestRow::encode)
+}
+
+pub(super) fn no_request(id: u64) -> Deferred<Row> {
+    place_of_request(id).into()
+}
+
+pub(super) fn no_versions(id: u64) -> [Deferred<Row>; 2] {
+    [Side::Before, Side::After].map(|side| place_of_versions(id, side).into())
+}
+
+pub(super) fn incomplete(id: u64) -> String {
+    unreadable(REQUESTS, &id.to_be_bytes(), "a part of the change request is missing")
+}
+
+fn place_of_request(id: u64) -> Row {
+    Row { table: REQUESTS, key: id.to_be_bytes().into(), value: None }
+}
+
+fn place_of_versions(id: u64, side: Side) -> Row {
+    let key = id.to_be_bytes().into_iter().chain([side as u8]).collect();
+    Row { table: REQUEST_VERSIONS, key, value: None }
+}

@@ -1,0 +1,95 @@
+//! Storage and limits of change requests. The tests of `host` cover the rules, with real users and routes.
+
+use super::{retention::Node, scripts::key};
+use crate::{
+    Author, CHANGE_REQUESTS_MAX, CONTENT_BYTES_MAX, ConfigKey, Content, DetailsPatch, Outcome,
+    PENDING_REQUESTS_MAX, Person, Request, ReviewRefusal, ReviewRequest, Verdict,
+};
+
+impl Node {
+    fn submit(&mut self, key: ConfigKey, content: Content) -> Result<u64, ReviewRefusal> {
+        let details = DetailsPatch::default();
+        let write = Box::new(Request::Publish {
+            key,
+            content,
+            cas_md5: None,
+            details,
+            author: Author::default(),
+        });
+        let person = Person { name: "ann".into(), id: "ann".into() };
+        match self.run(Request::Review(ReviewRequest::Submit { write, note: "why".into(), person }))
+        {
+            Outcome::ChangeRequest(request) => Ok(request.id),
+            Outcome::ReviewRefused(why) => Err(why),
+            other => panic!("{other:?}"),
+        }
+    }
+
+    fn decide(&mut self, id: u64, verdict: Verdict) {
+        let request =
+            ReviewRequest::Decide { id, verdict, comment: "".into(), author: Author::default() };
+        assert!(matches!(self.run(Request::Review(request)), Outcome::ChangeRequest(_)));
+    }
+
+    fn assert_restart_keeps_requests(&mut self) {
+        let before: Vec<_> = self.config.change_requests.iter().cloned().collect();
+        assert_eq!(self.restart(), None);
+        assert!(self.config.change_requests.iter().eq(&before));
+    }
+
+    fn stores(&self, text: &str) -> bool {
+        let mut values = self.tables.rows().into_iter().filter_map(|row| row.value);
+        values.any(|value| String::from_utf8_lossy(&value).contains(text))
+    }
+}
+
+fn key_in(namespace: usize) -> ConfigKey {
+    ConfigKey { namespace: namespace.to_string().into(), ..key("app") }
+}
+
+#[test]
+fn purge_removes_a_secret_from_requests_in_every_state() {
+    let mut node = Node::new();
+    for (content, verdict) in
+        [("secret 1", Verdict::Approve), ("secret 2", Verdict::Reject), ("clean", Verdict::Approve)]
+    {
+        let id = node.submit(key("app"), content.into()).expect("there is room");
+        node.assert_restart_keeps_requests();
+        node.decide(id, verdict);
+    }
+    node.submit(key("app"), "secret 3".into()).expect("there is room");
+    node.submit(key("other"), "unrelated".into()).expect("there is room");
+    assert!(node.stores("secret 2"));
+    node.run(Request::Purge { key: key("app") });
+    assert!(!node.stores("secret"));
+    assert!(node.stores("unrelated"));
+    node.assert_restart_keeps_requests();
+}
+
+#[test]
+fn only_closed_requests_make_room_for_new_ones() {
+    let mut node = Node::new();
+    for number in 0..CHANGE_REQUESTS_MAX {
+        node.submit(key_in(number / PENDING_REQUESTS_MAX), "x".into()).expect("there is room");
+    }
+    assert!(matches!(
+        node.submit(key_in(0), "x".into()),
+        Err(ReviewRefusal::Full { scope: "namespace", .. })
+    ));
+    assert!(matches!(
+        node.submit(key_in(99), "x".into()),
+        Err(ReviewRefusal::Full { scope: "cluster", .. })
+    ));
+    node.decide(1000, Verdict::Withdraw);
+    assert_eq!(node.submit(key_in(99), "x".into()), Ok(1001));
+    assert_eq!(node.config.change_requests.iter().count(), CHANGE_REQUESTS_MAX);
+    node.assert_restart_keeps_requests();
+}
+
+#[test]
+fn large_requests_fill_only_their_namespace() {
+    let mut node = Node::new();
+    let content = Content::from(&*"x".repeat(CONTENT_BYTES_MAX));
+    let accepted = [0, 0, 0, 0, 1].map(|it| node.submit(key_in(it), content.clone()).is_ok());
+    assert_eq!(accepted, [true, true, true, false, true]);
+}

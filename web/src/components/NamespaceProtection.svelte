@@ -1,0 +1,23 @@
+<!-- Protects a namespace, or ends its protection. -->
+<script lang="ts">
+  import { path, send } from '../api/client'
+  import type { Namespace } from '../api/types'
+  import { t } from '../lib/review_text'
+  import Dialog from './Dialog.svelte'
+
+  let { namespace, close }: { namespace: Namespace; close: () => void } = $props()
+
+  let reason = $state('')
+  const route = $derived(path`v1/namespaces/${namespace.id}/protection`)
+</script>
+
+{#if namespace.protected}
+  <Dialog title={t('review.unprotect_title', { namespace: namespace.id })} action={t('review.unprotect')} isDangerous submit={() => send('DELETE', route, { query: { reason } })} {close}>
+    <p>{t('review.unprotect_why')}</p>
+    <label>{t('review.reason')}<input bind:value={reason} required maxlength="512"></label>
+  </Dialog>
+{:else}
+  <Dialog title={t('review.protect_title', { namespace: namespace.id })} action={t('review.protect')} submit={() => send('PUT', route)} {close}>
+    <p>{t('review.protect_why')}</p>
+  </Dialog>
+{/if}

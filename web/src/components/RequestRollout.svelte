@@ -1,0 +1,32 @@
+<!-- In a protected namespace, a rollout takes the place of a gray version. -->
+<script lang="ts">
+  import type { DraftState } from '../lib/draft.svelte'
+  import { sendChange } from '../lib/review'
+  import { t } from '../lib/review_text'
+  import Dialog from './Dialog.svelte'
+
+  interface Props {
+    route: string
+    query: { namespace: string; group: string }
+    draft: DraftState
+    done: () => void
+    close: () => void
+  }
+  let { route, query, draft, done, close }: Props = $props()
+
+  let steps = $state('10, 50, 100')
+  let minutes = $state(5)
+  let service = $state('')
+
+  async function submit() {
+    const body = { content: draft.text, steps: steps.match(/\d+/g)?.map(Number) ?? [], interval_ms: minutes * 60_000, guard: service ? { service } : undefined }
+    const headers = { 'if-match': `"${draft.base.md5}"` }
+    if (await sendChange(query.namespace, 'POST', `${route}/rollout`, { query, body, headers, requested: done })) done()
+  }
+</script>
+
+<Dialog title={t('review.rollout_request')} action={t('review.continue')} {submit} {close}>
+  <label>{t('review.steps')}<input bind:value={steps} required pattern="(\d+, *)*100"></label>
+  <label>{t('review.minutes')}<input type="number" bind:value={minutes} required min="1"></label>
+  <label>{t('review.guard')}<input bind:value={service} spellcheck="false" placeholder="GROUP@@orders"></label>
+</Dialog>

@@ -1,0 +1,84 @@
+<script lang="ts">
+  import { get, path, send } from '../api/client'
+  import { ALWAYS, Loader } from '../api/load.svelte'
+  import type { ChangeRequest } from '../api/types'
+  import Dialog from '../components/Dialog.svelte'
+  import Page from '../components/Page.svelte'
+  import ProblemView from '../components/ProblemView.svelte'
+  import RequestedChange from '../components/RequestedChange.svelte'
+  import Skeleton from '../components/Skeleton.svelte'
+  import { clock } from '../lib/clock.svelte'
+  import { curl, showCommand, trine } from '../lib/command.svelte'
+  import { ago, span } from '../lib/format'
+  import { t } from '../lib/review_text'
+  import { link, router } from '../lib/router.svelte'
+  import { t as commonText } from '../lib/text'
+
+  const INTERVAL_MS = 10_000
+
+  const [id = ''] = router.route.parts
+  const route = path`v1/change-requests/${id}`
+  const loader = new Loader((signal) => get<ChangeRequest>(route, {}, signal), INTERVAL_MS, ALWAYS)
+  const request = $derived(loader.data)
+
+  let verdict = $state<'approve' | 'reject' | 'withdraw'>()
+  let comment = $state('')
+
+  const decide = () => send('POST', `${route}/${verdict}`, { body: { comment } }).finally(loader.reload)
+
+  showCommand(() => ({ cli: trine('review show', [id]), curl: curl(route) }))
+</script>
+
+<Page title={t('review.title', { id })} up={{ href: link('reviews'), text: commonText('nav.reviews') }}>
+  {#if loader.problem}<ProblemView problem={loader.problem} retry={loader.reload} />
+  {:else if request}
+    {const { decision, rollout } = $derived(request)}
+    <div class="tools">
+      <h2>{request.note}</h2>
+      <span class="grow"></span>
+      <div class="acts">
+        {#if request.may_review}
+          <button class="button strong" disabled={request.outdated} onclick={() => (verdict = 'approve')}>{t('review.approve')}</button>
+          <button class="button" onclick={() => (verdict = 'reject')}>{t('review.reject')}</button>
+        {/if}
+        {#if request.may_withdraw}<button class="button" onclick={() => (verdict = 'withdraw')}>{t('review.withdraw')}</button>{/if}
+      </div>
+    </div>
+    <dl class="facts">
+      <div>
+        <dt>{t('review.state')}</dt>
+        <dd><b>{t(`review.${request.state}`)}</b> {#if decision}· {decision.user} <span class="quiet" title={decision.at}>{ago(decision.at, clock.now)}</span>{/if}</dd>
+      </div>
+      {#if decision?.comment}<div><dt>{t('review.comment')}</dt><dd>{decision.comment}</dd></div>{/if}
+      <div><dt>{commonText('frame.namespace')}</dt><dd class="mono">{request.namespace}</dd></div>
+      <div>
+        <dt>{t('review.author')}</dt>
+        <dd>{request.author} {#if request.token}({request.token}){/if} <span class="quiet" title={request.created_at}>{ago(request.created_at, clock.now)}</span></dd>
+      </div>
+      {#if rollout}
+        <div>
+          <dt>{t('review.rollout')}</dt>
+          <dd>
+            {t('review.rollout_plan', { steps: rollout.steps.map((step) => `${step}%`).join(' → '), interval: span(rollout.interval_ms) })}
+            {#if rollout.guard}{t('review.rollout_guard', { n: rollout.guard.max_unhealthy, service: rollout.guard.service })}{/if}
+          </dd>
+        </div>
+      {/if}
+    </dl>
+    {#if request.outdated}<p class="notice">{t('review.outdated_why')}</p>
+    {:else if request.state === 'pending' && !request.may_review}<p class="lead">{t(request.may_withdraw ? 'review.waits' : 'review.not_reviewer')}</p>{/if}
+    {#each request.changes as change}<RequestedChange {request} {change} />
+    {:else}<p class="lead">{t('review.purged_why')} {request.configs.join(', ')}</p>{/each}
+  {:else}<Skeleton />{/if}
+</Page>
+
+{#if verdict && request}
+  <Dialog title={t(`review.${verdict}_title`, { id, namespace: request.namespace })} action={t(`review.${verdict}`)} submit={decide} close={() => (verdict = undefined)}>
+    {#if verdict === 'approve'}<p>{t(request.rollout ? 'review.approve_rollout' : 'review.approve_why')}</p>{/if}
+    <label>{t('review.comment')}<input bind:value={comment} maxlength="512"></label>
+  </Dialog>
+{/if}
+
+<style>
+  h2 { overflow-wrap: anywhere; }
+</style>

@@ -1,0 +1,144 @@
+// Protected namespaces and change requests, as administrator, author and reviewer.
+
+import { join } from 'node:path'
+import type { Browser } from 'playwright-core'
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { launch, logIn, openPlace, openTab, type Tab } from './browser'
+import { Cluster, PASSWORD } from './cluster'
+
+const CONFIG = '/config/DEFAULT_GROUP/app.yaml?namespace=prod'
+
+let cluster: Cluster
+let browser: Browser
+let admin: Tab
+let ann: Tab
+let bob: Tab
+
+const button = ({ page }: Tab, name: string) => page.getByRole('button', { name, exact: true }).last()
+const content = async () => (await cluster.call('GET', 'v1/configs/app.yaml?namespace=prod')).content
+const picture = ({ page }: Tab, name: string) => process.env.PICTURES && page.screenshot({ path: join(process.env.PICTURES, `review-${name}.png`) })
+
+async function open(user: string) {
+  const tab = await openTab(browser, cluster.url)
+  await logIn(tab, user)
+  return tab
+}
+
+async function edit(tab: Tab, text: string) {
+  await openPlace(tab, [CONFIG])
+  await tab.page.getByRole('textbox', { name: 'app.yaml' }).fill(text)
+}
+
+/** Completes the dialog that a write has opened. */
+async function submit(note: string) {
+  await ann.page.getByLabel('Note for the reviewer').fill(note)
+  await picture(ann, 'submit')
+  await button(ann, 'Submit request').click()
+  await ann.page.getByText('Another person must approve').waitFor()
+}
+
+async function openRequest(tab: Tab, note: string) {
+  await openPlace(tab, ['/reviews'])
+  await picture(tab, 'list')
+  await tab.page.getByRole('link', { name: note }).click()
+  await tab.page.getByRole('heading', { name: note }).waitFor()
+}
+
+async function decide(tab: Tab, verdict: string, state: string) {
+  await button(tab, verdict).click()
+  await tab.page.getByRole('dialog').getByRole('button', { name: verdict }).click()
+  await tab.page.getByText(state, { exact: true }).waitFor()
+}
+
+beforeAll(async () => {
+  ;[cluster, browser] = await Promise.all([Cluster.start(), launch()])
+  for (const [namespace, text] of [['prod', 'timeout: 1'], ['dev', 'timeout: 9']]) {
+    await cluster.call('PUT', `v1/namespaces/${namespace}`)
+    await cluster.call('PUT', `v1/configs/app.yaml?namespace=${namespace}&type=yaml`, text)
+  }
+  for (const [user, action] of [['ann', 'rw'], ['bob', 'r']]) {
+    await cluster.call('PUT', `v1/users/${user}`, { password: PASSWORD })
+    await cluster.call('PUT', `v1/roles/${user}/users/${user}`)
+    await cluster.call('PUT', `v1/roles/${user}/permissions?resource=*:*:*&action=${action}`)
+  }
+  await cluster.call('PUT', 'v1/roles/bob/permissions?resource=approve/prod:*:*&action=w')
+  ;[admin, ann, bob] = await Promise.all(['nacos', 'ann', 'bob'].map(open))
+})
+afterEach(() => expect([admin, ann, bob].flatMap(({ faults }) => faults)).toEqual([]))
+afterAll(async () => {
+  await browser?.close()
+  await cluster?.stop()
+})
+
+async function openNamespace(action: string) {
+  await openPlace(admin, ['/access'])
+  await button(admin, 'prod').click()
+  await button(admin, action).click()
+}
+
+test('an edit in a protected namespace waits for a second person', async () => {
+  await openNamespace('Protect')
+  await admin.page.getByRole('dialog').getByRole('button', { name: 'Protect' }).click()
+  await button(admin, 'Unprotect').waitFor()
+  await edit(ann, 'timeout: 2')
+  await button(ann, 'Request review').click()
+  await submit('Wait longer for payments')
+  expect(await button(ann, 'Approve').count()).toBe(0)
+  expect(await content()).toBe('timeout: 1')
+  await openRequest(bob, 'Wait longer for payments')
+  await bob.page.getByText('timeout: 2').waitFor()
+  await picture(bob, 'request')
+  await decide(bob, 'Approve', 'Approved')
+  expect(await content()).toBe('timeout: 2')
+})
+
+test('rollback, deletion, rollout and import lead into requests', async () => {
+  await openPlace(ann, [CONFIG, 'History', 'created', 'Restore', 'Request review'])
+  await submit('Roll back')
+  await decide(ann, 'Withdraw', 'Withdrawn')
+
+  await button(ann, 'Open as draft').click()
+  await button(ann, 'Request a rollout').click()
+  await button(ann, 'Continue').click()
+  await submit('Roll back slowly')
+  await ann.page.getByText('10% → 50% → 100%').waitFor()
+  await picture(ann, 'rollout')
+
+  await openPlace(ann, [CONFIG, 'Delete'])
+  await ann.page.getByRole('dialog').getByRole('button', { name: 'Continue' }).click()
+  await submit('No longer used')
+
+  const download = ann.page.waitForEvent('download')
+  await openPlace(ann, ['/configs?namespace=dev', 'Export'])
+  const archive = await (await download).path()
+  await openPlace(ann, ['/configs?namespace=prod', 'Import'])
+  await ann.page.locator('input[type=file]').setInputFiles(archive)
+  await ann.page.getByRole('radio').last().check()
+  await ann.page.getByRole('dialog').getByRole('button', { name: 'Import' }).click()
+  await submit('Import from dev')
+  expect(await content()).toBe('timeout: 2')
+})
+
+test('a bypass needs a reason, and makes requests outdated', async () => {
+  await edit(admin, 'timeout: 3')
+  await button(admin, 'Request review').click()
+  await admin.page.getByLabel('Bypass the review').check()
+  await admin.page.getByLabel('Reason').fill('Outage')
+  await button(admin, 'Apply now').click()
+  await expect.poll(content, { timeout: 60_000 }).toBe('timeout: 3')
+  await openRequest(bob, 'No longer used')
+  expect(await button(bob, 'Approve').isDisabled()).toBe(true)
+  await button(bob, '中文').click()
+  await picture(bob, 'outdated')
+  await decide(bob, '驳回', '已驳回')
+})
+
+test('an unprotected namespace is published directly again', async () => {
+  await openNamespace('Unprotect')
+  await admin.page.getByLabel('Reason').fill('Retired')
+  await picture(admin, 'unprotect')
+  await admin.page.getByRole('dialog').getByRole('button', { name: 'Unprotect' }).click()
+  await edit(ann, 'timeout: 4')
+  await button(ann, 'Publish').click()
+  await expect.poll(content, { timeout: 60_000 }).toBe('timeout: 4')
+})

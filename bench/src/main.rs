@@ -250,6 +250,7 @@ async fn measure(turn: Turn, source: &ServerSource, cli: &Cli) -> Result<Vec<Row
         Workload::Commit => workload::commit::one_node(&source.server().await?, length).await,
         Workload::Disk => workload::disk::run(&source.server().await?).await,
         Workload::Read => workload::read::run(&source.server().await?, length).await,
+        Workload::Search => workload::search::run(&source.server().await?).await,
         Workload::Stall => workload::stall::run(&source.server().await?, length).await,
         Workload::Instructions => {
             workload::instructions::operations::run(source, &cli.recorded).await

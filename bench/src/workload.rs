@@ -21,6 +21,7 @@ pub(crate) mod read;
 pub(crate) mod read_http;
 pub(crate) mod register;
 pub(crate) mod scale;
+pub(crate) mod search;
 pub(crate) mod soak;
 pub(crate) mod stall;
 pub(crate) mod startup;
@@ -54,6 +55,8 @@ pub(crate) enum Workload {
     Disk,
     /// Reads of configs of 1 KB and 1 MB; needs wrk
     Read,
+    /// Searches in 100 000 configs of 1 KB; fails above 200 ms; only for Trine
+    Search,
     /// Longest wait of a registration while configs of 10 MiB are published
     Stall,
     /// Instructions for each operation; needs valgrind
@@ -126,6 +129,7 @@ impl Workload {
                 Self::V3Twins
                     | Self::Steps
                     | Self::Scale
+                    | Self::Search
                     | Self::Linearizable
                     | Self::Disk
                     | Self::Soak

@@ -8,6 +8,7 @@
     ```sh no-run="REASON"      is listed with the reason. Blocks with programs such as `systemctl` need no reason
 
 A comment `<!-- run` … `-->` is a script that readers do not need, for example to write a file.
+A page with the comment `<!-- run with auth -->` gets a cluster with `--auth on`, and begins logged in as its administrator.
 In the output, `…` stands for any text. Times and names of nodes may differ. After `# 40 s later`, a command is repeated
 for that long until the output is right.
 """
@@ -76,8 +77,9 @@ class Page:
 class Server(Process):
     """A `trine dev` on free ports, and a shell in an empty folder that knows the command `trine`."""
 
-    def __init__(self, folder: Path):
-        super().__init__(folder, trine_command("dev"))
+    def __init__(self, folder: Path, has_auth: bool = False):
+        options = ["--auth=on", "--admin-password-file=password"] if has_auth else []
+        super().__init__(folder, trine_command("dev", *options))
         self.folder = folder
         (folder / "bin").mkdir()
         (folder / "bin/trine").symlink_to(trine_binary())
@@ -207,7 +209,10 @@ def run_page(page: Page) -> Page:
     folder = Path(tempfile.mkdtemp(prefix="manual-"))
     server = None
     try:
-        server = Server(folder)
+        has_auth = "<!-- run with auth -->" in page.path.read_text()
+        server = Server(folder, has_auth)
+        if has_auth:
+            run_block(server, page, "sh", "trine login --password-file ../password")
         for line, language, content in runnable:
             try:
                 run_block(server, page, language, content)

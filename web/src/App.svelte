@@ -33,6 +33,8 @@
     service: () => import('./pages/Service.svelte'),
     configs: () => import('./pages/Configs.svelte'),
     config: () => import('./pages/Config.svelte'),
+    compare: () => import('./pages/Compare.svelte'),
+    search: () => import('./pages/Search.svelte'),
     locks: () => import('./pages/Locks.svelte'),
     cache: () => import('./pages/Cache.svelte'),
     explain: () => import('./pages/Explain.svelte'),

@@ -249,6 +249,14 @@ export interface components {
             items: components["schemas"]["ChangeRequestSummary"][];
             offset: number;
         };
+        ChangedBlock: {
+            added: number;
+            id: string;
+            removed: number;
+            skipped: boolean;
+            source_line: number;
+            target_line: number;
+        };
         CheckLine: {
             detail: string;
             name: string;
@@ -312,9 +320,18 @@ export interface components {
             md5: string;
             modified_at: string;
             modified_by: string;
+            note?: string;
             operation: "insert" | "update" | "delete";
             revision: number;
             rollout?: components["schemas"]["RolloutChange"];
+        };
+        ConfigDifference: {
+            compared_by: components["schemas"]["ComparedBy"];
+            data_id: string;
+            exists_in: components["schemas"]["ExistsIn"];
+            group: string;
+            keys: components["schemas"]["KeyChange"][];
+            more_keys: number;
         };
         ConfigHistory: {
             before?: number;
@@ -332,6 +349,30 @@ export interface components {
         ConfigListeners: {
             items: components["schemas"]["ConfigListener"][];
             silent: string[];
+        };
+        ConfigMatch: {
+            app: string;
+            behind?: number;
+            bytes: number;
+            data_id: string;
+            description: string;
+            encrypted_data_key?: string;
+            group: string;
+            lines: components["schemas"]["MatchedLine"][];
+            listeners?: number;
+            md5: string;
+            modified_at: string;
+            modified_by: string;
+            more_lines: boolean;
+            namespace: string;
+            revision: number;
+            tags: string;
+            type: string;
+        };
+        ConfigMatchList: {
+            count: number;
+            items: components["schemas"]["ConfigMatch"][];
+            offset: number;
         };
         ConfigName: {
             data_id: string;
@@ -471,6 +512,7 @@ export interface components {
             id: string;
             node: string;
         };
+        ExistsIn: "source" | "target" | "both";
         Explanation: {
             also: components["schemas"]["Finding"][];
             cause: components["schemas"]["Finding"];
@@ -567,6 +609,36 @@ export interface components {
             };
             port: number;
             weight: number;
+        };
+        InstanceMatch: {
+            cluster: string;
+            enabled: boolean;
+            ephemeral: boolean;
+            group: string;
+            healthy: boolean;
+            ip: string;
+            matched_keys: string[];
+            metadata: {
+                [key: string]: string;
+            };
+            namespace: string;
+            port: number;
+            service: string;
+            weight: number;
+        };
+        InstanceMatchList: {
+            count: number;
+            items: components["schemas"]["InstanceMatch"][];
+            offset: number;
+        };
+        InvalidSyntax: {
+            column: number;
+            data_id: string;
+            format: string;
+            group: string;
+            line: number;
+            namespace: string;
+            reason: string;
         };
         JoinToken: {
             expires_at: string;
@@ -735,6 +807,12 @@ export interface components {
         LostEvents: {
             since: string;
         };
+        MatchedLine: {
+            clipped: boolean;
+            line: number;
+            parents: string[];
+            text: string;
+        };
         Me: {
             admin: boolean;
             locks: components["schemas"]["AccessLevel"];
@@ -885,6 +963,13 @@ export interface components {
             name: string;
             services: components["schemas"]["AccessLevel"];
         };
+        NamespaceComparison: {
+            count: number;
+            equal: number;
+            forbidden: number;
+            items: components["schemas"]["ConfigDifference"][];
+            offset: number;
+        };
         NamespaceList: {
             count: number;
             items: components["schemas"]["Namespace"][];
@@ -961,6 +1046,19 @@ export interface components {
             nodes: components["schemas"]["Perspective"][];
             silent: string[];
         };
+        PlannedChange: {
+            app?: string;
+            cas_md5?: string;
+            content?: string;
+            data_id: string;
+            description?: string;
+            encrypted_data_key?: string;
+            group?: string;
+            namespace?: string;
+            remove?: boolean;
+            tags?: string;
+            type?: string;
+        };
         PlannedMove: {
             clients: number;
             from: string;
@@ -971,13 +1069,27 @@ export interface components {
             next: string;
             oldest?: string;
             status: number;
+            syntax?: components["schemas"]["InvalidSyntax"];
             title: string;
             type: string;
             what: string;
             where: string;
             why: string;
         };
+        PromotedConfig: {
+            blocks: components["schemas"]["ChangedBlock"][];
+            data_id: string;
+            encrypted: boolean;
+            group: string;
+            source: string;
+            syntax?: components["schemas"]["InvalidSyntax"];
+            target?: string;
+        };
         PromotionCause: "first" | "failover" | "handover" | "loss";
+        PromotionPlan: {
+            changes: components["schemas"]["PlannedChange"][];
+            configs: components["schemas"]["PromotedConfig"][];
+        };
         ProvidedInstance: {
             application?: string;
             cluster: string;
@@ -1479,15 +1591,19 @@ export type ChangeRequest = components['schemas']['ChangeRequest'];
 export type ChangeRequestState = components['schemas']['ChangeRequestState'];
 export type ChangeRequestSummary = components['schemas']['ChangeRequestSummary'];
 export type ChangeRequestSummaryList = components['schemas']['ChangeRequestSummaryList'];
+export type ChangedBlock = components['schemas']['ChangedBlock'];
 export type CheckLine = components['schemas']['CheckLine'];
 export type Cluster = components['schemas']['Cluster'];
 export type ComparedBy = components['schemas']['ComparedBy'];
 export type Config = components['schemas']['Config'];
 export type ConfigCause = components['schemas']['ConfigCause'];
 export type ConfigChange = components['schemas']['ConfigChange'];
+export type ConfigDifference = components['schemas']['ConfigDifference'];
 export type ConfigHistory = components['schemas']['ConfigHistory'];
 export type ConfigListener = components['schemas']['ConfigListener'];
 export type ConfigListeners = components['schemas']['ConfigListeners'];
+export type ConfigMatch = components['schemas']['ConfigMatch'];
+export type ConfigMatchList = components['schemas']['ConfigMatchList'];
 export type ConfigName = components['schemas']['ConfigName'];
 export type ConfigPlan = components['schemas']['ConfigPlan'];
 export type ConfigRetention = components['schemas']['ConfigRetention'];
@@ -1507,6 +1623,7 @@ export type DrainingSubscriber = components['schemas']['DrainingSubscriber'];
 export type Event = components['schemas']['Event'];
 export type EventGap = components['schemas']['EventGap'];
 export type EventId = components['schemas']['EventId'];
+export type ExistsIn = components['schemas']['ExistsIn'];
 export type Explanation = components['schemas']['Explanation'];
 export type Finding = components['schemas']['Finding'];
 export type Grant = components['schemas']['Grant'];
@@ -1520,6 +1637,9 @@ export type HotKey = components['schemas']['HotKey'];
 export type HotKeys = components['schemas']['HotKeys'];
 export type ImportResult = components['schemas']['ImportResult'];
 export type Instance = components['schemas']['Instance'];
+export type InstanceMatch = components['schemas']['InstanceMatch'];
+export type InstanceMatchList = components['schemas']['InstanceMatchList'];
+export type InvalidSyntax = components['schemas']['InvalidSyntax'];
 export type JoinToken = components['schemas']['JoinToken'];
 export type KeyAmount = components['schemas']['KeyAmount'];
 export type KeyChange = components['schemas']['KeyChange'];
@@ -1532,12 +1652,14 @@ export type Lock = components['schemas']['Lock'];
 export type LockCause = components['schemas']['LockCause'];
 export type LockList = components['schemas']['LockList'];
 export type LostEvents = components['schemas']['LostEvents'];
+export type MatchedLine = components['schemas']['MatchedLine'];
 export type Me = components['schemas']['Me'];
 export type Member = components['schemas']['Member'];
 export type MissingCause = components['schemas']['MissingCause'];
 export type MovingKeys = components['schemas']['MovingKeys'];
 export type Namespace = components['schemas']['Namespace'];
 export type NamespaceAccess = components['schemas']['NamespaceAccess'];
+export type NamespaceComparison = components['schemas']['NamespaceComparison'];
 export type NamespaceList = components['schemas']['NamespaceList'];
 export type NewApiToken = components['schemas']['NewApiToken'];
 export type NewJoinToken = components['schemas']['NewJoinToken'];
@@ -1553,9 +1675,12 @@ export type PairAgreement = components['schemas']['PairAgreement'];
 export type Permission = components['schemas']['Permission'];
 export type Perspective = components['schemas']['Perspective'];
 export type Perspectives = components['schemas']['Perspectives'];
+export type PlannedChange = components['schemas']['PlannedChange'];
 export type PlannedMove = components['schemas']['PlannedMove'];
 export type Problem = components['schemas']['Problem'];
+export type PromotedConfig = components['schemas']['PromotedConfig'];
 export type PromotionCause = components['schemas']['PromotionCause'];
+export type PromotionPlan = components['schemas']['PromotionPlan'];
 export type ProvidedInstance = components['schemas']['ProvidedInstance'];
 export type ProvidedInstances = components['schemas']['ProvidedInstances'];
 export type PurgeResult = components['schemas']['PurgeResult'];

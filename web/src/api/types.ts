@@ -1,6 +1,6 @@
 // JSON types of `/v1`. `schemas.ts` is generated from the server's OpenAPI document; this file only adds names.
 
-import type { LockList, Problem as ServerProblem } from './schemas'
+import type { ConfigDifference, LockList, Problem as ServerProblem } from './schemas'
 
 export type * from './schemas'
 /** `Event` is also a type of the browser. */
@@ -11,3 +11,6 @@ export type List<T> = Omit<LockList, 'items'> & { items: T[] }
 
 /** The console also creates problems itself, without the fields that only RFC 9457 asks for. */
 export type Problem = Omit<ServerProblem, 'type' | 'title'>
+
+/** A config to promote. The generated types cover only responses. */
+export type SelectedConfig = Pick<ConfigDifference, 'group' | 'data_id'>

@@ -43,6 +43,12 @@
     change ??= changes[0]
   })
 
+  /** A content that began as a gray version or a rollout has its note in that earlier row. */
+  function noteOf({ note, revision, md5 }: ConfigChange) {
+    const earlier = history.data?.changes.find((row) => row.revision < revision && (row.gray === undefined || row.md5 === md5))
+    return note ?? (earlier?.gray && earlier.note)
+  }
+
   function restoreVersion({ content, revision, encrypted_data_key }: ConfigChange) {
     restore!(content!, encrypted_data_key)
     notify(t('history.restored', { revision }))
@@ -55,9 +61,11 @@
     <ol>
       {#each changes as row (row.revision)}
         {const { revision, modified_at, modified_by, address, operation } = $derived(row)}
+        {const note = $derived(noteOf(row))}
         <li>
           <button onclick={() => (change = row)} aria-pressed={change.revision === revision}>
             <b class="mono">{revision}</b><span>{modified_by || address}</span>
+            {#if note}<q>{note}</q>{/if}
             <small title={modified_at}>{ago(modified_at, clock.now)}{#if operation !== 'update'} · {t(operation === 'insert' ? 'history.created' : 'history.deleted')}{/if}</small>
           </button>
         </li>
@@ -85,7 +93,7 @@
 <style>
   .history { display: grid; grid-template-columns: 220px minmax(0, 1fr); gap: var(--s5); }
   li button { display: grid; grid-template-columns: auto 1fr; column-gap: var(--s2); width: 100%; padding: 7px 10px; border-radius: var(--round); font: var(--t-row); }
-  small { grid-column: 1 / -1; }
+  small, q { grid-column: 1 / -1; overflow-wrap: anywhere; quotes: none; }
   li span { text-align: end; color: var(--ink-2); overflow-wrap: anywhere; }
   li button:hover { background: var(--hover); }
   [aria-pressed='true'] { background: var(--pick); }

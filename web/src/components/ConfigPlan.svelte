@@ -6,7 +6,10 @@
   import type { DraftState } from '../lib/draft.svelte'
   import { needsReview } from '../lib/review'
   import { t as reviewText } from '../lib/review_text'
+  import { maskValue } from '../lib/secrets'
   import { t } from '../lib/text'
+  import MaskedText from './MaskedText.svelte'
+  import NoteField from './NoteField.svelte'
   import ProblemView from './ProblemView.svelte'
   import Say from './Say.svelte'
 
@@ -16,13 +19,14 @@
   interface Props {
     config: { namespace: string; group: string; data_id: string; type: string }
     draft: DraftState
+    note: string
     problem?: Problem
     publish: () => void
     publishGray: () => void
     discard: () => void
     compare: () => void
   }
-  let { config, draft, problem, publish, publishGray, discard, compare }: Props = $props()
+  let { config, draft, note = $bindable(), problem, publish, publishGray, discard, compare }: Props = $props()
 
   const plan = new Loader(async (signal) => {
     const body = [{ ...config, content: draft.text }]
@@ -40,7 +44,7 @@
 {#if change}
   <ul>
     {#each change.keys.slice(0, KEYS_MAX) as { key, before, after }}
-      <li><code>{change.compared_by === 'lines' ? t('plan.line', { n: key }) : key}</code><p>{#if before !== undefined}<del>{before}</del>{/if} {#if after !== undefined}<ins>{after}</ins>{/if}</p></li>
+      <li><code>{change.compared_by === 'lines' ? t('plan.line', { n: key }) : key}</code><p>{#if before !== undefined}<del><MaskedText {...maskValue(key, before)} /></del>{/if} {#if after !== undefined}<ins><MaskedText {...maskValue(key, after)} /></ins>{/if}</p></li>
     {/each}
   </ul>
   {#if change.keys.length + change.more_keys > KEYS_MAX}<p class="quiet">{t('plan.more_keys', { n: change.keys.length + change.more_keys - KEYS_MAX })}</p>{/if}
@@ -50,6 +54,7 @@
   {#if plan.data!.silent.length > 0}<p class="warn"><Say text="subscribers.silent" values={{ nodes: { nodes: plan.data!.silent } }} /></p>{/if}
 {/if}
 {#if shown}<ProblemView problem={shown} />{/if}
+{#if !isReviewed}<NoteField bind:value={note} />{/if}
 <div class="acts">
   <button class="button strong" onclick={publish}>{isReviewed ? reviewText('review.request') : t('plan.publish')}</button>
   {#if draft.base.md5}<button class="button" onclick={publishGray}>{isReviewed ? reviewText('review.rollout_request') : t('plan.some')}</button>{/if}

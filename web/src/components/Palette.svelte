@@ -36,8 +36,9 @@
     { text: t('palette.language'), detail: t('palette.action'), icon: 'more', run: preferences.switchLanguage },
     ...(session.login ? [{ text: t('palette.leave'), detail: t('palette.action'), icon: 'leave' as const, command: 'trine logout', run: logOut }] : []),
   ])
+  const everywhere = $derived<Entry>({ text: t('nav.search'), detail: t('palette.page'), icon: 'search', run: open(link('search', [], { text: text.trim() })) })
   const entries = $derived(
-    [...own.map((entry) => ({ entry, score: match(entry.text, text) })).filter(({ score }) => score > 0).sort((a, b) => b.score - a.score).map(({ entry }) => entry), ...found].slice(0, SHOWN_MAX),
+    [...own.map((entry) => ({ entry, score: match(entry.text, text) })).filter(({ score }) => score > 0).sort((a, b) => b.score - a.score).map(({ entry }) => entry), ...found].slice(0, SHOWN_MAX - 1).concat(everywhere),
   )
 
   $effect(() => dialog.showModal())
@@ -71,7 +72,7 @@
 
   function press(event: KeyboardEvent) {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key]
-    if (step !== undefined) chosen = (chosen + step + entries.length) % Math.max(1, entries.length)
+    if (step !== undefined) chosen = (chosen + step + entries.length) % entries.length
     else if (event.key === 'Enter') run(entries[chosen])
     else return
     event.preventDefault()
@@ -82,23 +83,15 @@
   <label class="field wide">
     <Icon name="search" />
     <input type="search" bind:value={text} oninput={() => (chosen = 0)} onkeydown={press} aria-label={t('palette.find')} placeholder={t('palette.find')}
-      role="combobox" aria-expanded="true" aria-controls="found" aria-activedescendant={entries.length > 0 ? `found-${chosen}` : undefined} autocomplete="off">
+      role="combobox" aria-expanded="true" aria-controls="found" aria-activedescendant="found-{chosen}" autocomplete="off">
   </label>
-  {#if entries.length > 0}
-    <ul id="found" role="listbox" aria-label={t('frame.find')}>
-      {#each entries as entry, at}
-        <!-- svelte-ignore a11y_click_events_have_key_events -->
-        <li id="found-{at}" role="option" aria-selected={at === chosen} onclick={() => run(entry)}>
-          <Icon name={entry.icon} /><span>{entry.text}</span><small>{entry.detail}</small>
-        </li>
-      {/each}
-    </ul>
-  {:else}
-    <p class="none" id="found">{t('palette.none')}</p>
-  {/if}
+  <ul id="found" role="listbox" aria-label={t('frame.find')}>
+    {#each entries as entry, at}
+      <!-- svelte-ignore a11y_click_events_have_key_events -->
+      <li id="found-{at}" role="option" aria-selected={at === chosen} onclick={() => run(entry)}>
+        <Icon name={entry.icon} /><span>{entry.text}</span><small>{entry.detail}</small>
+      </li>
+    {/each}
+  </ul>
   <footer><code>{entries[chosen]?.command ?? ''}</code><span><kbd>↑</kbd> <kbd>↓</kbd> <kbd>↵</kbd> <kbd>esc</kbd></span></footer>
 </dialog>
-
-<style>
-  .none { min-height: 240px; padding: var(--s4); color: var(--ink-3); }
-</style>

@@ -17,6 +17,7 @@
     if (problem.code in TEXTS) return [t(TEXTS[problem.code])]
     if (problem.code === 'unreachable') return [t('error.unreachable'), t('error.unreachable_why')]
     if (problem.code === 'forbidden') return [t('error.forbidden'), t('error.forbidden_next')]
+    if (problem.syntax) return [t('config.invalid', { ...problem.syntax }), t('config.invalid_at', { ...problem.syntax }), t('config.invalid_why')]
     return [problem.what, problem.why, problem.next]
   })
 </script>

@@ -3,7 +3,7 @@
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
 
-  let { route, query, content, done, close }: { route: string; query: { namespace: string; group: string }; content: string; done: () => void; close: () => void } = $props()
+  let { route, query, note, content, done, close }: { route: string; query: { namespace: string; group: string }; note: string; content: string; done: () => void; close: () => void } = $props()
 
   let by = $state<'ips' | 'tag'>('ips')
   let ips = $state('')
@@ -12,7 +12,7 @@
   async function submit() {
     const name = by === 'ips' ? 'beta' : `tag_${tag}`
     const addresses = ips.split(/[\s,]+/).filter(Boolean)
-    const written = await sendChange(query.namespace, 'PUT', `${route}/gray/${encodeURIComponent(name)}`, { isBypassOnly: true, query, body: { content, ips: by === 'ips' ? addresses : undefined } })
+    const written = await sendChange(query.namespace, 'PUT', `${route}/gray/${encodeURIComponent(name)}`, { isBypassOnly: true, query: { ...query, note: note || undefined }, body: { content, ips: by === 'ips' ? addresses : undefined } })
     if (written) done()
   }
 </script>

@@ -1,9 +1,9 @@
 // The editor of configs. It is a module of its own, which is loaded with the first config.
 
 import { defaultKeymap, history, historyKeymap } from '@codemirror/commands'
-import { json, jsonLanguage } from '@codemirror/lang-json'
+import { json } from '@codemirror/lang-json'
 import { xml } from '@codemirror/lang-xml'
-import { yaml, yamlLanguage } from '@codemirror/lang-yaml'
+import { yaml } from '@codemirror/lang-yaml'
 import { HighlightStyle, StreamLanguage, bracketMatching, indentOnInput, syntaxHighlighting, syntaxTree } from '@codemirror/language'
 import { properties } from '@codemirror/legacy-modes/mode/properties'
 import { toml } from '@codemirror/legacy-modes/mode/toml'
@@ -33,14 +33,6 @@ const syntaxErrors = linter(({ state }) => {
   })
   return errors
 })
-
-/** Whether a text is invalid, for the types whose errors the editor marks. */
-export function hasSyntaxErrors(text: string, type: string): boolean {
-  const language = { yaml: yamlLanguage, json: jsonLanguage }[type]
-  let isInvalid = false
-  language?.parser.parse(text).iterate({ enter: ({ type }) => void (isInvalid ||= type.isError) })
-  return isInvalid
-}
 
 const colours = HighlightStyle.define([
   { tag: [tags.propertyName, tags.definition(tags.propertyName), tags.tagName, tags.heading], fontWeight: '500', color: 'var(--ink)' },

@@ -37,10 +37,10 @@ class Rights {
 
   mayWriteDirectly = (namespace: string) => allowsSomeDirectWrite(this.#me?.permissions ?? [], namespace)
   mayChangeService = (group: string, name: string) => this.#mayChange(group, 'naming', name)
-  mayChangeConfig = (group: string, dataId: string) => this.#mayChange(group, 'config', dataId)
+  mayChangeConfig = (group: string, dataId: string, namespace?: string) => this.#mayChange(group, 'config', dataId, namespace)
 
-  #mayChange(group: string, kind: Kind, name: string): boolean {
-    return this.#me === undefined || this.#me.admin || allowsChange(this.#me.permissions, router.namespace, group, kind, name)
+  #mayChange(group: string, kind: Kind, name: string, namespace = router.namespace): boolean {
+    return this.#me === undefined || this.#me.admin || allowsChange(this.#me.permissions, namespace, group, kind, name)
   }
 
   #mayChangeSome(kind: Kind, namespace?: string): boolean {

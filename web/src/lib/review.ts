@@ -1,12 +1,13 @@
 // Writes of configs. In a protected namespace, each leads into a change request.
 
 import { mount, unmount } from 'svelte'
-import { type Options, type Query, problemOf, send } from '../api/client'
+import { type Options, type Query, problemOf } from '../api/client'
 import { live } from '../api/live.svelte'
 import type { ChangeRequestSummary } from '../api/types'
 import SubmitChange from '../components/SubmitChange.svelte'
 import { rights } from './me.svelte'
 import { link } from './router.svelte'
+import { sendChecked } from './syntax'
 
 const ACCEPTED = 202
 
@@ -29,13 +30,13 @@ export async function sendChange(namespace: string, method: 'PUT' | 'POST' | 'DE
   const { isBypassOnly = false, requested } = options
   if (!needsReview(namespace)) {
     try {
-      return await send(method, path, options)
+      return await sendChecked(method, path, options)
     } catch (error) {
       if (!['review-required', 'protected'].includes(problemOf(error).code)) throw error
     }
   }
   const note = String(options.query?.note ?? '')
-  const response = await ask(namespace, note, isBypassOnly, (choice) => send(method, path, { ...options, query: { ...options.query, ...choice } }))
+  const response = await ask(namespace, note, isBypassOnly, (choice) => sendChecked(method, path, { ...options, query: { ...options.query, ...choice } }))
   if (response?.status !== ACCEPTED) return response
   requested?.()
   location.hash = requestLink((await response.json()) as ChangeRequestSummary)

@@ -47,8 +47,9 @@
   let readProblem = $state.raw<Problem>()
   let problem = $state.raw<Problem>()
   let tab = $state<'text' | 'changes' | 'history' | 'gray' | 'listeners'>('text')
-  let dialog = $state<'clone' | 'delete' | 'details' | 'gray' | 'invalid'>()
+  let dialog = $state<'clone' | 'delete' | 'details' | 'gray'>()
   const draft = new Draft(session.user, namespace, group, dataId)
+  let note = $state('')
 
   const mayChange = $derived(rights.mayChangeConfig(group, dataId))
   /** A draft is hidden while its user may not publish it. */
@@ -80,12 +81,16 @@
   function edit(text: string) {
     // The editor also reports new versions of a read-only text.
     if (!mayChange) return
+    if (problem?.syntax) problem = undefined
     const base = draft.current?.base ?? current
     draft.set(text === base.content && base.md5 !== '' ? undefined : { text, base, restored: draft.current?.restored })
     if (!draft.current && tab === 'changes') tab = 'text'
   }
 
-  const discard = () => draft.set(undefined)
+  function discard() {
+    draft.set(undefined)
+    note = ''
+  }
 
   function restore(text: string, key = '') {
     draft.set({ text, base: current, restored: { text, key } })
@@ -100,25 +105,18 @@
     problem = undefined
     try {
       const written = base.md5
-        ? await sendChange(namespace, 'PUT', route, { query: { ...query, encrypted_data_key }, body: text, headers: { 'if-match': `"${base.md5}"` }, requested: discard })
-        : await sendChange(namespace, 'POST', 'v1/configs', { body: [{ ...query, data_id: dataId, content: text, type, encrypted_data_key, cas_md5: '' }], requested: discard })
+        ? await sendChange(namespace, 'PUT', route, { query: { ...query, encrypted_data_key, note: note || undefined }, body: text, headers: { 'if-match': `"${base.md5}"` }, requested: discard })
+        : await sendChange(namespace, 'POST', 'v1/configs', { query: { note: note || undefined }, body: [{ ...query, data_id: dataId, content: text, type, encrypted_data_key, cas_md5: '' }], requested: discard })
       if (!written) return
       // The stream delivers the new version later. Until then, the next draft would have the wrong base.
       config = await get<Config>(route, query)
-      draft.set(undefined)
+      discard()
       tab = 'text'
       notify(t('plan.done'))
     } catch (thrown) {
       // After a conflict, the stream delivers the other version, and `ConfigConflict` shows it.
       problem = problemOf(thrown)
     }
-  }
-
-  /** Publishes the draft. Asks first if its text is invalid. */
-  async function requestPublish() {
-    const { hasSyntaxErrors } = await import('../lib/editor')
-    if (own && hasSyntaxErrors(own.text, type)) dialog = 'invalid'
-    else await publish()
   }
 
   async function remove() {
@@ -161,11 +159,11 @@
     {#if tab === 'text'}
       {#if !config && !own}<p class="lead">{t(mayChange ? 'config.absent' : 'config.none')}</p>{/if}
       <div class="editor-page">
-        <Editor {text} {type} label={dataId} isReadOnly={!mayChange} change={edit} save={requestPublish} />
+        <Editor {text} {type} label={dataId} isReadOnly={!mayChange} change={edit} save={publish} />
         <aside>
           {#if own}
             <ConfigPlan config={{ ...query, data_id: dataId, type }} draft={own} problem={isOutdated ? undefined : problem}
-              publish={requestPublish} publishGray={() => (dialog = 'gray')} {discard} compare={() => (tab = 'changes')} />
+              bind:note {publish} publishGray={() => (dialog = 'gray')} {discard} compare={() => (tab = 'changes')} />
           {:else}
             {#if config}<ConfigFacts {config} listeners={listeners.data?.items} />{/if}
             {#if !mayChange}<p class="quiet">{t('access.read_only')}</p>
@@ -186,12 +184,7 @@
 {#if dialog === 'gray' && own && needsReview(namespace)}
   <RequestRollout {route} {query} draft={own} done={discard} close={() => (dialog = undefined)} />
 {:else if dialog === 'gray' && own}
-  <PublishGray {route} {query} content={own.text} done={() => { draft.set(undefined); tab = 'gray' }} close={() => (dialog = undefined)} />
-{/if}
-{#if dialog === 'invalid'}
-  <Dialog title={t('config.invalid', { type: type.toUpperCase() })} action={t('config.publish_invalid')} isDangerous submit={publish} close={() => (dialog = undefined)}>
-    <p>{t('config.invalid_why')}</p>
-  </Dialog>
+  <PublishGray {route} {query} {note} content={own.text} done={() => { discard(); tab = 'gray' }} close={() => (dialog = undefined)} />
 {/if}
 {#if dialog === 'delete'}
   <Dialog title={t('config.delete', { name: dataId })} action={needsReview(namespace) ? reviewText('review.continue') : t('act.delete')} isDangerous submit={remove} close={() => (dialog = undefined)}>

@@ -66,7 +66,9 @@
 <Page title={t('nav.configs')} fills>
   <div class="tools">
     <FilterField bind:value={() => contains, (text) => router.update({ contains: text })} label={t('configs.find')} />
+    <a class="button" href={link('search', [], { text: contains })}>{t('nav.search')}</a>
     <span class="grow"></span>
+    <a class="button" href={link('compare')}>{t('nav.compare')}</a>
     {#if rights.configs}<button class="button" onclick={() => (dialog = 'import')}>{t('configs.import')}</button>{/if}
     <button class="button" onclick={save}>{t('configs.export')}</button>
     {#if rights.configs}<button class="button strong" onclick={() => (dialog = 'create')}>{t('configs.new')}</button>{:else}<span class="quiet">{t('access.reader')}</span>{/if}

@@ -24,6 +24,7 @@ const TABLE: &[Row] = &[
     row("base", 0),
     row("archive", 0),
     row("files", 0),
+    row("syntax", 0),
     row("protobuf-build", 0),
     owner("journal", 0, &["base"]),
     owner("plane", 0, &["base", "journal"]),

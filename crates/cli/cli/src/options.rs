@@ -139,6 +139,23 @@ impl ListOptions {
     }
 }
 
+/// Options for a page of a list whose entries are large.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct ShortPageOptions {
+    /// Number of entries to skip
+    #[arg(long, default_value_t = 0, value_name = "COUNT")]
+    offset: usize,
+    /// Maximum number of entries, up to 100
+    #[arg(long, default_value_t = 100, value_name = "COUNT")]
+    limit: usize,
+}
+
+impl ShortPageOptions {
+    pub(crate) fn query(&self) -> Vec<(&'static str, String)> {
+        vec![("offset", self.offset.to_string()), ("limit", self.limit.to_string())]
+    }
+}
+
 /// Options for a page of a list without groups.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct PageOptions {

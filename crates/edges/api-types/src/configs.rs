@@ -113,6 +113,9 @@ pub struct ConfigChange {
     pub modified_by: Arc<str>,
     /// Address of the client that made the change.
     pub address: Arc<str>,
+    /// The author's reason for the change.
+    #[serde(default, skip_serializing_if = "str::is_empty")]
+    pub note: Arc<str>,
     /// Gray version that was changed: `beta`, `tag_…`, `rollout` or the name of a label rule.
     /// Absent for the formal version.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -20,8 +20,10 @@ mod config_archive;
 mod config_gray;
 mod config_listeners;
 mod config_plan;
+mod config_promotion;
 mod config_retention;
 mod config_rollout;
+mod config_syntax;
 mod configs;
 mod dates;
 mod events;
@@ -37,6 +39,7 @@ mod rebalance;
 mod redundancy;
 mod reload;
 mod revocations;
+mod search;
 mod services;
 mod shard_warnings;
 mod slot_cause;
@@ -84,8 +87,13 @@ pub use config_listeners::{
     ConfigListener, ConfigListeners, GrayListeners, ListenerCount, ListenerCounts,
 };
 pub use config_plan::{ChangeEffect, ComparedBy, ConfigPlan, KeyChange};
+pub use config_promotion::{
+    ChangedBlock, ConfigDifference, ExistsIn, NamespaceComparison, PromotedConfig, Promotion,
+    PromotionPlan, SelectedConfig,
+};
 pub use config_retention::{ConfigRetention, PurgeResult, RetentionUpdate};
 pub use config_rollout::{Rollout, RolloutGuard, RolloutStart, RolloutState};
+pub use config_syntax::InvalidSyntax;
 pub use configs::{
     Config, ConfigChange, ConfigHistory, ConfigSummary, PastChange, PastOperation, PlannedChange,
     RolloutChange,
@@ -108,6 +116,7 @@ pub use reload::Reload;
 pub use revocations::{
     AccessRevision, Connection, Connections, Registrations, RevocationResult, UserInstance,
 };
+pub use search::{ConfigMatch, InstanceMatch, MatchedLine};
 pub use services::{
     BeatResult, COPIED_FROM, Instance, InstanceUpdate, Registration, RegistrationResult, Service,
     ServiceList, ServiceStates, ServiceSummary, ServiceUpdate, SubscriberCounts,
@@ -150,6 +159,9 @@ pub struct Problem {
     /// With code `too-old`: the oldest time that can be requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub oldest: Option<String>,
+    /// With code `invalid-syntax`: the position of the mistake.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub syntax: Option<Box<InvalidSyntax>>,
 }
 
 impl Problem {
@@ -174,6 +186,7 @@ impl Problem {
             why: why.into(),
             next: next.into(),
             oldest: None,
+            syntax: None,
         }
     }
 }

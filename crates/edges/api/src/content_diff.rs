@@ -1,17 +1,18 @@
 //! Differences between two contents of a config: by key if the content type has keys, otherwise by line.
 //!
 //! Keys are paths such as `server.port` or `items.0.name`. Comments and formatting have no keys, so
-//! the comparison by key ignores them. The exception is a YAML comment after a value on the same
-//! line, which counts as part of the value.
+//! the comparison by key ignores them.
 
+mod blocks;
 mod budget;
 mod keys;
 mod lines;
 #[cfg(test)]
 mod tests;
-mod yaml;
 
-use budget::Budget;
+pub(crate) use blocks::Blocks;
+pub(crate) use budget::Budget;
+
 use edge::{ComparedBy, ContentChange, ContentDiff, ContentPair};
 use std::collections::BTreeMap;
 
@@ -21,8 +22,7 @@ const CHANGES_MAX: usize = 500;
 const TEXT_CHARS_MAX: usize = 1_000;
 /// Maximum size of a content that is compared by key, in bytes.
 const KEYED_BYTES_MAX: usize = 2 << 20;
-/// Maximum nesting depth of keys. In JSON, a deeper subtree is compared as one text value. Deeper
-/// YAML and TOML contents are compared by line.
+/// Maximum nesting depth of keys in JSON. A deeper subtree is compared as one text value.
 const DEPTH_MAX: usize = 16;
 
 /// Values by path.
@@ -30,8 +30,7 @@ type Keys = BTreeMap<String, String>;
 
 /// Compares contents of configs. Can take several hundred milliseconds, so only worker threads call
 /// it.
-#[must_use]
-pub fn compare_contents(pairs: &[ContentPair]) -> Vec<ContentDiff> {
+pub(crate) fn compare_contents(pairs: &[ContentPair]) -> Vec<ContentDiff> {
     let mut budget = Budget::default();
     pairs.iter().map(|pair| compare(pair, &mut budget)).collect()
 }
@@ -39,7 +38,8 @@ pub fn compare_contents(pairs: &[ContentPair]) -> Vec<ContentDiff> {
 /// Reads the properties format of Java, without resolving escapes. Returns `None` if the text is too large.
 #[must_use]
 pub fn read_properties(text: &str) -> Option<BTreeMap<String, String>> {
-    read("properties", text, &mut Budget::default())
+    let properties = syntax::properties::parse(text).map(|it| (it.key, it.value));
+    (text.len() <= KEYED_BYTES_MAX).then(|| properties.collect())
 }
 
 fn compare(pair: &ContentPair, budget: &mut Budget) -> ContentDiff {
@@ -103,7 +103,7 @@ fn read(content_type: &str, text: &str, budget: &mut Budget) -> Option<Keys> {
         "properties" => keys::properties(text, budget),
         "json" => keys::json(text, budget),
         "toml" => keys::toml(text, budget),
-        "yaml" => yaml::read(text, budget),
+        "yaml" => keys::yaml(text, budget),
         _ => None,
     }
 }

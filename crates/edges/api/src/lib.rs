@@ -71,6 +71,7 @@ mod past;
 mod problem;
 mod review;
 mod route;
+mod search;
 mod session;
 mod stream;
 mod surface;
@@ -78,7 +79,7 @@ mod task;
 #[cfg(test)]
 mod tests;
 
-pub use content_diff::{compare_contents, read_properties};
+pub use content_diff::read_properties;
 pub use op::node::openapi_get::OPENAPI;
 pub use route::{has_side_effects, http_api};
 pub use session::{CALLS_MAX, STREAMS_MAX, Session};

@@ -10,6 +10,8 @@ use std::{collections::BTreeMap, str::FromStr, sync::Arc};
 
 const PAGE_ITEMS_DEFAULT: usize = 100;
 const PAGE_ITEMS_MAX: usize = 1_000;
+/// Default and maximum length of a page whose items contain excerpts of contents or metadata.
+const SHORT_PAGE_ITEMS_MAX: usize = 100;
 
 /// Query parameters of a request. The route takes them out one by one.
 #[derive(Debug)]
@@ -172,6 +174,11 @@ impl Params {
         })
     }
 
+    /// Takes `note`, unless it is blank.
+    pub(crate) fn note(&mut self) -> Option<Arc<str>> {
+        self.take("note").filter(|note| !note.trim().is_empty()).map(Arc::from)
+    }
+
     /// Takes the filter of a list: `group` and `contains`.
     pub(crate) fn filter(&mut self) -> Result<crate::filter::Filter, Problem> {
         let group = self.take("group").map(|group| names::group(&group)).transpose()?;
@@ -183,8 +190,16 @@ impl Params {
 
     /// Takes the page of a list: `offset` and `limit`.
     pub(crate) fn page(&mut self) -> Result<(usize, usize), Problem> {
-        let offset = self.take_as("offset", "a number, 0 for the first item")?.unwrap_or(0);
-        Ok((offset, self.limit(PAGE_ITEMS_DEFAULT, PAGE_ITEMS_MAX)?))
+        Ok((self.offset()?, self.limit(PAGE_ITEMS_DEFAULT, PAGE_ITEMS_MAX)?))
+    }
+
+    /// Like [`Self::page`], for a list of large items.
+    pub(crate) fn short_page(&mut self) -> Result<(usize, usize), Problem> {
+        Ok((self.offset()?, self.limit(SHORT_PAGE_ITEMS_MAX, SHORT_PAGE_ITEMS_MAX)?))
+    }
+
+    fn offset(&mut self) -> Result<usize, Problem> {
+        Ok(self.take_as("offset", "a number, 0 for the first item")?.unwrap_or(0))
     }
 
     /// Takes `limit`, a number from 1 to `max`.

@@ -2,12 +2,12 @@
 
 use crate::operation::HttpResponse;
 use access::Denial;
-use api_types::rfc3339;
+use api_types::{InvalidSyntax, rfc3339};
 use edge::{BelowFloor, Unavailable};
 use std::{num::NonZeroU64, sync::Arc};
 
 /// Error response of a call.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Problem {
     pub(crate) status: u16,
     /// Short and stable, e.g. `not-found`.
@@ -17,10 +17,17 @@ pub(crate) struct Problem {
     next: Box<str>,
     /// Methods that the path allows, for status 405.
     pub(crate) allow: Option<Box<str>>,
-    /// Oldest time that can be requested, in Unix milliseconds, if the requested one is older.
-    oldest_ms: Option<NonZeroU64>,
+    detail: Option<Box<Detail>>,
     /// Reason why the request was denied, and the user name in the request.
     pub(crate) denial: Option<(Denial, Arc<str>)>,
+}
+
+/// Facts about a problem that programs can use.
+#[derive(Clone, Debug)]
+enum Detail {
+    /// Oldest time that can be requested, in Unix milliseconds.
+    Oldest(NonZeroU64),
+    Syntax(InvalidSyntax),
 }
 
 impl Problem {
@@ -32,7 +39,7 @@ impl Problem {
         next: impl Into<Box<str>>,
     ) -> Self {
         let (what, why, next) = (what.into(), why.into(), next.into());
-        Self { status, code, what, why, next, allow: None, oldest_ms: None, denial: None }
+        Self { status, code, what, why, next, allow: None, detail: None, denial: None }
     }
 
     /// Marks the problem as a denial, to be counted and logged.
@@ -67,7 +74,20 @@ impl Problem {
     pub(crate) fn too_old(what: impl Into<Box<str>>, oldest_ms: u64) -> Self {
         let why = format!("the oldest known state is of {}", rfc3339(oldest_ms));
         let problem = Self::new(410, "too-old", what, why, "ask for a later time");
-        Self { oldest_ms: NonZeroU64::new(oldest_ms), ..problem }
+        Self { detail: NonZeroU64::new(oldest_ms).map(Detail::Oldest).map(Box::new), ..problem }
+    }
+
+    /// Status 422: a content does not have the format of its config.
+    pub(crate) fn invalid_syntax(error: InvalidSyntax) -> Self {
+        let InvalidSyntax { namespace, group, data_id, format, line, column, reason } = &error;
+        let problem = Self::new(
+            422,
+            "invalid-syntax",
+            format!("nothing was published: {namespace}/{group}/{data_id} is not valid {format}"),
+            format!("line {line}, column {column}: {reason}"),
+            "correct the content, or publish it anyway with `--allow-invalid` (`allow_invalid=true`)",
+        );
+        Self { detail: Some(Box::new(Detail::Syntax(error))), ..problem }
     }
 
     /// Status 429: a limit is reached.
@@ -183,10 +203,14 @@ impl Problem {
     pub(crate) fn describe(&self, location: &str) -> api_types::Problem {
         let [what, why, next] =
             [&self.what, &self.why, &self.next].map(|it| edge::shorten_error((**it).into()));
-        let oldest = self.oldest_ms.map(|ms| rfc3339(ms.get()));
-        let problem =
+        let mut problem =
             api_types::Problem::new(self.status, self.code, &*what, &*why, &*next, location);
-        api_types::Problem { oldest, ..problem }
+        match self.detail.as_deref() {
+            Some(Detail::Oldest(ms)) => problem.oldest = Some(rfc3339(ms.get())),
+            Some(Detail::Syntax(error)) => problem.syntax = Some(Box::new(error.clone())),
+            None => {}
+        }
+        problem
     }
 
     pub(crate) fn response(&self, location: &str) -> HttpResponse {

@@ -269,6 +269,10 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Count the subscribers of services")
         .query("services=web")
         .returns::<SubscriberCounts>(),
+    route(Method::GET, "/v1/instance-search", op::instances::search::parse)
+        .summary("Search the instances that the user may read, by address and metadata")
+        .query("text=10.0.0.1")
+        .returns::<List<api_types::InstanceMatch>>(),
     route(Method::GET, "/v1/configs", op::configs::list::parse)
         .summary("List the configs of a namespace, without their contents")
         .returns::<List<ConfigSummary>>(),
@@ -281,6 +285,18 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Show the effects of changes without making them")
         .body::<Vec<PlannedChange>>(r#"[{"data_id": "app", "content": "a: 1"}]"#)
         .returns::<ConfigPlan>(),
+    route(Method::GET, "/v1/config-search", op::configs::search::parse)
+        .summary("Search the configs that the user may read, by name, group, tag and content")
+        .query("text=app")
+        .returns::<List<api_types::ConfigMatch>>(),
+    route(Method::GET, "/v1/config-comparison", op::configs::compare::parse)
+        .summary("Compare the configs that the user may read in two namespaces")
+        .query("from=public&to=team")
+        .returns::<api_types::NamespaceComparison>(),
+    route(Method::POST, "/v1/config-promotion", op::configs::promotion::parse)
+        .summary("Preview the promotion of configs to another namespace, and return the changes to publish")
+        .body::<api_types::Promotion>(r#"{"from": "public", "to": "team", "configs": [{"data_id": "app"}]}"#)
+        .returns::<api_types::PromotionPlan>(),
     route(Method::GET, "/v1/config-archive", op::configs::archive::export)
         .summary("Export configs as a zip archive, which Nacos can read, too")
         .returns_archive(),

@@ -121,7 +121,7 @@ fn of_host(request: &HostRequest, right: &Right) -> Option<Event> {
         | R::Hash(_)
         | R::Rehash { .. }
         | R::Inspect(_)
-        | R::Compare(_)
+        | R::Compute(_)
         | R::ReadBackup(_)
         | R::NewId
         | R::NewTokenKey

@@ -41,6 +41,7 @@ mod form;
 mod freshness;
 mod health;
 mod identity;
+mod job;
 mod json;
 pub mod limits;
 mod load;
@@ -87,6 +88,7 @@ pub use health::{Health, HealthCheck, HealthState};
 pub use identity::{
     CodeLogin, DeviceLogin, DeviceState, IdentityError, IdentityReply, IdentityRequest,
 };
+pub use job::{Compute, Job, JobResult};
 pub use json::{JsonExcess, check_json};
 pub use load::{Load, LoadMinute};
 pub use names::{NameRule, is_invisible, shorten_error};

@@ -1,8 +1,8 @@
 //! Replies to sessions.
 
 use crate::{
-    AnonymousClient, Backup, BackupRefusal, CacheReply, ConnectedClient, ContentDiff, Disagreement,
-    IdentityError, IdentityReply, LoadMinute, NodeResponse, Status, limits,
+    AnonymousClient, Backup, BackupRefusal, CacheReply, ConnectedClient, Disagreement,
+    IdentityError, IdentityReply, JobResult, LoadMinute, NodeResponse, Status, limits,
 };
 use archive::{Archive, ArchiveError};
 use base::{Freshness, Limit, NodeId};
@@ -97,8 +97,8 @@ pub enum HostReply {
     Inspected(Result<Archive, ArchiveError>),
     /// Reply to `Pack`: the archive.
     Packed(Bytes),
-    /// Reply to `Compare`, in the order of the request.
-    Compared(Vec<ContentDiff>),
+    /// Reply to `Compute`.
+    Computed(JobResult),
     /// Reply to `Request::Backup`.
     BackupBegun(Result<Backup, BackupRefusal>),
     /// Reply to `ReadBackup`: the next part, or `None` at the end.

@@ -1,7 +1,7 @@
 //! Requests of sessions.
 
 use crate::{
-    Backup, CacheRequest, ContentPair, IdentityRequest, MoveClients, NodeRead, Password, QuotaOwner,
+    Backup, CacheRequest, IdentityRequest, Job, MoveClients, NodeRead, Password, QuotaOwner,
 };
 use base::{ConnectionId, Demand, HybridTime, NodeId};
 use bytes::Bytes;
@@ -145,8 +145,8 @@ pub enum HostRequest {
     Inspect(Bytes),
     /// Makes a zip archive of names and contents on a worker thread.
     Pack(Vec<(Arc<str>, Arc<str>)>),
-    /// Compares contents of configs on a worker thread.
-    Compare(Vec<ContentPair>),
+    /// Runs a long computation on a worker thread.
+    Compute(Job),
     /// Reads the next part of a backup on a worker thread.
     ReadBackup(Backup),
     /// A random UUID: sessions have no randomness of their own.

@@ -88,6 +88,9 @@ impl Config {
             Command::RecordPast { versions } => self.apply_past(index.into(), versions),
             Command::History(command) => self.apply_history(index.into(), command),
             Command::Review(command) => self.apply_review(index, command),
+            Command::Annotated { write, note } => {
+                self.with_note(note, |config| config.apply_command(index, *write))
+            }
         }
     }
 
@@ -122,6 +125,7 @@ impl Config {
             ) => gray(key, &GrayName::Rollout),
             Command::PublishGray { .. } | Command::RecordPast { .. } | Command::History(_) => 0,
             Command::Review(command) => return self.copied_by_review(command),
+            Command::Annotated { write, .. } => return self.copied_bytes(write),
         };
         // One row is for the current version, and one for the history.
         2 * bytes
@@ -156,7 +160,7 @@ impl Config {
         self.formal_version_changed(replaced.as_deref(), &entry, rows);
         let row =
             HistoryRow { revision, operation, entry: Entry::clone(&entry), gray: None, message };
-        self.record_history(&row, content, rows);
+        self.record_history(row, content, rows);
     }
 
     /// Checks these changes of size; see `plane::Usage::check`.
@@ -187,7 +191,7 @@ impl Config {
         self.retire_rollout(key, RolloutState::Replaced, &by, &mut rows);
         let entry = Entry { author, modified_ms: at_ms, ..Entry::clone(&entry) };
         let operation = Operation::Delete;
-        self.record_history(&HistoryRow::new(revision, operation, entry, None), content, &mut rows);
+        self.record_history(HistoryRow::new(revision, operation, entry, None), content, &mut rows);
         Applied { outcome: Outcome::Removed { existed: true }, rows }
     }
 
@@ -220,13 +224,16 @@ impl Config {
     /// Adds a change that has been made to the history, and makes room for it.
     pub(crate) fn record_history(
         &mut self,
-        row: &HistoryRow,
+        mut row: HistoryRow,
         content: Option<ContentRow>,
         rows: &mut Vec<Deferred<Row>>,
     ) {
+        if let Some(note) = &self.note {
+            row.message = Arc::clone(note);
+        }
         let is_current = row.operation != Operation::Delete;
-        self.history.insert(&row.entry.key, RowSummary::new(row, content, is_current));
-        rows.push(rows::history(row, content));
+        self.history.insert(&row.entry.key, RowSummary::new(&row, content, is_current));
+        rows.push(rows::history(&row, content));
         self.trim_history(row.entry.modified_ms, rows);
     }
 }

@@ -111,8 +111,13 @@ pub(crate) fn conditions(command: &Command) -> Result<(), Refusal> {
         | Command::RecordPast { .. }
         | Command::Describe { .. }
         | Command::Review(_)
+        | Command::Annotated { .. }
         | Command::History(_) => Ok(()),
     }
+}
+
+pub(crate) fn note(note: &str) -> Result<(), Refusal> {
+    no_longer_than("note", note, MESSAGE_CHARS_MAX)
 }
 
 pub(crate) fn message(message: &str) -> Result<(), Refusal> {

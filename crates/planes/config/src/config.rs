@@ -76,6 +76,8 @@ pub struct Config {
     /// For each config, its running rollout or the result of its most recent rollout.
     pub(crate) rollouts: BTreeMap<ConfigKey, Arc<Rollout>>,
     pub(crate) driver: Driver,
+    /// The note of the command that is being applied. `None` between commands.
+    pub(crate) note: Option<Arc<str>>,
     pub(crate) change_requests: RequestStore,
     pub(crate) restoring: bool,
     /// False between `Input::CatchingUp` and `Input::CaughtUp`.
@@ -131,6 +133,7 @@ impl Config {
             published_grays: BTreeMap::new(),
             rollouts: BTreeMap::new(),
             driver: Driver::default(),
+            note: None,
             change_requests: RequestStore::default(),
             restoring: false,
             is_caught_up: true,
@@ -260,6 +263,9 @@ impl Config {
             }
             Request::Rollout(request) => self.rollout_request(now, to, id, request),
             Request::Review(request) => self.review_request(now, to, id, request),
+            Request::Annotated { write, note } => {
+                self.command_of(now, to, id, *write)?.annotated(note).map(propose)
+            }
             Request::RecordPast { versions } => self.record_past(now, versions).map(propose),
             Request::PatchMany { patches, author } => {
                 let changes = self.stamp_patches(patches);

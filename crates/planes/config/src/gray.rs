@@ -78,7 +78,7 @@ impl Config {
         self.put_gray(gray);
         self.publish_grays(&key);
         let row = HistoryRow::new(revision, operation, entry, Some(rule));
-        self.record_history(&row, content, &mut rows);
+        self.record_history(row, content, &mut rows);
         Applied { outcome: Outcome::Published(revision), rows }
     }
 
@@ -106,7 +106,7 @@ impl Config {
         let Gray { rule, entry } = Gray::clone(&gray);
         let entry = Entry { author, modified_ms: at_ms, ..entry };
         let (operation, gray) = (Operation::Delete, Some(rule));
-        self.record_history(&HistoryRow::new(revision, operation, entry, gray), content, &mut rows);
+        self.record_history(HistoryRow::new(revision, operation, entry, gray), content, &mut rows);
         Applied { outcome: Outcome::Removed { existed: true }, rows }
     }
 

@@ -91,7 +91,9 @@ impl crate::Command {
             }
         };
         let command = match self {
-            Self::Review(ReviewCommand::Bypass(write)) => &mut **write,
+            Self::Review(ReviewCommand::Bypass(write)) | Self::Annotated { write, .. } => {
+                &mut **write
+            }
             other => other,
         };
         match command {

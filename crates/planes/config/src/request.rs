@@ -63,6 +63,11 @@ pub enum Request {
     },
     Rollout(RolloutRequest),
     Review(ReviewRequest),
+    /// Make a write, and record a note of at most 512 characters for it in the history.
+    Annotated {
+        write: Box<Request>,
+        note: Arc<str>,
+    },
     /// Import past versions into the history of configs that do not exist here yet. These versions are never served as the
     /// content of a config.
     RecordPast {
@@ -236,6 +241,11 @@ pub enum Command {
     },
     History(HistoryCommand),
     Review(ReviewCommand),
+    /// Replicated form of `Request::Annotated`, for writes without a field for the note.
+    Annotated {
+        write: Box<Command>,
+        note: Arc<str>,
+    },
 }
 
 impl Command {
@@ -249,7 +259,9 @@ impl Command {
                 matches!(command, RolloutCommand::Stop { .. } | RolloutCommand::Unhealthy { .. })
             }
             Self::Remove { .. } | Self::RemoveGray { .. } | Self::History(_) => true,
-            Self::Review(ReviewCommand::Bypass(write)) => write.frees_space(),
+            Self::Review(ReviewCommand::Bypass(write)) | Self::Annotated { write, .. } => {
+                write.frees_space()
+            }
             Self::Review(ReviewCommand::Decide { verdict, .. }) => *verdict != Verdict::Approve,
             Self::PublishGray { .. }
             | Self::RecordPast { .. }

@@ -74,6 +74,7 @@ impl Request {
         match self {
             Self::Publish { .. }
             | Self::PublishWithMessage { .. }
+            | Self::Annotated { .. }
             | Self::Remove { .. }
             | Self::PublishGray { .. }
             | Self::RemoveGray { .. }
@@ -150,7 +151,7 @@ impl Config {
     }
 
     /// Validates a write as if it had been sent alone.
-    fn command_of(
+    pub(crate) fn command_of(
         &mut self,
         now: Now,
         to: ConnectionId,
@@ -189,6 +190,7 @@ impl Submission {
                 let change = StampedChange { patch, ..StampedChange::new(key, cas_md5, to) };
                 (vec![change], Some(*plan), author, at_ms)
             }
+            Command::Annotated { write, .. } => return Self::of(*write, note, person),
             _ => return Err(ReviewRefusal::NotReviewable),
         };
         if changes.iter().any(|it| it.key.namespace != changes[0].key.namespace) {

@@ -1,10 +1,10 @@
-//! Jobs for worker threads: bcrypt, config archives, comparisons of configs, parts of backups, computations of the
+//! Jobs for worker threads: bcrypt, config archives, searches and comparisons, parts of backups, computations of the
 //! node, and reads that other nodes have forwarded. Each job can take tens of milliseconds.
 
-use crate::{Settings, Signal, mutex::lock, session::Slots};
+use crate::{Settings, Signal, mutex::lock, session::Slots, view::ViewStore};
 use base::{ConnectionId, Deferred, Instant, NodeId, RequestId};
 use bytes::Bytes;
-use edge::{Backup, ContentPair, HostReply, NodeRead};
+use edge::{Backup, HostReply, Job, NodeRead};
 use node::{Computed, InitialSecrets, QueryId};
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -52,7 +52,7 @@ pub(crate) enum Task {
     Inspect(Bytes),
     Pack(Vec<(Arc<str>, Arc<str>)>),
     ReadBackup(Backup),
-    Compare(Vec<ContentPair>),
+    Job(Job, Arc<ViewStore>),
     Secrets { token_key: access::Secret, password: String, cost: u32, salt: [u8; 16] },
     NodeRead(RequestedRead),
     Compute(Deferred<Box<Computed>>),
@@ -221,9 +221,7 @@ impl Work {
             Task::ReadBackup(backup) => {
                 TaskResult::Reply(HostReply::BackupPart(backup.0.next_part()))
             }
-            Task::Compare(pairs) => {
-                TaskResult::Reply(HostReply::Compared(api::compare_contents(&pairs)))
-            }
+            Task::Job(job, views) => TaskResult::Reply(job.run(&*views)),
             Task::Secrets { token_key, password, cost, salt } => {
                 let password_hash = Some(hash_password(&password, cost, salt));
                 TaskResult::Secrets(InitialSecrets { token_key, password_hash })
@@ -254,7 +252,7 @@ impl std::fmt::Debug for Task {
             Self::Pack(_) => "Pack(..)",
             Self::ReadBackup(_) => "ReadBackup(..)",
             Self::Compute(_) => "Compute(..)",
-            Self::Compare(_) => "Compare(..)",
+            Self::Job(..) => "Job(..)",
             Self::Secrets { .. } => "Secrets(..)",
             Self::NodeRead(_) => "NodeRead(..)",
         })

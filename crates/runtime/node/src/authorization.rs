@@ -103,6 +103,7 @@ fn written_configs(command: &config::Command) -> Vec<Resource> {
         C::PatchGray { patch, .. } => vec![resource(&patch.key)],
         // `Config::admit` checks the permissions for these.
         C::Review(_) => Vec::new(),
+        C::Annotated { write, .. } => written_configs(write),
         C::Remove { key, .. }
         | C::Describe { key, .. }
         | C::PublishGray { key, .. }

@@ -3,9 +3,11 @@
 use super::{
     config_apply::{self, ApplyArgs},
     config_archive::{self, ExportArgs, ImportArgs},
-    config_gray, config_listeners, config_plan, config_retention, config_rollback, config_rollout,
+    config_compare, config_gray, config_listeners,
+    config_options::{PublishOptions, SyntaxOption},
+    config_plan, config_promote, config_retention, config_rollback, config_rollout,
     review::{BypassOption, ReviewOptions},
-    service, watch,
+    search, service, watch,
 };
 use crate::{
     client::{Call, Client},
@@ -60,10 +62,23 @@ pub(crate) enum Verb {
         #[command(flatten)]
         apply: ApplyArgs,
         #[command(flatten)]
+        options: PublishOptions,
+        #[command(flatten)]
         review: ReviewOptions,
     },
     /// Show what `apply` would change, and how many clients would receive it
-    Plan(ApplyArgs),
+    Plan {
+        #[command(flatten)]
+        apply: ApplyArgs,
+        #[command(flatten)]
+        syntax: SyntaxOption,
+    },
+    /// Find configs in all namespaces by name, group, tag or content
+    Search(search::ConfigArgs),
+    /// Show which configs are missing or differ between two namespaces
+    Compare(config_compare::Args),
+    /// Preview copying configs to another namespace, and publish them in one step
+    Promote(config_promote::Args),
     /// Write the configs of a namespace to a zip archive, which Nacos can read, too
     Export(ExportArgs),
     /// Publish the configs of a zip archive
@@ -84,6 +99,8 @@ pub(crate) enum Verb {
         /// Revision from `trine config history`; default: the last one with another content, so a second rollback undoes the first
         #[arg(long, value_name = "REVISION")]
         to: Option<u64>,
+        #[command(flatten)]
+        options: PublishOptions,
         #[command(flatten)]
         review: ReviewOptions,
     },
@@ -167,6 +184,8 @@ pub(crate) struct PublishArgs {
     #[arg(long, value_name = "KEY")]
     encrypted_data_key: Option<String>,
     #[command(flatten)]
+    options: PublishOptions,
+    #[command(flatten)]
     review: ReviewOptions,
 }
 
@@ -204,8 +223,20 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             Ok(())
         }
         Verb::Put { config, publish } => put(client, format, &config, publish).await,
-        Verb::Apply { apply, review } => config_apply::run(client, format, apply, &review).await,
-        Verb::Plan(apply) => config_plan::run(client, format, apply).await,
+        Verb::Apply { apply, options, review } => {
+            config_apply::publish(
+                client,
+                format,
+                &config_apply::changes(&apply)?,
+                &options,
+                &review,
+            )
+            .await
+        }
+        Verb::Plan { apply, syntax } => config_plan::run(client, format, apply, &syntax).await,
+        Verb::Search(args) => search::configs(client, format, args).await,
+        Verb::Compare(args) => config_compare::run(client, format, args).await,
+        Verb::Promote(args) => config_promote::run(client, format, args).await,
         Verb::Listeners(config) => {
             config_listeners::run(client, format, config.call(Method::GET, &["listeners"])).await
         }
@@ -213,8 +244,8 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::Import(args) => config_archive::import(client, format, args).await,
         Verb::Gray(verb) => config_gray::run(client, format, verb).await,
         Verb::Rollout(verb) => config_rollout::run(client, format, verb).await,
-        Verb::Rollback { config, to, review } => {
-            config_rollback::run(client, &config, to, &review).await
+        Verb::Rollback { config, to, options, review } => {
+            config_rollback::run(client, &config, to, &options, &review).await
         }
         Verb::Delete { config, review } => delete(client, format, &config, &review).await,
         Verb::Purge { config, bypass } => {
@@ -227,12 +258,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
                 config.call(Method::GET, &["history"]).with("consistency", consistency.level());
             match revision {
                 Some(revision) => print_revision(client, format, call, revision).await,
-                None => {
-                    let call = call.with("limit", Some(limit)).with("before", before);
-                    let history: ConfigHistory = client.call(call).await?;
-                    output::write(format, &history, || change_rows(&history));
-                    Ok(())
-                }
+                None => print_history(client, format, call, limit, before).await,
             }
         }
     }
@@ -260,7 +286,7 @@ async fn put(
     if let Some(md5) = publish.if_md5 {
         call = call.header(header::IF_MATCH, format!("\"{md5}\""));
     }
-    if let Some(written) = publish.review.send(client, call).await? {
+    if let Some(written) = publish.review.send(client, publish.options.add_to(call)).await? {
         print_published(format, &written);
     }
     Ok(())
@@ -332,6 +358,19 @@ fn content(file: Option<&Path>) -> Result<Vec<u8>, Failure> {
             "name another file",
         )
     })
+}
+
+async fn print_history(
+    client: &Client,
+    format: Format,
+    call: Call,
+    limit: usize,
+    before: Option<u64>,
+) -> Result<(), Failure> {
+    let history: ConfigHistory =
+        client.call(call.with("limit", Some(limit)).with("before", before)).await?;
+    output::write(format, &history, || change_rows(&history));
+    Ok(())
 }
 
 /// Prints one change of the history, with its content.
@@ -461,7 +500,8 @@ fn change_name(change: &ConfigChange) -> String {
 }
 
 fn change_rows(history: &ConfigHistory) -> Rows {
-    let mut rows = Rows::new(&["REVISION", "CHANGE", "TIME", "USER", "ADDRESS", "BYTES", "MD5"]);
+    let mut rows =
+        Rows::new(&["REVISION", "CHANGE", "TIME", "USER", "ADDRESS", "BYTES", "MD5", "NOTE"]);
     for change in &history.changes {
         rows.push([
             change.revision.to_string(),
@@ -471,6 +511,7 @@ fn change_rows(history: &ConfigHistory) -> Rows {
             change.address.to_string(),
             change.bytes.to_string(),
             change.md5.to_string(),
+            change.note.to_string(),
         ]);
     }
     rows

@@ -1,6 +1,6 @@
 //! `trine config apply FILE…`: changes several configs in one step, all of them or none.
 
-use super::review::ReviewOptions;
+use super::{config_options::PublishOptions, review::ReviewOptions};
 use crate::{
     client::{Call, Client},
     options::ScopeOptions,
@@ -32,14 +32,14 @@ pub(crate) struct ApplyArgs {
     scope: ScopeOptions,
 }
 
-pub(crate) async fn run(
+pub(super) async fn publish(
     client: &Client,
     format: Format,
-    apply: ApplyArgs,
+    changes: &[PlannedChange],
+    options: &PublishOptions,
     review: &ReviewOptions,
 ) -> Result<(), Failure> {
-    let changes = changes(&apply)?;
-    let call = Call::new(Method::POST, &["v1", "configs"]).json(&changes);
+    let call = options.add_to(Call::new(Method::POST, &["v1", "configs"])).json(&changes);
     let Some(written) = review.send::<WriteResult>(client, call).await? else { return Ok(()) };
     match (format, written.revision) {
         (Format::Json, _) => output::json(&written),

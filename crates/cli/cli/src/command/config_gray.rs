@@ -2,6 +2,7 @@
 
 use super::{
     config::{ConfigArgs, print_published, text_content},
+    config_options::{NoteOption, PublishOptions},
     review::BypassOption,
     service,
 };
@@ -36,11 +37,18 @@ pub(crate) enum Verb {
         /// Key of an encrypted content, as `-o json` shows it; "" for plain text in place of an encrypted content
         #[arg(long, value_name = "KEY")]
         encrypted_data_key: Option<Arc<str>>,
+        #[command(flatten)]
+        options: PublishOptions,
     },
     /// Remove a gray version; its clients then get the same content as all others
     Delete(VersionArgs),
     /// Publish the content of a gray version to all clients
-    Publish(VersionArgs),
+    Publish {
+        #[command(flatten)]
+        version: VersionArgs,
+        #[command(flatten)]
+        note: NoteOption,
+    },
 }
 
 /// Arguments that identify a gray version.
@@ -72,20 +80,20 @@ pub(super) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let list: List<GrayVersion> = client.call(config.call(Method::GET, &["gray"])).await?;
             output::write(format, &list, || rows(&list));
         }
-        Verb::Put { version, file, content: text, ips, encrypted_data_key } => {
+        Verb::Put { version, file, content: text, ips, encrypted_data_key, options } => {
             let content = text_content(text, file.as_deref())?;
             let update = GrayUpdate { content: content.into(), ips, encrypted_data_key };
             let written: WriteResult =
-                client.call(version.call(Method::PUT, &[]).json(&update)).await?;
+                client.call(options.add_to(version.call(Method::PUT, &[])).json(&update)).await?;
             print_published(format, &written);
         }
         Verb::Delete(version) => {
             let written: WriteResult = client.call(version.call(Method::DELETE, &[])).await?;
             service::print_write_result(format, &written, "removed", "there was nothing to remove");
         }
-        Verb::Publish(version) => {
+        Verb::Publish { version, note } => {
             let written: WriteResult =
-                client.call(version.call(Method::POST, &["publish"])).await?;
+                client.call(note.add_to(version.call(Method::POST, &["publish"]))).await?;
             print_published(format, &written);
         }
     }

@@ -1,17 +1,25 @@
 //! `trine config plan FILE…`: shows the effects of `trine config apply FILE…`.
 
-use super::config_apply::{ApplyArgs, changes};
+use super::{
+    config_apply::{ApplyArgs, changes},
+    config_options::SyntaxOption,
+};
 use crate::{
     client::{Call, Client},
     output::{self, Format, Rows},
     problem::Failure,
 };
-use api_types::{ChangeEffect, ComparedBy, ConfigPlan};
+use api_types::{ChangeEffect, ComparedBy, ConfigPlan, KeyChange};
 use http::Method;
 
-pub(super) async fn run(client: &Client, format: Format, apply: ApplyArgs) -> Result<(), Failure> {
+pub(super) async fn run(
+    client: &Client,
+    format: Format,
+    apply: ApplyArgs,
+    syntax: &SyntaxOption,
+) -> Result<(), Failure> {
     let call = Call::new(Method::POST, &["v1", "configs", "plan"]).json(&changes(&apply)?);
-    let plan: ConfigPlan = client.call(call).await?;
+    let plan: ConfigPlan = client.call(syntax.add_to(call)).await?;
     output::write(format, &plan, || rows(&plan));
     if format == Format::Table {
         plan.changes.iter().for_each(|change| output::message(&summary(change)));
@@ -26,14 +34,10 @@ fn rows(plan: &ConfigPlan) -> Rows {
     let mut rows = Rows::new(&["GROUP", "DATA ID", "KEY", "CHANGE", "BEFORE", "AFTER"]);
     for change in &plan.changes {
         for key in &change.keys {
-            let name = match change.compared_by {
-                ComparedBy::Lines => format!("line {}", key.key),
-                ComparedBy::Keys | ComparedBy::Nothing => key.key.clone(),
-            };
             rows.push([
                 change.group.to_string(),
                 change.data_id.to_string(),
-                name,
+                key_name(change.compared_by, key),
                 key.kind.clone(),
                 key.before.clone().unwrap_or_default(),
                 key.after.clone().unwrap_or_default(),
@@ -41,6 +45,13 @@ fn rows(plan: &ConfigPlan) -> Rows {
         }
     }
     rows
+}
+
+pub(super) fn key_name(compared_by: ComparedBy, change: &KeyChange) -> String {
+    match compared_by {
+        ComparedBy::Lines => format!("line {}", change.key),
+        ComparedBy::Keys | ComparedBy::Nothing => change.key.clone(),
+    }
 }
 
 /// Describes in one sentence how many clients receive the change.

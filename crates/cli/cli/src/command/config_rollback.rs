@@ -2,6 +2,7 @@
 
 use super::{
     config::{ConfigArgs, read_revision},
+    config_options::PublishOptions,
     review::ReviewOptions,
 };
 use crate::{
@@ -20,6 +21,7 @@ pub(super) async fn run(
     client: &Client,
     config: &ConfigArgs,
     to: Option<u64>,
+    options: &PublishOptions,
     review: &ReviewOptions,
 ) -> Result<(), Failure> {
     let current: Option<ConfigSummary> = client.find(fresh_read(config, &[])).await?;
@@ -60,7 +62,7 @@ pub(super) async fn run(
         app: None,
         encrypted_data_key: Some(earlier.encrypted_data_key),
     };
-    let call = Call::new(Method::POST, &["v1", "configs"]).json(&[change]);
+    let call = options.add_to(Call::new(Method::POST, &["v1", "configs"])).json(&[change]);
     let Some(written) = review.send::<WriteResult>(client, call).await? else { return Ok(()) };
     let result =
         json!({ "changed": written.changed, "revision": written.revision, "restored": revision });

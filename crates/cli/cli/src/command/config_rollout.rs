@@ -2,6 +2,7 @@
 
 use super::{
     config::{ConfigArgs, text_content},
+    config_options::PublishOptions,
     review::ReviewOptions,
     service,
 };
@@ -34,6 +35,8 @@ pub(crate) enum Verb {
         config: ConfigArgs,
         #[command(flatten)]
         start: StartArgs,
+        #[command(flatten)]
+        options: PublishOptions,
         #[command(flatten)]
         review: ReviewOptions,
     },
@@ -79,9 +82,10 @@ pub(crate) struct StartArgs {
 
 pub(super) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(), Failure> {
     match verb {
-        Verb::Start { config, start, review } => {
+        Verb::Start { config, start, options, review } => {
             let no_wait = start.no_wait;
-            let call = config.call(Method::POST, &["rollout"]).json(&rollout(start)?);
+            let call =
+                options.add_to(config.call(Method::POST, &["rollout"])).json(&rollout(start)?);
             let Some(written) = review.send::<WriteResult>(client, call).await? else {
                 return Ok(());
             };

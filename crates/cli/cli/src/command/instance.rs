@@ -1,7 +1,7 @@
-//! `trine instance list|providers|get|put|delete|enable|disable|weight|metadata|watch|history`.
+//! `trine instance list|search|providers|get|put|delete|enable|disable|weight|metadata|watch|history`.
 
 use super::{
-    events,
+    events, search,
     service::{self, ServiceArgs, print_write_result},
     watch,
 };
@@ -35,6 +35,8 @@ pub(crate) enum Verb {
         #[command(flatten)]
         consistency: ConsistencyOption,
     },
+    /// Find instances in all namespaces by address, or by metadata as KEY=VALUE
+    Search(search::Args),
     /// Show which clients provide the instances of a service, and which nodes list them
     Providers {
         #[command(flatten)]
@@ -185,6 +187,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let service: Service = client.call(call).await?;
             output::write(format, &service.instances, || rows(&service.instances));
         }
+        Verb::Search(args) => search::instances(client, format, &args).await?,
         Verb::Providers { service, past } => {
             let call = Call::get(&["v1", "services", &service.name, "instances"])
                 .query(service.scope.query())

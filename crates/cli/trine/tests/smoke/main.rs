@@ -3,6 +3,7 @@
 #![allow(missing_docs, clippy::disallowed_methods)] // real processes need real time
 
 mod audit_log;
+mod environments;
 #[path = "../harness/mod.rs"]
 #[expect(dead_code, unused_imports, reason = "the tests in `../process` use the rest")]
 mod harness;

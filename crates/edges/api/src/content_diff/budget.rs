@@ -11,18 +11,18 @@ const KEY_COST: usize = 64;
 /// Maximum number of lines in all contents that are compared by line. Contents that exceed the
 /// limit are not compared.
 const LINES_MAX: usize = 1_000_000;
-/// Maximum work of the line diff, counted as old lines times new lines. For contents that exceed
+/// Maximum number of lines between the first and the last difference of all contents. For contents that exceed
 /// the limit, all lines between the first and the last difference are reported as removed and
 /// added.
-const LINE_PAIRS_MAX: usize = 1_000_000;
+const ALIGNED_LINES_MAX: usize = 100_000;
 
 /// Remaining work and memory for the comparisons of one request.
 #[derive(Debug)]
-pub(super) struct Budget {
+pub(crate) struct Budget {
     content_bytes: usize,
     key_bytes: usize,
     lines: usize,
-    line_pairs: usize,
+    aligned_lines: usize,
 }
 
 impl Default for Budget {
@@ -31,7 +31,7 @@ impl Default for Budget {
             content_bytes: CONTENT_BYTES_MAX,
             key_bytes: KEY_BYTES_MAX,
             lines: LINES_MAX,
-            line_pairs: LINE_PAIRS_MAX,
+            aligned_lines: ALIGNED_LINES_MAX,
         }
     }
 }
@@ -55,8 +55,8 @@ impl Budget {
         take(&mut self.lines, count)
     }
 
-    pub(super) fn take_line_pairs(&mut self, count: usize) -> Option<()> {
-        take(&mut self.line_pairs, count)
+    pub(super) fn take_aligned_lines(&mut self, count: usize) -> Option<()> {
+        take(&mut self.aligned_lines, count)
     }
 }
 

@@ -1,51 +1,42 @@
-//! Flattens properties, JSON and TOML into values by key path.
+//! Flattens properties, JSON, TOML and YAML into values by key path.
 
 use super::{Budget, DEPTH_MAX, Keys};
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
-use toml_parser::{Source, lexer::TokenKind};
+use syntax::yaml::Node;
 
 /// Memory that the TOML parser needs for each token, in bytes.
 const TOML_TOKEN_COST: usize = 32;
 
-/// Reads the properties format of Java (`java.util.Properties`), without resolving escapes.
 pub(super) fn properties(text: &str, budget: &mut Budget) -> Option<Keys> {
     let mut keys = Keys::new();
-    let mut lines = text.lines().map(str::trim_start);
-    while let Some(mut part) = lines.next() {
-        if part.is_empty() || part.starts_with(['#', '!']) {
-            continue;
-        }
-        let mut line = String::new();
-        while ends_with_escape(part) {
-            line.push_str(&part[..part.len() - 1]);
-            part = lines.next().unwrap_or_default();
-        }
-        line.push_str(part);
-        let (key, rest) = line.split_at(end_of_key(&line));
-        let rest = rest.trim_start();
-        let value = rest.strip_prefix(['=', ':']).unwrap_or(rest).trim_start();
-        budget.take_key(key)?;
-        keys.insert(key.to_owned(), value.to_owned());
+    for property in syntax::properties::parse(text) {
+        let path = document_prefix(property.document) + &property.key;
+        budget.take_key(&path)?;
+        keys.insert(path, property.value);
     }
     Some(keys)
 }
 
-/// Whether the line ends with a backslash that is not escaped itself.
-fn ends_with_escape(line: &str) -> bool {
-    line.bytes().rev().take_while(|byte| *byte == b'\\').count() % 2 == 1
+pub(super) fn yaml(text: &str, budget: &mut Budget) -> Option<Keys> {
+    let mut keys = Keys::new();
+    for (document, root) in syntax::yaml::parse(text).ok()?.iter().enumerate() {
+        match root.as_str() {
+            Some("") => continue,
+            Some(_) => return None,
+            None => {}
+        }
+        let mut reader = Reader::new(budget);
+        reader.add_yaml(root)?;
+        let prefix = document_prefix(document);
+        keys.extend(reader.keys.into_iter().map(|(path, value)| (prefix.clone() + &path, value)));
+    }
+    Some(keys)
 }
 
-/// Position of the first separator that is not escaped.
-fn end_of_key(line: &str) -> usize {
-    let mut escaped = false;
-    for (at, c) in line.char_indices() {
-        if !escaped && (c == '=' || c == ':' || c.is_whitespace()) {
-            return at;
-        }
-        escaped = c == '\\' && !escaped;
-    }
-    line.len()
+/// Start of the paths in a document: nothing for the first one, then `[2] ` and so on.
+fn document_prefix(position: usize) -> String {
+    if position == 0 { String::new() } else { format!("[{}] ", position + 1) }
 }
 
 pub(super) fn json(text: &str, budget: &mut Budget) -> Option<Keys> {
@@ -55,7 +46,7 @@ pub(super) fn json(text: &str, budget: &mut Budget) -> Option<Keys> {
 }
 
 pub(super) fn toml(text: &str, budget: &mut Budget) -> Option<Keys> {
-    check_toml(text, budget)?;
+    budget.take_parser_memory(syntax::toml::count_tokens(text).ok()? * TOML_TOKEN_COST)?;
     let mut reader = Reader::new(budget);
     reader.add_toml(&toml::Value::Table(toml::from_str(text).ok()?))?;
     Some(reader.keys)
@@ -122,6 +113,29 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Also returns `None` if a key is not a scalar.
+    fn add_yaml(&mut self, node: &Node<'_>) -> Option<()> {
+        // Aliases can repeat a long value.
+        self.budget.take_parser_memory(node.as_str().map_or(0, str::len))?;
+        match node {
+            Node::Plain(text) => self.add_value(text),
+            Node::Text(text) => self.add_value(&format!("\"{text}\"")),
+            Node::Sequence(items) if items.is_empty() => self.add_value("[]"),
+            Node::Mapping(entries) if entries.is_empty() => self.add_value("{}"),
+            Node::Sequence(items) => {
+                for (index, item) in items.iter().enumerate() {
+                    self.below(&index.to_string(), |reader| reader.add_yaml(item))?;
+                }
+            }
+            Node::Mapping(entries) => {
+                for (key, value) in entries {
+                    self.below(key.as_str()?, |reader| reader.add_yaml(value))?;
+                }
+            }
+        }
+        Some(())
+    }
+
     /// Adds a value at the current path. Names can contain dots, so a path can have several values, for example `a.b`
     /// in `{"a.b": 1, "a": {"b": 2}}`.
     fn add_value(&mut self, text: &str) {
@@ -143,37 +157,4 @@ impl<'a> Reader<'a> {
         self.path.truncate(parent);
         Some(())
     }
-}
-
-/// Checks depth and size before the parser runs. The parser has separate depth limits for brackets,
-/// dotted keys and table headers. A content that combines all three can still overflow the parser's
-/// stack.
-fn check_toml(text: &str, budget: &mut Budget) -> Option<()> {
-    // Stack of open brackets, each with the value of `outer` to restore when it closes.
-    let mut open = Vec::new();
-    let (mut outer, mut depth) = (0, 0);
-    for token in Source::new(text).lex() {
-        budget.take_parser_memory(TOML_TOKEN_COST)?;
-        match token.kind() {
-            TokenKind::Dot => depth += 1,
-            TokenKind::LeftSquareBracket | TokenKind::LeftCurlyBracket => {
-                open.push((token.kind(), outer));
-                depth += 1;
-                outer = depth;
-            }
-            TokenKind::RightSquareBracket => {
-                outer = open.pop_if(|(kind, _)| *kind == TokenKind::LeftSquareBracket)?.1;
-            }
-            TokenKind::RightCurlyBracket => {
-                outer = open.pop_if(|(kind, _)| *kind == TokenKind::LeftCurlyBracket)?.1;
-            }
-            TokenKind::Comma => depth = outer,
-            TokenKind::Newline if open.is_empty() => depth = 0,
-            _ => {}
-        }
-        if depth > DEPTH_MAX {
-            return None;
-        }
-    }
-    Some(())
 }

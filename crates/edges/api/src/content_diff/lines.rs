@@ -1,75 +1,72 @@
-//! Line diff, based on the longest common subsequence.
+//! Line diff.
 
 use super::{Budget, Changes};
-use std::collections::BTreeMap;
+use similar::{Algorithm, DiffTag};
+use std::{collections::BTreeMap, ops::Range};
+
+/// Lines of the old text, and the lines of the new text that replace them. One of the ranges may be empty.
+#[derive(Clone, Debug)]
+pub(super) struct Hunk {
+    pub(super) old: Range<usize>,
+    pub(super) new: Range<usize>,
+}
 
 /// Returns the removed and added lines. A removed line is numbered as in the old text, an added
 /// line as in the new text. `None` if there are too many lines.
 pub(super) fn changed(before: &str, after: &str, budget: &mut Budget) -> Option<Changes> {
-    budget.take_lines(before.lines().count() + after.lines().count())?;
-    let (old, new): (Vec<&str>, Vec<&str>) = (before.lines().collect(), after.lines().collect());
-    let start = old.iter().zip(&new).take_while(|(a, b)| a == b).count();
-    let ends = old[start..].iter().rev().zip(new[start..].iter().rev());
-    let end = ends.take_while(|(a, b)| a == b).count();
-    let (old, new) = (&old[start..old.len() - end], &new[start..new.len() - end]);
-    let common = CommonLengths::new(old, new, budget);
-    let (mut i, mut j, mut changes) = (0, 0, Changes::default());
-    while i < old.len() || j < new.len() {
-        if i < old.len() && j < new.len() && common.is_known() && old[i] == new[j] {
-            (i, j) = (i + 1, j + 1);
-        } else if i < old.len() && (j == new.len() || common.at(i + 1, j) >= common.at(i, j + 1)) {
-            i += 1;
-            changes.add(&(start + i).to_string(), Some(old[i - 1]), None);
-        } else {
-            j += 1;
-            changes.add(&(start + j).to_string(), None, Some(new[j - 1]));
+    let old = split(before, budget)?;
+    let new = split(after, budget)?;
+    let mut changes = Changes::default();
+    for hunk in hunks(&old, &new, budget) {
+        for at in hunk.old {
+            changes.add(&(at + 1).to_string(), Some(old[at]), None);
+        }
+        for at in hunk.new {
+            changes.add(&(at + 1).to_string(), None, Some(new[at]));
         }
     }
     Some(changes)
 }
 
-/// Dynamic programming table: cell `(i, j)` is the length of the longest common subsequence of
-/// `old[i..]` and `new[j..]`.
-struct CommonLengths {
-    /// The cells, row by row, with `width` cells per row. Empty if one text has no lines, or if the
-    /// table would exceed the budget.
-    lengths: Vec<u32>,
-    width: usize,
+/// The lines of a text. `None` if there are too many.
+pub(super) fn split<'a>(text: &'a str, budget: &mut Budget) -> Option<Vec<&'a str>> {
+    budget.take_lines(text.lines().count())?;
+    Some(text.lines().collect())
 }
 
-impl CommonLengths {
-    fn new(old: &[&str], new: &[&str], budget: &mut Budget) -> Self {
-        let width = new.len() + 1;
-        let pairs = old.len().saturating_mul(new.len());
-        if pairs == 0 || budget.take_line_pairs(pairs).is_none() {
-            return Self { lengths: Vec::new(), width };
-        }
-        // Equal lines get the same number. Comparing numbers is fast, even if long lines differ only at their end.
-        let mut numbers = BTreeMap::new();
-        let mut number = |line: &&str| {
+/// The differences, in order. Once the budget is spent, one hunk covers them all.
+pub(super) fn hunks(old: &[&str], new: &[&str], budget: &mut Budget) -> Vec<Hunk> {
+    let start = old.iter().zip(new).take_while(|(a, b)| a == b).count();
+    let ends = old[start..].iter().rev().zip(new[start..].iter().rev());
+    let end = ends.take_while(|(a, b)| a == b).count();
+    let all = Hunk { old: start..old.len() - end, new: start..new.len() - end };
+    let is_one_sided = all.old.is_empty() != all.new.is_empty();
+    if is_one_sided || budget.take_aligned_lines(all.old.len() + all.new.len()).is_none() {
+        return vec![all];
+    }
+    // Equal lines get the same number. Comparing numbers is fast, even if long lines differ only at their end.
+    let mut numbers = BTreeMap::new();
+    let [old, new] = [&old[all.old], &new[all.new]].map(|lines| {
+        let numbered = lines.iter().map(|line| {
             let next = numbers.len();
-            *numbers.entry((*line).to_owned()).or_insert(next)
-        };
-        let old: Vec<usize> = old.iter().map(&mut number).collect();
-        let new: Vec<usize> = new.iter().map(&mut number).collect();
-        let mut common = Self { lengths: vec![0; (old.len() + 1) * width], width };
-        for i in (0..old.len()).rev() {
-            for j in (0..new.len()).rev() {
-                common.lengths[i * width + j] = if old[i] == new[j] {
-                    common.at(i + 1, j + 1) + 1
-                } else {
-                    common.at(i + 1, j).max(common.at(i, j + 1))
-                };
-            }
+            *numbers.entry(*line).or_insert(next)
+        });
+        numbered.collect::<Vec<usize>>()
+    });
+    let mut hunks = Vec::new();
+    let mut part = Hunk { old: start..start, new: start..start };
+    for step in similar::capture_diff_slices(Algorithm::Myers, &old, &new) {
+        part = part.followed_by(step.old_range().len(), step.new_range().len());
+        if step.tag() != DiffTag::Equal {
+            hunks.push(part.clone());
         }
-        common
     }
+    hunks
+}
 
-    fn is_known(&self) -> bool {
-        !self.lengths.is_empty()
-    }
-
-    fn at(&self, i: usize, j: usize) -> u32 {
-        self.lengths.get(i * self.width + j).copied().unwrap_or_default()
+impl Hunk {
+    /// The hunk with these numbers of lines that begins where this one ends.
+    pub(super) fn followed_by(&self, old: usize, new: usize) -> Self {
+        Self { old: self.old.end..self.old.end + old, new: self.new.end..self.new.end + new }
     }
 }

@@ -1,8 +1,9 @@
 //! Tests of the differences between two contents.
 
-use super::{Budget, Keys, compare_contents, read};
+use super::{Blocks, Budget, compare_contents, read};
 use edge::{ComparedBy, ContentChange, ContentDiff, ContentPair};
 use proptest::prelude::*;
+use std::collections::BTreeSet;
 
 fn keys(content_type: &str, text: &str) -> String {
     let keys = read(content_type, text, &mut Budget::default()).expect("valid");
@@ -33,8 +34,8 @@ fn yaml_keys_are_paths_of_maps_and_lists() {
                 \"quoted key\": http://a:80\nflow: {a: 1,\n  b: 2}\nnested:\n- - 1\n  - 2\n";
     assert_eq!(
         keys("yaml", text),
-        "empty=;flow={a: 1,;flow.b=2};nested.0.0=1;nested.0.1=2;quoted key=http://a:80;\
-         server.hosts.0=a;server.hosts.1.name=b;server.hosts.1.x: y=c;server.port=80 # http;"
+        "empty=;flow.a=1;flow.b=2;nested.0.0=1;nested.0.1=2;quoted key=http://a:80;\
+         server.hosts.0=a;server.hosts.1.name=b;server.hosts.1.x: y=c;server.port=80;"
     );
 }
 
@@ -42,13 +43,14 @@ fn yaml_keys_are_paths_of_maps_and_lists() {
 #[test]
 fn yaml_block_text_is_one_value() {
     let text = "run: |\n  #!/bin/sh\n\n  a: 1\nlist:\n  - >\n    folded\n  - b\nend: 1\n";
-    assert_eq!(keys("yaml", text), "end=1;list.0=>|    folded;list.1=b;run=||  #!/bin/sh||  a: 1;");
+    assert_eq!(keys("yaml", text), r##"end=1;list.0="folded|";list.1=b;run="#!/bin/sh||a: 1|";"##);
 }
 
 #[test]
-fn yaml_documents_have_their_own_keys() {
+fn documents_have_their_own_keys() {
     let text = "---\nport: 1\n---\nport: 2\n---\nport: 3\n";
     assert_eq!(keys("yaml", text), "[2] port=2;[3] port=3;port=1;");
+    assert_eq!(keys("properties", "port=1\n#---\nport=2"), "[2] port=2;port=1;");
 }
 
 #[test]
@@ -115,14 +117,14 @@ fn content_with_long_paths_is_compared_by_line() {
         (0..10_000).map(|value| format!("{before}{value}{after}")).collect()
     };
     for (content_type, text) in [
-        ("yaml", format!("{name}:\n{}", values(" b", ": 1\n"))),
+        ("yaml", format!("? {name}\n:\n{}", values(" b", ": 1\n"))),
         ("json", format!("{{\"{name}\":[{}0]}}", values("", ","))),
         ("toml", format!("[{name}]\n{}", values("b", " = 1\n"))),
     ] {
         let diff = new_diff(content_type, "", &text);
         assert_eq!(diff.by, ComparedBy::Lines, "{content_type}");
     }
-    let diff = new_diff("yaml", "", &format!("{name}: 1"));
+    let diff = new_diff("yaml", "", &format!("? {name}\n: 1"));
     assert_eq!((diff.by, diff.changes[0].key.chars().count()), (ComparedBy::Keys, 1_001));
 }
 
@@ -142,9 +144,9 @@ fn line_comparisons_of_a_request_share_a_budget() {
         (0..999).map(|line| format!("{}{line}\n", if line % 2 == 0 { "" } else { odd })).collect()
     };
     let (before, after) = (text("a"), text("b"));
-    let diffs = compare_contents(&vec![pair("text", &before, &after); 32]);
+    let diffs = compare_contents(&vec![pair("text", &before, &after); 51]);
     let counts: Vec<usize> = diffs.iter().map(|diff| diff.changes.len() + diff.more).collect();
-    assert_eq!((counts[0], counts[1], counts[31]), (998, 1_994, 1_994));
+    assert_eq!((counts[0], counts[49], counts[50]), (998, 998, 1_994));
 }
 
 #[test]
@@ -156,14 +158,45 @@ fn contents_with_too_many_lines_are_not_compared() {
     assert_eq!((diffs[1].by, diffs[2].by), (ComparedBy::Nothing, ComparedBy::Lines));
 }
 
+#[test]
+fn changed_anchor_shows_wherever_it_is_used() {
+    assert_eq!(diff("yaml", "a: &x 1\nb: *x", "a: &x 2\nb: *x"), "Keys a:1>2 b:1>2");
+    let repeated = format!("- &x {}\n{}", "x".repeat(10_000), "- *x\n".repeat(1_000));
+    assert_eq!(new_diff("yaml", "", &repeated).by, ComparedBy::Lines);
+}
+
+fn blocks<'a>(target: &'a str, source: &'a str) -> (Blocks<'a>, Vec<String>) {
+    let blocks = Blocks::new(target, source, &mut Budget::default()).expect("small");
+    let ids = blocks.describe(&BTreeSet::new()).into_iter().map(|block| block.id).collect();
+    (blocks, ids)
+}
+
+#[test]
+fn neighboring_keys_are_separate_blocks() {
+    let (all, ids) = blocks("pool: 5\nurl: prod", "pool: 9\r\nurl: dev\r\nnew: 1\r\n");
+    assert_eq!(ids.len(), 3);
+    assert_eq!(all.merge(&[ids[1].clone()].into()), "pool: 9\r\nurl: prod\r\nnew: 1\r\n");
+    assert_eq!(blocks("url: prod", "url: dev").1, ids[1..2]);
+}
+
+#[test]
+fn last_block_takes_the_changes_beyond_the_limit() {
+    let text = |value: &str| (0..600).map(|key| format!("k{key}: {value}\n")).collect::<String>();
+    let [target, source] = ["a", "b"].map(text);
+    let (all, ids) = blocks(&target, &source);
+    assert_eq!(ids.len(), 500);
+    assert_eq!(all.merge(&[ids[499].clone()].into()).matches('a').count(), 101);
+}
+
 proptest! {
     #[test]
-    fn changed_yaml_line_always_shows(lines in proptest::collection::vec(" {0,4}(- )?[a-c]{0,2}(: ?)?[|>a-c'\"{]{0,2}", 1..8), at in 0..8usize) {
-        let at = at % lines.len();
-        let mut changed = lines.clone();
-        changed[at].push('z');
-        let keys = |lines: &[String]| -> Keys { super::yaml::read(&lines.join("\n"), &mut Budget::default()).expect("small") };
-        prop_assert_ne!(keys(&lines), keys(&changed));
+    fn blocks_turn_the_target_into_the_source(target in "([a-c]=[12]\n){0,9}", source in "([a-c]=[12]\n){0,9}") {
+        let mut lines: Vec<&str> = target.lines().collect();
+        for block in blocks(&target, &source).0.describe(&BTreeSet::new()).iter().rev() {
+            let start = block.target_line - 1;
+            lines.splice(start..start + block.removed, source.lines().skip(block.source_line - 1).take(block.added));
+        }
+        prop_assert_eq!(lines, source.lines().collect::<Vec<_>>());
     }
 
     #[test]

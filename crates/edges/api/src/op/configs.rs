@@ -2,6 +2,7 @@
 
 pub(crate) mod archive;
 pub(crate) mod at;
+pub(crate) mod compare;
 pub(crate) mod delete;
 pub(crate) mod get;
 pub(crate) mod gray;
@@ -11,7 +12,10 @@ pub(crate) mod listener_counts;
 pub(crate) mod listeners;
 pub(crate) mod past;
 pub(crate) mod plan;
+pub(crate) mod promotion;
 pub(crate) mod publish;
 pub(crate) mod put;
 pub(crate) mod retention;
 pub(crate) mod rollout;
+pub(crate) mod search;
+pub(crate) mod validation;

@@ -8,3 +8,4 @@ pub(crate) mod get;
 pub(crate) mod list;
 pub(crate) mod patch;
 pub(crate) mod put;
+pub(crate) mod search;

@@ -82,6 +82,7 @@ const QUERY: &[QueryParameter] = &[
     text("after_group", "Group of the service after which the page begins"),
     text("after_namespace", "Namespace of the service after which the page begins"),
     text("after_service", "Name of the service after which the page begins"),
+    flag("allow_invalid", "Whether to accept contents with syntax errors"),
     text("app", "Application that owns the config. Unchanged if absent"),
     number("before", "Only entries before this revision or id"),
     text(
@@ -112,16 +113,25 @@ const QUERY: &[QueryParameter] = &[
         "force",
         "Whether to release a lock that another client holds, or to remove a node although other voters do not answer",
     ),
+    text("from", "Id of the source namespace"),
     text("group", "Group. The default is `DEFAULT_GROUP`, and for lists all groups"),
+    text(
+        "in",
+        "Where to search: `name`, `group`, `tag` or `content`, separated by commas. The default is all",
+    ),
     text("instance", "Address of an instance: `ip:port`. The response tells which nodes list it"),
     number("limit", "Maximum number of entries"),
     flag("listeners", "Whether to count the clients that listen to each config"),
-    text("namespace", "Id of the namespace. The default is `public`"),
+    text(
+        "namespace",
+        "Id of the namespace. The default is `public`, and for searches all namespaces",
+    ),
     text(
         "node",
         "Name or id of the node whose own state is returned. By default, some routes merge the state of all nodes",
     ),
     text("nodes", "Names or ids of nodes, separated by commas"),
+    text("note", "Reason for the change, which the history shows. At most 512 characters"),
     number("offset", "Number of entries to skip"),
     text("pattern", "Only keys that match this pattern, as in `SCAN` of Redis"),
     flag("progress", "Whether to ask the stores for the lag of replicas and the progress of moves"),
@@ -167,6 +177,8 @@ const QUERY: &[QueryParameter] = &[
     number("last_slot", "Last slot of the snapshot. The default is 16383"),
     text("store", "Store that lists the next part: the `next_store` of an earlier one"),
     text("tags", "Tags, separated by commas. Unchanged if absent"),
+    text("text", "Text to search for, ignoring case"),
+    text("to", "Id of the target namespace"),
     text(
         "topics",
         "What to follow, separated by spaces: `status`, `agreement`, `perspectives`, `namespaces`, `services`, \

@@ -84,7 +84,6 @@ fn success(request: &Request) -> &'static str {
         },
         Request::Host(HostRequest::Pack(_)) => "packed",
         Request::Host(HostRequest::Inspect(_)) => "archive",
-        Request::Host(HostRequest::Compare(_)) => "compared",
         Request::Lock(_) | Request::Host(_) | Request::Read { .. } => {
             panic!("`success` has no reply to {request:?}")
         }
@@ -144,6 +143,7 @@ fn respond(mut conversation: Conversation, mut input: Input) -> http::Response<B
         }
         let reply = match request {
             Request::Read { read, .. } => own_response(read),
+            Request::Host(HostRequest::Compute(job)) => job.run(&conversation.views).into(),
             Request::Host(HostRequest::NewId) => edge::HostReply::NewId("secret".into()).into(),
             Request::Host(HostRequest::Identity(request, _)) => {
                 super::fake_provider::answer(&request)

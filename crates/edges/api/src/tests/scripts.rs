@@ -13,8 +13,8 @@ pub(super) struct Conversation {
     pub(super) session: Session,
     pub(super) views: Fake,
     pub(super) now: Now,
-    /// Result of the last requested comparison.
-    compared: Vec<edge::ContentDiff>,
+    /// Result of the last requested computation.
+    computed: Option<edge::HostReply>,
     /// The last read that the session has sent to other nodes.
     last_read: Option<edge::NodeRead>,
 }
@@ -34,7 +34,7 @@ impl Conversation {
             session: Session::new(facts),
             views: Fake::new(),
             now,
-            compared: Vec::new(),
+            computed: None,
             last_read: None,
         }
     }
@@ -47,11 +47,11 @@ impl Conversation {
         let mut text = String::new();
         while let Some(output) = self.session.poll() {
             if let Output::Request {
-                request: edge::Request::Host(edge::HostRequest::Compare(pairs)),
+                request: edge::Request::Host(edge::HostRequest::Compute(job)),
                 ..
             } = &output
             {
-                self.compared = crate::compare_contents(pairs);
+                self.computed = Some(job.run(&self.views));
             }
             if let Output::Request { request: edge::Request::Read { read, .. }, .. } = &output {
                 self.last_read = Some(read.clone());
@@ -185,7 +185,7 @@ impl Conversation {
                 let outcome = config::Outcome::Conflicts(vec![conflict]);
                 edge::Reply::Config(config::Reply::Checked(Some(outcome)))
             }
-            "compared" => edge::Reply::Host(edge::HostReply::Compared(self.compared.clone())),
+            "computed" => self.computed.clone().expect("a job was requested").into(),
             "rollout" => edge::Reply::Config(config::Reply::Rollout(Some(fake::rollout().into()))),
             "no rollout" => edge::Reply::Config(config::Reply::Rollout(None)),
             "no config" => rollout_refused(config::RolloutRefusal::NoConfig),

@@ -88,6 +88,30 @@ fn decided(outcome: Outcome) -> Result<Arc<ChangeRequest>, NotPublished> {
     }
 }
 
+/// A write with the author's note for the history. It has the answer of that write.
+#[derive(Clone, Debug)]
+pub struct Annotated<W> {
+    /// A request of this module that changes configs.
+    pub write: W,
+    /// `None` sends the write as it is.
+    pub note: Option<Arc<str>>,
+}
+
+impl<W: super::Ask> super::Ask for Annotated<W> {
+    type Answer = W::Answer;
+
+    fn into_request(self) -> crate::Request {
+        let request = self.write.into_request();
+        let Some(note) = self.note else { return request };
+        let crate::Request::Config(write) = request else { panic!("only configs have notes") };
+        wrap(Request::Annotated { write: Box::new(write), note })
+    }
+
+    fn answer(reply: crate::Reply) -> Result<W::Answer, Failure> {
+        W::answer(reply)
+    }
+}
+
 fn published(outcome: Outcome) -> Published {
     Err(match outcome {
         Outcome::Published(revision) => return Ok(Some(revision)),

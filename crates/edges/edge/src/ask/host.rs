@@ -2,8 +2,8 @@
 
 use super::{Failure, unavailable};
 use crate::{
-    AnonymousClient, Backup, ConnectedClient, ContentDiff, ContentPair, HostReply as Reply,
-    HostRequest as Request, LoadMinute, MoveClients, Password, Reloaded, Request::Host as wrap,
+    AnonymousClient, Backup, ConnectedClient, HostReply as Reply, HostRequest as Request,
+    LoadMinute, MoveClients, Password, Reloaded, Request::Host as wrap,
 };
 use archive::{Archive, ArchiveError};
 use base::ConnectionId;
@@ -17,8 +17,6 @@ requests! {
     Inspect { archive: Bytes } [Request::Inspect(archive)] -> Result<Archive, ArchiveError>
         { Reply::Inspected(archive) => archive }
     Pack { files: Vec<(Arc<str>, Arc<str>)> } [Request::Pack(files)] -> Bytes { Reply::Packed(archive) => archive }
-    Compare { pairs: Vec<ContentPair> } [Request::Compare(pairs)] -> Vec<ContentDiff>
-        { Reply::Compared(diffs) => diffs }
     ReadBackup { backup: Backup } [Request::ReadBackup(backup)] -> Option<Bytes> { Reply::BackupPart(part) => part }
     NewId {} -> Arc<str> { Reply::NewId(id) => id }
     NewTokenKey {} -> access::Secret { Reply::NewTokenKey(key) => key }

@@ -30,6 +30,7 @@ pub(super) fn of_configs(request: &config::Request) -> Option<Event> {
         R::Rollout(RolloutRequest::Start { key, .. }) => event("config.rollout.start", key),
         R::Rollout(RolloutRequest::Stop { key, .. }) => event("config.rollout.stop", key),
         R::Review(request) => super::review::of_review(request)?,
+        R::Annotated { write, .. } => of_configs(write)?,
         R::RecordPast { versions } => {
             let keys = list(versions.iter().map(|version| &version.key));
             Event::new(Category::Config, "config.history.import", keys)

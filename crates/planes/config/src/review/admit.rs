@@ -52,6 +52,7 @@ impl Config {
             | Command::RemoveGray { key, .. }
             | Command::PromoteGray { key, .. } => gate.direct_write(key, BypassRequired),
             Command::PatchGray { patch, .. } => gate.direct_write(&patch.key, BypassRequired),
+            Command::Annotated { write, .. } => self.admit(write, user, authority),
             Command::RecordPast { versions } => {
                 versions.iter().try_for_each(|it| gate.direct_write(&it.key, BypassRequired))
             }

@@ -94,7 +94,11 @@ impl Config {
         let mut rows = Vec::new();
         if verdict == Verdict::Approve {
             self.check_bases(&request)?;
-            let applied = self.apply_approved(revision, &request, &decision);
+            let note =
+                format!("{} (change request {id}, approved by {})", request.note, decision.user);
+            let applied = self.with_note(note.into(), |config| {
+                config.apply_approved(revision, &request, &decision)
+            });
             if !matches!(applied.outcome, Outcome::Published(_) | Outcome::Unchanged) {
                 return Ok(applied);
             }
@@ -142,12 +146,10 @@ impl Config {
         }
         let versions = request.keys().zip(request.after.iter());
         let changes = versions.map(|(key, to)| StampedChange::new(key.clone(), None, to.clone()));
-        let ChangeRequest { id, note, .. } = request;
-        let message = format!("{note} (change request {id}, approved by {})", decision.user);
         self.apply_changes(
             changes.collect(),
             &Publication { revision, at_ms, author },
-            &message.into(),
+            &Arc::default(),
         )
     }
 }

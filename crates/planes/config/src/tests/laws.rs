@@ -258,6 +258,7 @@ impl Model {
             Command::History(_) => unreachable!("`retention.rs` tests them"),
             Command::Rollout(_) => unreachable!("`rollouts.rs` tests them"),
             Command::Review(_) => unreachable!("`review.rs` tests them"),
+            Command::Annotated { .. } => unreachable!("the command line's tests cover notes"),
             Command::RecordPast { .. } => {
                 unreachable!("a script tests it")
             }

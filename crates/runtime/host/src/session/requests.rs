@@ -108,7 +108,7 @@ impl RequestRouter {
             HostRequest::Inspect(bytes) => Task::Inspect(bytes),
             HostRequest::Pack(files) => Task::Pack(files),
             HostRequest::ReadBackup(backup) => Task::ReadBackup(backup),
-            HostRequest::Compare(pairs) => Task::Compare(pairs),
+            HostRequest::Compute(job) => Task::Job(job, Arc::clone(&self.views)),
             HostRequest::Hash(password) => self.hash_task(password, None),
             HostRequest::Rehash { password, current } => self.hash_task(password, Some(current)),
             HostRequest::NewId => {

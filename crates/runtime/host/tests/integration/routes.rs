@@ -32,6 +32,9 @@ pub const ROUTES: &[(&str, Route)] = &[
     ("count subscribers", count_subscribers),
     ("publish", |server, shape| change_configs(server, shape, "POST /v1/configs")),
     ("plan", |server, shape| change_configs(server, shape, "POST /v1/configs/plan")),
+    ("search", search),
+    ("compare", compare),
+    ("promote", promote),
     ("import", import),
     ("export", export),
     ("clone", clone),
@@ -139,6 +142,31 @@ fn change_configs(server: &mut Server, shape: Shape, line: &str) -> Call {
     let content = "a".repeat(shape.argument * UNIT_BYTES);
     let change = |id| json!({"group": "g", "data_id": id, "content": content});
     Call::http(line, shape.data_ids().map(change).collect::<Value>().to_string())
+}
+
+fn search(server: &mut Server, shape: Shape) -> Call {
+    store_configs(server, shape);
+    Call::http("GET /v1/config-search?text=S", "")
+}
+
+fn store_in_two_namespaces(server: &mut Server, shape: Shape) {
+    store_configs(server, shape);
+    let content = "a".repeat(shape.argument * UNIT_BYTES);
+    let put =
+        |id| Call::http(format!("PUT /v1/configs/{id}?group=g&namespace=dev"), content.clone());
+    server.succeed(shape.data_ids().map(put));
+}
+
+fn compare(server: &mut Server, shape: Shape) -> Call {
+    store_in_two_namespaces(server, shape);
+    Call::http("GET /v1/config-comparison?from=dev&to=public", "")
+}
+
+fn promote(server: &mut Server, shape: Shape) -> Call {
+    store_in_two_namespaces(server, shape);
+    let configs: Value = shape.data_ids().map(|id| json!({"group": "g", "data_id": id})).collect();
+    let body = json!({"from": "dev", "to": "public", "configs": configs});
+    Call::http("POST /v1/config-promotion", body.to_string())
 }
 
 fn import(server: &mut Server, shape: Shape) -> Call {

@@ -17,7 +17,7 @@ impl Plane for Config {
 
     fn command_protocol(command: &Command) -> u16 {
         match command {
-            Command::Review(_) => 4,
+            Command::Review(_) | Command::Annotated { .. } => 4,
             Command::History(_) => 3,
             Command::Describe { .. }
             | Command::PatchGray { .. }

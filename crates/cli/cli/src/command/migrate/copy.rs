@@ -8,6 +8,7 @@ use super::{
 };
 use crate::{
     client::{Call, Client},
+    command::config_options::SyntaxOption,
     problem::{Exit, Failure},
 };
 use api_types::{
@@ -115,7 +116,9 @@ fn write(source: &Inventory, item: &Item) -> Call {
             };
             let encrypted_data_key = Some(Arc::clone(&gray.encrypted_data_key));
             let update = GrayUpdate { content: Arc::clone(&gray.content), ips, encrypted_data_key };
-            config_call(Method::PUT, key, &["gray", &name.to_string()]).json(&update)
+            SyntaxOption::UNCHECKED
+                .add_to(config_call(Method::PUT, key, &["gray", &name.to_string()]))
+                .json(&update)
         }
         Item::Service(key) => {
             let service = &source.services[key];
@@ -187,7 +190,9 @@ async fn copy_configs(
     // Splits a refused batch in half and sends both halves, until each refused config is alone in
     // its request.
     while let Some(mut batch) = batches.pop() {
-        let call = Call::new(Method::POST, &["v1", "configs"]).json(&batch);
+        let call = SyntaxOption::UNCHECKED
+            .add_to(Call::new(Method::POST, &["v1", "configs"]))
+            .json(&batch);
         let result = client.call::<WriteResult>(call).await.map(|_| ());
         let name = batch.first().map(name).unwrap_or_default();
         match refusal(name, result)? {

@@ -15,6 +15,7 @@ use super::{
 };
 use crate::{
     client::{Call, Client},
+    command::config_options::SyntaxOption,
     options::GlobalOptions,
     problem::Failure,
 };
@@ -133,7 +134,9 @@ async fn copy_configs(
             encrypted_data_key: Some(details.encrypted_data_key),
             ..PlannedChange::default()
         };
-        let call = Call::new(Method::POST, &["v1", "configs"]).json(&[change]);
+        let call = SyntaxOption::UNCHECKED
+            .add_to(Call::new(Method::POST, &["v1", "configs"]))
+            .json(&[change]);
         match refusal(String::new(), client.download(call).await.map(|_| ())) {
             Ok(None) => message(&format!("copied config {key}")),
             Ok(Some(refused)) => {

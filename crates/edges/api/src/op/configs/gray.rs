@@ -5,7 +5,10 @@
 //! * DELETE /v1/configs/{data_id}/gray/{name}: removes one.
 //! * POST /v1/configs/{data_id}/gray/{name}/publish: makes its content the formal version for all clients.
 
-use super::put::{self, cas_conflict, refuse_conditions, required_md5};
+use super::{
+    put::{self, cas_conflict, refuse_conditions, required_md5},
+    validation::{Draft, Validation},
+};
 use crate::{
     names,
     op::config_right,
@@ -16,7 +19,10 @@ use access::Action;
 use api_types::{GrayUpdate, GrayVersion, List};
 use base::Consistency;
 use config::{ConfigKey, Content, GrayName, GrayPatch, GrayRule};
-use edge::ask::{self, config::NotPublished};
+use edge::ask::{
+    self,
+    config::{Annotated, NotPublished},
+};
 use http::header::{IF_MATCH, IF_NONE_MATCH};
 use std::sync::Arc;
 
@@ -49,8 +55,15 @@ pub(crate) fn put(request: &mut HttpRequest) -> Result<Plan, Problem> {
         // Only the Nacos API can define a rule for labels.
         GrayName::Labels(_) | GrayName::Rollout => None,
     };
-    let patch = GrayPatch { key, name, rule, content: content.into(), encrypted_data_key, cas_md5 };
-    Ok(Plan::new(right, |cx| patch_version(cx, patch)))
+    let content = Content::new(content);
+    let patch = GrayPatch { key, name, rule, content, encrypted_data_key, cas_md5 };
+    let validation = Validation::parse(&mut request.params)?;
+    let note = request.params.note();
+    Ok(Plan::new(right, move |cx| {
+        let data_key = patch.encrypted_data_key.clone();
+        let drafts = Draft::of_version(cx.views, &patch.key, patch.content.text(), data_key);
+        validation.require(cx, drafts, |cx| patch_version(cx, patch, note))
+    }))
 }
 
 pub(crate) fn delete(request: &mut HttpRequest) -> Result<Plan, Problem> {
@@ -70,11 +83,12 @@ pub(crate) fn publish(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let (key, name) = parse_version(request)?;
     let cas_md5 = required_md5(&request.headers)?;
     let right = config_right(Action::Write, &key);
+    let note = request.params.note();
     Ok(Plan::new(right, |cx| {
         let author = cx.author();
         let promote =
             ask::config::PromoteGray { key: key.clone(), name: name.clone(), cas_md5, author };
-        Step::ask(promote, move |_, published| match published {
+        Step::ask(Annotated { write: promote, note }, move |_, published| match published {
             Err(NotPublished::Missing) => Err(no_version(&key, &name)),
             published => put::respond(&[key], published),
         })
@@ -117,10 +131,10 @@ fn versions(cx: &Context<'_>, key: &ConfigKey) -> Next {
     json(&List { count: items.len(), offset: 0, items })
 }
 
-fn patch_version(cx: &Context<'_>, patch: GrayPatch<Content>) -> Next {
+fn patch_version(cx: &Context<'_>, patch: GrayPatch<Content>, note: Option<Arc<str>>) -> Next {
     let (key, name) = (patch.key.clone(), patch.name.clone());
-    let request = ask::config::PatchGray { patch: Box::new(patch), author: cx.author() };
-    Step::ask(request, move |_, published| match (published, &name) {
+    let write = ask::config::PatchGray { patch: Box::new(patch), author: cx.author() };
+    Step::ask(Annotated { write, note }, move |_, published| match (published, &name) {
         (Err(NotPublished::Conflicts(conflicts)), _) => {
             Err(cas_conflict(match &*conflicts[0].current_md5 {
                 "" => format!("{key} has no version {name}"),

@@ -59,6 +59,7 @@ fn change(row: &HistoryRow, with_content: bool) -> ConfigChange {
         modified_at: rfc3339(row.entry.modified_ms),
         modified_by: Arc::clone(&row.entry.author.user),
         address: Arc::clone(&row.entry.author.address),
+        note: Arc::clone(&row.message),
         gray: row.gray.as_ref().map(|rule| rule.name().to_string()),
         rollout,
         encrypted_data_key: Arc::clone(&row.entry.details.encrypted_data_key),

@@ -5,8 +5,10 @@ use super::{
     listener_counts::count_all,
     publish::{ParsedChange, keys_of, parse_changes},
     put,
+    validation::{Draft, Validation, content_type},
 };
 use crate::{
+    content_diff::compare_contents,
     op::config_refusal,
     operation::{Context, HttpRequest, Next, Plan, Step, json},
     problem::Problem,
@@ -14,54 +16,57 @@ use crate::{
 use access::Action;
 use api_types::{ChangeEffect, ConfigPlan, ListenerCounts};
 use base::{Consistency, Demand};
-use config::{CHANGES_MAX, ConfigKey, Entry, GrayName};
+use config::{CHANGES_MAX, ConfigKey, GrayName};
 use edge::{
-    ContentDiff, ContentPair, Right,
+    Compute, ContentDiff, ContentPair, Right,
     ask::{self, Failure},
 };
 use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
+    let validation = Validation::parse(&mut request.params)?;
     let (changes, resources) = parse_changes(request)?;
     if changes.len() > CHANGES_MAX {
         return Err(config_refusal(&config::Refusal::TooManyChanges { limit: CHANGES_MAX }));
     }
     // The response contains parts of the current contents, so the client must have the right to read them.
     let right = Right::ToAll(Action::Read, resources);
-    Ok(Plan::new(right, |_| check(changes))
+    Ok(Plan::new(right, move |cx| check(cx, changes, validation))
         .with_consistency(Demand::Prefer(Consistency::Linearizable)))
 }
 
 /// Checks the changes as a publish would.
-fn check(changes: Vec<ParsedChange>) -> Next {
-    let patches = changes.iter().map(ParsedChange::patch).collect();
-    Step::try_ask(ask::config::CheckMany { patches }, |cx, checked| {
+fn check(cx: &Context<'_>, changes: Vec<ParsedChange>, validation: Validation) -> Next {
+    let patches: Vec<_> = changes.iter().map(ParsedChange::patch).collect();
+    let drafts = Draft::of_patches(cx.views, &patches);
+    Step::try_ask(ask::config::CheckMany { patches }, move |cx, checked| {
         let refusal = match checked {
             Ok(reason) => reason.map(|reason| put::refusal(&keys_of(&changes), reason)),
             Err(Failure::Config(why)) => Some(config_refusal(&why)),
             Err(failure) => return Err(crate::op::problem(cx, failure)),
         };
-        let location = format!("POST /v1/configs on {}", cx.node_name());
-        compare(cx, changes, refusal.map(|problem| problem.describe(&location)))
+        let pairs: Vec<_> = changes.iter().map(|change| contents(cx, change)).collect();
+        let job = Compute::new(move |_| (compare_contents(&pairs), validation.check(&drafts)));
+        Step::ask(job, |cx, (diffs, checked)| report(cx, changes, diffs, checked.err().or(refusal)))
     })
 }
 
-/// Compares the contents, and counts the listeners.
-fn compare(
+/// Counts the listeners, and responds.
+fn report(
     cx: &Context<'_>,
     changes: Vec<ParsedChange>,
-    refusal: Option<api_types::Problem>,
+    diffs: Vec<ContentDiff>,
+    refusal: Option<Problem>,
 ) -> Next {
-    let pairs = changes.iter().map(|change| contents(cx, change)).collect();
-    Step::ask(ask::host::Compare { pairs }, move |cx, diffs| {
-        let effects = changes.iter().zip(diffs).map(|(change, diff)| effect(cx, change, diff));
-        let mut effects: Vec<ChangeEffect> = effects.collect();
-        count_all(cx, keys_of(&changes), ListenerCounts::default(), move |cx, counts| {
-            for (effect, change) in effects.iter_mut().zip(&changes) {
-                add_listeners(cx, effect, &change.key, &counts);
-            }
-            json(&ConfigPlan { changes: effects, silent: counts.silent, refusal })
-        })
+    let location = format!("POST /v1/configs on {}", cx.node_name());
+    let refusal = refusal.map(|problem| problem.describe(&location));
+    let effects = changes.iter().zip(diffs).map(|(change, diff)| effect(cx, change, diff));
+    let mut effects: Vec<ChangeEffect> = effects.collect();
+    count_all(cx, keys_of(&changes), ListenerCounts::default(), move |cx, counts| {
+        for (effect, change) in effects.iter_mut().zip(&changes) {
+            add_listeners(cx, effect, &change.key, &counts);
+        }
+        json(&ConfigPlan { changes: effects, silent: counts.silent, refusal })
     })
 }
 
@@ -87,7 +92,11 @@ fn add_listeners(
 fn contents(cx: &Context<'_>, change: &ParsedChange) -> ContentPair {
     let current = cx.views.config(&change.key);
     ContentPair {
-        content_type: content_type(change, current.as_deref()),
+        content_type: content_type(
+            &change.key,
+            change.update.content_type.as_ref(),
+            current.as_deref(),
+        ),
         before: current.map(|entry| Arc::clone(&entry.content)),
         after: change.content.clone(),
     }
@@ -112,15 +121,4 @@ fn effect(cx: &Context<'_>, change: &ParsedChange, diff: ContentDiff) -> ChangeE
 
 fn has_rollout(cx: &Context<'_>, key: &ConfigKey) -> bool {
     cx.views.grays(key).is_some_and(|grays| grays.versions.contains_key(&GrayName::Rollout))
-}
-
-/// Type of the new content. If neither the change nor the config has a specific type, the extension of the data id
-/// decides.
-fn content_type(change: &ParsedChange, current: Option<&Entry>) -> Arc<str> {
-    let stored = current.map(|entry| &entry.details.content_type);
-    let known = change.update.content_type.as_ref().or(stored);
-    match known.filter(|name| !["", "text", "unset"].contains(&&***name)) {
-        Some(name) => Arc::clone(name),
-        None => config::type_by_ending(&change.key.data_id).unwrap_or("text").into(),
-    }
 }

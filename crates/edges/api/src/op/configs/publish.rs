@@ -1,7 +1,7 @@
 //! POST /v1/configs: changes several configs atomically. Omitted details, such as type and
 //! description, stay unchanged.
 
-use super::put;
+use super::{put, validation::Validation};
 use crate::{
     names,
     op::config_resource,
@@ -16,9 +16,11 @@ use std::sync::Arc;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let (changes, resources) = parse_changes(request)?;
+    let validation = Validation::parse(&mut request.params)?;
+    let note = request.params.note();
     let right = Right::ToAll(Action::Write, resources);
     Ok(Plan::new(right, move |cx| {
-        put::publish(cx, changes.iter().map(ParsedChange::patch).collect())
+        put::publish(cx, changes.iter().map(ParsedChange::patch).collect(), validation, note)
     }))
 }
 

@@ -1,6 +1,7 @@
 //! PUT /v1/configs/{data_id}: publishes the body as content. With `If-Match: "md5"`, only if the
 //! current content has this md5. Omitted details, such as type and description, stay unchanged.
 
+use super::validation::{Draft, Validation};
 use crate::{
     op::{config_right, no_config, quota_exceeded},
     operation::{Context, HttpRequest, Next, Plan, Step, json},
@@ -9,7 +10,7 @@ use crate::{
 use access::Action;
 use api_types::WriteResult;
 use config::{CONTENT_TYPES, ConfigKey, Conflict, DetailsPatch, Patch, RolloutRefusal};
-use edge::ask::config::{NotPublished, PatchMany, Published};
+use edge::ask::config::{Annotated, NotPublished, PatchMany, Published};
 use http::{
     HeaderMap,
     header::{IF_MATCH, IF_NONE_MATCH},
@@ -42,7 +43,9 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     })?;
     let right = config_right(Action::Write, &key);
     let to = Some((Arc::<str>::from(content).into(), details));
-    Ok(Plan::new(right, |cx| publish(cx, vec![Patch { key, cas_md5, to }])))
+    let validation = Validation::parse(&mut request.params)?;
+    let note = request.params.note();
+    Ok(Plan::new(right, move |cx| publish(cx, vec![Patch { key, cas_md5, to }], validation, note)))
 }
 
 pub(crate) fn required_md5(headers: &HeaderMap) -> Result<Option<Arc<str>>, Problem> {
@@ -89,10 +92,16 @@ pub(crate) fn check_type(details: &DetailsPatch) -> Result<(), Problem> {
     }
 }
 
-pub(crate) fn publish(cx: &Context<'_>, patches: Vec<Patch>) -> Next {
+pub(crate) fn publish(
+    cx: &Context<'_>,
+    patches: Vec<Patch>,
+    validation: Validation,
+    note: Option<Arc<str>>,
+) -> Next {
     let keys: Vec<ConfigKey> = patches.iter().map(|patch| patch.key.clone()).collect();
-    Step::ask(PatchMany { patches, author: cx.author() }, move |_, published| {
-        respond(&keys, published)
+    validation.require(cx, Draft::of_patches(cx.views, &patches), |cx| {
+        let write = PatchMany { patches, author: cx.author() };
+        Step::ask(Annotated { write, note }, move |_, published| respond(&keys, published))
     })
 }
 

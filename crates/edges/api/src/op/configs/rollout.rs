@@ -4,7 +4,10 @@
 //! * POST /v1/configs/{data_id}/rollout: starts one. With `If-Match`, only if the formal content has this md5.
 //! * DELETE /v1/configs/{data_id}/rollout: rolls back the running one.
 
-use super::put::{refuse_conditions, required_md5};
+use super::{
+    put::{refuse_conditions, required_md5},
+    validation::{Draft, Validation},
+};
 use crate::{
     auth, names,
     op::{config_right, no_service, service_right},
@@ -15,7 +18,7 @@ use access::Action;
 use api_types::{Rollout, RolloutStart};
 use base::Consistency;
 use config::{ConfigKey, GuardedService, RolloutGuard, RolloutPlan};
-use edge::ask;
+use edge::ask::{self, config::Annotated};
 use http::header::{IF_MATCH, IF_NONE_MATCH};
 use naming::ServiceKey;
 use std::sync::Arc;
@@ -37,6 +40,8 @@ pub(crate) fn start(request: &mut HttpRequest) -> Result<Plan, Problem> {
         Ok((service, guard.max_unhealthy))
     });
     let guard = guard.transpose()?;
+    let validation = Validation::parse(&mut request.params)?;
+    let note = request.params.note();
     let cas_md5 = required_md5(&request.headers)?;
     let right = config_right(Action::Write, &key);
     Ok(Plan::new(right, move |cx| {
@@ -44,10 +49,15 @@ pub(crate) fn start(request: &mut HttpRequest) -> Result<Plan, Problem> {
             .map(|(service, max_unhealthy)| check_guard(cx, service, max_unhealthy))
             .transpose()?;
         let (plan, author) = (Box::new(RolloutPlan { steps, interval_ms, guard }), cx.author());
+        let drafts = Draft::of_version(cx.views, &key, &content, encrypted_data_key.clone());
         let (keys, content) = ([key.clone()], content.into());
         let start =
             ask::config::StartRollout { key, content, encrypted_data_key, cas_md5, plan, author };
-        Step::ask(start, move |_, published| super::put::respond(&keys, published))
+        validation.require(cx, drafts, |_| {
+            Step::ask(Annotated { write: start, note }, move |_, published| {
+                super::put::respond(&keys, published)
+            })
+        })
     }))
 }
 

@@ -1,0 +1,114 @@
+//! Blocks of changed lines, which a promotion takes or leaves out one by one.
+//!
+//! A block's id is derived from its lines, not from its position. So it never names a different change after an edit, and
+//! it stays valid for as long as two environments differ in the same way.
+
+use super::{
+    Budget, CHANGES_MAX,
+    lines::{self, Hunk},
+};
+use api_types::ChangedBlock;
+use std::collections::BTreeSet;
+
+/// Number of hexadecimal digits in an id.
+const ID_DIGITS: usize = 8;
+
+/// The differences between a target content and the source that is to replace it.
+pub(crate) struct Blocks<'a> {
+    target: &'a str,
+    source: &'a str,
+    old: Vec<&'a str>,
+    new: Vec<&'a str>,
+    /// Equal changes in several places have the same id, so they are left out together.
+    hunks: Vec<(String, Hunk)>,
+}
+
+impl<'a> Blocks<'a> {
+    /// Returns `None` if the contents exceed the budget.
+    pub(crate) fn new(target: &'a str, source: &'a str, budget: &mut Budget) -> Option<Self> {
+        budget.take_content(target.len() + source.len())?;
+        let old = lines::split(target, budget)?;
+        let new = lines::split(source, budget)?;
+        let mut hunks: Vec<Hunk> = Vec::new();
+        for hunk in lines::hunks(&old, &new, budget) {
+            for part in split_by_key(&hunk, &old, &new, budget) {
+                // The last block takes all changes beyond the limit.
+                if let Some(last) = hunks.get_mut(CHANGES_MAX - 1) {
+                    last.old.end = part.old.end;
+                    last.new.end = part.new.end;
+                } else {
+                    hunks.push(part);
+                }
+            }
+        }
+        let identify = |hunk: Hunk| (id(&old[hunk.old.clone()], &new[hunk.new.clone()]), hunk);
+        let hunks = hunks.into_iter().map(identify).collect();
+        Some(Self { target, source, old, new, hunks })
+    }
+
+    /// The blocks, in order.
+    pub(crate) fn describe(&self, skipped: &BTreeSet<String>) -> Vec<ChangedBlock> {
+        let describe = |(id, hunk): &(String, Hunk)| ChangedBlock {
+            id: id.clone(),
+            target_line: hunk.old.start + 1,
+            removed: hunk.old.len(),
+            source_line: hunk.new.start + 1,
+            added: hunk.new.len(),
+            skipped: skipped.contains(id),
+        };
+        self.hunks.iter().map(describe).collect()
+    }
+
+    /// The source, with the target's lines in place of the skipped blocks.
+    pub(crate) fn merge(&self, skipped: &BTreeSet<String>) -> String {
+        let kept: Vec<_> = self.hunks.iter().filter(|(id, _)| skipped.contains(id)).collect();
+        if kept.is_empty() {
+            return self.source.to_owned();
+        }
+        if kept.len() == self.hunks.len() {
+            return self.target.to_owned();
+        }
+        let mut lines: Vec<&str> = Vec::new();
+        let mut next = 0;
+        for (_, hunk) in kept {
+            lines.extend(&self.new[next..hunk.new.start]);
+            lines.extend(&self.old[hunk.old.clone()]);
+            next = hunk.new.end;
+        }
+        lines.extend(&self.new[next..]);
+        if self.source.ends_with('\n') {
+            lines.push("");
+        }
+        lines.join(if self.source.contains("\r\n") { "\r\n" } else { "\n" })
+    }
+}
+
+/// Gives each line whose key stays the same a block of its own. So a database address can be left out although the pool
+/// size on the next line is promoted.
+fn split_by_key(hunk: &Hunk, old: &[&str], new: &[&str], budget: &mut Budget) -> Vec<Hunk> {
+    let old_keys = keys(&old[hunk.old.clone()]);
+    let new_keys = keys(&new[hunk.new.clone()]);
+    let mut other_keys = lines::hunks(&old_keys, &new_keys, budget).into_iter().peekable();
+    let mut parts = Vec::new();
+    let mut part = Hunk { old: 0..hunk.old.start, new: 0..hunk.new.start };
+    while part.old.end < hunk.old.end || part.new.end < hunk.new.end {
+        part = match other_keys.next_if(|next| hunk.old.start + next.old.start == part.old.end) {
+            Some(next) => part.followed_by(next.old.len(), next.new.len()),
+            None => part.followed_by(1, 1),
+        };
+        if old[part.old.clone()] != new[part.new.clone()] {
+            parts.push(part.clone());
+        }
+    }
+    parts
+}
+
+/// The start of each line, up to its value.
+fn keys<'a>(lines: &[&'a str]) -> Vec<&'a str> {
+    lines.iter().map(|line| line.split([':', '=', '>']).next().unwrap_or_default()).collect()
+}
+
+fn id(removed: &[&str], added: &[&str]) -> String {
+    let text = serde_json::to_string(&[removed, added]).expect("strings are valid JSON");
+    config::md5_hex(&text)[..ID_DIGITS].to_owned()
+}

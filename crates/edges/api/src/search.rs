@@ -1,0 +1,110 @@
+//! Text search that ignores case. There is no index: a search scans the views on a worker thread.
+
+mod excerpt;
+
+pub(crate) use excerpt::matched_lines;
+
+use crate::{names, params::Params, problem::Problem};
+use memchr::memmem::Finder;
+use std::sync::Arc;
+
+/// Maximum length of the text to search for.
+const TEXT_CHARS_MAX: usize = 200;
+
+/// The parameters that all searches have.
+#[derive(Debug)]
+pub(crate) struct Search {
+    pub(crate) needle: Needle,
+    /// `None` for all namespaces.
+    pub(crate) namespace: Option<Arc<str>>,
+    pub(crate) offset: usize,
+    pub(crate) limit: usize,
+}
+
+impl Search {
+    /// Takes `text`, `namespace`, `offset` and `limit`.
+    pub(crate) fn parse(params: &mut Params) -> Result<Self, Problem> {
+        let text = params.required("text", "the text to search for")?;
+        if text.chars().count() > TEXT_CHARS_MAX || text.contains(['\n', '\r']) {
+            return Err(Problem::invalid(
+                "parameter `text` is too long",
+                format!("it must be one line of at most {TEXT_CHARS_MAX} characters"),
+                "search for a part of it",
+            ));
+        }
+        let namespace = params.take("namespace").map(|id| names::namespace(&id)).transpose()?;
+        let (offset, limit) = params.short_page()?;
+        Ok(Self { needle: Needle::new(&text), namespace, offset, limit })
+    }
+}
+
+/// A text to search for.
+#[derive(Debug)]
+pub(crate) struct Needle {
+    folded: Finder<'static>,
+    /// Whether the text has letters with case beyond ASCII. Folding those is many times slower.
+    needs_unicode: bool,
+}
+
+impl Needle {
+    fn new(text: &str) -> Self {
+        let has_case = |c: char| c.is_lowercase() || c.is_uppercase();
+        let needs_unicode = text.chars().any(|c| !c.is_ascii() && has_case(c));
+        Self { folded: Finder::new(&fold(text, needs_unicode)).into_owned(), needs_unicode }
+    }
+
+    pub(crate) fn is_in(&self, text: &str) -> bool {
+        self.folded.find(fold(text, self.needs_unicode).as_bytes()).is_some()
+    }
+
+    /// Number of characters before the first match.
+    fn position(&self, text: &str) -> Option<usize> {
+        let folded = fold(text, self.needs_unicode);
+        self.folded.find(folded.as_bytes()).map(|offset| folded[..offset].chars().count())
+    }
+}
+
+/// Converts a text to lower case, character by character.
+fn fold(text: &str, needs_unicode: bool) -> String {
+    if !needs_unicode || text.is_ascii() {
+        return text.to_ascii_lowercase();
+    }
+    // Greek has a second small sigma for the end of a word.
+    let lower = |c: char| if c == 'ς' { 'σ' } else { c.to_lowercase().next().unwrap_or(c) };
+    text.chars().map(lower).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn case_is_ignored_in_all_scripts() {
+        for (needle, text) in [("MySql", "值 mYSQL"), ("订单DB", "值 订单db"), ("ÄΣ", "İ äς")]
+        {
+            assert_eq!(Needle::new(needle).position(text), Some(2), "{needle}");
+        }
+        assert!(!Needle::new("a.c").is_in("abc"));
+    }
+
+    #[test]
+    fn matched_line_comes_with_the_lines_of_its_key() {
+        for (content, expected) in [
+            ("a:\n  b: 1\n  key: |\n\n    y\n    x", &["a:", "  key: |"][..]),
+            ("a:\n# note\n- y\n- x", &["a:"]),
+            ("a=1\nkey=\\\ny\\\nx", &["key=\\"]),
+            ("key = '''\ny\nx", &["key = '''"]),
+            ("key = '''\ny'''\nx = 1", &[]),
+        ] {
+            assert_eq!(matched_lines(content, &Needle::new("X")).0[0].parents, expected);
+        }
+    }
+
+    #[test]
+    fn long_and_many_lines_are_cut() {
+        let content = format!("{0}x{0}\n", "值".repeat(500)).repeat(4);
+        let (lines, has_more) = matched_lines(&content, &Needle::new("x"));
+        assert_eq!((lines.len(), has_more), (3, true));
+        assert!(lines[0].clipped && lines[0].text.contains('x') && lines[0].text.ends_with('…'));
+    }
+}

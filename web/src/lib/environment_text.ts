@@ -1,0 +1,4 @@
+import { texts } from './environment_texts'
+import { translator } from './translator'
+
+export const { t } = translator(texts)

@@ -1,0 +1,29 @@
+// The explicit override for a content that the server has rejected for its syntax.
+
+import { mount, unmount } from 'svelte'
+import { problemOf, send } from '../api/client'
+import type { InvalidSyntax } from '../api/types'
+import ConfirmInvalid from '../components/ConfirmInvalid.svelte'
+
+/** Like `send`, but offers to publish an invalid content anyway. Throws the rejection if the user declines. */
+export const sendChecked: typeof send = async (method, path, options) => {
+  try {
+    return await send(method, path, options)
+  } catch (error) {
+    const { syntax } = problemOf(error)
+    if (!syntax || !(await isOverridden(syntax))) throw error
+    return send(method, path, { ...options, query: { ...options?.query, allow_invalid: true } })
+  }
+}
+
+function isOverridden(syntax: InvalidSyntax): Promise<boolean> {
+  return new Promise((resolve) => {
+    const close = () => {
+      removeEventListener('hashchange', close)
+      void unmount(dialog)
+      resolve(false)
+    }
+    const dialog = mount(ConfirmInvalid, { target: document.body, props: { syntax, submit: async () => resolve(true), close } })
+    addEventListener('hashchange', close)
+  })
+}

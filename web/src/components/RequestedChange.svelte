@@ -3,6 +3,7 @@
   import { session } from '../api/session.svelte'
   import type { ChangeRequest, RequestedChange } from '../api/types'
   import { Draft } from '../lib/draft.svelte'
+  import { showInvisible } from '../lib/invisible'
   import { t } from '../lib/review_text'
   import { link } from '../lib/router.svelte'
   import Diff from './Diff.svelte'
@@ -40,7 +41,7 @@
       {/each}
     </dl>
   {/if}
-  <Diff before={oldText} after={newText} />
+  <Diff before={showInvisible(oldText)} after={showInvisible(newText)} />
 </section>
 
 <style>

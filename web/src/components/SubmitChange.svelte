@@ -28,3 +28,8 @@
   {/if}
   {#if rights.isAdmin && !isBypassOnly}<label><input type="checkbox" bind:checked={isBypass}> {t('review.bypass')}</label>{/if}
 </Dialog>
+
+<style>
+  /* This dialog is a child of the body, and takes the place of one that has led to it. */
+  :global(body:has(> dialog[open]) main dialog) { visibility: hidden; }
+</style>

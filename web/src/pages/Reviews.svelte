@@ -40,7 +40,7 @@
     <Table kind="reviews" label={commonText('nav.reviews')} columns={columns.map((text) => ({ text }))}>
       {#each requests.data.items as request (request.id)}
         <Row href={requestLink(request)}>
-          {#snippet name()}#{request.id} <bdi>{request.note}</bdi>{/snippet}
+          {#snippet name()}<span class="note">#{request.id} <bdi>{request.note}</bdi></span>{/snippet}
           <span role="cell" class="mono">{request.namespace}</span>
           <span role="cell">{request.configs.length === 1 ? request.configs[0] : t('review.configs', { n: request.configs.length })}</span>
           <span role="cell" title={request.created_at}>{request.author} <span class="quiet">{ago(request.created_at, clock.now)}</span></span>
@@ -53,6 +53,7 @@
 </Page>
 
 <style>
+  .note { overflow: hidden; text-overflow: ellipsis; }
   :global(.reviews .line) { grid-template-columns: minmax(0, 3fr) minmax(0, 1fr) minmax(0, 2.5fr) minmax(0, 1.5fr) 84px; }
   @media (max-width: 760px) {
     :global(.reviews .line) { grid-template-columns: minmax(0, 2fr) minmax(0, 1fr) 76px; }

@@ -67,7 +67,7 @@ fn backup_keeps_protection_requests_and_creators_of_tokens() {
     old.run("backup restore backup --data restored");
 
     let restored = start(&old.home, "restored");
-    restored.run("login --user bob --password-file password");
+    restored.run("login bob --password-file password");
     restored.fails(DENIED, "config delete app");
     assert_eq!(restored.json("review approve 1")["author"], "nacos");
     assert_eq!(restored.run("config get app"), "third");

@@ -48,6 +48,7 @@ fn approval_is_applied_once_and_atomically_across_leader_changes() {
             recover(&mut world);
             assert!(world.term_of(machines[1]) > term);
             let second = reviewer.send(&mut world, &approve).expect("a reply");
+            println!("seed {seed}, request {id}: {first:?}, then {}", second.status);
             let is_first_success = first != Some(StatusCode::OK) && second.status == StatusCode::OK;
             assert!(
                 is_first_success || second.text.contains("request-closed"),

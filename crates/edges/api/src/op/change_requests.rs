@@ -77,7 +77,8 @@ fn parse_decision(request: &HttpRequest, verdict: Verdict) -> Result<Plan, Probl
     let plan = Plan::new(Right::ToAll(Action::Write, Vec::new()), move |cx| {
         decide(Decide { id, verdict, comment, author: cx.author() })
     });
-    Ok(plan.with_consistency(Demand::Prefer(Consistency::Linearizable)))
+    // A node that lags behind would report a new request as unknown.
+    Ok(plan.with_consistency(Demand::AtLeast(Consistency::Linearizable)))
 }
 
 fn decide(decision: Decide) -> Next {

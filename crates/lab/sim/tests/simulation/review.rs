@@ -41,10 +41,11 @@ fn approval_is_applied_once_and_atomically_across_leader_changes() {
             let machines = leader_first(&world);
             let term = world.term_of(machines[0]);
             reviewer.machine = machines[usize::from((id + seed) % 2 == 0)];
-            let delay = Duration::from_micros(4_u64.pow(id as u32) * 8);
+            let delay = Duration::from_micros((id - 1) * 1500 + seed % 3 * 500);
             world.plan_on(machines[0], world.now().after(delay), Fault::Kill);
             let approve = format!("POST /v1/change-requests/{id}/approve");
             let first = reviewer.send(&mut world, &approve).map(|reply| reply.status);
+            assert!(!first.is_some_and(|status| status.is_client_error()), "{first:?}");
             recover(&mut world);
             assert!(world.term_of(machines[1]) > term);
             let second = reviewer.send(&mut world, &approve).expect("a reply");

@@ -240,48 +240,26 @@ impl Config {
     ) -> Result<Output, Refusal> {
         let propose = |command| Output::Propose { to, id, command };
         let reply = |reply| Output::Reply { to, id, reply };
-        let at_ms = now.unix_ms;
         let answer = match request {
-            Request::Publish { key, content, cas_md5, details, author } => self
-                .publish(key, (content, details), cas_md5, author, at_ms, Arc::default())
-                .map(propose),
-            Request::PublishWithMessage { key, content, cas_md5, details, author, message } => {
-                self.publish(key, (content, *details), cas_md5, author, at_ms, message).map(propose)
-            }
-            Request::Remove { key, author } => Self::remove(now, key, author).map(propose),
-            Request::PublishGray { key, rule, content, cas_md5, details, author } => self
-                .check(&key, &content)
-                .and_then(|()| {
-                    Self::publish_gray(at_ms, key, rule, content, cas_md5, *details, author)
-                })
-                .map(propose),
-            Request::RemoveGray { key, name, author } => check_gray(&key, &name, &author)
-                .map(|()| propose(Command::RemoveGray { key, name, author, at_ms })),
-            Request::PublishMany { changes, author } => {
-                let changes = many::stamp(changes, self.settings.content_bytes_max);
-                changes.and_then(|changes| publish_all(changes, author, at_ms)).map(propose)
-            }
+            Request::Publish { .. }
+            | Request::PublishWithMessage { .. }
+            | Request::Remove { .. }
+            | Request::PublishGray { .. }
+            | Request::RemoveGray { .. }
+            | Request::PublishMany { .. }
+            | Request::RecordPast { .. }
+            | Request::PatchMany { .. }
+            | Request::Describe { .. }
+            | Request::PatchGray { .. }
+            | Request::PromoteGray { .. } => self.change_of_versions(now, request).map(propose),
             Request::Rollout(request) => self.rollout_request(now, to, id, request),
             Request::Review(request) => self.review_request(now, to, id, request),
             Request::Annotated { write, note } => {
                 self.command_of(now, to, id, *write)?.annotated(note).map(propose)
             }
-            Request::RecordPast { versions } => self.record_past(now, versions).map(propose),
-            Request::PatchMany { patches, author } => {
-                let changes = self.stamp_patches(patches);
-                changes.and_then(|changes| publish_all(changes, author, at_ms)).map(propose)
-            }
             Request::CheckMany { patches } => {
                 self.check_many(patches).map(Reply::Checked).map(reply)
             }
-            Request::Describe { key, details, author } => {
-                Self::describe(key, *details, author, at_ms).map(propose)
-            }
-            Request::PatchGray { patch, author } => {
-                self.patch_gray(*patch, author, at_ms).map(propose)
-            }
-            Request::PromoteGray { key, name, cas_md5, author } => check_gray(&key, &name, &author)
-                .map(|()| propose(Command::PromoteGray { key, name, cas_md5, author, at_ms })),
             Request::Listen { listener, items, audience } => {
                 self.listen((to, listener), items, audience).map(reply)
             }
@@ -308,6 +286,43 @@ impl Config {
             Request::Listeners { key } => Ok(reply(self.listeners.list(&key))),
         };
         answer.and_then(check_proposal)
+    }
+
+    /// The command for a request that publishes or removes versions of configs.
+    fn change_of_versions(&self, now: Now, request: Request) -> Result<Command, Refusal> {
+        let at_ms = now.unix_ms;
+        match request {
+            Request::Publish { key, content, cas_md5, details, author } => {
+                self.publish(key, (content, details), cas_md5, author, at_ms, Arc::default())
+            }
+            Request::PublishWithMessage { key, content, cas_md5, details, author, message } => {
+                self.publish(key, (content, *details), cas_md5, author, at_ms, message)
+            }
+            Request::Remove { key, author } => Self::remove(now, key, author),
+            Request::PublishGray { key, rule, content, cas_md5, details, author } => {
+                self.check(&key, &content).and_then(|()| {
+                    Self::publish_gray(at_ms, key, rule, content, cas_md5, *details, author)
+                })
+            }
+            Request::RemoveGray { key, name, author } => check_gray(&key, &name, &author)
+                .map(|()| Command::RemoveGray { key, name, author, at_ms }),
+            Request::PublishMany { changes, author } => {
+                let changes = many::stamp(changes, self.settings.content_bytes_max);
+                changes.and_then(|changes| publish_all(changes, author, at_ms))
+            }
+            Request::RecordPast { versions } => self.record_past(now, versions),
+            Request::PatchMany { patches, author } => {
+                let changes = self.stamp_patches(patches);
+                changes.and_then(|changes| publish_all(changes, author, at_ms))
+            }
+            Request::Describe { key, details, author } => {
+                Self::describe(key, *details, author, at_ms)
+            }
+            Request::PatchGray { patch, author } => self.patch_gray(*patch, author, at_ms),
+            Request::PromoteGray { key, name, cas_md5, author } => check_gray(&key, &name, &author)
+                .map(|()| Command::PromoteGray { key, name, cas_md5, author, at_ms }),
+            _ => unreachable!("`answer` handles the other requests"),
+        }
     }
 
     fn publish(

@@ -29,7 +29,6 @@ fn protected() -> Server {
 fn every_write_command_leads_into_a_request() {
     let server = protected();
     server.home.write("app", "third");
-    server.run("config put app --content third -n dev");
     for line in [
         "config put app --content third",
         "config apply app",

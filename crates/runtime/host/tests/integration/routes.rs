@@ -35,6 +35,7 @@ pub const ROUTES: &[(&str, Route)] = &[
     ("search", search),
     ("compare", compare),
     ("promote", promote),
+    ("request a review", request_review),
     ("import", import),
     ("export", export),
     ("clone", clone),
@@ -167,6 +168,13 @@ fn promote(server: &mut Server, shape: Shape) -> Call {
     let configs: Value = shape.data_ids().map(|id| json!({"group": "g", "data_id": id})).collect();
     let body = json!({"from": "dev", "to": "public", "configs": configs});
     Call::http("POST /v1/config-promotion", body.to_string())
+}
+
+fn request_review(server: &mut Server, shape: Shape) -> Call {
+    let call = change_configs(server, shape, "POST /v1/configs?request=why");
+    server.log_in();
+    server.succeed([Call::http("PUT /v1/namespaces/public/protection", "")]);
+    call
 }
 
 fn import(server: &mut Server, shape: Shape) -> Call {

@@ -45,6 +45,8 @@ const EXCEPTIONS: &[(&str, &[&str])] = &[
         "name × count",
         &["add metadata", "remove metadata", "register", "export", "clone", "delete by id"],
     ),
+    // A change request stores the versions that it replaces, up to 11 MiB.
+    ("count × stored", &["request a review"]),
     // The purpose of this call is to copy each content once. The namespace's quota limits that.
     ("count × stored", &["clone"]),
     // A plan compares at most 8 MiB, and only reports the rest as changed.

@@ -22,6 +22,7 @@ const COUNTED_LIMITS: &[Limit] = &[
     edge::limits::WRITES_PENDING,
     naming::limits::INSTANCES,
     config::limits::CONFIG_DETAILS,
+    config::limits::CHANGE_REQUESTS,
 ];
 
 #[derive(Clone)]
@@ -66,6 +67,8 @@ pub struct Server {
     workers: DiskWorkers,
     now: Now,
     connections: Vec<TransportId>,
+    /// The token that `send` uses, after `log_in`.
+    token: Option<String>,
     /// Disk writes since the last measurement began.
     pub written: Cost,
 }
@@ -94,8 +97,14 @@ impl Server {
         let disk = Location::Memory(MemoryDisk::default());
         let started = Host::begin(settings, now, Rng::from_seed([1; 32]), disk);
         let StartedHost { host, workers } = started.expect("an empty disk");
-        let mut server =
-            Self { host, workers, now, connections: Vec::new(), written: Cost::default() };
+        let mut server = Self {
+            host,
+            workers,
+            now,
+            connections: Vec::new(),
+            token: None,
+            written: Cost::default(),
+        };
         server.settle();
         assert!(server.host.lifecycle.is_ready());
         server
@@ -103,7 +112,18 @@ impl Server {
 
     /// Sends a call on a new connection, which stays open.
     pub fn send(&mut self, call: Call) -> TransportId {
-        self.send_to(Login::Open, None, call)
+        match self.token.clone() {
+            Some(token) => self.send_to(Login::Required, Some(&token), call),
+            None => self.send_to(Login::Open, None, call),
+        }
+    }
+
+    /// Turns authentication on, and sends further calls as the administrator.
+    pub fn log_in(&mut self) {
+        let call = Call::http("POST /v1/login", r#"{"username":"nacos","password":"simulated"}"#);
+        let login = self.call_as(Login::Required, None, call).expect("a login");
+        let login: Value = serde_json::from_str(&login).expect("JSON");
+        self.token = login["token"].as_str().map(str::to_owned);
     }
 
     /// Executes a call at a listener with this login mode. The identity providers give `answer`.

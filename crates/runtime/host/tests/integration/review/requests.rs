@@ -109,3 +109,16 @@ fn purge_needs_a_reason_and_covers_requests() {
     assert_eq!(team.ok("bob", SHOW)["changes"], json!([]));
     team.fails("bob", APPROVE, "request-closed");
 }
+
+#[test]
+fn request_is_limited_in_its_namespaces_and_in_the_versions_that_it_replaces() {
+    let mut team = Team::new();
+    let mixed =
+        r#"[{"data_id":"app","remove":true},{"namespace":"dev","data_id":"app","content":"x"}]"#;
+    team.fails(ADMIN, &format!("POST /v1/configs?request=why {mixed}"), "the same namespace");
+    for data_id in ["app", "db"] {
+        team.ok(ADMIN, &format!("PUT /v1/configs/{data_id}?bypass=why {}", "x".repeat(6 << 20)));
+    }
+    team.fails("ann", SUBMIT, "too-large");
+    assert_eq!(team.server.limits_hit(), [config::limits::CHANGE_REQUESTS]);
+}

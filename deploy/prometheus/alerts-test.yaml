@@ -137,6 +137,28 @@ tests:
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineClockWrong"}', value: 1 }]
 
+  - name: the receiver of a webhook is down
+    interval: 30s
+    input_series:
+      - { series: 'trine_webhook_delay_seconds{job="trine", instance="n1", webhook="chat"}', values: "0+30x40" }
+      - { series: 'trine_webhook_delay_seconds{job="trine", instance="n2", webhook="chat"}', values: "0+30x40" }
+      - { series: 'trine_webhook_delay_seconds{job="trine", instance="n1", webhook="ci"}', values: "7x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineWebhookFailing"}', value: 1 }]
+
+  - name: the backlog of a webhook overflows
+    interval: 30s
+    input_series:
+      - { series: 'trine_webhook_dropped_events_total{job="trine", instance="n1", webhook="chat"}', values: "0x30 26x10" }
+      - { series: 'trine_webhook_dropped_events_total{job="trine", instance="n2", webhook="chat"}', values: "0x30 26x10" }
+      - { series: 'trine_webhook_dropped_events_total{job="trine", instance="n1", webhook="ci"}', values: "7x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineWebhookEventsDropped"}', value: 1 }]
+
   - name: the log collector of one node stalls
     interval: 30s
     input_series:

@@ -139,6 +139,26 @@ groups:
           command: journalctl -u trine --grep 'clocks differ'
           runbook: docs/operate/runbooks/clock-wrong.md
 
+      - alert: TrineWebhookFailing
+        expr: min by (job, webhook) (trine_webhook_delay_seconds{job="trine"}) > 600
+        labels:
+          severity: warning
+        annotations:
+          summary: "The webhook {{ $labels.webhook }} is more than 10 minutes behind"
+          description: Its receiver is down, slow or rejects events. They are kept until the backlog is full.
+          command: trine cluster webhooks
+          runbook: docs/operate/runbooks/webhook-failing.md
+
+      - alert: TrineWebhookEventsDropped
+        expr: max by (job, webhook) (increase(trine_webhook_dropped_events_total{job="trine"}[10m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "The webhook {{ $labels.webhook }} drops events"
+          description: Its backlog is full, so the receiver never learns of the oldest changes.
+          command: trine cluster webhooks
+          runbook: docs/operate/runbooks/webhook-failing.md
+
       - alert: TrineLogLinesDropped
         expr: increase(trine_log_lines_dropped_total{job="trine"}[10m]) > 0
         labels:

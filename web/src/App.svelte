@@ -35,6 +35,7 @@
     config: () => import('./pages/Config.svelte'),
     compare: () => import('./pages/Compare.svelte'),
     search: () => import('./pages/Search.svelte'),
+    deleted: () => import('./pages/DeletedConfigs.svelte'),
     locks: () => import('./pages/Locks.svelte'),
     cache: () => import('./pages/Cache.svelte'),
     explain: () => import('./pages/Explain.svelte'),

@@ -89,7 +89,7 @@ test('secret of a new token is shown once, and never stored', async () => {
 
 test('token gets the permissions that are added to its role', async () => {
   expect(await statusOf('v1/configs')).toBe(403)
-  await openPlace(tab, ['/access', 'pipeline', 'Add a permission', 'Save'])
+  await openPlace(tab, ['/access', 'pipeline', 'Edit the role', 'Add a permission', 'Save'])
   await button('Remove').waitFor()
   expect(await statusOf('v1/configs')).toBe(200)
 })
@@ -127,10 +127,10 @@ test('list marks tokens that have expired or have lost their role', async () => 
 test('only local users have edits of password and roles', async () => {
   const edits = ({ page }: Tab) => page.locator('.detail').getByRole('button').allInnerTexts()
   await openPlace(tab, ['/access', 'ann'])
-  await expect.poll(() => edits(tab), PATIENCE).toEqual(['Remove', 'Add a permission', 'Take this role away', 'Give a role', 'Set password', 'Delete'])
+  await expect.poll(() => edits(tab), PATIENCE).toEqual(['Edit the role', 'Take this role away', 'Give a role', 'Set password', 'Delete'])
   const admin = await openWithExternalAnn('nacos')
   await openPlace(admin, ['/access', 'ann'])
-  await expect.poll(() => edits(admin), PATIENCE).toEqual(['Remove', 'Add a permission', 'Delete'])
+  await expect.poll(() => edits(admin), PATIENCE).toEqual(['Edit the role', 'Delete'])
   await button('Change password', admin).waitFor()
   await close(admin)
 })
@@ -166,7 +166,7 @@ test('audit log turns pages, and reads the newest records again', async () => {
   const publish = (name: string) => cluster.call('PUT', `v1/configs/${name}`, 'a=1')
   await publish('oldest')
   for (let number = 0; number < AUDIT_PAGE; number++) await publish(`config-${number}`)
-  await openPlace(tab, ['/audit?event=config.publish', 'Older records'])
+  await openPlace(tab, ['/audit?event=config.publish&contains=public/', 'Older records'])
   await expect.poll(records, PATIENCE).toEqual([expect.stringContaining('oldest')])
   await button('Newest records').click()
   await expect.poll(records, PATIENCE).toHaveLength(AUDIT_PAGE)

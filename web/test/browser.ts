@@ -71,7 +71,7 @@ async function serveFrom(folder: string, page: Page, url: string) {
 }
 
 export async function logIn({ page }: Tab, user = 'nacos') {
-  await page.getByLabel('User').fill(user)
+  await page.getByLabel('User', { exact: true }).fill(user)
   await page.getByLabel('Password').fill(PASSWORD)
   await page.getByRole('button', { name: 'Log in' }).click()
   await page.getByRole('navigation').first().waitFor()

@@ -18,7 +18,7 @@ const contents = () => tab.page.getByRole('table', { name: 'Contents' }).locator
 const picture = (name: string) => process.env.PICTURES && tab.page.screenshot({ path: `${process.env.PICTURES}/cache-${name}.png` })
 
 beforeAll(async () => {
-  ;[cluster, browser] = await Promise.all([Cluster.start('auto'), launch()])
+  ;[cluster, browser] = await Promise.all([Cluster.start('auto', { withTeam: false }), launch()])
   tab = await openTab(browser, cluster.url, 1280, 1500)
   await logIn(tab)
 })
@@ -49,6 +49,29 @@ test('collections show their elements, and a long one in pages', async () => {
   expect([await contents().count(), await tab.page.getByRole('button', { name: 'Next page' }).isDisabled()]).toEqual([50, true])
   await tab.page.getByRole('button', { name: 'Previous page' }).click()
   await expect.poll(() => contents().count(), PATIENCE).toBe(100)
+})
+
+test('keys of every node are listed with their details, expire and are deleted', async () => {
+  const { page } = tab
+  const confirm = (name: string) => page.getByRole('dialog').getByRole('button', { name }).click()
+  // These tags belong to the first, second and last third of the slots.
+  for (const key of ['cart:{b}', 'cart:{c}', 'cart:{a}']) {
+    await cluster.redis(`hset ${key} item 1`)
+    await openPlace(tab, ['/cache', key, 'Change expiry'])
+    const row = page.getByRole('table', { name: 'Keys' }).locator('.line', { hasText: key })
+    expect(await row.innerText()).toMatch(/hash\s+\d+\sB\s+never/)
+    await confirm('Save')
+    await row.getByText(/59\smin|1\sh/).waitFor()
+    await picture('keys')
+    await page.getByRole('button', { name: 'Change expiry' }).click()
+    await page.getByLabel('Never expire').check()
+    await confirm('Save')
+    await row.getByText('never').waitFor()
+    await page.getByRole('button', { name: 'Delete' }).click()
+    await confirm('Delete')
+    await row.waitFor({ state: 'detached' })
+    expect(await cluster.redis(`exists ${key}`)).toBe(':0')
+  }
 })
 
 test('a move is listed, with its progress while it runs', async () => {

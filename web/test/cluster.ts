@@ -1,4 +1,4 @@
-// Three real server processes that require a login, and applications that use them.
+// Three real server processes that require a login, with the data of a team, and applications that use them.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { address, createNetworks, inside, removeNetworks } from './network'
+import { createTeam } from './team'
 
 export const BINARY = process.env.TRINE_BIN ?? join(process.env.CARGO_TARGET_DIR ?? '../target', 'debug/trine')
 /** Has the SDK for `application.py`. */
@@ -28,14 +29,18 @@ export class Cluster {
   #processes: ChildProcess[] = []
 
   /** With `single`, the first node runs the cache. */
-  static async start(cache: 'single' | 'auto' = 'single'): Promise<Cluster> {
+  static async start(cache: 'single' | 'auto' = 'single', { withTeam = true } = {}): Promise<Cluster> {
     const cluster = new Cluster()
     createNetworks(NODES)
     cluster.#write('password', PASSWORD)
     cluster.#write('secret', 'a secret of this test, long enough')
+    cluster.#write('signing-key', `whsec_${'A'.repeat(32)}`)
+    // Nothing listens there, so a change in the namespace `announced` makes the webhook fail.
+    cluster.#write('trine.toml', `[webhooks.chat]\nurl = 'http://127.0.0.1:9'\nsecret_file = '${cluster.#path('signing-key')}'\nnamespaces = ['announced']`)
     await Promise.all(Array.from({ length: NODES }, (_, node) => cluster.#startNode(node, cache)))
     const login = await cluster.call('POST', 'v1/login', { username: 'nacos', password: PASSWORD })
     cluster.#token = login.token
+    if (withTeam) await createTeam(cluster)
     return cluster
   }
 
@@ -53,7 +58,7 @@ export class Cluster {
 
   async #startNode(node: number, mode: string) {
     const founders = Array.from({ length: NODES }, (_, node) => ['--join', address(node)]).flat()
-    const files = ['--cluster-secret-file', this.#path('secret'), '--admin-password-file', this.#path('password')]
+    const files = ['--file', this.#path('trine.toml'), '--cluster-secret-file', this.#path('secret'), '--admin-password-file', this.#path('password')]
     const cache = node === 0 || mode === 'auto' ? ['--cache-cluster', mode] : []
     const lines = this.#run(node, [BINARY, 'server', '--name', `n${node + 1}`, '--memory', '--preserve-hold-time', '30s', '--expect', `${NODES}`, ...founders, ...files, ...cache])
     await new Promise<void>((resolve, reject) => {

@@ -224,9 +224,10 @@ test('new user may do what its role allows', async () => {
   await page.getByRole('button', { name: 'Give a role' }).click()
   await dialog.getByLabel('Role').fill('readers')
   await dialog.getByRole('button', { name: 'Save' }).click()
+  await page.getByRole('button', { name: 'Edit the role' }).click()
   await page.getByRole('button', { name: 'Add a permission' }).click()
   await dialog.getByRole('button', { name: 'Save' }).click()
-  await page.getByText('public:*:*').waitFor()
+  await page.getByRole('table', { name: 'Users' }).getByText('public:*:*').waitFor()
 
   const other = await openTab(browser, cluster.url)
   await logIn(other, 'reader')

@@ -18,7 +18,7 @@ let tab: Tab
 const name = (at: number) => `service-${String(at).padStart(6, '0')}`
 
 beforeAll(async () => {
-  ;[cluster, browser] = await Promise.all([Cluster.start(), launch()])
+  ;[cluster, browser] = await Promise.all([Cluster.start('single', { withTeam: false }), launch()])
   let next = 0
   const write = async () => {
     while (next < COUNT) await cluster.call('PUT', `v1/services/${name(next++)}`)

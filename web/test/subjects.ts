@@ -15,6 +15,8 @@ export async function createSubjects(cluster: Cluster, name: string) {
   await cluster.call('PUT', `v1/configs/${name}/gray/tag_${name.slice(0, 16)}?${scope}`, { content: `${name}: 3\n` })
   const guard = { service: `${name}@@persistent`, max_unhealthy: 10 }
   await cluster.call('POST', `v1/configs/${name}/rollout?${scope}`, { content: `${name}: 4\n`, steps: [50, 100], interval_ms: 3_600_000, guard })
+  await cluster.call('PUT', `v1/configs/${name}.old?${scope}`, name)
+  await cluster.call('DELETE', `v1/configs/${name}.old?${scope}`)
   await cluster.call('PUT', `v1/locks/${name}`, { owner: name, ttl_ms: 600_000 })
   await cluster.call('PUT', `v1/cache/keys/${name}`, { value: name, ttl_ms: 600_000 })
   await cluster.call('PUT', `v1/users/${name}`, { password: PASSWORD })
@@ -82,11 +84,15 @@ export function places(name: string): Place[] {
     [to('locks'), name],
     [to('cache')],
     [to('cache'), name],
+    [to('cache'), name, 'Change expiry'],
+    [to('cache'), 'Hot keys'],
     [to('cache', '&pattern=absent')],
+    [to('deleted')],
     [to('audit')],
     [to('access')],
     [to('access'), name],
     [to('access'), name, 'Give a role'],
+    [to('access', `&role=${subject}`), 'Remove'],
     [to('access'), 'nightly-deploy'],
     [to('access'), 'nightly-deploy', 'Revoke'],
     [to('access'), 'New token'],

@@ -36,6 +36,11 @@ tls:
 # which the settings in `env` can name.
 identitySecretName: ""
 
+# The sections [webhooks.NAME] of the settings file, by name. A change restarts the pods.
+webhooks: {}
+# Existing Secret whose keys become files in /etc/trine-webhooks, for `secret_file`, `url_file` and `ca`.
+webhookSecretName: ""
+
 # Further settings, as the variables of `trine server --help`.
 env: {}
 #  TRINE_LOG_LEVEL: debug

@@ -35,6 +35,7 @@ impl LoneNode {
         let settings = Settings {
             cluster: membership::Settings::alone(identity, address),
             has_cache_writes: false,
+            webhooks: [].into(),
             journal_bytes_max: 1 << 20,
             log_bytes_max: host::LOG_BYTES_MAX,
             proposals_max: node::PROPOSALS_MAX,
@@ -103,12 +104,13 @@ impl LoneNode {
                     Output::Publish(_)
                     | Output::Notify { .. }
                     | Output::Check(_)
+                    | Output::Deliver(_)
                     | Output::Peer { .. }
                     | Output::Links(_)
                     | Output::Left
                     | Output::SendSnapshot { .. }
                     | Output::QueryClients { .. }
-                    | Output::Read { .. }
+                    | Output::Forwarded { .. }
                     | Output::Notice(_)
                     | Output::Audited(_)
                     | Output::Order(..)

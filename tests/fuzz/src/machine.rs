@@ -228,6 +228,7 @@ fn settings() -> Settings {
         listen: Vec::new(),
         disk_kept: true,
         counted_limits: &[],
+        webhooks: [].into(),
         election_timeout: host::ELECTION_TIMEOUT,
         version: "fuzz",
         engine: None,

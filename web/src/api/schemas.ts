@@ -89,7 +89,13 @@ export interface components {
             type: string;
             value?: string;
         };
+        CacheKeyDetails: {
+            bytes: number;
+            ttl_ms?: number;
+            type: string;
+        };
         CacheKeys: {
+            details: components["schemas"]["CacheKeyDetails"][];
             keys: string[];
             missing?: string[];
             next?: number;
@@ -438,6 +444,18 @@ export interface components {
         };
         DeadNode: {
             node: string;
+        };
+        DeletedConfig: {
+            data_id: string;
+            deleted_at: string;
+            group: string;
+            namespace: string;
+            revision: number;
+        };
+        DeletedConfigList: {
+            count: number;
+            items: components["schemas"]["DeletedConfig"][];
+            offset: number;
         };
         DeviceLogin: {
             device_code: string;
@@ -1546,6 +1564,17 @@ export interface components {
             items: components["schemas"]["Warning"][];
             silent: string[];
         };
+        Webhook: {
+            active: boolean;
+            dropped: number;
+            failure?: string;
+            name: string;
+            pending: number;
+        };
+        Webhooks: {
+            items: components["schemas"]["Webhook"][];
+            silent: string[];
+        };
         WriteResult: {
             changed: boolean;
             revision?: number;
@@ -1572,6 +1601,7 @@ export type CacheBatchResult = components['schemas']['CacheBatchResult'];
 export type CacheElement = components['schemas']['CacheElement'];
 export type CacheExport = components['schemas']['CacheExport'];
 export type CacheKey = components['schemas']['CacheKey'];
+export type CacheKeyDetails = components['schemas']['CacheKeyDetails'];
 export type CacheKeys = components['schemas']['CacheKeys'];
 export type CacheOwner = components['schemas']['CacheOwner'];
 export type CacheOwners = components['schemas']['CacheOwners'];
@@ -1613,6 +1643,8 @@ export type Connection = components['schemas']['Connection'];
 export type Connections = components['schemas']['Connections'];
 export type Counts = components['schemas']['Counts'];
 export type DeadNode = components['schemas']['DeadNode'];
+export type DeletedConfig = components['schemas']['DeletedConfig'];
+export type DeletedConfigList = components['schemas']['DeletedConfigList'];
 export type DeviceLogin = components['schemas']['DeviceLogin'];
 export type DeviceResult = components['schemas']['DeviceResult'];
 export type Disk = components['schemas']['Disk'];
@@ -1740,6 +1772,8 @@ export type UserList = components['schemas']['UserList'];
 export type Verification = components['schemas']['Verification'];
 export type Warning = components['schemas']['Warning'];
 export type Warnings = components['schemas']['Warnings'];
+export type Webhook = components['schemas']['Webhook'];
+export type Webhooks = components['schemas']['Webhooks'];
 export type WriteResult = components['schemas']['WriteResult'];
 export type $defs = Record<string, never>;
 export type operations = Record<string, never>;

@@ -5,6 +5,7 @@
   import { resourceOf } from '../lib/roles'
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
+  import RoleHolders from './RoleHolders.svelte'
 
   let { role, close }: { role: string; close: () => void } = $props()
 
@@ -37,4 +38,5 @@
     </select>
   </label>
   <p class="mono">{resource}</p>
+  <RoleHolders {role} />
 </Dialog>

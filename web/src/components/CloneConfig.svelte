@@ -46,7 +46,7 @@
 </Dialog>
 
 {#if existing}
-  <Dialog title={t('config.clone', { name: config.data_id })} action={t('config.replace')} isDangerous submit={() => publish(existing).then(close)} close={() => (existing = undefined)}>
+  <Dialog title={t('config.clone', { name: config.data_id })} {namespace} action={t('config.replace')} isDangerous submit={() => publish(existing).then(close)} close={() => (existing = undefined)}>
     <p>{t('config.clone_exists', { name: data_id, namespace })}</p>
     <Diff before={existing.content} after={config.content} />
   </Dialog>

@@ -4,6 +4,7 @@
   import type { Config } from '../api/types'
   import { CONFIG_TYPES } from '../lib/config_types'
   import { sendChange } from '../lib/review'
+  import { router } from '../lib/router.svelte'
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
 
@@ -19,7 +20,7 @@
   }
 </script>
 
-<Dialog title={config.data_id} action={t('act.save')} {submit} {close}>
+<Dialog namespace={router.namespace} title={config.data_id} action={t('act.save')} {submit} {close}>
   <label>{t('head.format')}<select bind:value={type}>{#each new Set([...CONFIG_TYPES, config.type]) as name (name)}<option>{name}</option>{/each}</select></label>
   <label>{t('config.description')}<input bind:value={description}></label>
   <label>{t('config.tags')}<input bind:value={tags} placeholder="a,b"></label>

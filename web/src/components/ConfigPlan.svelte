@@ -8,6 +8,7 @@
   import { t as reviewText } from '../lib/review_text'
   import { maskValue } from '../lib/secrets'
   import { t } from '../lib/text'
+  import InNamespace from './InNamespace.svelte'
   import MaskedText from './MaskedText.svelte'
   import NoteField from './NoteField.svelte'
   import ProblemView from './ProblemView.svelte'
@@ -41,6 +42,7 @@
 </script>
 
 <h2>{t('plan.title')}</h2>
+<InNamespace id={config.namespace} />
 {#if change}
   <ul>
     {#each change.keys.slice(0, KEYS_MAX) as { key, before, after }}

@@ -3,10 +3,13 @@
   import { problemOf } from '../api/client'
   import type { Problem } from '../api/types'
   import { t } from '../lib/text'
+  import InNamespace from './InNamespace.svelte'
   import ProblemView from './ProblemView.svelte'
 
   interface Props {
     title: string
+    /** Where the change takes effect. Each dialog about a config or a service names it, here or in its title. */
+    namespace?: string
     /** Text of the button that submits the form. */
     action: string
     isDangerous?: boolean
@@ -17,7 +20,7 @@
     close: () => void
     children?: Snippet
   }
-  let { title, action, isDangerous = false, isDisabled = false, submit, force, close, children }: Props = $props()
+  let { title, namespace, action, isDangerous = false, isDisabled = false, submit, force, close, children }: Props = $props()
 
   let dialog: HTMLDialogElement
   let problem = $state.raw<Problem>()
@@ -43,6 +46,7 @@
 <dialog class="form" bind:this={dialog} onclose={close} aria-label={title}>
   <form onsubmit={run}>
     <h2>{title}</h2>
+    {#if namespace}<InNamespace id={namespace} />{/if}
     {@render children?.()}
     {#if problem}<ProblemView {problem} />{/if}
     <p class="acts">

@@ -2,6 +2,7 @@
   import { send, type Query } from '../api/client'
   import type { Instance } from '../api/types'
   import { formatMetadata, parseMetadata } from '../lib/metadata'
+  import { router } from '../lib/router.svelte'
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
 
@@ -25,7 +26,7 @@
   }
 </script>
 
-<Dialog title="{instance.ip}:{instance.port}" action={t('act.save')} {submit} {close}>
+<Dialog namespace={router.namespace} title="{instance.ip}:{instance.port}" action={t('act.save')} {submit} {close}>
   <label>{t('head.weight')}<input type="number" bind:value={weight} min="0" max="10000" step="any" required></label>
   <p>{t('instance.weight_why')}</p>
   <label>{t('instance.metadata')}<textarea bind:this={field} bind:value={text} spellcheck="false" placeholder="version=1.4.2"></textarea></label>

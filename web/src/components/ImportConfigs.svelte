@@ -18,7 +18,7 @@
   }
 </script>
 
-<Dialog title={t('import.title')} action={t('configs.import')} {submit} {close}>
+<Dialog namespace={router.namespace} title={t('import.title')} action={t('configs.import')} {submit} {close}>
   <p>{t('import.why', { namespace: router.namespace })}</p>
   <label>{t('import.file')}<br><input type="file" accept=".zip" bind:files required></label>
   <fieldset>

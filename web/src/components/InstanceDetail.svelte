@@ -5,7 +5,7 @@
   import { ago } from '../lib/format'
   import { trafficOf, type ListedInstance } from '../lib/instances'
   import { rights } from '../lib/me.svelte'
-  import { link } from '../lib/router.svelte'
+  import { link, router } from '../lib/router.svelte'
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
   import Drain from './Drain.svelte'
@@ -72,7 +72,7 @@
 </div>
 
 {#if dialog === 'drain'}
-  <Dialog title={t('drain.title', { address })} action={t('act.drain')} submit={async () => (isDraining = true)} close={() => (dialog = undefined)}>
+  <Dialog namespace={router.namespace} title={t('drain.title', { address })} action={t('act.drain')} submit={async () => (isDraining = true)} close={() => (dialog = undefined)}>
     <p>{t('drain.why')}</p>
     {#if isLast}<p class="warn">{t('drain.last')}</p>{/if}
     <label>{t('drain.settle')}<input type="number" bind:value={settle_s} min="0" max="3600" required></label>
@@ -81,7 +81,7 @@
 {/if}
 {#if dialog === 'edit'}<EditInstance {route} {query} {instance} close={() => (dialog = undefined)} />{/if}
 {#if dialog === 'deregister'}
-  <Dialog title={t('instance.deregister', { address })} action={t('act.deregister')} isDangerous submit={() => send('DELETE', route, { query })} close={() => (dialog = undefined)}>
+  <Dialog namespace={router.namespace} title={t('instance.deregister', { address })} action={t('act.deregister')} isDangerous submit={() => send('DELETE', route, { query })} close={() => (dialog = undefined)}>
     <p>{t('instance.deregister_why')}</p>
   </Dialog>
 {/if}

@@ -1,5 +1,6 @@
 <script lang="ts">
   import { sendChange } from '../lib/review'
+  import { router } from '../lib/router.svelte'
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
 
@@ -17,7 +18,7 @@
   }
 </script>
 
-<Dialog title={t('gray.title')} action={t('plan.publish')} {submit} {close}>
+<Dialog namespace={router.namespace} title={t('gray.title')} action={t('plan.publish')} {submit} {close}>
   <label><input type="radio" value="ips" bind:group={by}> {t('gray.by_ips')}</label>
   <label><input type="radio" value="tag" bind:group={by}> {t('gray.by_tag')}</label>
   {#if by === 'ips'}<label>{t('gray.ips')}<input bind:value={ips} required placeholder="10.0.0.1, 10.0.0.2" spellcheck="false"></label>

@@ -3,7 +3,7 @@
   import { clock } from '../lib/clock.svelte'
   import { shorten, time } from '../lib/format'
   import { newestChanges } from '../lib/overview'
-  import { link } from '../lib/router.svelte'
+  import { link, router } from '../lib/router.svelte'
   import { t } from '../lib/text'
   import Say from './Say.svelte'
 
@@ -15,7 +15,7 @@
 
 {#if changes}
   <section class="events">
-    <h2>{t('lately.title')}</h2>
+    <h2>{t('lately.title', { namespace: router.namespace })}</h2>
     {#if changes.length === 0}<p class="quiet">{t('lately.nothing')}</p>{/if}
     <ul>
       {#each changes as { at, kind, group, name, by } (`${kind}/${group}/${name}`)}

@@ -2,6 +2,7 @@
 <script lang="ts">
   import type { DraftState } from '../lib/draft.svelte'
   import { sendChange } from '../lib/review'
+  import { router } from '../lib/router.svelte'
   import { t } from '../lib/review_text'
   import Dialog from './Dialog.svelte'
 
@@ -25,7 +26,7 @@
   }
 </script>
 
-<Dialog title={t('review.rollout_request')} action={t('review.continue')} {submit} {close}>
+<Dialog namespace={router.namespace} title={t('review.rollout_request')} action={t('review.continue')} {submit} {close}>
   <label>{t('review.steps')}<input bind:value={steps} required pattern="(\d+, *)*100"></label>
   <label>{t('review.minutes')}<input type="number" bind:value={minutes} required min="1"></label>
   <label>{t('review.guard')}<input bind:value={service} spellcheck="false" placeholder="GROUP@@orders"></label>

@@ -1,21 +1,24 @@
-<!-- What a role allows, and the changes that an administrator can make. -->
+<!-- What a role allows. Under one of its users it is read-only, because a change affects all of them. -->
 <script lang="ts">
   import { path, send } from '../api/client'
   import type { Role } from '../api/types'
   import { ADMIN_ROLE, permissionText } from '../lib/roles'
+  import { router } from '../lib/router.svelte'
   import { t } from '../lib/text'
   import AddPermission from './AddPermission.svelte'
   import RevokeDialog from './RevokeDialog.svelte'
   import Rights from './Rights.svelte'
+  import RoleHolders from './RoleHolders.svelte'
 
   interface Props {
     name: string
     roles: Role[]
     /** Local user from whom the role can be taken away. */
     holder?: string
+    isEditable?: boolean
     changed: () => void
   }
-  let { name, roles, holder, changed }: Props = $props()
+  let { name, roles, holder, isEditable = false, changed }: Props = $props()
 
   let isAdding = $state(false)
   let isRevoking = $state(false)
@@ -31,16 +34,19 @@
 </script>
 
 <section>
-  <h3>{name}</h3>
+  {#if !isEditable}<h3>{name}</h3>{/if}
   {#if name === ADMIN_ROLE}<p>{t('roles.admin')}</p>{/if}
   {#each permissions as permission (permissionText(permission))}
     <p>
       <code>{permission.resource}</code><Rights action={permission.action} />
-      <button onclick={() => (removed = permission)}>{t('act.remove')}</button>
+      {#if isEditable}<button onclick={() => (removed = permission)}>{t('act.remove')}</button>{/if}
     </p>
   {/each}
   <p class="acts">
-    {#if name !== ADMIN_ROLE}<button onclick={() => (isAdding = true)}>{t('roles.add_permission')}</button>{/if}
+    {#if name !== ADMIN_ROLE}
+      {#if isEditable}<button onclick={() => (isAdding = true)}>{t('roles.add_permission')}</button>
+      {:else}<button onclick={() => router.update({ role: name })}>{t('roles.edit')}</button>{/if}
+    {/if}
     {#if holder}<button onclick={() => (isRevoking = true)}>{t('roles.revoke')}</button>{/if}
   </p>
 </section>
@@ -48,6 +54,7 @@
 {:else if removed}
   <RevokeDialog title={removed.resource} action={t('act.remove')} revoked={{ role: name, ...removed }} submit={() => send('DELETE', path`v1/roles/${name}/permissions`, { query: { ...removed } })} {close}>
     <p>{t('roles.remove_why', { name })}</p>
+    <RoleHolders role={name} />
   </RevokeDialog>
 {:else if isRevoking && holder}
   <RevokeDialog title="{holder}: {name}" action={t('roles.revoke')} revoked={{ role: name, user: holder }} submit={() => send('DELETE', path`v1/roles/${name}/users/${holder}`)} {close} />

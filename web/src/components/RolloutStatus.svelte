@@ -7,6 +7,7 @@
   import { countListeners } from '../lib/listeners'
   import { rights } from '../lib/me.svelte'
   import { isRunning, nextPercent } from '../lib/rollout'
+  import { router } from '../lib/router.svelte'
   import { t, type TextKey } from '../lib/text'
   import Dialog from './Dialog.svelte'
   import Say from './Say.svelte'
@@ -71,7 +72,7 @@
 </section>
 
 {#if isStopping}
-  <Dialog title={t('rollout.stop')} action={t('rollout.stop')} isDangerous submit={stop} close={() => (isStopping = false)}><p>{t('rollout.stop_why')}</p></Dialog>
+  <Dialog namespace={router.namespace} title={t('rollout.stop')} action={t('rollout.stop')} isDangerous submit={stop} close={() => (isStopping = false)}><p>{t('rollout.stop_why')}</p></Dialog>
 {/if}
 
 <style>

@@ -1,9 +1,8 @@
 <script lang="ts">
-  import { get } from '../api/client'
+  import { readable } from '../api/lists'
   import { live } from '../api/live.svelte'
   import { Loader } from '../api/load.svelte'
   import { session } from '../api/session.svelte'
-  import type { List } from '../api/types'
   import { cluster } from '../lib/cluster.svelte'
   import { count } from '../lib/format'
   import { navigation, parentPage } from '../lib/pages'
@@ -19,7 +18,7 @@
 
   const counts = new Loader(async (signal) => {
     const query = { namespace: router.namespace, limit: 1 }
-    const lists = ['services', 'configs'].map((page) => get<List<unknown>>(`v1/${page}`, query, signal))
+    const lists = ['services', 'configs'].map((page) => readable(`v1/${page}`, query, signal))
     const [services, configs] = await Promise.all(lists)
     return { services: services.count, configs: configs.count } as Record<string, number>
   }, COUNT_INTERVAL_MS)

@@ -27,7 +27,11 @@
   let created = $state.raw<NewApiToken>()
   let secret = $state<HTMLElement>()
 
-  const tokens = new Loader((signal) => get<List<ApiToken>>('v1/tokens', { contains: contains || undefined, limit: LIMIT }, signal))
+  const tokens = new Loader((signal) => {
+    // The deletion of a role also changes this list.
+    void roles
+    return get<List<ApiToken>>('v1/tokens', { contains: contains || undefined, limit: LIMIT }, signal)
+  })
 
   // The filter stays once it has appeared, although it shortens the list.
   $effect(() => {

@@ -1,22 +1,18 @@
 <script lang="ts">
   import { get, path, send } from '../api/client'
-  import { live } from '../api/live.svelte'
   import { Loader } from '../api/load.svelte'
   import type { List, Role, User } from '../api/types'
-  import { namespaceRights } from '../lib/roles'
   import { t } from '../lib/text'
   import Dialog from './Dialog.svelte'
   import FilterField from './FilterField.svelte'
+  import NamespaceRights from './NamespaceRights.svelte'
   import ProblemView from './ProblemView.svelte'
-  import Rights from './Rights.svelte'
   import Row from './Row.svelte'
   import Skeleton from './Skeleton.svelte'
   import Table from './Table.svelte'
   import UserDetail from './UserDetail.svelte'
 
   const LIMIT = 200
-  /** Namespaces with a column of their own. */
-  const COLUMNS = 3
 
   let { roles, changed }: { roles: Role[]; changed: () => void } = $props()
 
@@ -26,8 +22,11 @@
   let name = $state('')
   let password = $state('')
 
-  const users = new Loader((signal) => get<List<User>>('v1/users', { contains: contains || undefined, limit: LIMIT }, signal))
-  const shown = $derived(live.namespaces.slice(0, COLUMNS).map(({ id }) => id))
+  const users = new Loader((signal) => {
+    // The deletion of a role also changes this list.
+    void roles
+    return get<List<User>>('v1/users', { contains: contains || undefined, limit: LIMIT }, signal)
+  })
   const rolesOf = (user: User) => roles.filter((role) => user.roles.includes(role.name))
 
   function reload() {
@@ -44,15 +43,12 @@
 </div>
 {#if users.problem}<ProblemView problem={users.problem} retry={reload} />{/if}
 {#if users.data}
-  <Table kind="users" label={t('users.title')} columns={[{ text: t('login.user') }, { text: t('roles.title') }, ...shown.map((text) => ({ text }))]}>
+  <Table kind="users" label={t('users.title')} columns={[{ text: t('login.user') }, { text: t('roles.title') }, { text: t('namespaces.title') }]}>
     {#each users.data.items as user (user.name)}
       <Row onclick={() => (open = open === user.name ? '' : user.name)} isOpen={open === user.name}>
         {#snippet name()}<span>{user.name}</span>{#if user.provider}<span class="quiet">&nbsp;{user.provider.toUpperCase()}</span>{/if}{/snippet}
         <span role="cell" class="quiet">{user.roles.join(', ') || '–'}</span>
-        {#each shown as namespace (namespace)}
-          {const { whole, hasPartial } = $derived(namespaceRights(rolesOf(user), namespace))}
-          <span role="cell" class="rights"><Rights action={whole} {hasPartial} /></span>
-        {/each}
+        <span role="cell" class="rights"><NamespaceRights roles={rolesOf(user)} isExpanded={open === user.name} /></span>
       </Row>
       {#if open === user.name}<UserDetail {user} {roles} changed={reload} />{/if}
     {/each}
@@ -69,6 +65,6 @@
 {/if}
 
 <style>
-  :global(.users .line) { grid-template-columns: minmax(0, 1fr) minmax(0, 1fr); grid-auto-flow: column; grid-auto-columns: 130px; }
+  :global(.users .line) { grid-template-columns: minmax(0, 2fr) minmax(0, 3fr); grid-auto-flow: column; grid-auto-columns: minmax(0, 9fr); }
   @media (max-width: 760px) { .rights, :global(.users .head > :nth-child(n + 3)) { display: none; } }
 </style>

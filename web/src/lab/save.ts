@@ -1,6 +1,4 @@
+import { download } from '../lib/download'
+
 /** Downloads the text of a story. */
-export function saveStory(file: string, text: string) {
-  const url = URL.createObjectURL(new Blob([text], { type: 'text/plain' }))
-  Object.assign(document.createElement('a'), { href: url, download: file }).click()
-  URL.revokeObjectURL(url)
-}
+export const saveStory = (file: string, text: string) => download(file, new Blob([text], { type: 'text/plain' }))

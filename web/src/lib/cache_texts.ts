@@ -1,6 +1,16 @@
 // The texts of shards and of the contents of keys, in the form of `texts.ts`. They load with the page of the cache.
 
 export const texts = {
+  'key.expiry': ['Change expiry', '修改过期时间'],
+  'key.expires': ['Expire after', '在指定时间后过期'],
+  'key.persists': ['Never expire', '永不过期'],
+  'key.time': ['Time from now', '从现在起的时长'],
+  'key.unit': ['Unit', '单位'],
+  'key.seconds': ['seconds', '秒'],
+  'key.minutes': ['minutes', '分钟'],
+  'key.hours': ['hours', '小时'],
+  'key.days': ['days', '天'],
+  'key.delete_why': ['All clients lose this key at once. It cannot be restored here.', '所有客户端将立即失去该键，且无法在此恢复。'],
   'shards.title': ['Shards', '分片'],
   'shards.shard': ['Shard', '分片'],
   'shards.primary': ['Primary', '主实例'],

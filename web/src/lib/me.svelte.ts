@@ -1,11 +1,12 @@
 // What the user may do, so that the console does not offer what the server would refuse.
 
+import { untrack } from 'svelte'
 import { get } from '../api/client'
 import { Loader } from '../api/load.svelte'
 import { session } from '../api/session.svelte'
 import type { Me } from '../api/types'
-import { allowsChange, allowsSomeChange, allowsSomeDirectWrite, type Kind } from './permissions'
-import { router } from './router.svelte'
+import { allowsChange, allowsSomeChange, allowsSomeDirectWrite, coversNamespace, type Kind, mayWriteKeys } from './permissions'
+import { DEFAULT_NAMESPACE, router } from './router.svelte'
 
 const INTERVAL_MS = 10_000
 
@@ -24,15 +25,29 @@ class Rights {
   /** Whether the user may change the cluster. */
   server = $derived(this.#me === undefined || this.#me.server === 'write')
   locks = $derived(this.#me === undefined || this.#me.locks === 'write')
+  /** Whether the user may change any cache key. The server decides about each one. */
+  cacheKeys = $derived(this.#me === undefined || this.#me.admin || this.#me.permissions.some(mayWriteKeys))
   /** Whether the user may change any service of the current namespace. Some roles allow it only for some groups. */
   services = $derived(this.#mayChangeSome('naming', router.namespace))
   configs = $derived(this.#mayChangeSome('config', router.namespace))
   configsAnywhere = $derived(this.#mayChangeSome('config'))
 
+  /** The first namespace in which the user may read something. */
+  #home = $derived.by(() => {
+    const reads = this.#me?.admin ? [] : (this.#me?.permissions.filter(({ action }) => action.includes('r')) ?? [])
+    return this.#me?.namespaces.find(({ id }) => reads.some(({ resource }) => coversNamespace(resource, id)))?.id ?? DEFAULT_NAMESPACE
+  })
+
   /** Starts to read. Must be called while a component starts. */
   start() {
     // After the end of a login, the page stays as it is until the next one.
     this.#loader = new Loader((signal) => (session.isRefused ? undefined : get<Me>('v1/me', { node: undefined }, signal)), INTERVAL_MS)
+    $effect(() => {
+      // A user without access to the default namespace would otherwise begin with an error.
+      const { parts, query } = untrack(() => router.route)
+      const namespace = this.#home
+      if (namespace !== DEFAULT_NAMESPACE && parts.length === 0 && !query.has('namespace')) untrack(() => router.update({ namespace }))
+    })
   }
 
   mayWriteDirectly = (namespace: string) => allowsSomeDirectWrite(this.#me?.permissions ?? [], namespace)

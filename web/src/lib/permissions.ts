@@ -39,3 +39,10 @@ export function allowsSomeDirectWrite(permissions: Permission[], namespace: stri
   const direct = permissions.filter(({ resource }) => resource.startsWith('direct/'))
   return allowsSomeChange(direct.map((it) => ({ ...it, resource: it.resource.slice('direct/'.length) })), 'config', namespace)
 }
+
+/** Whether a pattern is about the services or configs of a namespace. */
+export const coversNamespace = (resource: string, namespace: string): boolean => matches(resource.split(':')[0] || 'public', namespace)
+
+/** Whether a permission can allow changes of cache keys. */
+export const mayWriteKeys = ({ resource, action }: Permission): boolean =>
+  resource.startsWith('cache-acl/') || (resource.startsWith('cache/') && action.includes('w'))

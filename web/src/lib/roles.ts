@@ -1,6 +1,7 @@
 // What roles come to in a namespace.
 
 import type { Permission, Role } from '../api/types'
+import { coversNamespace } from './permissions'
 
 export const ADMIN_ROLE = 'ROLE_ADMIN'
 
@@ -15,8 +16,8 @@ export function namespaceRights(roles: Role[], namespace: string): NamespaceRigh
   if (roles.some(({ name }) => name === ADMIN_ROLE)) return { whole: 'rw', hasPartial: false }
   const rights = { whole: '', hasPartial: false }
   for (const { resource, action } of roles.flatMap(({ permissions }) => permissions)) {
-    const [of, ...rest] = resource.split(':')
-    if (of !== namespace && of !== '*') continue
+    const [, ...rest] = resource.split(':')
+    if (!coversNamespace(resource, namespace)) continue
     const isWhole = rest.every((part) => part === '*')
     if (isWhole) rights.whole += action
     else rights.hasPartial = true

@@ -1,11 +1,13 @@
 <script lang="ts">
-  import { get } from '../api/client'
+  import { allItems } from '../api/lists'
   import { Loader } from '../api/load.svelte'
-  import type { List, Role } from '../api/types'
+  import type { Role } from '../api/types'
   import AnonymousClients from '../components/AnonymousClients.svelte'
   import NamespaceList from '../components/NamespaceList.svelte'
   import OwnLogin from '../components/OwnLogin.svelte'
   import Page from '../components/Page.svelte'
+  import ProblemView from '../components/ProblemView.svelte'
+  import RoleList from '../components/RoleList.svelte'
   import TokenList from '../components/TokenList.svelte'
   import UserList from '../components/UserList.svelte'
   import { t as auditText } from '../lib/audit_text'
@@ -14,8 +16,8 @@
   import { link } from '../lib/router.svelte'
   import { t } from '../lib/text'
 
-  const roleList = new Loader((signal) => (rights.isAdmin ? get<List<Role>>('v1/roles', { limit: 1000 }, signal) : undefined))
-  const roles = $derived(roleList.data?.items ?? [])
+  const roleList = new Loader((signal) => (rights.isAdmin ? allItems<Role>('v1/roles', signal) : undefined))
+  const roles = $derived(roleList.data ?? [])
 
   showCommand(() => ({ cli: 'trine ns list', curl: curl('v1/namespaces') }))
 </script>
@@ -25,7 +27,9 @@
   <OwnLogin />
   {#if rights.isAdmin}
     <AnonymousClients />
+    {#if roleList.problem}<ProblemView problem={roleList.problem} retry={roleList.reload} />{/if}
     <UserList {roles} changed={roleList.reload} />
+    <RoleList {roles} changed={roleList.reload} />
     <TokenList {roles} changed={roleList.reload} />
   {/if}
   <NamespaceList />

@@ -2,11 +2,13 @@
   import { get } from '../api/client'
   import { Loader } from '../api/load.svelte'
   import type { AuditRecords } from '../api/types'
+  import ExportAudit from '../components/ExportAudit.svelte'
   import Page from '../components/Page.svelte'
   import ProblemView from '../components/ProblemView.svelte'
   import Row from '../components/Row.svelte'
   import Skeleton from '../components/Skeleton.svelte'
   import Table from '../components/Table.svelte'
+  import TimeField from '../components/TimeField.svelte'
   import { t } from '../lib/audit_text'
   import { curl, option, showCommand, trine } from '../lib/command.svelte'
   import { count, time } from '../lib/format'
@@ -17,7 +19,7 @@
   const COLUMNS = ['audit.time', 'audit.actor', 'audit.action', 'audit.resource', 'audit.result'] as const
   const RESULTS = ['ok', 'unchanged', 'begun', 'failed', 'denied', 'unknown']
   /** The flag of `trine audit` for each parameter. */
-  const FLAGS = { actor: '--actor', address: '--address', event: '--action', contains: '--contains', result: '--result', before: '--before' }
+  const FLAGS = { actor: '--actor', address: '--address', event: '--action', contains: '--contains', result: '--result', since: '--since', until: '--until', before: '--before' }
 
   const value = (name: string) => router.route.query.get(name) ?? ''
   const search = (name: string, text: string) => router.update({ [name]: text, before: '' })
@@ -45,6 +47,12 @@
       <option value="">{t('audit.all')}</option>
       {#each RESULTS as result (result)}<option>{result}</option>{/each}
     </select>
+  </div>
+  <div class="tools">
+    <TimeField label={t('audit.since')} value={value('since')} change={(time) => search('since', time)} />
+    <TimeField label={t('audit.until')} value={value('until')} change={(time) => search('until', time)} />
+    <span class="grow"></span>
+    <ExportAudit {query} />
   </div>
   {#if records.problem}
     <ProblemView problem={records.problem} retry={records.reload} />

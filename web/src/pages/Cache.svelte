@@ -1,11 +1,13 @@
 <script lang="ts">
+  import { findKeys, keyPattern } from '../api/cache_keys'
   import { get, path } from '../api/client'
   import { ALWAYS, Loader } from '../api/load.svelte'
-  import type { CacheKey, CacheKeys, CacheStatus, Explanation, HotKeys } from '../api/types'
+  import type { CacheKey, CacheKeyDetails, CacheStatus, Explanation, HotKeys } from '../api/types'
   import CauseLine from '../components/CauseLine.svelte'
   import CodeBlock from '../components/CodeBlock.svelte'
   import Empty from '../components/Empty.svelte'
   import FilterField from '../components/FilterField.svelte'
+  import KeyActions from '../components/KeyActions.svelte'
   import KeyContents from '../components/KeyContents.svelte'
   import NodeName from '../components/NodeName.svelte'
   import Page from '../components/Page.svelte'
@@ -17,15 +19,14 @@
   import SlotMap from '../components/SlotMap.svelte'
   import StoreList from '../components/StoreList.svelte'
   import Table from '../components/Table.svelte'
+  import Tabs from '../components/Tabs.svelte'
   import { curl, showCommand, trine } from '../lib/command.svelte'
   import { bytes, count, span } from '../lib/format'
+  import { rights } from '../lib/me.svelte'
   import { router } from '../lib/router.svelte'
   import { t } from '../lib/text'
 
   const INTERVAL_MS = 3000
-  const LIMIT = 10_000
-  const SHOWN = 200
-  const PARTS_MAX = 16
   const HOT_SHOWN = 20
   /** The map of heat needs more keys than the list. */
   const HOT_LIMIT = 1000
@@ -35,8 +36,9 @@
   const pattern = $derived(router.route.query.get('pattern') ?? '')
   const status = new Loader((signal) => get<CacheStatus>('v1/cache', ANY_NODE, signal), INTERVAL_MS, ALWAYS)
   const hot = new Loader((signal) => get<HotKeys>('v1/cache/hot', { ...ANY_NODE, limit: HOT_LIMIT }, signal), INTERVAL_MS)
-  const found = new Loader((signal) => (pattern ? find(signal) : undefined))
+  const found = new Loader((signal) => findKeys(keyPattern(pattern), signal))
 
+  let tab = $state<'keys' | 'hot'>('keys')
   let open = $state('')
   const key = new Loader((signal) => (open ? get<CacheKey>(path`v1/cache/keys/${open}`, ANY_NODE, signal) : undefined))
 
@@ -51,29 +53,30 @@
     return { key, slot: Number(subject.replace('slot ', '')), causes }
   }
 
-  /** A text without `*` is a part of the key. Each part of the result comes from one store. */
-  async function find(signal: AbortSignal) {
-    const query = { ...ANY_NODE, pattern: pattern.includes('*') ? pattern : `*${pattern}*`, limit: LIMIT }
-    let all = await get<CacheKeys>('v1/cache/keys', query, signal)
-    for (let parts = 1; parts < PARTS_MAX && all.next !== undefined && all.keys.length <= SHOWN; parts++) {
-      const part = await get<CacheKeys>('v1/cache/keys', { ...query, store: all.next_store, cursor: all.next }, signal)
-      all = { ...part, keys: [...new Set([...all.keys, ...part.keys])] }
-    }
-    return all
+  function reloadKeys() {
+    found.reload()
+    key.reload()
   }
 
+  function keyDeleted() {
+    open = ''
+    found.reload()
+  }
+
+  const expiry = (ttlMs?: number) => (ttlMs === undefined ? t('cache.never') : span(ttlMs))
   const share = (part: number, whole: number) => (whole > 0 ? `${Math.round((100 * part) / whole)}\u00a0%` : '–')
   const now = $derived(status.data)
   const isRedisCluster = $derived(now?.stores.some(({ id }) => id !== undefined))
   const isMissing = $derived(status.problem?.status === 404)
-  const rows = $derived(
-    pattern
-      ? (found.data?.keys ?? []).slice(0, SHOWN).map((key) => ({ key, use: '' }))
+  const heads = $derived(tab === 'keys' ? (['cache.type', 'cache.memory', 'cache.expires'] as const) : (['cache.use'] as const))
+  const rows = $derived<{ key: string; details?: CacheKeyDetails; use?: string }[]>(
+    tab === 'keys'
+      ? (found.data?.keys ?? [])
       : (hot.data?.keys ?? []).slice(0, HOT_SHOWN).map(({ key, samples, store_samples }) => ({ key, use: share(samples, store_samples) })),
   )
 
   showCommand(() =>
-    pattern ? { cli: trine('cache scan', [pattern]), curl: curl('v1/cache/keys', { pattern }) } : { cli: 'trine cache info', curl: curl('v1/cache') },
+    pattern ? { cli: trine('cache scan', [keyPattern(pattern)], ['--long']), curl: curl('v1/cache/keys', { pattern: keyPattern(pattern) }) } : { cli: 'trine cache info', curl: curl('v1/cache') },
   )
 </script>
 
@@ -99,8 +102,9 @@
     {#if now.silent}<p class="warn">{t('cache.silent', { names: now.silent.join(', ') })}</p>{/if}
     {#if isRedisCluster}<Shards /><StoreList stores={now.stores} />{/if}
     <div class="tools">
-      <FilterField bind:value={() => pattern, (text) => router.update({ pattern: text })} label={t('cache.find')} />
-      <span class="quiet">{pattern ? '' : t('cache.hot_why', { n: hot.data?.samples ?? 0 })}</span>
+      <Tabs bind:chosen={tab} label={t('cache.keys')} choices={[{ value: 'keys', text: t('cache.keys') }, { value: 'hot', text: t('cache.hot') }]} />
+      {#if tab === 'keys'}<FilterField bind:value={() => pattern, (text) => router.update({ pattern: text })} label={t('cache.find')} />
+      {:else}<span class="quiet">{t('cache.hot_why', { n: hot.data?.samples ?? 0 })}</span>{/if}
     </div>
     {#if location}
       <p class="location">
@@ -108,13 +112,18 @@
         {#each location.causes as cause (cause.id)}{' '}<CauseLine {cause} />{/each}
       </p>
     {/if}
-    {#if found.problem ?? hot.problem}<ProblemView problem={(found.problem ?? hot.problem)!} />{/if}
+    {#if found.problem ?? hot.problem}<ProblemView problem={(found.problem ?? hot.problem)!} retry={found.reload} />{/if}
     {#if rows.length > 0}
-      <Table kind="cache" label={pattern ? t('cache.keys') : t('cache.hot')} columns={[{ text: t('cache.key') }, { text: pattern ? '' : t('cache.use'), isEnd: true }]}>
+      <Table kind="cache" label={tab === 'keys' ? t('cache.keys') : t('cache.hot')} columns={[{ text: t('cache.key') }, ...heads.map((head) => ({ text: t(head), isEnd: true }))]}>
         {#each rows as row}
           <Row onclick={() => (open = open === row.key ? '' : row.key)} isOpen={open === row.key}>
             {#snippet name()}<span class="mono">{row.key}</span>{/snippet}
-            <span role="cell" class="end">{row.use}</span>
+            {#if tab === 'hot'}<span role="cell" class="end">{row.use}</span>
+            {:else}
+              <span role="cell" class="end quiet">{row.details?.type}</span>
+              <span role="cell" class="end quiet">{row.details && bytes(row.details.bytes)}</span>
+              <span role="cell" class="end quiet">{row.details && expiry(row.details.ttl_ms)}</span>
+            {/if}
           </Row>
           {#if open === row.key}
             <div class="detail" role="row">
@@ -125,9 +134,10 @@
                     <div><dt>{t('cache.type')}</dt><dd>{key.data.type}</dd></div>
                     <div><dt>{t('cache.length')}</dt><dd>{count(key.data.length)}</dd></div>
                     <div><dt>{t('cache.memory')}</dt><dd>{bytes(key.data.bytes)}</dd></div>
-                    <div><dt>{t('cache.expires')}</dt><dd>{key.data.ttl_ms === undefined ? t('cache.never') : span(key.data.ttl_ms)}</dd></div>
+                    <div><dt>{t('cache.expires')}</dt><dd>{expiry(key.data.ttl_ms)}</dd></div>
                     <div><dt>{t('cache.slot')}</dt><dd class="mono">{key.data.slot}</dd></div>
                   </dl>
+                  {#if rights.cacheKeys}<KeyActions key={row.key} changed={reloadKeys} deleted={keyDeleted} />{/if}
                   {#if key.data.value !== undefined}<pre class="mono">{key.data.value}</pre>{:else}<KeyContents first={key.data} />{/if}
                 {/if}
               </div>
@@ -135,14 +145,14 @@
           {/if}
         {/each}
       </Table>
-    {:else if pattern && found.data}<p class="quiet">{t('cache.no_match')}</p>{/if}
-    {#if pattern && found.data?.missing}<p class="warn">{t('cache.missing', { names: found.data.missing.join(', ') })}</p>{/if}
-    {#if pattern && (found.data?.next !== undefined || (found.data?.keys.length ?? 0) > SHOWN)}<p class="quiet">{t('cache.more')}</p>{/if}
+    {:else if tab === 'keys' && found.data}<p class="quiet">{t('cache.no_match')}</p>{/if}
+    {#if tab === 'keys' && found.data?.missing}<p class="warn">{t('cache.missing', { names: found.data.missing.join(', ') })}</p>{/if}
+    {#if tab === 'keys' && found.data?.hasMore}<p class="quiet">{t('cache.more')}</p>{/if}
   {:else if !status.problem}<Skeleton />{/if}
 </Page>
 
 <style>
-  :global(.cache .line) { grid-template-columns: minmax(0, 1fr) 120px; }
+  :global(.cache .line) { grid-template-columns: minmax(0, 1fr); grid-auto-flow: column; grid-auto-columns: min(110px, 17%); }
   .summary { display: flex; flex-wrap: wrap; align-items: flex-end; gap: var(--s4) var(--s6); }
   .location { overflow-wrap: anywhere; }
   .detail { padding: var(--s3) var(--s2); border-bottom: 1px solid var(--line); background: var(--paper); }

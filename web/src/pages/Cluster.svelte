@@ -14,6 +14,7 @@
   import Reachability from '../components/Reachability.svelte'
   import Say from '../components/Say.svelte'
   import Skeleton from '../components/Skeleton.svelte'
+  import WebhookList from '../components/WebhookList.svelte'
   import { pairs } from '../lib/circle'
   import { cluster } from '../lib/cluster.svelte'
   import { curl, showCommand } from '../lib/command.svelte'
@@ -96,6 +97,7 @@
       <ClientShare members={members.data.members} {rebalance} />
     </div>
   {:else if !members.problem}<Skeleton />{/if}
+  <WebhookList />
 </Page>
 
 {#if removed}

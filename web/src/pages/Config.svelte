@@ -46,7 +46,7 @@
   let config = $state.raw<Config | null>()
   let readProblem = $state.raw<Problem>()
   let problem = $state.raw<Problem>()
-  let tab = $state<'text' | 'changes' | 'history' | 'gray' | 'listeners'>('text')
+  let tab = $state<'text' | 'changes' | 'history' | 'gray' | 'listeners'>(router.route.query.get('tab') === 'history' ? 'history' : 'text')
   let dialog = $state<'clone' | 'delete' | 'details' | 'gray'>()
   const draft = new Draft(session.user, namespace, group, dataId)
   let note = $state('')
@@ -131,7 +131,7 @@
   })
 </script>
 
-<Page title={dataId} detail={group} up={{ href: link('configs'), text: t('nav.configs') }} fills={tab === 'text'}>
+<Page title={dataId} detail="{namespace} · {group}" up={{ href: link('configs'), text: t('nav.configs') }} fills={tab === 'text'}>
   {#if readProblem}<ProblemView problem={readProblem} />{/if}
   {#if config !== undefined}
     <div class="tools">
@@ -187,7 +187,7 @@
   <PublishGray {route} {query} {note} content={own.text} done={() => { discard(); tab = 'gray' }} close={() => (dialog = undefined)} />
 {/if}
 {#if dialog === 'delete'}
-  <Dialog title={t('config.delete', { name: dataId })} action={needsReview(namespace) ? reviewText('review.continue') : t('act.delete')} isDangerous submit={remove} close={() => (dialog = undefined)}>
+  <Dialog namespace={router.namespace} title={t('config.delete', { name: dataId })} action={needsReview(namespace) ? reviewText('review.continue') : t('act.delete')} isDangerous submit={remove} close={() => (dialog = undefined)}>
     <p>{listeners.data?.items.length ? t('config.delete_listeners', { n: listeners.data.items.length }) : t('config.delete_why')}</p>
   </Dialog>
 {/if}

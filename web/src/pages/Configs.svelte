@@ -17,6 +17,7 @@
   import { clock } from '../lib/clock.svelte'
   import { showCommand } from '../lib/command.svelte'
   import { CONFIG_TYPES, typeOf } from '../lib/config_types'
+  import { download } from '../lib/download'
   import { ago } from '../lib/format'
   import { rights } from '../lib/me.svelte'
   import { notify } from '../lib/notice.svelte'
@@ -41,10 +42,8 @@
   async function save() {
     problem = undefined
     try {
-      const url = URL.createObjectURL(await (await send('GET', 'v1/config-archive', { query, isLong: true })).blob())
-      const anchor = Object.assign(document.createElement('a'), { href: url, download: `${router.namespace}-configs.zip` })
-      anchor.click()
-      URL.revokeObjectURL(url)
+      const response = await send('GET', 'v1/config-archive', { query, isLong: true })
+      download(`${router.namespace}-configs.zip`, await response.blob())
     } catch (error) {
       problem = problemOf(error)
     }
@@ -69,6 +68,7 @@
     <a class="button" href={link('search', [], { text: contains })}>{t('nav.search')}</a>
     <span class="grow"></span>
     <a class="button" href={link('compare')}>{t('nav.compare')}</a>
+    <a class="button" href={link('deleted', [], contains ? { contains } : {})}>{t('configs.deleted')}</a>
     {#if rights.configs}<button class="button" onclick={() => (dialog = 'import')}>{t('configs.import')}</button>{/if}
     <button class="button" onclick={save}>{t('configs.export')}</button>
     {#if rights.configs}<button class="button strong" onclick={() => (dialog = 'create')}>{t('configs.new')}</button>{:else}<span class="quiet">{t('access.reader')}</span>{/if}
@@ -104,7 +104,7 @@
 </Page>
 
 {#if dialog === 'create'}
-  <Dialog title={t('configs.new')} action={t('configs.write')} submit={create} close={() => (dialog = undefined)}>
+  <Dialog namespace={router.namespace} title={t('configs.new')} action={t('configs.write')} submit={create} close={() => (dialog = undefined)}>
     <label>Data ID<input bind:value={dataId} required spellcheck="false" placeholder="order-service.yaml"></label>
     <label>{t('head.group')}<input bind:value={group} required spellcheck="false"></label>
     <label>{t('head.format')}<select bind:value={type}>{#each CONFIG_TYPES as name (name)}<option>{name}</option>{/each}</select></label>

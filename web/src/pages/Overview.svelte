@@ -1,7 +1,8 @@
 <script lang="ts">
   import { get } from '../api/client'
+  import { readable } from '../api/lists'
   import { ALWAYS, Loader } from '../api/load.svelte'
-  import type { CacheStatus, Cluster, ConfigSummary, List, Load, ServiceSummary, Warnings } from '../api/types'
+  import type { CacheStatus, Cluster, ConfigSummary, Load, ServiceSummary, Warnings } from '../api/types'
   import Attention from '../components/Attention.svelte'
   import ClusterPicture from '../components/ClusterPicture.svelte'
   import Icon from '../components/Icon.svelte'
@@ -28,9 +29,10 @@
   const cache = new Loader((signal) => get<CacheStatus>('v1/cache', { node: undefined }, signal), LISTS_INTERVAL_MS)
   const members = new Loader((signal) => get<Cluster>('v1/cluster/members', { clients: true }, signal), LISTS_INTERVAL_MS)
   const load = new Loader((signal) => get<Load>('v1/load', { node: undefined }, signal), LOAD_INTERVAL_MS)
+  const unhealthy = new Loader((signal) => readable<ServiceSummary>('v1/services', { all_namespaces: true, state: 'unhealthy' }, signal), LISTS_INTERVAL_MS)
   const lists = new Loader(async (signal) => {
     const query = { namespace: router.namespace, limit: 1000 }
-    const reads = [get<List<ServiceSummary>>('v1/services', query, signal), get<List<ConfigSummary>>('v1/configs', query, signal)] as const
+    const reads = [readable<ServiceSummary>('v1/services', query, signal), readable<ConfigSummary>('v1/configs', query, signal)] as const
     const [services, configs] = await Promise.all(reads)
     return { services, configs }
   }, LISTS_INTERVAL_MS)
@@ -85,10 +87,11 @@
     ]} load={{ values: load.data?.requests ?? [], label: t('load.requests') }}>{t('plane.clients_any')}</Plane>
   </div>
   {#if warnings.problem}<ProblemView problem={warnings.problem} retry={warnings.reload} />{/if}
-  {#if lists.data && known}
+  {#if known}
     <div class="two">
-      <Attention warnings={known} services={lists.data.services.items} />
-      <RecentChanges services={lists.data.services} configs={lists.data.configs} />
+      {#if unhealthy.problem}<ProblemView problem={unhealthy.problem} retry={unhealthy.reload} />
+      {:else if unhealthy.data}<Attention warnings={known} unhealthy={unhealthy.data} />{/if}
+      {#if lists.data}<RecentChanges services={lists.data.services} configs={lists.data.configs} />{/if}
     </div>
   {/if}
 </Page>

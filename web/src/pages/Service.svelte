@@ -100,7 +100,7 @@
 </Page>
 
 {#if isRemoving}
-  <Dialog title={t('service.delete', { name })} action={t('act.delete')} isDangerous submit={remove} close={() => (isRemoving = false)}>
+  <Dialog namespace={router.namespace} title={t('service.delete', { name })} action={t('act.delete')} isDangerous submit={remove} close={() => (isRemoving = false)}>
     <p>{t('service.delete_why')}</p>
   </Dialog>
 {/if}

@@ -103,7 +103,7 @@
 </Page>
 
 {#if isCreating}
-  <Dialog title={t('services.new')} action={t('act.create')} submit={create} close={() => (isCreating = false)}>
+  <Dialog namespace={router.namespace} title={t('services.new')} action={t('act.create')} submit={create} close={() => (isCreating = false)}>
     <p>{t('services.new_why')}</p>
     <label>{t('head.service')}<input bind:value={name} required spellcheck="false"></label>
     <label>{t('head.group')}<input bind:value={group} required spellcheck="false"></label>

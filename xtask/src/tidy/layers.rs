@@ -39,6 +39,7 @@ const TABLE: &[Row] = &[
     row("access", 2),
     row("lock", 2),
     row("audit", 2),
+    row("webhook", 2),
     owner("shards", 2, &["slots"]),
     owner("membership", 2, &["gossip"]),
     owner("keyspace", 2, &["rdb", "slots"]),

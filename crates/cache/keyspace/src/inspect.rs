@@ -26,6 +26,10 @@ const ELEMENT_BYTES_MAX: usize = 256;
 /// A field and its value, an index and the item of a list, a member and its score, or a member of a set.
 type Element = (Vec<u8>, Option<Vec<u8>>);
 
+fn ttl_ms(expires_at: u64, now_ms: u64) -> Option<u64> {
+    (expires_at != NEVER).then(|| expires_at.saturating_sub(now_ms))
+}
+
 /// Cuts a long text off, and ends it with `…`.
 fn shortened(text: &[u8], bytes_max: usize) -> Vec<u8> {
     let (shown, rest) = text.split_at(text.len().min(bytes_max));
@@ -109,6 +113,19 @@ pub struct KeyView {
     pub next: Option<u64>,
 }
 
+/// A key in a list.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ListedKey {
+    /// The key. Bytes that are not UTF-8 are replaced.
+    pub name: String,
+    /// Type, as `TYPE` shows it.
+    pub kind: &'static str,
+    /// Memory of key and value.
+    pub bytes: usize,
+    /// Time until the key expires; `None` if it does not.
+    pub ttl_ms: Option<u64>,
+}
+
 impl Keyspace {
     /// Describes a key and its value. The first page of a collection has the cursor 0. Returns `None` if the key does not exist.
     pub fn view_key(&mut self, key: &[u8], cursor: u64) -> Option<KeyView> {
@@ -126,7 +143,7 @@ impl Keyspace {
             elements,
             next,
             kind: entry.value.type_name(),
-            ttl_ms: (entry.expires_at != NEVER).then(|| entry.expires_at.saturating_sub(now_ms)),
+            ttl_ms: ttl_ms(entry.expires_at, now_ms),
             len: text.map_or_else(|| entry.value.elements(), <[u8]>::len),
             bytes: entry.heap_size(),
             value: text.map(|text| text[..text.len().min(SHOWN_BYTES_MAX)].to_vec()),
@@ -143,11 +160,16 @@ impl Keyspace {
         pattern: &[u8],
         cursor: u64,
         limit: usize,
-    ) -> Result<(Vec<Vec<u8>>, Option<u64>), CommandError> {
+    ) -> Result<(Vec<ListedKey>, Option<u64>), CommandError> {
         let (search, mut found) = (glob::Search::new(pattern)?, Vec::new());
         let next = self.keys.scan(Cursor::from_number(cursor), limit, |entry| {
             if entry.expires_at > self.hidden_until() && search.matches(entry.key) {
-                found.push(shortened(entry.key, LISTED_BYTES_MAX));
+                found.push(ListedKey {
+                    name: String::from_utf8_lossy(&shortened(entry.key, LISTED_BYTES_MAX)).into(),
+                    kind: entry.value.type_name(),
+                    bytes: entry.heap_size(),
+                    ttl_ms: ttl_ms(entry.expires_at, self.now.unix_ms),
+                });
             }
         });
         search.finish().map(|()| (found, next.map(Cursor::number)))

@@ -53,7 +53,7 @@ pub use error::CommandError;
 pub use eviction::EvictionPolicy;
 pub use glob::{PATTERN_BYTES_MAX, check as check_pattern, matches as matches_glob};
 pub use growth::{Forecast, KEY_BYTES_DEFAULT};
-pub use inspect::KeyView;
+pub use inspect::{KeyView, ListedKey};
 pub use key_map::KeyLocation;
 pub use keyspace::Keyspace;
 pub use libraries::{Libraries, Library, Owner};

@@ -6,7 +6,7 @@ mod stores;
 pub(crate) use backup::Backups;
 
 use crate::{state::StoreState, store::Store};
-use edge::{CacheKey, CacheReply, CacheRequest, HotCacheKey};
+use edge::{CacheKey, CacheReply, CacheRequest, HotCacheKey, KeyWritten};
 use keyspace::{Caller, ClientId, OwnedArguments, Rights, command};
 
 /// Client id for commands of operators. No connection has this id.
@@ -16,23 +16,10 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-fn set_command(key: &str, value: &[u8], ttl_ms: Option<u64>) -> OwnedArguments {
-    let ttl = ttl_ms.map(|ttl| ttl.to_string());
-    let mut args = OwnedArguments::default();
-    args.push(b"set");
-    args.push(key.as_bytes());
-    args.push(value);
-    if let Some(ttl) = &ttl {
-        args.push(b"px");
-        args.push(ttl.as_bytes());
-    }
-    args
-}
-
 impl Store {
     /// Answers a request. The caller has checked the rights.
     pub fn answer(&mut self, request: CacheRequest) -> CacheReply {
-        let uses_keys = matches!(request, CacheRequest::Key { .. } | CacheRequest::Set { .. });
+        let uses_keys = matches!(request, CacheRequest::Key { .. } | CacheRequest::Write { .. });
         // Refuses to read or write a key in two cases:
         // - A script is running. The request's changes would be recorded as part of the script's
         //   transaction.
@@ -54,9 +41,7 @@ impl Store {
             CacheRequest::Status => CacheReply::Status(Box::new(self.store_state())),
             CacheRequest::Keys { pattern, cursor, limit, store: _ } => {
                 match keyspace.list_keys(pattern.as_bytes(), cursor, limit) {
-                    Ok((keys, next)) => {
-                        CacheReply::Keys(keys.iter().map(|key| text(key)).collect(), next)
-                    }
+                    Ok((keys, next)) => CacheReply::Keys(keys, next),
                     Err(_) => CacheReply::SlowPattern,
                 }
             }
@@ -79,8 +64,8 @@ impl Store {
                     }
                 }))
             }
-            CacheRequest::Set { key, value, ttl_ms } => {
-                CacheReply::Set(self.run_for_operator(&set_command(&key, &value, ttl_ms)))
+            CacheRequest::Write { key, write } => {
+                CacheReply::Write(self.run_for_operator(&write.command(&key)))
             }
             CacheRequest::Export { request, .. } => CacheReply::Export(self.export_keys(request)),
             CacheRequest::Import { piece, .. } => CacheReply::Import(self.import_keys(&piece)),
@@ -117,8 +102,8 @@ impl Store {
         Ok(())
     }
 
-    /// Runs a command whose reply is `OK` or an error.
-    fn run_for_operator(&mut self, args: &OwnedArguments) -> Result<(), String> {
+    /// Runs a command on one key, whose reply is 0 if it changes nothing.
+    fn run_for_operator(&mut self, args: &OwnedArguments) -> Result<KeyWritten, String> {
         let args = args.borrow();
         let Some(command) = command::find(&args[0]) else {
             return Err("there is no such command".to_owned());
@@ -129,6 +114,7 @@ impl Store {
             return Err("the slot is moving to another shard".to_owned());
         }
         let keyspace = &mut self.state.keyspace;
+        let existed = keyspace.contains(&args[1]);
         let rights = Rights::all();
         let at = keyspace.locate(&args[1]);
         let caller = Caller::new(OPERATOR, rights);
@@ -138,7 +124,9 @@ impl Store {
         self.deliver();
         match output.strip_prefix(b"-") {
             Some(error) => Err(text(error).trim_end().to_owned()),
-            None => Ok(()),
+            None if output != b":0\r\n" => Ok(KeyWritten::Changed),
+            None if existed => Ok(KeyWritten::Unchanged),
+            None => Ok(KeyWritten::Missing),
         }
     }
 }
@@ -189,10 +177,13 @@ mod tests {
     fn operator_cannot_write_during_pause() {
         let mut clients = Store::new(Now::START, Rng::from_seed([1; 32]), Facts::default());
         let client = clients.connect("10.0.0.9:1", "10.0.0.1:6379");
-        let set = CacheRequest::Set { key: "a".into(), value: "1".into(), ttl_ms: None };
+        let set = CacheRequest::Write {
+            key: "a".into(),
+            write: edge::KeyWrite::Set { value: "1".into(), ttl_ms: None },
+        };
         clients.receive(client, b"client pause 1000 write\r\n");
-        assert!(matches!(clients.answer(set.clone()), CacheReply::Set(Err(_))));
+        assert!(matches!(clients.answer(set.clone()), CacheReply::Write(Err(_))));
         clients.receive(client, b"client unpause\r\n");
-        assert!(matches!(clients.answer(set), CacheReply::Set(Ok(()))));
+        assert!(matches!(clients.answer(set), CacheReply::Write(Ok(_))));
     }
 }

@@ -6,6 +6,7 @@ mod api_token;
 mod audit;
 mod backup;
 mod cache;
+mod cache_keys;
 mod cache_moves;
 mod cache_shards;
 mod cache_switch;
@@ -15,6 +16,7 @@ mod config;
 mod config_apply;
 mod config_archive;
 mod config_compare;
+mod config_deleted;
 mod config_gray;
 mod config_listeners;
 mod config_options;
@@ -59,6 +61,7 @@ mod token_key;
 mod user;
 mod user_reset;
 pub(crate) mod watch;
+mod webhooks;
 mod whoami;
 
 use crate::{

@@ -128,11 +128,16 @@ pub(crate) struct ListOptions {
 
 impl ListOptions {
     pub(crate) fn query(&self, namespace: &NamespaceOption) -> Vec<(&'static str, String)> {
-        let mut query = vec![
-            ("namespace", namespace.namespace.clone()),
-            ("offset", self.offset.to_string()),
-            ("limit", self.limit.to_string()),
-        ];
+        self.query_within(("namespace", namespace.namespace.clone()))
+    }
+
+    pub(crate) fn query_of_all_namespaces(&self) -> Vec<(&'static str, String)> {
+        self.query_within(("all_namespaces", true.to_string()))
+    }
+
+    fn query_within(&self, scope: (&'static str, String)) -> Vec<(&'static str, String)> {
+        let mut query =
+            vec![scope, ("offset", self.offset.to_string()), ("limit", self.limit.to_string())];
         query.extend(self.group.clone().map(|group| ("group", group)));
         query.extend(self.contains.clone().map(|text| ("contains", text)));
         query

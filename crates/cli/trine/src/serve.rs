@@ -295,6 +295,7 @@ fn with_advice(error: &StartError) -> String {
         StartError::PeerTls(_) => "check --peer-tls-cert, --peer-tls-key and --peer-tls-ca",
         StartError::ClientTls(_) => "check --tls-cert, --tls-key and --tls-client-ca",
         StartError::ProviderTls(_) => "check --ldap-ca and --oidc-ca",
+        StartError::WebhookTls(..) => "check `ca` in the section of this webhook",
         StartError::NacosConsole(_) => "correct the directory, or start without --nacos-console",
         StartError::NoPorts => "",
         // The error text already says how to recover, so only add what to do with the damaged

@@ -46,6 +46,9 @@ pub struct CacheStatus {
 pub struct CacheKeys {
     /// Keys that match the pattern. A page can be empty although further pages follow.
     pub keys: Vec<String>,
+    /// Type, size and expiry of each key, in the same order. Empty if the store's node runs 0.1.0-rc.1.
+    #[serde(default)]
+    pub details: Vec<CacheKeyDetails>,
     /// Value of `cursor` for the next page. Absent when all stores have been scanned.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<u64>,
@@ -55,6 +58,27 @@ pub struct CacheKeys {
     /// Nodes and stores whose keys cannot be listed, because they did not answer or belong to no node.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<String>,
+}
+
+/// Type, size and expiry of a listed key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct CacheKeyDetails {
+    /// `string`, `hash`, `list`, `set`, `zset` or `stream`.
+    #[serde(rename = "type")]
+    pub kind: String,
+    /// Memory of key and value.
+    pub bytes: usize,
+    /// Time until the key expires, in milliseconds. Absent if it does not.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ttl_ms: Option<u64>,
+}
+
+/// Request to let a key expire.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CacheExpiry {
+    /// Time until the key expires, in milliseconds; at least 1.
+    pub ttl_ms: u64,
 }
 
 /// Key of the cache with its value.

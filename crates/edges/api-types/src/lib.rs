@@ -26,6 +26,7 @@ mod config_rollout;
 mod config_syntax;
 mod configs;
 mod dates;
+mod deleted_configs;
 mod events;
 mod faults;
 mod journal;
@@ -47,6 +48,7 @@ mod status;
 mod subscribers;
 mod verify;
 mod warnings;
+mod webhooks;
 
 pub use access::{
     Credentials, Namespace, NamespaceConsistency, NamespaceUpdate, Token, TokenKeyRotation,
@@ -60,8 +62,8 @@ pub use anonymous_clients::{AnonymousClient, AnonymousClients};
 pub use api_tokens::{ApiToken, ApiTokenOptions, NewApiToken};
 pub use audit::{AuditRecord, AuditRecords};
 pub use cache::{
-    CacheElement, CacheKey, CacheKeys, CacheSlots, CacheStatus, CacheValue, HotKey, HotKeys,
-    SlotKeys, SlotRange,
+    CacheElement, CacheExpiry, CacheKey, CacheKeyDetails, CacheKeys, CacheSlots, CacheStatus,
+    CacheValue, HotKey, HotKeys, SlotKeys, SlotRange,
 };
 pub use cache_backup::{
     Base64, CacheBatch, CacheBatchResult, CacheExport, CacheOwner, CacheOwners,
@@ -99,6 +101,7 @@ pub use configs::{
     RolloutChange,
 };
 pub use dates::{ago, moment, parse_rfc3339, rfc3339};
+pub use deleted_configs::DeletedConfig;
 pub use events::{ConfigName, LostEvents, RefusedTopic, ServicesVersion, TopicEvent};
 pub use faults::{DevNode, FaultChange, Faults, LAB_PORT_OFFSET, RunState};
 pub use journal::{Event, EventId, Explanation, History, NodeState};
@@ -131,6 +134,7 @@ pub use subscribers::{
 };
 pub use verify::{Repair, ServiceCursor, ServiceDifference, Verification};
 pub use warnings::{ServiceName, Warning, Warnings};
+pub use webhooks::{Webhook, Webhooks};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -161,6 +161,7 @@ fn permission(right: &Right, token: TokenRule) -> String {
         Right::Everyone => return "Requires no login.".into(),
         Right::To(action, resource) => (*action, Some(resource)),
         Right::ToAll(action, resources) => (*action, resources.first()),
+        Right::List(_) => return "Returns only the items that the user may read.".into(),
         Right::Cache(usage) => (usage.action(), None),
     };
     let verb = match action {

@@ -151,6 +151,12 @@ impl Params {
         names::namespace(&given.unwrap_or_else(|| access::PUBLIC_NAMESPACE.to_owned()))
     }
 
+    /// Takes `namespace`, or returns `None` for `all_namespaces=true`.
+    pub(crate) fn namespace_or_all(&mut self) -> Result<Option<Arc<str>>, Problem> {
+        let is_all = self.take_as("all_namespaces", "`true` or `false`")?.unwrap_or(false);
+        if is_all { Ok(None) } else { self.namespace().map(Some) }
+    }
+
     /// Takes `group`. The default is `DEFAULT_GROUP`.
     fn group(&mut self) -> Result<Arc<str>, Problem> {
         names::group(&self.take("group").unwrap_or_else(|| names::DEFAULT_GROUP.to_owned()))

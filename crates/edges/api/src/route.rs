@@ -108,6 +108,9 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::GET, "/v1/anonymous-clients", op::accounts::anonymous_clients::parse)
         .summary("List the clients that a required login would refuse")
         .returns::<AnonymousClients>(),
+    route(Method::GET, "/v1/webhooks", op::cluster::webhooks::parse)
+        .summary("List the webhooks with their backlogs")
+        .returns::<api_types::Webhooks>(),
     route(Method::GET, "/v1/audit", op::audit_log::parse)
         .summary("Search the audit log")
         .returns::<api_types::AuditRecords>(),
@@ -312,6 +315,9 @@ pub(crate) static ROUTES: &[Route] = &[
             r#"[{"data_id": "app", "operation": "insert", "content": "a: 1", "modified_at": "2026-11-21T03:44:55Z"}]"#,
         )
         .returns::<WriteResult>(),
+    route(Method::GET, "/v1/deleted-configs", op::configs::deleted::parse)
+        .summary("List the deleted configs that can be restored")
+        .returns::<List<api_types::DeletedConfig>>(),
     route(Method::GET, "/v1/config-retention", op::configs::retention::get)
         .summary("Show the limits and the size of the config history")
         .returns::<ConfigRetention>(),
@@ -430,9 +436,19 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::GET, "/v1/cache/keys/{}", op::cache::key::parse)
         .summary("Show a key of the cache")
         .returns::<CacheKey>(),
-    route(Method::PUT, "/v1/cache/keys/{}", op::cache::set::parse)
+    route(Method::PUT, "/v1/cache/keys/{}", op::cache::write::set)
         .summary("Store a string in the cache")
         .body::<CacheValue>(r#"{"value": "blue", "ttl_ms": 60000}"#)
+        .returns::<WriteResult>(),
+    route(Method::DELETE, "/v1/cache/keys/{}", op::cache::write::delete)
+        .summary("Delete a key of the cache")
+        .returns::<WriteResult>(),
+    route(Method::PUT, "/v1/cache/keys/{}/expiry", op::cache::write::expire)
+        .summary("Let a key of the cache expire")
+        .body::<api_types::CacheExpiry>(r#"{"ttl_ms": 60000}"#)
+        .returns::<WriteResult>(),
+    route(Method::DELETE, "/v1/cache/keys/{}/expiry", op::cache::write::persist)
+        .summary("Keep a key of the cache without an expiry")
         .returns::<WriteResult>(),
     route(Method::GET, "/v1/cache/keys/{}/explain", op::cache::explain::of_key)
         .summary("Explain which store owns a key, and why writes are refused")

@@ -152,6 +152,7 @@ impl edge::Session for Session {
                 self.request(now, views, Received { call, address, request, of_node: None });
             }
             Input::NodeRead { call, read } => self.node_read(now, views, call, read),
+            Input::NodeWrite { call, write } => self.node_write(now, views, call, *write),
             Input::Sent(call) => self.sent(now, views, call),
             Input::Event(event) => self.event(now, views, event),
         }

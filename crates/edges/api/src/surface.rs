@@ -40,6 +40,13 @@ pub enum Input {
         /// The read itself.
         read: NodeRead,
     },
+    /// Like `NodeRead`, for the write of a cache key.
+    NodeWrite {
+        /// Id of the call.
+        call: CallId,
+        /// The write.
+        write: Box<edge::NodeWrite>,
+    },
     /// The transport has accepted the last `StreamChunk` of this call, so the next one may follow. A stream has at most
     /// one chunk in flight, so a slow client costs one chunk and one view.
     Sent(CallId),

@@ -40,6 +40,7 @@ impl Request {
             | Self::Explain { .. }
             | Self::Journal { .. }
             | Self::Read { .. }
+            | Self::Write { .. }
             | Self::Agreement
             | Self::CountClients { .. }
             | Self::Status => return None,
@@ -151,7 +152,7 @@ fn of_store(request: &CacheRequest) -> Option<Event> {
         | R::Status
         | R::Keys { .. }
         | R::Key { .. }
-        | R::Set { .. }
+        | R::Write { .. }
         | R::HotKeys { .. }
         | R::Slots { .. }
         | R::Explain(_) => return None,

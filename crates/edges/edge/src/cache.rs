@@ -11,6 +11,7 @@ pub use stores::{
 
 use base::Instant;
 use bytes::Bytes;
+use keyspace::{ListedKey, OwnedArguments};
 use std::sync::Arc;
 
 /// A request to the stores of this node. One that names a store goes to that store; every other request goes to all stores.
@@ -36,14 +37,12 @@ pub enum CacheRequest {
         /// Position in a collection; 0 for the first page.
         cursor: u64,
     },
-    /// Store a string.
-    Set {
+    /// Change a key.
+    Write {
         /// The key.
         key: Arc<str>,
-        /// The new value.
-        value: Bytes,
-        /// Time until the key expires; `None` if it does not.
-        ttl_ms: Option<u64>,
+        /// The change.
+        write: KeyWrite,
     },
     /// The keys that clients use most.
     HotKeys {
@@ -78,19 +77,66 @@ pub enum CacheRequest {
     },
 }
 
+/// An operator's change of one key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum KeyWrite {
+    /// Store a string.
+    Set {
+        /// The new value.
+        value: Bytes,
+        /// Time until the key expires; `None` if it does not.
+        ttl_ms: Option<u64>,
+    },
+    /// Let the key expire after this many milliseconds.
+    Expire(u64),
+    /// Remove the expiry.
+    Persist,
+    /// Delete the key.
+    Delete,
+}
+
+impl KeyWrite {
+    /// The Redis command that makes the change, and that the operator must be allowed to run.
+    #[must_use]
+    pub fn command(&self, key: &str) -> OwnedArguments {
+        let key = key.as_bytes();
+        let words = |words: &[&[u8]]| words.iter().copied().collect();
+        match self {
+            Self::Set { value, ttl_ms: None } => words(&[b"set", key, value]),
+            Self::Set { value, ttl_ms: Some(ttl_ms) } => {
+                words(&[b"set", key, value, b"px", ttl_ms.to_string().as_bytes()])
+            }
+            Self::Expire(ttl_ms) => words(&[b"pexpire", key, ttl_ms.to_string().as_bytes()]),
+            Self::Persist => words(&[b"persist", key]),
+            Self::Delete => words(&[b"del", key]),
+        }
+    }
+}
+
+/// Effect of a [`KeyWrite`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum KeyWritten {
+    /// The key was changed.
+    Changed,
+    /// The key already was as requested.
+    Unchanged,
+    /// The key does not exist.
+    Missing,
+}
+
 /// Reply to a [`CacheRequest`]. Bytes of keys and values that are not UTF-8 are replaced.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CacheReply {
     /// Reply to `Status`.
     Status(Box<StoreOverview>),
     /// Reply to `Keys`: the keys, and the cursor for the next ones.
-    Keys(Vec<String>, Option<u64>),
+    Keys(Vec<ListedKey>, Option<u64>),
     /// Reply to `Keys` if the pattern takes too many steps.
     SlowPattern,
     /// Reply to `Key`. `None` if the key does not exist.
     Key(Option<CacheKey>),
-    /// Reply to `Set`, with the error of the command.
-    Set(Result<(), String>),
+    /// Reply to `Write`, with the error of the command.
+    Write(Result<KeyWritten, String>),
     /// Reply to `HotKeys`: number of sampled commands, and the most frequent keys.
     HotKeys(usize, Vec<HotCacheKey>),
     /// Reply to `Slots`: the state of the store, and slots with their numbers of keys, largest first.
@@ -101,7 +147,7 @@ pub enum CacheReply {
     Export(Result<ExportPart, KeysRefusal>),
     /// Reply to `Import`.
     Import(Result<BatchResult, KeysRefusal>),
-    /// Reply to `Key` or `Set` in a Redis Cluster, if this store does not serve the key.
+    /// Reply to `Key` or `Write` in a Redis Cluster, if this store does not serve the key.
     Redirect(KeyRedirect),
     /// The store does not run, or it did not answer in time. Nothing was written, or the outcome is unknown.
     Unavailable,

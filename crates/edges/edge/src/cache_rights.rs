@@ -1,6 +1,7 @@
 //! Converts between the permissions of the access plane and the ACL rules of Redis. All ports decide about keys of the
 //! cache with the result of [`cache_rights`].
 
+use crate::KeyWrite;
 use access::{Action, Denied, Principal};
 use keyspace::{OwnedArguments, Rights, RuleError, Selector, Use, command};
 use std::{fmt, sync::Arc};
@@ -86,8 +87,8 @@ pub fn cache_rights(view: &access::View, user: &str) -> Option<Arc<Rights>> {
 pub enum CacheUse {
     /// Reads a key of any type, like `DUMP`.
     Read(Arc<str>),
-    /// Replaces a key, like `SET`.
-    Write(Arc<str>),
+    /// Changes a key.
+    Write(Arc<str>, KeyWrite),
     /// Reads the names of all keys, like `SCAN`.
     List,
 }
@@ -96,7 +97,7 @@ impl CacheUse {
     /// Whether the use reads or writes.
     #[must_use]
     pub fn action(&self) -> Action {
-        if matches!(self, Self::Write(_)) { Action::Write } else { Action::Read }
+        if matches!(self, Self::Write(..)) { Action::Write } else { Action::Read }
     }
 
     /// Checks whether the principal may run the corresponding command of Redis.
@@ -109,14 +110,13 @@ impl CacheUse {
             Principal::Anonymous | Principal::Guest => return Err(Denied::NotLoggedIn),
             Principal::User(user) => cache_rights(view, user).ok_or(Denied::NotLoggedIn)?,
         };
-        let may_run = |words: &[&str]| {
-            let args: OwnedArguments = words.iter().map(|word| word.as_bytes()).collect();
-            let command = command::find(words[0].as_bytes()).expect("a command of Redis");
+        let may_run = |args: OwnedArguments| {
+            let command = command::find(&args.borrow()[0]).expect("a command of Redis");
             rights.check(command, args.borrow()).is_ok()
         };
         let is_allowed = match self {
-            Self::Read(key) => may_run(&["dump", key]),
-            Self::Write(key) => may_run(&["set", key, ""]),
+            Self::Read(key) => may_run(["dump", key].into_iter().map(str::as_bytes).collect()),
+            Self::Write(key, write) => may_run(write.command(key)),
             Self::List => rights.allow_reading_all_keys(b"scan"),
         };
         if is_allowed { Ok(()) } else { Err(Denied::NotPermitted) }
@@ -151,8 +151,11 @@ mod tests {
             ("cache-acl/off ~* +@all", "rw", [false, false, false]),
         ] {
             let (view, user) = (view(resource, action), Principal::User("u".into()));
-            let uses =
-                [CacheUse::Read("a:b:c".into()), CacheUse::Write("a:b:c".into()), CacheUse::List];
+            let uses = [
+                CacheUse::Read("a:b:c".into()),
+                CacheUse::Write("a:b:c".into(), KeyWrite::Set { value: "".into(), ttl_ms: None }),
+                CacheUse::List,
+            ];
             assert_eq!(uses.map(|it| it.check(&view, &user).is_ok()), expected, "{resource}");
         }
     }

@@ -59,9 +59,9 @@ mod views;
 
 pub use self::cache::{
     BatchPiece, BatchResult, CacheDisk, CacheKey, CacheReply, CacheRequest, CacheStatus,
-    ExportPart, ExportRequest, HotCacheKey, KeyOrSlot, KeyRedirect, KeysRefusal, MovingKeys,
-    OwnerChange, ShardProgress, SlotState, StoreDescription, StoreHealth, StoreOverview,
-    WriteObstacle,
+    ExportPart, ExportRequest, HotCacheKey, KeyOrSlot, KeyRedirect, KeyWrite, KeyWritten,
+    KeysRefusal, MovingKeys, OwnerChange, ShardProgress, SlotState, StoreDescription, StoreHealth,
+    StoreOverview, WriteObstacle,
 };
 pub use anonymous_client::AnonymousClient;
 pub use backup::{Backup, BackupParts, BackupRefusal};
@@ -90,9 +90,10 @@ pub use identity::{
 };
 pub use job::{Compute, Job, JobResult};
 pub use json::{JsonExcess, check_json};
+pub use keyspace::{ListedKey, slot as key_slot};
 pub use load::{Load, LoadMinute};
 pub use names::{NameRule, is_invisible, shorten_error};
-pub use node_read::{NODE_RESPONSE_BYTES_MAX, NodeRead, NodeResponse};
+pub use node_read::{NODE_RESPONSE_BYTES_MAX, NodeRead, NodeResponse, NodeWrite};
 pub use operation::{
     Admission, BelowFloor, Caller, Edge, Next, NotAdmitted, PasswordCheck, PasswordRefusal,
     PasswordStep, Requirement, Right, Source, Step, Suspended, Then, VerifiedUser,

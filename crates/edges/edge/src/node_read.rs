@@ -1,4 +1,4 @@
-//! Reads that one node passes to another, which answers from its own state.
+//! Requests that one node passes to another, which answers from its own state.
 
 use access::Principal;
 use base::LogIndex;
@@ -22,7 +22,27 @@ pub struct NodeRead {
     pub address: Option<Arc<str>>,
 }
 
-/// Response of a node to a [`NodeRead`].
+/// A `/v1` request that changes a cache key, for the node that has the key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeWrite {
+    /// HTTP method.
+    pub method: Arc<str>,
+    /// Path and query.
+    pub uri: Arc<str>,
+    /// JSON, or empty.
+    pub body: String,
+    /// As in [`NodeRead`].
+    pub principal: Principal,
+    /// IP address of the client, for the audit log.
+    pub address: Arc<str>,
+}
+
+impl NodeWrite {
+    /// Maximum size of the body. Like a response, it travels in one message.
+    pub const BODY_BYTES_MAX: usize = NODE_RESPONSE_BYTES_MAX;
+}
+
+/// Response of a node to a [`NodeRead`] or a [`NodeWrite`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeResponse {
     /// HTTP status.

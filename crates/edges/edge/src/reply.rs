@@ -26,6 +26,8 @@ pub enum Reply {
     Shards(shards::Reply),
     /// Records of the audit log.
     Audit(audit::Reply),
+    /// Never sent, because this plane has no clients.
+    Webhooks(webhook::Reply),
     /// Current freshness of the views. It can be lower than requested.
     Fresh(Freshness),
     /// Reply to `Explain`.
@@ -206,6 +208,7 @@ impl Reply {
             | Self::Cluster(_)
             | Self::Shards(_)
             | Self::Audit(_)
+            | Self::Webhooks(_)
             | Self::Status(_)
             | Self::Host(_) => None,
         }

@@ -54,6 +54,15 @@ pub enum Request {
         /// The read itself.
         read: NodeRead,
     },
+    /// Forward a write to the node that must carry it out. The reply is like that to `Read`.
+    Write {
+        /// Sender of the request.
+        by: QuotaOwner,
+        /// That node.
+        to: NodeId,
+        /// The write itself.
+        write: Box<crate::NodeWrite>,
+    },
     /// Periods in which the registry of this node differed from those of other nodes.
     Agreement,
     /// The number of clients of each node.
@@ -110,6 +119,7 @@ impl Request {
             Self::Explain { .. }
             | Self::Journal { .. }
             | Self::Read { .. }
+            | Self::Write { .. }
             | Self::Agreement
             | Self::CountClients { .. }
             | Self::Rebalance { .. }

@@ -84,6 +84,8 @@ pub struct Counters {
     pub history_bytes_max: u64,
     /// See [`config::Retention::is_evicting`].
     pub is_history_evicting: bool,
+    /// Backlogs and losses of the webhooks.
+    pub webhooks: Vec<webhook::Status>,
     /// Approximate size of the journal, in bytes.
     pub journal_bytes: usize,
     /// Events in the journal.

@@ -142,6 +142,36 @@ impl View {
         self.scopes(user, Action::Write).any(covers)
     }
 
+    /// Checks whether a principal may list the services or configs of a scope, whose namespace and group can be `*`. A
+    /// permission for a part of the scope is enough, so the caller must check each item with [`Self::allows`].
+    ///
+    /// # Errors
+    /// The reason why the principal may read nothing there.
+    pub fn allows_listing(&self, principal: &Principal, scope: &Resource) -> Result<(), Denied> {
+        let whole = self.allows(principal, Action::Read, scope);
+        let (Resource::Service { namespace, group, .. }
+        | Resource::Config { namespace, group, .. }) = scope
+        else {
+            return whole;
+        };
+        if whole != Err(Denied::NotPermitted) {
+            return whole;
+        }
+        let prefix = match (&**namespace, &**group) {
+            ("*", _) => String::new(),
+            (_, "*") => format!("{namespace}:"),
+            _ => format!("{namespace}:{group}:"),
+        };
+        let overlaps =
+            self.scopes(principal.name(), Action::Read).any(|granted| match (granted, scope) {
+                (Scope::Services(pattern), Resource::Service { .. })
+                | (Scope::Configs(pattern), Resource::Config { .. })
+                | (Scope::Nacos(pattern), _) => can_match_prefix(pattern, &prefix),
+                _ => false,
+            });
+        if overlaps { Ok(()) } else { whole }
+    }
+
     /// Collects a user's permissions for the cache. An administrator needs none, see [`Self::is_administrator`].
     #[must_use]
     pub fn cache_permissions(&self, user: &str) -> CachePermissions<'_> {
@@ -207,6 +237,15 @@ pub(crate) fn is_for_review(permission: &Permission) -> bool {
 
 fn resource_name(namespace: &str, group: &str, kind: &str, name: &str) -> String {
     format!("{namespace}:{group}:{kind}/{name}")
+}
+
+/// Whether the pattern `right` matches any resource name that begins with `prefix`.
+fn can_match_prefix(right: &str, prefix: &str) -> bool {
+    if right.starts_with(':') {
+        return can_match_prefix(&format!("{}{right}", crate::PUBLIC_NAMESPACE), prefix);
+    }
+    right.starts_with(prefix)
+        || right.split_once('*').is_some_and(|(head, _)| prefix.starts_with(head))
 }
 
 fn includes(right: &Permission, action: Action) -> bool {

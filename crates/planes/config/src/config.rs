@@ -271,6 +271,7 @@ impl Config {
                 self.listeners.unlisten((to, listener), &keys);
                 Ok(reply(Reply::Listening(Vec::new())))
             }
+            Request::Deleted { after } => self.deleted(&after).map(reply),
             Request::History { key, before, limit } => {
                 self.load(HistoryReader { to, id, count: None }, &key, before, 0, limit)
             }
@@ -396,10 +397,7 @@ impl Config {
         offset: usize,
         limit: usize,
     ) -> Result<Output, Refusal> {
-        // The index is incomplete, so versions that exist would seem to be absent.
-        if self.restoring {
-            return Err(Refusal::HistoryBusy("this node is loading a snapshot: try again".into()));
-        }
+        self.require_whole_history()?;
         let limit = limit.min(HISTORY_REPLY_ROWS_MAX);
         let wanted = self.history.newest(key, before, offset, limit, HISTORY_REPLY_BYTES_MAX);
         if wanted.is_empty() {

@@ -1,9 +1,11 @@
 //! In-memory index of the history, sufficient to decide which rows to drop and which to load.
 
+mod deleted;
 mod pool;
 mod read;
 mod versions;
 
+pub use deleted::Deletion;
 pub use read::HistoryRead;
 pub(crate) use versions::RowSummary;
 
@@ -27,6 +29,8 @@ pub(crate) type RowId = (Arc<ConfigKey>, Revision);
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct History {
     by_key: BTreeMap<Arc<ConfigKey>, Versions>,
+    /// The configs that have a [`Versions::deletion`].
+    deleted: BTreeSet<Arc<ConfigKey>>,
     queues: Queues,
 }
 
@@ -172,6 +176,11 @@ impl History {
             self.queues.remove(&key, past);
         }
         edit(versions);
+        if versions.deletion().is_some() {
+            self.deleted.insert(Arc::clone(&key));
+        } else {
+            self.deleted.remove(&key);
+        }
         if let Some(past) = versions.past() {
             self.queues.add(&key, past);
         } else if versions.rows().is_empty() {

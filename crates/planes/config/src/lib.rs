@@ -140,7 +140,7 @@ pub use check::{
 pub use config::{CONTENTS_BYTES_MAX, Config, LOADS_MAX, Settings, md5_hex};
 pub use content::Content;
 pub use gray::GRAY_VERSIONS_MAX;
-pub use history::{HISTORY_REPLY_BYTES_MAX, HISTORY_REPLY_ROWS_MAX, HistoryRead};
+pub use history::{Deletion, HISTORY_REPLY_BYTES_MAX, HISTORY_REPLY_ROWS_MAX, HistoryRead};
 pub use labels::{LabelRule, LabelRuleError, Labels};
 pub use listeners::{LISTENERS_MAX, LISTENERS_SHOWN_MAX};
 pub use many::{

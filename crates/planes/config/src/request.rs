@@ -134,6 +134,11 @@ pub enum Request {
         before: Option<Revision>,
         limit: usize,
     },
+    /// List the next deleted configs of a namespace, in the order of their keys. An empty reply ends the list.
+    Deleted {
+        /// The last key of the previous reply. At first, the namespace with an empty group and data id.
+        after: ConfigKey,
+    },
     /// Read a page of the changes of a key, newest first, with their total number.
     HistoryPage {
         key: ConfigKey,
@@ -321,6 +326,8 @@ pub enum Reply {
         count: usize,
         rows: Vec<HistoryRow>,
     },
+    /// Answer to `Deleted`.
+    Deleted(Vec<crate::Deletion>),
     /// Answer to `Watch` and `Unwatch`.
     Watching,
     /// Listeners of a key, unordered.
@@ -436,6 +443,7 @@ impl Reply {
             | Self::Watching
             | Self::ChangeRequests(_)
             | Self::History(_)
+            | Self::Deleted(_)
             | Self::HistoryPage { .. }
             | Self::Listeners(_)
             | Self::Rollout(_)

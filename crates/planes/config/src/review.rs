@@ -93,6 +93,7 @@ impl Request {
             | Self::Unlisten { .. }
             | Self::History { .. }
             | Self::HistoryPage { .. }
+            | Self::Deleted { .. }
             | Self::SetRetention { .. }
             | Self::Watch { .. }
             | Self::Unwatch { .. }

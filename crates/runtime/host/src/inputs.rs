@@ -363,6 +363,11 @@ impl Host {
         self.driver.step(now, Input::Checked { id, healthy });
     }
 
+    /// Reports whether the receiver of a webhook has accepted the event from `deliveries`.
+    pub fn delivered(&self, now: Now, webhook: Arc<str>, result: Result<(), Arc<str>>) {
+        self.driver.step(now, Input::Delivered { webhook, result });
+    }
+
     /// Sends the result of a reload to all clients that have requested one.
     pub fn reloaded(&self, now: Now, result: &Result<Reloaded, Arc<str>>) {
         for (session, id) in self.reloads.take() {

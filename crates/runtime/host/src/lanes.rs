@@ -190,6 +190,7 @@ fn lane(input: &Input) -> Lane {
         | Input::WarmStart(_)
         | Input::Restored
         | Input::Checked { .. }
+        | Input::Delivered { .. }
         | Input::Persisted(_)
         | Input::Checkpointed(_)
         | Input::CompactLog(_)

@@ -44,7 +44,6 @@ mod anonymous_clients;
 mod auditing;
 mod backup;
 mod cache;
-mod checks;
 mod clock;
 mod counters;
 mod denials;
@@ -63,6 +62,7 @@ mod links;
 mod load;
 mod mutex;
 mod notices;
+mod outbound;
 mod password_reset;
 mod probe;
 mod random;
@@ -81,7 +81,6 @@ mod work;
 pub use auditing::{AuditLines, Auditor};
 pub use backup::{BACKUPS_MAX, BackupJob, OpenedBackup};
 pub use cache::{CacheCall, CacheRequests};
-pub use checks::Checks;
 pub use counters::{
     AGENTS_MAX, Agent, BUCKETS_US, Histogram, HistogramCounts, HostCounters, PushCounts,
 };
@@ -107,6 +106,7 @@ pub use links::{
 pub use naming::{Check, Checker};
 pub use node::{Halt, HaltKind, MemberNotice, Notice, consensus::ELECTION_TIMEOUT, disk_headroom};
 pub use notices::Notices;
+pub use outbound::{Checks, Deliveries, OutboundCalls};
 pub use password_reset::PasswordReset;
 pub use probe::Probe;
 pub use reload::ReloadRequests;
@@ -150,6 +150,7 @@ pub struct Host {
     pub disk: Arc<DiskJobs>,
     pub work: Arc<WorkQueue>,
     pub checks: Arc<Checks>,
+    pub deliveries: Arc<Deliveries>,
     pub stores: Arc<StoreInboxes>,
     pub reloads: Arc<ReloadRequests>,
     pub identity_requests: Arc<IdentityRequests>,

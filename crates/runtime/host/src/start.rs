@@ -33,6 +33,7 @@ pub struct Settings {
     /// Settings for the connection to other nodes.
     pub cluster: ClusterSettings,
     pub naming: naming::Settings,
+    pub webhooks: webhook::Subscriptions,
     /// Limits at which the host rejects requests.
     pub limits: Limits,
     /// Limits whose rejections are counted, including those that the caller enforces.
@@ -180,6 +181,7 @@ fn make_node(
         log_bytes_max: settings.limits.log_bytes_max,
         proposals_max: settings.limits.proposals_max,
         naming: settings.naming.clone(),
+        webhooks: settings.webhooks.clone(),
         config: settings.limits.config,
         access: settings.limits.access,
         shards,

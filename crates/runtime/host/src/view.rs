@@ -176,7 +176,7 @@ impl ViewStore {
             ViewUpdate::Lock(lock::ViewUpdate::Free(key)) => {
                 write(&self.planes.locks).remove(&key);
             }
-            ViewUpdate::Audit(never) => match never {},
+            ViewUpdate::Audit(never) | ViewUpdate::Webhooks(never) => match never {},
             ViewUpdate::Health(health) => *write(&self.health) = health,
             ViewUpdate::ReadStatus(read_status) => {
                 *write(&self.read_status) = read_status;

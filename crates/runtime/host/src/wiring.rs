@@ -4,9 +4,9 @@
 //! fields of a component list everything that it can reach.
 
 use crate::{
-    Auditor, CacheRequests, Checks, Clients, Connections, DenialLog, DiskJobs, FirstSecrets, Host,
-    HostCounters, IdentityRequests, Lifecycle, Links, Notices, ReloadRequests, Sessions, Settings,
-    StoreInboxes, Timers, Udp, ViewStore, WorkQueue,
+    Auditor, CacheRequests, Checks, Clients, Connections, Deliveries, DenialLog, DiskJobs,
+    FirstSecrets, Host, HostCounters, IdentityRequests, Lifecycle, Links, Notices, ReloadRequests,
+    Sessions, Settings, StoreInboxes, Timers, Udp, ViewStore, WorkQueue,
     driver::{Driver, NodeCell},
     lanes::Lanes,
     load::LoadHistory,
@@ -76,6 +76,7 @@ pub(crate) struct Components {
     pub(crate) auditor: Arc<Auditor>,
     pub(crate) denials: Arc<DenialLog>,
     pub(crate) checks: Arc<Checks>,
+    pub(crate) deliveries: Arc<Deliveries>,
     pub(crate) stores: Arc<StoreInboxes>,
     pub(crate) reloads: Arc<ReloadRequests>,
     pub(crate) identity_requests: Arc<IdentityRequests>,
@@ -105,6 +106,7 @@ impl Components {
             first_secrets: Arc::new(FirstSecrets::new(settings, shared, &work)),
             stores: Arc::new(StoreInboxes::new(settings, shared)),
             checks: Arc::default(),
+            deliveries: Arc::default(),
             reloads: Arc::default(),
             identity_requests: Arc::default(),
             cache_requests: Arc::default(),
@@ -144,6 +146,7 @@ impl Components {
             disk: self.disk,
             work: self.work,
             checks: self.checks,
+            deliveries: self.deliveries,
             stores: self.stores,
             reloads: self.reloads,
             identity_requests: self.identity_requests,

@@ -4,7 +4,7 @@
 use crate::{Settings, Signal, mutex::lock, session::Slots, view::ViewStore};
 use base::{ConnectionId, Deferred, Instant, NodeId, RequestId};
 use bytes::Bytes;
-use edge::{Backup, HostReply, Job, NodeRead};
+use edge::{Backup, HostReply, Job};
 use node::{Computed, InitialSecrets, QueryId};
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -54,16 +54,16 @@ pub(crate) enum Task {
     ReadBackup(Backup),
     Job(Job, Arc<ViewStore>),
     Secrets { token_key: access::Secret, password: String, cost: u32, salt: [u8; 16] },
-    NodeRead(RequestedRead),
+    NodeRead(ForwardedRequest),
     Compute(Deferred<Box<Computed>>),
 }
 
-/// Read that another node has forwarded. The session that answers it runs on the worker thread, because a large response
+/// Request that another node has forwarded. The session that answers it runs on the worker thread, because a large response
 /// would delay heartbeats on the thread of the link.
-pub(crate) struct RequestedRead {
+pub(crate) struct ForwardedRequest {
     /// The other node, and its id for the query.
     pub(crate) query: (NodeId, QueryId),
-    pub(crate) read: NodeRead,
+    pub(crate) request: node::Forwarded,
     pub(crate) received: Instant,
 }
 
@@ -195,7 +195,7 @@ pub(crate) enum TaskResult {
     /// Result of a computation of the node.
     Computed(Box<Computed>),
     /// Read for another node, which `Host::work_done` answers on the worker thread.
-    NodeRead(RequestedRead),
+    NodeRead(ForwardedRequest),
 }
 
 impl Work {

@@ -95,6 +95,7 @@ impl Node {
         if self.proposals.is_own(origin) {
             self.outputs.push_back(Output::Audited(Arc::clone(&record)));
         }
+        self.announce_change(&record);
         let rows = self.planes.audit.append(record);
         self.add_rows::<Audit>(rows);
     }

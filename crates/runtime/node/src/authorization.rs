@@ -88,7 +88,9 @@ fn written_by(command: &Command) -> Vec<Resource> {
         Command::Access(command) => vec![command.change.resource()],
         Command::Naming(command) => vec![written_service(command)],
         Command::Lock(command) => vec![written_lock(command)],
-        Command::Cluster(_) | Command::Shards(_) | Command::Audit(_) => vec![Resource::Server],
+        Command::Cluster(_) | Command::Shards(_) | Command::Audit(_) | Command::Webhooks(_) => {
+            vec![Resource::Server]
+        }
     }
 }
 

@@ -8,12 +8,14 @@ use base::Row;
 
 /// Whether a state table belongs to a backup. Unknown tables, which a newer version wrote, belong to it.
 ///
-/// Three kinds of tables are excluded. The tables of the cluster plane contain removed node ids and the secret keys of
+/// Four kinds of tables are excluded. The tables of the cluster plane contain removed node ids and the secret keys of
 /// join tokens. The map of the cache names the old nodes. The table of lock waiters contains requests that end with their connections.
+/// The backlogs of webhooks would make a restored cluster announce old changes again.
 #[must_use]
 pub fn is_backed_up(table: u8) -> bool {
     let (plane, table) = table_of(table);
-    ![membership::Cluster::NUMBER, shards::Shards::NUMBER].contains(&plane)
+    ![membership::Cluster::NUMBER, shards::Shards::NUMBER, webhook::Webhooks::NUMBER]
+        .contains(&plane)
         && (plane, table) != (lock::Lock::NUMBER, lock::WAITERS_TABLE)
 }
 

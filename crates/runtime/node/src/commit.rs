@@ -273,6 +273,7 @@ impl Node {
                 self.file(Kind::Ready, Subject::Node);
                 self.step_reads(reads::Input::CaughtUp);
                 self.step_shards(shards::Input::CaughtUp);
+                self.step_webhooks(webhook::Input::CaughtUp);
             }
         }
     }

@@ -70,6 +70,7 @@
 #![allow(missing_docs)]
 
 mod agreement;
+mod announcements;
 mod auditing;
 mod authorization;
 mod backlog;
@@ -114,7 +115,8 @@ pub use peers::{PeerMessage, PeerPayload};
 pub use planes::{RESTORED_TABLES, RestoredPiece, ViewUpdate};
 pub use proposals::{Attempt, LargeWrite, PROPOSALS_MAX, ProposalMessage, ProposalRefusal};
 pub use queries::{
-    ClientsQuery, NodeQuery, QUERIES_MAX, QueryId, QueryMessage, QueryReply, REPLY_TIMEOUT,
+    ClientsQuery, Forwarded, NodeQuery, QUERIES_MAX, QueryId, QueryMessage, QueryReply,
+    REPLY_TIMEOUT,
 };
 pub use start::{NO_CLIENT, Recovered, Settings};
 pub use surface::{Halt, HaltKind, InitialSecrets, Input, Output, ReadStatus};
@@ -283,9 +285,8 @@ impl Node {
                 self.step_consensus(consensus::Input::SnapshotSent { to, ok });
             }
             Input::ClientsReply { to, id, reply } => self.clients_reply(to, id, reply),
-            Input::Checked { id, healthy } => {
-                self.step_naming(naming::Input::Checked { id, healthy });
-            }
+            Input::Checked { id, healthy } => self.checked(id, healthy),
+            Input::Delivered { webhook, result } => self.delivered(webhook, result),
             Input::Persisted(id) => self.persisted(id),
             Input::Checkpointed(applied) => self.checkpointed(applied),
             Input::CompactLog(it) => self.step_consensus(consensus::Input::Compact { through: it }),
@@ -310,6 +311,10 @@ impl Node {
 
     fn step_naming(&mut self, input: naming::Input) {
         self.planes.naming.step(self.now, input);
+    }
+
+    fn checked(&mut self, id: u64, healthy: bool) {
+        self.step_naming(naming::Input::Checked { id, healthy });
     }
 
     fn checkpointed(&mut self, applied: LogIndex) {

@@ -23,6 +23,7 @@ impl Default for OfflineState {
             access: access::Settings::default(),
             shards: shards::Settings::default(),
             has_cache_writes: false,
+            webhooks: [].into(),
         };
         let node = Node::new(settings, Now::START, Rng::from_seed([0; 32]), Recovered::default());
         Self { node }

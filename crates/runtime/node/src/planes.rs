@@ -11,6 +11,7 @@ mod lock;
 mod membership;
 mod naming;
 mod shards;
+mod webhook;
 
 pub(crate) use self::shards::{PROTOCOL as SHARDS_PROTOCOL, SKIPPING_PROTOCOL};
 pub(crate) use list::{Command, Planes, each_plane};
@@ -134,7 +135,8 @@ impl Node {
     /// [whole](Self::is_whole), the published views must equal them. This is for checkers: its time grows with the data.
     #[must_use]
     pub fn views_from_scratch(&self) -> Vec<ViewUpdate> {
-        let Planes { config, access, naming, membership, lock, shards, audit: _ } = &self.planes;
+        let Planes { config, access, naming, membership, lock, shards, audit: _, webhook: _ } =
+            &self.planes;
         let mut views = vec![
             ViewUpdate::Access(access.view().clone()),
             ViewUpdate::Cluster(membership.view_from_scratch().into()),
@@ -197,12 +199,15 @@ impl Node {
     pub(crate) fn apply_entry(&mut self, index: LogIndex, entry: Entry) -> Option<Reply> {
         let rows = self.planes.membership.use_protocol(entry.command.protocol());
         self.add_rows::<::membership::Cluster>(rows);
+        let rollout = crate::announcements::steered_rollout(&entry.command);
         let reply = match self.denial_of(&entry) {
             None => entry.command.apply(self, index),
             denial => denial,
         };
         if let Some(request) = entry.requester.audit {
             self.audit_entry(entry.origin, request, reply.as_ref());
+        } else if let Some(key) = rollout {
+            self.announce_rollout_end(&key);
         }
         reply
     }

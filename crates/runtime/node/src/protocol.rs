@@ -4,15 +4,21 @@
 //! first. The versions of commands are in the files of the planes (`Plane::command_protocol`).
 
 use crate::{
-    Node, PeerPayload,
+    Node, NodeQuery, PeerPayload, QueryMessage,
     planes::{Command, SHARDS_PROTOCOL, SKIPPING_PROTOCOL},
 };
 use edge::Unavailable;
+
+/// Protocol version that introduced `NodeQuery::Write`.
+pub(crate) const FORWARDED_WRITES_PROTOCOL: u16 = 4;
 
 impl PeerPayload {
     /// Protocol version that introduced the message.
     pub(crate) fn protocol(&self) -> u16 {
         match self {
+            Self::Query(QueryMessage::Query { query: NodeQuery::Write(_), .. }) => {
+                FORWARDED_WRITES_PROTOCOL
+            }
             Self::Consensus(_) | Self::Cluster(_) | Self::Query(_) | Self::Proposal(_) => 1,
             Self::Naming(message) => message.protocol(),
             Self::Shards(message) if message.reports_durable_keys() => SKIPPING_PROTOCOL,

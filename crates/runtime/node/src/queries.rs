@@ -4,10 +4,12 @@
 //! itself, and merges the replies. The merged reply names the nodes that did not reply in time, because their part is
 //! missing.
 
-use crate::{Node, Output, PeerPayload, rollouts::Observation};
+use crate::{
+    Node, Output, PeerPayload, protocol::FORWARDED_WRITES_PROTOCOL, rollouts::Observation,
+};
 use base::{ConnectionId, Duration, Instant, NodeId, RequestId};
 use config::ConfigKey;
-use edge::{NodeRead, NodeResponse, QuotaOwner, Reply, Unavailable};
+use edge::{NodeRead, NodeResponse, NodeWrite, QuotaOwner, Reply, Unavailable};
 use journal::{Event, Subject};
 use membership::{ClientCount, ClientMove, State};
 use serde::{Deserialize, Serialize};
@@ -61,6 +63,15 @@ pub enum NodeQuery {
     Read(NodeRead),
     /// Requests the rollout bucket (a hash of the client address) of each client that listens to a config.
     Listeners(ConfigKey),
+    /// Like `Read`, for the write of a cache key.
+    Write(Box<NodeWrite>),
+}
+
+/// A client's request that another node has received.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Forwarded {
+    Read(NodeRead),
+    Write(Box<NodeWrite>),
 }
 
 /// Query about the clients of a node. Only the `host` crate can answer it.
@@ -86,7 +97,7 @@ pub enum QueryReply {
     ClientCount(ClientCount),
     /// Reply to `Clients(Move)`: number of clients that are being asked to move.
     Moved(u32),
-    /// Reply to `Read`.
+    /// Reply to `Read` and `Write`.
     Response(NodeResponse),
     /// Reply to `Listeners`.
     Buckets(Vec<u64>),
@@ -179,6 +190,21 @@ impl Node {
         self.send_queries(request, QueryKind::Read, queries);
     }
 
+    /// Forwards a client's write of a cache key.
+    pub(crate) fn query_write(
+        &mut self,
+        (to, id, by): ClientRequest,
+        node: NodeId,
+        write: Box<NodeWrite>,
+    ) {
+        let reads = self.planes.membership.protocol_of(node);
+        if reads < FORWARDED_WRITES_PROTOCOL {
+            let why = Unavailable::OutdatedMember { node, reads, needs: FORWARDED_WRITES_PROTOCOL };
+            return self.reply(to, id, Reply::Unavailable(why));
+        }
+        self.send_queries((to, id, by), QueryKind::Read, [(node, NodeQuery::Write(write))].into());
+    }
+
     /// Requests the number of clients from all nodes.
     pub(crate) fn count_clients(&mut self, request: ClientRequest) {
         let query = NodeQuery::Clients(ClientsQuery::Count);
@@ -257,7 +283,18 @@ impl Node {
                 self.outputs.push_back(Output::QueryClients { from, id, query });
             }
             NodeQuery::Read(read) => {
-                self.outputs.push_back(Output::Read { from, id, read });
+                self.outputs.push_back(Output::Forwarded {
+                    from,
+                    id,
+                    request: Forwarded::Read(read),
+                });
+            }
+            NodeQuery::Write(write) => {
+                self.outputs.push_back(Output::Forwarded {
+                    from,
+                    id,
+                    request: Forwarded::Write(write),
+                });
             }
             NodeQuery::Listeners(key) => {
                 let mut buckets = self.planes.config.listener_buckets(&key);

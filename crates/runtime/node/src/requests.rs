@@ -73,6 +73,7 @@ impl Node {
                 self.reply(from, id, Reply::Journal { events, has_gap });
             }
             Request::Read { by, from: node, read } => self.query_read((from, id, by), node, &read),
+            Request::Write { by, to, write } => self.query_write((from, id, by), to, write),
             Request::Agreement => self.report_agreement(from, id),
             Request::CountClients { by } => self.count_clients((from, id, by)),
             Request::Rebalance { by, moves } => self.rebalance((from, id, by), &moves),
@@ -189,6 +190,7 @@ impl Node {
             history_bytes: self.planes.config.history_bytes(),
             history_bytes_max: retention.bytes_max(),
             is_history_evicting: retention.is_evicting(self.now.unix_ms),
+            webhooks: self.webhook_status(),
             config_listeners: self.planes.config.listeners_len(),
             journal_bytes: self.journal.bytes(),
             journal_events: self.journal.len(),

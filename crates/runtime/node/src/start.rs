@@ -48,6 +48,7 @@ pub struct Settings {
     pub config: config::Settings,
     pub access: access::Settings,
     pub shards: shards::Settings,
+    pub webhooks: webhook::Subscriptions,
     /// Whether the files of this node's stores contain any write.
     pub has_cache_writes: bool,
 }

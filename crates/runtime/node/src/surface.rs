@@ -5,7 +5,7 @@ use crate::{
     ViewUpdate,
 };
 use base::{ConnectionId, Instant, Lane, LogIndex, NodeId, RequestId, Row};
-use edge::{NodeRead, Notification, Reply, Request};
+use edge::{Notification, Reply, Request};
 use membership::{Address, Introduction};
 use naming::ServiceKey;
 use std::{net::IpAddr, sync::Arc};
@@ -121,7 +121,7 @@ pub enum Input {
         /// Whether everything was handed to the link.
         ok: bool,
     },
-    /// Reply to `Output::QueryClients` or `Output::Read`.
+    /// Reply to `Output::QueryClients` or `Output::Forwarded`.
     ClientsReply {
         /// `from` of the output.
         to: NodeId,
@@ -136,6 +136,8 @@ pub enum Input {
         /// Whether the instance answered correctly and in time.
         healthy: bool,
     },
+    /// Result of an `Output::Deliver`.
+    Delivered { webhook: Arc<str>, result: Result<(), Arc<str>> },
     /// A `DiskJob::Persist` is durable.
     Persisted(consensus::WriteId),
     /// The state tables are durable up to this log index.
@@ -244,12 +246,12 @@ pub enum Output {
         query: ClientsQuery,
     },
     /// Answer a client's request that a node (possibly this one) has forwarded. `Input::ClientsReply` follows.
-    Read {
+    Forwarded {
         /// Node that sent the query.
         from: NodeId,
         /// That node's id for the query.
         id: QueryId,
-        read: NodeRead,
+        request: crate::Forwarded,
     },
     /// Pass an order to the store with this number. It replaces one that the store has not taken yet.
     Order(u8, Box<shards::Order>),
@@ -273,6 +275,8 @@ pub enum Output {
     },
     /// Check the health of an instance. Exactly one `Input::Checked` follows.
     Check(naming::Check),
+    /// Send an event to the receiver of a webhook. Exactly one `Input::Delivered` follows.
+    Deliver(webhook::Delivery),
     /// Write an event to the log that operators read.
     Notice(Notice),
     /// Write a line about this audit record to the log that operators read.

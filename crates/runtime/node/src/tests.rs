@@ -56,6 +56,7 @@ fn published(update: &ViewUpdate) -> Option<String> {
         ViewUpdate::Cluster(_)
         | ViewUpdate::Shards(_)
         | ViewUpdate::Audit(_)
+        | ViewUpdate::Webhooks(_)
         | ViewUpdate::Health(_) => None,
         ViewUpdate::Lock(lock::ViewUpdate::Held(view)) => {
             Some(format!("lock {} by {}", view.key, view.lease.owner))
@@ -72,6 +73,7 @@ fn replied(reply: &Reply) -> String {
         Reply::Config(config::Reply::Outcome(config::Outcome::Published(_))) => "published".into(),
         Reply::Config(config::Reply::Outcome(config::Outcome::Conflicts(_))) => "conflict".into(),
         Reply::Config(reply) => format!("{reply:?}"),
+        Reply::Webhooks(never) => match *never {},
         Reply::Audit(reply) => format!("{reply:?}"),
         Reply::Shards(reply) => format!("{reply:?}"),
         Reply::Access(reply) => format!("{reply:?}"),

@@ -9,6 +9,7 @@ use crate::{
     peer::Tls,
     resp::disk_space,
     tls::{Identity, acceptor::ClientTls},
+    webhooks::Receivers,
 };
 use rustls::{client::verify_server_name, pki_types::ServerName, server::ParsedCertificate};
 use std::{
@@ -33,6 +34,7 @@ pub async fn check(settings: &Settings) -> Result<Vec<String>, StartError> {
         NacosConsole::load(directory)?;
     }
     Providers::load(&settings.identity)?;
+    Receivers::load(&settings.webhooks)?;
     let mut warnings = uncovered_addresses(settings).await?;
     warnings.extend(open_files::shortage(&settings.limits));
     warnings.extend(disk_space::shortage(settings));

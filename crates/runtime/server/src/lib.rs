@@ -49,6 +49,7 @@ mod tls;
 mod udp;
 mod waker;
 mod web_console;
+mod webhooks;
 
 pub use self::http::{
     origins::Origin,

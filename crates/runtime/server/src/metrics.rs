@@ -13,6 +13,7 @@ mod page;
 mod peers;
 pub(crate) mod process;
 pub(crate) mod requests;
+mod webhooks;
 
 use crate::http::{
     connection::{HttpConnection, SharedState},
@@ -96,6 +97,7 @@ fn page(gauges: &Gauges, connection: &HttpConnection) -> String {
     write_preservation(&mut page, &gauges.silences);
     write_pushes(&mut page, gauges, host);
     write_config(&mut page, gauges);
+    webhooks::write(&mut page, &gauges.counters.webhooks);
     write_raft(&mut page, gauges, host);
     peers::write(&mut page, host, gauges, &connection.shared.peer_log);
     write_journal(&mut page, gauges);

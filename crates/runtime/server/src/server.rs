@@ -28,6 +28,7 @@ use crate::{
     tls::{acceptor::ClientTls, reload::run as follow_certificates},
     udp::Udp,
     waker,
+    webhooks::Receivers,
 };
 use base::Rng;
 use cache::StoreHandle;
@@ -71,6 +72,9 @@ pub enum StartError {
     /// TLS for an identity provider could not be configured.
     #[error("cannot configure TLS for LDAP or OIDC: {0}")]
     ProviderTls(TlsError),
+    /// TLS for the webhook with this name could not be configured.
+    #[error("cannot configure TLS for the webhook {0}: {1}")]
+    WebhookTls(String, TlsError),
     /// The files of the console of Nacos cannot be served.
     #[error("cannot serve the directory of --nacos-console: {0}")]
     NacosConsole(#[from] NacosConsoleError),
@@ -153,6 +157,7 @@ impl BoundServer {
         let listen_addresses = self.listen_addresses();
         let nacos_console = self.nacos_console()?;
         let providers = Providers::load(&self.settings.identity)?;
+        let receivers = Receivers::load(&self.settings.webhooks)?;
         let Self { settings, dialer, api, grpc, metrics, console, dns, peer, cache, .. } = self;
         metrics::record_start();
         let (clock, mut rng) = (Clock::start(), Rng::from_seed(random_seed()?));
@@ -190,7 +195,7 @@ impl BoundServer {
         };
         let span = server.span.clone();
         span.in_scope(|| log::log_environment(&settings, mode_before));
-        server.spawn_tasks(self.udp, providers, data, &phase);
+        server.spawn_tasks(self.udp, providers, receivers, data, &phase);
         let follow = follow_certificates(certificates.clone(), phase.clone());
         server.tasks.push(spawn(follow.instrument(span.clone())));
         let peer_log = Arc::new(PeerLog::default());
@@ -210,8 +215,7 @@ impl BoundServer {
             certificates: certificates.clone(),
             ..shared_state(&settings, host.clone(), clock, peer_log)
         };
-        let listeners = [api, grpc, metrics, console].into_iter().flatten();
-        let shared = server.spawn_listeners(listeners, shared, permits, &phase);
+        let shared = server.spawn_listeners([api, grpc, metrics, console], shared, permits, &phase);
         let (rng, source) = (server.rng.fork(), self.source);
         let reloader =
             Reloader { host, clock, rng, source, settings, shared, store_settings, certificates };
@@ -247,6 +251,7 @@ fn host_settings(
             silence_limit: settings.silence_limit,
             ..settings.limits.for_naming()
         },
+        webhooks: settings.webhooks.iter().map(|it| (it.name.clone(), it.filter.clone())).collect(),
         limits: settings.limits.for_host(),
         counted_limits: metrics::COUNTED_LIMITS,
     }
@@ -304,6 +309,7 @@ impl RunningServer {
         &mut self,
         udp: Option<Udp>,
         providers: Providers,
+        receivers: Receivers,
         data: Option<&Path>,
         phase: &watch::Receiver<Phase>,
     ) {
@@ -334,6 +340,7 @@ impl RunningServer {
                 self.span.clone(),
                 phase.clone(),
             )),
+            spawn(receivers.run(host(), self.clock, phase.clone()).instrument(self.span.clone())),
             spawn(notices),
             spawn(denials),
             spawn(logins.instrument(self.span.clone())),
@@ -357,7 +364,7 @@ impl RunningServer {
     /// Starts to accept clients. Returns the channel that updates the `SharedState` for new connections.
     fn spawn_listeners(
         &mut self,
-        listeners: impl Iterator<Item = HttpListener>,
+        listeners: impl IntoIterator<Item = Option<HttpListener>>,
         shared: SharedState,
         permits: Arc<ConnectionPermits>,
         phase: &watch::Receiver<Phase>,
@@ -366,7 +373,7 @@ impl RunningServer {
         let load = load_report::run(self.host.clone(), self.clock, counters, phase.clone());
         self.tasks.push(spawn(load));
         let (sender, shared) = watch::channel(shared);
-        for listener in listeners {
+        for listener in listeners.into_iter().flatten() {
             let task = listener.run(shared.clone(), permits.clone(), phase.clone());
             self.listeners.push(spawn(task.instrument(self.span.clone())));
         }

@@ -19,6 +19,7 @@ pub(crate) mod shards;
 pub(crate) mod stores;
 mod table;
 pub(crate) mod variables;
+pub(crate) mod webhooks;
 
 use self::cache::{CacheMemory, CacheSettings};
 use crate::{ClusterSettings, IdentitySettings, Limits, Origin, Plaintext, Proxies, TlsSettings};
@@ -152,6 +153,8 @@ pub struct Settings {
     pub auth: Auth,
     /// LDAP and OIDC.
     pub identity: Box<IdentitySettings>,
+    /// Receivers of announcements.
+    pub webhooks: Vec<webhooks::WebhookSettings>,
     /// Origins of web pages that can use this server, in addition to its own.
     pub allowed_origins: Vec<Origin>,
     /// Directory with the files of an official console of Nacos.
@@ -197,6 +200,14 @@ pub enum SettingsError {
     #[error("{name}: {problem}")]
     Nacos {
         /// Name of the variable or key.
+        name: String,
+        /// Description of the error, with a solution.
+        problem: String,
+    },
+    /// The section of a webhook is invalid.
+    #[error("[webhooks.{name}]: {problem}")]
+    Webhook {
+        /// Name of the webhook.
         name: String,
         /// Description of the error, with a solution.
         problem: String,
@@ -254,6 +265,7 @@ impl Settings {
             tls,
             tls_plaintext,
             auth: flags.auth(),
+            webhooks: webhooks::resolve(&flags.webhooks)?,
             identity: Box::new(IdentitySettings::resolve(&flags)?),
             allowed_origins: parse_all("allowed-origins", flags.allowed_origins.iter().flatten())?,
             nacos_console: flags.nacos_console.clone(),
@@ -317,6 +329,7 @@ impl Settings {
             tls_plaintext: Plaintext::Allow,
             auth: Auth::On,
             identity: Box::default(),
+            webhooks: Vec::new(),
             allowed_origins: Vec::new(),
             nacos_console: None,
             admin_password: Some(admin_password.to_owned()),

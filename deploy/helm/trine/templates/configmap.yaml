@@ -20,4 +20,7 @@ data:
     # A certificate cannot cover the changing addresses of pods.
     cache.endpoint = "hostname"
     {{- end }}
+    {{- with $.Values.webhooks }}
+    {{- dict "webhooks" . | toToml | nindent 4 }}
+    {{- end }}
   {{- end }}

@@ -13,7 +13,11 @@ spec:
   template:
     metadata:
       labels: {{- include "trine.labels" . | nindent 8 }}
-      {{- with .Values.podAnnotations }}
+      {{- $annotations := deepCopy (.Values.podAnnotations | default dict) }}
+      {{- with .Values.webhooks }}
+      {{- $_ := set $annotations "checksum/webhooks" (toJson . | sha256sum) }}
+      {{- end }}
+      {{- with $annotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
@@ -96,6 +100,9 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/trine }
             - { name: settings, mountPath: /etc/trine, readOnly: true }
+            {{- if .Values.webhookSecretName }}
+            - { name: webhooks, mountPath: /etc/trine-webhooks, readOnly: true }
+            {{- end }}
             {{- if .Values.identitySecretName }}
             - { name: identity, mountPath: /etc/trine-identity, readOnly: true }
             {{- end }}
@@ -104,6 +111,10 @@ spec:
         - name: settings
           configMap: { name: {{ include "trine.name" . }}-nodes }
         {{- include "trine.volumes" . | nindent 8 }}
+        {{- with .Values.webhookSecretName }}
+        - name: webhooks
+          secret: { secretName: {{ quote . }}, defaultMode: 0440 }
+        {{- end }}
         {{- with .Values.identitySecretName }}
         - name: identity
           secret: { secretName: {{ quote . }}, defaultMode: 0440 }

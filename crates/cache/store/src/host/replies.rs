@@ -291,7 +291,7 @@ impl Replies {
         let holds = !self.log.is_empty() || disk.awaited > 0 && !is_linearizable;
         for (id, reply) in mem::take(&mut self.answers) {
             let confirms_write = match reply {
-                CacheReply::Set(Ok(())) | CacheReply::Import(Ok(_)) => true,
+                CacheReply::Write(Ok(_)) | CacheReply::Import(Ok(_)) => true,
                 CacheReply::Key(_) => is_linearizable,
                 // A shard that is down to its last copy can still be backed up.
                 CacheReply::Keys(..) | CacheReply::Export(_) => is_linearizable && may_acknowledge,

@@ -99,7 +99,7 @@ pub(super) fn redirect(
     let member = cluster.member()?;
     let (key, writes) = match request {
         CacheRequest::Key { key, .. } => (key.as_bytes(), false),
-        CacheRequest::Set { key, .. } => (key.as_bytes(), true),
+        CacheRequest::Write { key, .. } => (key.as_bytes(), true),
         _ => return None,
     };
     let slot = slots::slot(key);

@@ -343,7 +343,9 @@ fn operators_see_only_the_start_of_a_long_key() {
         })
     };
     let shown = format!("{}…", "a".repeat(1024));
-    assert!(matches!(list("*".into()), CacheReply::Keys(keys, _) if keys == [shown]));
+    assert!(
+        matches!(list("*".into()), CacheReply::Keys(keys, _) if keys.len() == 1 && keys[0].name == shown)
+    );
     assert!(matches!(list(format!("*[{}]", "b-c".repeat(300))), CacheReply::SlowPattern));
 }
 

@@ -247,9 +247,12 @@ fn old_primary_continues_behind_promoted_replica() {
     pair.turn(&["set a 1".to_owned()]);
     pair.catch_up();
     assert!(pair.replica.ask("set b 1").starts_with("-READONLY "));
-    let by_operator = CacheRequest::Set { key: "b".into(), value: "1".into(), ttl_ms: None };
+    let by_operator = CacheRequest::Write {
+        key: "b".into(),
+        write: edge::KeyWrite::Set { value: "1".into(), ttl_ms: None },
+    };
     let refused = pair.replica.clients.answer(by_operator);
-    assert!(matches!(refused, CacheReply::Set(Err(error)) if error.starts_with("READONLY ")));
+    assert!(matches!(refused, CacheReply::Write(Err(error)) if error.starts_with("READONLY ")));
     pair.replica.clients.follow(None);
     assert_eq!(pair.replica.ask("set b 1"), "+OK\r\n");
     pair.cut();

@@ -7,6 +7,9 @@ use crate::{
 };
 use api_types::{AuditRecord, AuditRecords};
 
+/// The largest page that the server returns.
+const EXPORT_PAGE_LEN: usize = 1000;
+
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
     /// Only records of this user
@@ -36,25 +39,50 @@ pub(crate) struct Args {
     /// Maximum number of records, up to 1000; the newest are shown
     #[arg(long, default_value_t = 100, value_name = "COUNT")]
     limit: usize,
+    /// Print all matching records, as one JSON object per line
+    #[arg(long, conflicts_with = "limit")]
+    export: bool,
+}
+
+impl Args {
+    fn search(&self, before: Option<u64>, limit: usize) -> Call {
+        Call::get(&["v1", "audit"])
+            .with("actor", self.actor.as_ref())
+            .with("address", self.address.as_ref())
+            .with("event", self.action.as_ref())
+            .with("contains", self.contains.as_ref())
+            .with("result", self.result.as_ref())
+            .with("since", self.since.as_ref())
+            .with("until", self.until.as_ref())
+            .with("before", before)
+            .with("limit", Some(limit))
+    }
 }
 
 pub(super) async fn run(client: &Client, format: Format, args: Args) -> Result<(), Failure> {
-    let call = Call::get(&["v1", "audit"])
-        .with("actor", args.actor)
-        .with("address", args.address)
-        .with("event", args.action)
-        .with("contains", args.contains)
-        .with("result", args.result)
-        .with("since", args.since)
-        .with("until", args.until)
-        .with("before", args.before)
-        .with("limit", Some(args.limit));
-    let page: AuditRecords = client.call(call).await?;
+    if args.export {
+        return export(client, &args).await;
+    }
+    let page: AuditRecords = client.call(args.search(args.before, args.limit)).await?;
     output::write(format, &page, || rows(&page.items));
     if let Some(next) = page.next {
         output::message(&format!("note: to search older records, add --before {next}"));
     }
     Ok(())
+}
+
+async fn export(client: &Client, args: &Args) -> Result<(), Failure> {
+    let mut before = args.before;
+    loop {
+        let page: AuditRecords = client.call(args.search(before, EXPORT_PAGE_LEN)).await?;
+        for record in &page.items {
+            output::json_line(record);
+        }
+        before = page.next;
+        if before.is_none() {
+            return Ok(());
+        }
+    }
 }
 
 fn rows(records: &[AuditRecord]) -> Rows {

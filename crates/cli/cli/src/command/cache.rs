@@ -1,6 +1,6 @@
-//! `trine cache info|get|set|scan|hot|slots|restart`. The commands for shards have their own module.
+//! `trine cache info|get|hot|slots|restart`. The commands for keys and shards have their own modules.
 
-use super::{cache_moves, cache_shards, cache_switch, lock::millis};
+use super::{cache_keys, cache_moves, cache_shards, cache_switch};
 use crate::{
     client::{Call, Client},
     options::duration,
@@ -8,12 +8,11 @@ use crate::{
     problem::Failure,
 };
 use api_types::{
-    CacheKey, CacheKeys, CacheSlots, CacheStatus, CacheStore, CacheValue, HotKeys, StoreHealth,
-    StoreRole, WriteResult,
+    CacheKey, CacheSlots, CacheStatus, CacheStore, HotKeys, StoreHealth, StoreRole, WriteResult,
 };
 use clap::Subcommand;
 use http::Method;
-use std::{collections::BTreeSet, ops::Range, time::Duration};
+use std::{ops::Range, time::Duration};
 
 /// Number of hash slots.
 const SLOTS: u16 = 16384;
@@ -41,6 +40,24 @@ pub(crate) enum Verb {
         #[arg(long, value_parser = duration, value_name = "DURATION")]
         ttl: Option<Duration>,
     },
+    /// Delete a key
+    Delete {
+        /// The key
+        key: String,
+    },
+    /// Let a key expire
+    Expire {
+        /// The key
+        key: String,
+        /// Time until the key expires, such as 30s or 2h
+        #[arg(value_parser = duration, value_name = "DURATION")]
+        ttl: Duration,
+    },
+    /// Remove the expiry of a key
+    Persist {
+        /// The key
+        key: String,
+    },
     /// Print the keys that match a pattern
     Scan {
         /// Pattern with * for any text, such as user:*
@@ -49,6 +66,9 @@ pub(crate) enum Verb {
         /// Stop after about this many keys
         #[arg(long, default_value_t = 1000, value_name = "COUNT")]
         limit: usize,
+        /// Also show the type, size and expiry of each key
+        #[arg(short, long)]
+        long: bool,
     },
     /// Show the keys that clients use most, from a sample of the newest commands
     Hot,
@@ -126,20 +146,12 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             let found: CacheKey = client.call(call).await?;
             output::write(format, &found, || key_rows(&found));
         }
-        Verb::Set { key, value, ttl } => {
-            let call = Call::new(Method::PUT, &["v1", "cache", "keys", &key]);
-            let value = CacheValue { value, ttl_ms: ttl.map(millis) };
-            let written: WriteResult = client.call(call.json(&value)).await?;
-            super::service::print_write_result(format, &written, "stored", "nothing was stored");
-        }
-        Verb::Scan { pattern, limit } => {
-            let (keys, missing) = scan(client, &pattern, limit).await?;
-            output::write(format, &keys, || {
-                let mut rows = Rows::new(&["KEY"]);
-                keys.iter().for_each(|key| rows.push([key.clone()]));
-                rows
-            });
-            output::require_answers(&missing)?;
+        Verb::Set { key, value, ttl } => cache_keys::set(client, &key, value, ttl).await?,
+        Verb::Delete { key } => cache_keys::delete(client, &key).await?,
+        Verb::Expire { key, ttl } => cache_keys::expire(client, &key, ttl).await?,
+        Verb::Persist { key } => cache_keys::persist(client, &key).await?,
+        Verb::Scan { pattern, limit, long } => {
+            cache_keys::list(client, &pattern, limit, long).await?
         }
         Verb::Hot => {
             let hot: HotKeys = client.call(Call::get(&["v1", "cache", "hot"])).await?;
@@ -192,28 +204,6 @@ async fn restart(
     Ok(())
 }
 
-/// Scans the keyspace until it has found `limit` keys or reached the end. Also returns the stores whose keys are
-/// missing.
-async fn scan(
-    client: &Client,
-    pattern: &str,
-    limit: usize,
-) -> Result<(Vec<String>, BTreeSet<String>), Failure> {
-    let (mut keys, mut cursor, mut store) = (Vec::new(), 0, None);
-    let mut missing = BTreeSet::new();
-    while keys.len() < limit {
-        let call = Call::get(&["v1", "cache", "keys"]);
-        let call = call.with("pattern", Some(pattern)).with("cursor", Some(cursor));
-        let part: CacheKeys = client.call(call.with("store", store)).await?;
-        keys.extend(part.keys);
-        missing.extend(part.missing);
-        let Some(next) = part.next else { break };
-        (cursor, store) = (next, part.next_store);
-    }
-    keys.truncate(limit);
-    Ok((keys, missing))
-}
-
 fn status_rows(status: &CacheStatus) -> Rows {
     let mut rows = Rows::new(&["FIELD", "VALUE"]);
     let mut row = |field: &str, value: String| rows.push([field.to_owned(), value]);
@@ -250,8 +240,7 @@ fn key_rows(key: &CacheKey) -> Rows {
     row("memory", format!("{} B", key.bytes));
     row("slot", key.slot.to_string());
     row("store", key.store.clone());
-    let expires = key.ttl_ms.map(|ttl| format!("in {}", output::duration(ttl / 1000)));
-    row("expires", expires.unwrap_or_else(|| "never".to_owned()));
+    row("expires", cache_keys::expiry(key.ttl_ms));
     if let Some(value) = &key.value {
         row("value", value.clone());
     }

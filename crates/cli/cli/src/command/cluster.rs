@@ -74,6 +74,8 @@ pub(crate) enum Verb {
     },
     /// Show the conditions that need attention, from all nodes
     Warnings,
+    /// Show the webhooks, and whether their events are delivered
+    Webhooks,
     /// Show how each node sees the others
     Perspectives,
     /// Move clients from nodes with too many clients to the other nodes
@@ -152,6 +154,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         }
         Verb::Load { since } => return load::run(client, format, since).await,
         Verb::OkToStop(args) => return ok_to_stop::run(client, &args).await,
+        Verb::Webhooks => return super::webhooks::run(client, format).await,
         Verb::Warnings => return perspectives::warnings(client, format).await,
         Verb::Perspectives => return perspectives::run(client, format).await,
         Verb::Verify { fix } => return verify(client, format, fix).await,

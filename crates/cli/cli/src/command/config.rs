@@ -41,6 +41,8 @@ pub(crate) enum Verb {
         #[command(flatten)]
         consistency: ConsistencyOption,
     },
+    /// Show the deleted configs that `rollback` can restore, newest first
+    Deleted(super::config_deleted::Args),
     /// Print the content of a config; with -o json, all its fields
     Get {
         #[command(flatten)]
@@ -210,6 +212,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             service::print_remaining(&list);
             Ok(())
         }
+        Verb::Deleted(args) => super::config_deleted::run(client, format, &args).await,
         Verb::Get { config, past, consistency } => {
             let call = config
                 .call(Method::GET, &[])

@@ -64,6 +64,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::Grant(permission) => permission.call(Method::PUT),
         Verb::Revoke { permission, consent } => {
             let PermissionOfRole { role, resource, action } = permission;
+            consent.obtain_for_role(client, role).await?;
             consent
                 .obtain(client, &[("role", role), ("resource", resource), ("action", action)])
                 .await?;

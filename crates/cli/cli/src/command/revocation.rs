@@ -5,10 +5,11 @@ use crate::{
     output,
     problem::{Exit, Failure},
 };
-use api_types::{Registrations, RevocationResult};
+use api_types::{List, Registrations, RevocationResult, Role};
 use std::{
     collections::BTreeSet,
     io::{self, IsTerminal},
+    sync::Arc,
 };
 
 pub(crate) const SDK_WARNING: &str =
@@ -22,6 +23,26 @@ pub(crate) struct Consent {
 }
 
 impl Consent {
+    /// Names the users and tokens that a change of this role affects. In a terminal, fails unless the operator accepts that.
+    pub(crate) async fn obtain_for_role(&self, client: &Client, role: &str) -> Result<(), Failure> {
+        let holders = holders_of(client, role).await?;
+        if holders.is_empty() {
+            return Ok(());
+        }
+        output::message(&format!(
+            "note: this affects everyone with the role {role}: {}",
+            holders.join(", ")
+        ));
+        if self.yes || !io::stdin().is_terminal() || is_confirmed() {
+            return Ok(());
+        }
+        Err(Failure::usage(
+            "nothing was changed",
+            "the change of the role was not confirmed",
+            "confirm it with --yes, or take the role from one user with `trine role revoke`",
+        ))
+    }
+
     /// Fails unless the operator accepts the end of the instances that this query of `/v1/registrations` finds.
     pub(crate) async fn obtain(
         &self,
@@ -63,6 +84,21 @@ impl Consent {
             "the loss of the instances was not confirmed",
             "confirm it with --yes",
         ))
+    }
+}
+
+async fn holders_of(client: &Client, role: &str) -> Result<Vec<Arc<str>>, Failure> {
+    let mut offset = 0;
+    loop {
+        let call = Call::get(&["v1", "roles"]).with("contains", Some(role));
+        let page: List<Role> = client.call(call.with("offset", Some(offset))).await?;
+        if page.items.is_empty() {
+            return Ok(Vec::new());
+        }
+        offset += page.items.len();
+        if let Some(found) = page.items.into_iter().find(|found| *found.name == *role) {
+            return Ok(found.users);
+        }
     }
 }
 

@@ -66,6 +66,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             pair.call(Method::DELETE)
         }
         Verb::Delete { role, consent } => {
+            consent.obtain_for_role(client, role).await?;
             consent.obtain(client, &[("role", role)]).await?;
             Call::new(Method::DELETE, &["v1", "roles", role])
         }

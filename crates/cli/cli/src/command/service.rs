@@ -18,6 +18,9 @@ pub(crate) enum Verb {
     List {
         #[command(flatten)]
         namespace: NamespaceOption,
+        /// Show the services of all namespaces
+        #[arg(short = 'A', long)]
+        all_namespaces: bool,
         #[command(flatten)]
         page: ListOptions,
         /// Show only services with an unhealthy instance, without instances, or with a different list on another node
@@ -82,15 +85,22 @@ impl ServiceArgs {
 
 pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(), Failure> {
     match verb {
-        Verb::List { namespace, page, state, sort, consistency } => {
+        Verb::List { namespace, all_namespaces, page, state, sort, consistency } => {
             let call = Call::get(&["v1", "services"])
-                .query(page.query(&namespace))
+                .query(if all_namespaces {
+                    page.query_of_all_namespaces()
+                } else {
+                    page.query(&namespace)
+                })
                 .with("state", state.as_ref())
                 .with("sort", sort)
                 .with("consistency", consistency.level());
             let list: ServiceList = client.call(call).await?;
-            let rows =
-                if state.as_deref() == Some("differs") { differing_rows } else { service_rows };
+            let rows = match state.as_deref() {
+                Some("differs") => differing_rows,
+                _ if all_namespaces => rows_with_namespace,
+                _ => service_rows,
+            };
             output::write(format, &list, || rows(&list.page));
             if list.more_differences {
                 output::message("note: not all services were compared, so more of them can differ");
@@ -161,6 +171,20 @@ fn service_rows(list: &List<ServiceSummary>) -> Rows {
             line.healthy.to_string(),
             line.callers.to_string(),
             line.changed_at.clone(),
+        ]);
+    }
+    rows
+}
+
+fn rows_with_namespace(list: &List<ServiceSummary>) -> Rows {
+    let mut rows = Rows::new(&["NAMESPACE", "GROUP", "SERVICE", "INSTANCES", "HEALTHY"]);
+    for line in &list.items {
+        rows.push([
+            line.namespace.to_string(),
+            line.group.to_string(),
+            line.name.to_string(),
+            line.instances.to_string(),
+            line.healthy.to_string(),
         ]);
     }
     rows

@@ -41,7 +41,6 @@ fn written_files_form_a_secure_cluster_that_can_grow() {
         assert!(!node.log().contains("does not cover"));
     }
     run(&home, 0, steps.rsplit_once("  trine ").expect("the login command").1);
-    // Only the node that owns the key stores it.
     let stores = |ip| home.run(&format!("cache set greeting hello --server https://{ip}")).0 == 0;
     wait_until("the cache serves", || ips[..3].iter().any(stores));
     assert!(run(&home, 2, "reload").contains("the last login names several nodes"));

@@ -13,6 +13,9 @@ fn change_appears_in_search_and_in_log() {
     let older = server.run(&format!("audit --action namespace.create --before {}", page["next"]));
     assert!(older.contains("nacos\t127.0.0.1\tnamespace.create\tfirst\tok"), "{older}");
     assert!(!older.contains("second"), "{older}");
+    let export = server.run("audit --action namespace.create --export");
+    let resource = |line| serde_json::from_str::<Value>(line).expect("JSON")["resource"].take();
+    assert_eq!(Vec::from_iter(export.lines().map(resource)), ["second", "first"]);
 
     server.wait_logged(r#""action":"namespace.create""#);
     let log = server.log();

@@ -8,6 +8,7 @@ mod environments;
 #[expect(dead_code, unused_imports, reason = "the tests in `../process` use the rest")]
 mod harness;
 mod keys;
+mod lists;
 mod open_files;
 mod planes;
 mod reload;

@@ -11,11 +11,11 @@ pub(crate) mod key;
 pub(crate) mod removal;
 pub(crate) mod restart;
 pub(crate) mod scan;
-pub(crate) mod set;
 pub(crate) mod shards;
 pub(crate) mod slots;
 pub(crate) mod status;
 mod stores;
+pub(crate) mod write;
 
 use super::node::node_read;
 use crate::{

@@ -14,3 +14,4 @@ pub(crate) mod rebalance;
 pub(crate) mod token_key;
 pub(crate) mod verify;
 pub(crate) mod warning_list;
+pub(crate) mod webhooks;

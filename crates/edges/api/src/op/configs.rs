@@ -4,6 +4,7 @@ pub(crate) mod archive;
 pub(crate) mod at;
 pub(crate) mod compare;
 pub(crate) mod delete;
+pub(crate) mod deleted;
 pub(crate) mod get;
 pub(crate) mod gray;
 pub(crate) mod history;

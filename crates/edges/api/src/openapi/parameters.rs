@@ -82,6 +82,7 @@ const QUERY: &[QueryParameter] = &[
     text("after_group", "Group of the service after which the page begins"),
     text("after_namespace", "Namespace of the service after which the page begins"),
     text("after_service", "Name of the service after which the page begins"),
+    flag("all_namespaces", "Whether to list all namespaces, in place of `namespace`"),
     flag("allow_invalid", "Whether to accept contents with syntax errors"),
     text("app", "Application that owns the config. Unchanged if absent"),
     number("before", "Only entries before this revision or id"),

@@ -9,7 +9,9 @@ use crate::{
 };
 use base::{LogIndex, Now};
 use bytes::Bytes;
-use edge::{CallId, INDEX_HEADER, NODE_RESPONSE_BYTES_MAX, NodeRead, NodeResponse, Views};
+use edge::{
+    CallId, INDEX_HEADER, NODE_RESPONSE_BYTES_MAX, NodeRead, NodeResponse, NodeWrite, Views,
+};
 use http::{Request, Response};
 
 /// Returns a problem if the response does not fit into a message between nodes.
@@ -52,6 +54,32 @@ impl Session {
                 self.request(now, views, Received { call, address, request, of_node });
             }
             Err(problem) => self.refuse(views, call, &location, problem),
+        }
+    }
+
+    /// Carries out a write that another node has forwarded. Only cache keys are accepted, because all other writes need
+    /// the client's token, so that the log can check its permissions again.
+    pub(super) fn node_write(
+        &mut self,
+        now: Now,
+        views: &dyn Views,
+        call: CallId,
+        write: NodeWrite,
+    ) {
+        let NodeWrite { method, uri, body, principal, address } = write;
+        match Request::builder().method(&*method).uri(&*uri).body(Bytes::from(body)) {
+            Ok(request) if uri.starts_with("/v1/cache/keys/") => {
+                let of_node = Some((principal, LogIndex(0)));
+                self.request(now, views, Received { call, address, request, of_node });
+            }
+            Ok(_) | Err(_) => {
+                let problem = Problem::invalid(
+                    "nothing was changed",
+                    "another node has forwarded a request that is not about a cache key",
+                    "check that all nodes run the same version",
+                );
+                self.refuse(views, call, &format!("{method} {uri}"), problem);
+            }
         }
     }
 

@@ -91,8 +91,8 @@ fn reply(name: &str) -> CacheReply {
         }
         ["slots"] => CacheReply::Slots(single(), vec![(12_182, 2), (7, 1)]),
         ["slots", "of", store] => CacheReply::Slots(member(store), vec![(7, 1)]),
-        ["keys"] => CacheReply::Keys(vec!["user:1".to_owned()], Some(77)),
-        ["last", "keys"] => CacheReply::Keys(vec!["user:2".to_owned()], None),
+        ["keys"] => CacheReply::Keys(vec![listed("user:1")], Some(77)),
+        ["last", "keys"] => CacheReply::Keys(vec![listed("user:2")], None),
         ["key"] => CacheReply::Key(Some(key())),
         ["hash"] => {
             let elements = vec![("colour".to_owned(), Some("blue".to_owned()))];
@@ -116,8 +116,8 @@ fn reply(name: &str) -> CacheReply {
         ["without", "key"] => CacheReply::Key(None),
         ["export"] => CacheReply::Export(Ok(edge::ExportPart::default())),
         ["import"] => CacheReply::Import(Ok(edge::BatchResult::default())),
-        ["set"] => CacheReply::Set(Ok(())),
-        ["full"] => CacheReply::Set(Err("OOM command not allowed".to_owned())),
+        ["set"] => CacheReply::Write(Ok(edge::KeyWritten::Changed)),
+        ["full"] => CacheReply::Write(Err("OOM command not allowed".to_owned())),
         ["hot", "keys"] => CacheReply::HotKeys(
             10,
             vec![HotCacheKey { key: "user:1".to_owned(), slot: 12_182, samples: 7 }],
@@ -237,4 +237,8 @@ fn obstacle(word: &str) -> WriteObstacle {
         "memory" => WriteObstacle::Memory { bytes_max: 1 << 20, eviction: "noeviction" },
         _ => panic!("unknown obstacle {word}"),
     }
+}
+
+fn listed(name: &str) -> edge::ListedKey {
+    edge::ListedKey { name: name.to_owned(), kind: "string", bytes: 4, ttl_ms: Some(9000) }
 }

@@ -31,6 +31,7 @@ fn success(request: &Request) -> &'static str {
         Request::Config(config::Request::Remove { .. } | config::Request::RemoveGray { .. }) => {
             "config removed"
         }
+        Request::Config(config::Request::Deleted { .. }) => "no deletions",
         Request::Config(config::Request::Listeners { .. }) => "listeners",
         Request::Config(config::Request::CheckMany { .. }) => "accepted",
         Request::Config(config::Request::Rollout(config::RolloutRequest::Read { .. })) => "rollout",
@@ -74,7 +75,7 @@ fn success(request: &Request) -> &'static str {
             CacheRequest::Status => "cache status",
             CacheRequest::Keys { .. } => "cache keys",
             CacheRequest::Key { .. } => "cache key",
-            CacheRequest::Set { .. } => "cache set",
+            CacheRequest::Write { .. } => "cache set",
             CacheRequest::Export { .. } => "cache export",
             CacheRequest::Import { .. } => "cache import",
             CacheRequest::HotKeys { .. } => "cache hot keys",
@@ -84,7 +85,7 @@ fn success(request: &Request) -> &'static str {
         },
         Request::Host(HostRequest::Pack(_)) => "packed",
         Request::Host(HostRequest::Inspect(_)) => "archive",
-        Request::Lock(_) | Request::Host(_) | Request::Read { .. } => {
+        Request::Lock(_) | Request::Host(_) | Request::Read { .. } | Request::Write { .. } => {
             panic!("`success` has no reply to {request:?}")
         }
     }

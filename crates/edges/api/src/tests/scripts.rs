@@ -43,6 +43,17 @@ impl Conversation {
         self.session.step(self.now, &self.views, input.into());
     }
 
+    fn forwarded_write(&mut self, call: &str, user: &str, method: &str, uri: &str) {
+        let write = Box::new(edge::NodeWrite {
+            method: method.into(),
+            uri: uri.into(),
+            body: String::new(),
+            principal: access::Principal::User(user.into()),
+            address: "10.0.0.9".into(),
+        });
+        self.step(Input::NodeWrite { call: call_id(call), write });
+    }
+
     pub(super) fn output(&mut self) -> String {
         let mut text = String::new();
         while let Some(output) = self.session.poll() {
@@ -271,6 +282,7 @@ impl Conversation {
             "attempt-recorded" => edge::Reply::Access(access::Reply::Recorded),
             "changed" => edge::Reply::Access(access::Reply::Outcome(access::Outcome::Changed)),
             "response n2" => responses(&[(2, "{}")], &[]),
+            "no deletions" => edge::Reply::Config(config::Reply::Deleted(Vec::new())),
             "no records" => edge::Reply::Audit(audit::Reply::default()),
             "no response" => responses(&[], &[2]),
             "subscribers" => {
@@ -519,6 +531,7 @@ impl Subject for Conversation {
                 let answer = self.answer(words[2..].join(" ").as_str());
                 self.step(SessionEvent::Reply { id, reply: answer });
             }
+            ["write", call, user, method, uri] => self.forwarded_write(call, user, method, uri),
             ["read", call, user, uri] => {
                 let principal = access::Principal::User((*user).into());
                 let read = edge::NodeRead {

@@ -3,10 +3,9 @@
 use super::{Failure, unavailable};
 use crate::{
     BatchPiece, BatchResult, CacheKey, CacheReply as Reply, CacheRequest as Request, ExportPart,
-    ExportRequest, HostReply, HostRequest, HotCacheKey, KeyOrSlot, KeyRedirect, KeysRefusal,
-    SlotState, StoreOverview,
+    ExportRequest, HostReply, HostRequest, HotCacheKey, KeyOrSlot, KeyRedirect, KeyWrite,
+    KeyWritten, KeysRefusal, ListedKey, SlotState, StoreOverview,
 };
-use bytes::Bytes;
 use std::sync::Arc;
 
 /// One element for each store that has received the request, in order; `None` if that store has not answered.
@@ -16,12 +15,12 @@ requests! {
     Status {} -> Box<StoreOverview> { Reply::Status(overview) => overview }
     Restart { store: usize } -> () { Reply::Status(_) => () }
     /// Finds keys and the next cursor, or `None` if the pattern takes too many steps.
-    Keys { store: usize, pattern: Arc<str>, cursor: u64, limit: usize } -> Option<(Vec<String>, Option<u64>)>
+    Keys { store: usize, pattern: Arc<str>, cursor: u64, limit: usize } -> Option<(Vec<ListedKey>, Option<u64>)>
         { Reply::Keys(keys, next) => Some((keys, next)), Reply::SlowPattern => None }
     Key { key: Arc<str>, cursor: u64 } -> Result<Option<CacheKey>, KeyRedirect>
         { Reply::Key(found) => Ok(found), Reply::Redirect(redirect) => Err(redirect) }
-    Set { key: Arc<str>, value: Bytes, ttl_ms: Option<u64> } -> Result<Result<(), String>, KeyRedirect>
-        { Reply::Set(result) => Ok(result), Reply::Redirect(redirect) => Err(redirect) }
+    Write { key: Arc<str>, write: KeyWrite } -> Result<Result<KeyWritten, String>, KeyRedirect>
+        { Reply::Write(result) => Ok(result), Reply::Redirect(redirect) => Err(redirect) }
     Export { store: usize, request: ExportRequest } -> Result<ExportPart, KeysRefusal> { Reply::Export(result) => result }
     Import { store: usize, piece: BatchPiece } -> Result<BatchResult, KeysRefusal> { Reply::Import(result) => result }
     HotKeys { limit: usize } -> (usize, Vec<HotCacheKey>) { Reply::HotKeys(samples, keys) => (samples, keys) }

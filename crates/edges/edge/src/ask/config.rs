@@ -55,6 +55,7 @@ requests! {
     Listen { listener: u64, items: Vec<(ConfigKey, Arc<str>)>, audience: Audience } -> Vec<ConfigKey>
         { Reply::Listening(changed) => changed }
     Listeners { key: ConfigKey } -> Vec<KeyListener> { Reply::Listeners(listeners) => listeners }
+    Deleted { after: ConfigKey } -> Vec<config::Deletion> { Reply::Deleted(deletions) => deletions }
     History { key: ConfigKey, before: Option<Revision>, limit: usize } -> Vec<HistoryRow> { Reply::History(rows) => rows }
     PublishWithMessage {
         key: ConfigKey, content: Content, cas_md5: Option<Arc<str>>, details: Box<DetailsPatch>, author: Author, message: Arc<str>,

@@ -31,6 +31,9 @@ requests! {
         { Reply::Journal { events, has_gap } => (events, has_gap) }
     Read { by: QuotaOwner, from: Option<NodeId>, read: NodeRead } -> Gathered<Vec<(NodeId, NodeResponse)>>
         { Reply::Responses { responses, silent } => Gathered { found: responses, silent } }
+    /// Without a response, the outcome is unknown.
+    Write { by: QuotaOwner, to: NodeId, write: Box<crate::NodeWrite> } -> Option<NodeResponse>
+        { Reply::Responses { mut responses, .. } => responses.pop().map(|(_, response)| response) }
     Audit { search: audit::Request } [Request::Audit(search)] -> audit::Reply { Reply::Audit(found) => found }
     Agreement {} -> BTreeMap<NodeId, Vec<Disagreement>> { Reply::Agreement(peers) => peers }
     CountClients { by: QuotaOwner } -> Gathered<Vec<ClientCount>>

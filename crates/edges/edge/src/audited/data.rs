@@ -47,6 +47,7 @@ pub(super) fn of_configs(request: &config::Request) -> Option<Event> {
         | R::Unlisten { .. }
         | R::History { .. }
         | R::HistoryPage { .. }
+        | R::Deleted { .. }
         | R::Watch { .. }
         | R::Unwatch { .. }
         | R::ListenersAt { .. }

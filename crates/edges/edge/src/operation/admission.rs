@@ -20,6 +20,8 @@ pub enum Right {
     To(Action, Resource),
     /// One action on each of these resources.
     ToAll(Action, Vec<Resource>),
+    /// Reading at least a part of these services or configs. The operation must leave out the others.
+    List(Resource),
     /// The right to the corresponding command of Redis.
     Cache(CacheUse),
 }
@@ -31,16 +33,17 @@ impl Right {
         match self {
             Self::Everyone => None,
             Self::To(action, _) | Self::ToAll(action, _) => Some(*action),
+            Self::List(_) => Some(Action::Read),
             Self::Cache(usage) => Some(usage.action()),
         }
     }
 
-    /// The resources of `To` and `ToAll`.
+    /// The resources of `To`, `ToAll` and `List`.
     #[must_use]
     pub fn resources(&self) -> &[Resource] {
         match self {
             Self::Everyone | Self::Cache(_) => &[],
-            Self::To(_, resource) => std::slice::from_ref(resource),
+            Self::To(_, resource) | Self::List(resource) => std::slice::from_ref(resource),
             Self::ToAll(_, resources) => resources,
         }
     }
@@ -59,6 +62,7 @@ impl Right {
         let Some(action) = self.action() else { return Ok(()) };
         let access = views.access();
         let allowed = match self {
+            Self::List(scope) => access.allows_listing(principal, scope),
             Self::Cache(usage) => usage.check(&access, principal),
             _ => self.resources().iter().try_for_each(|it| access.allows(principal, action, it)),
         };

@@ -29,6 +29,8 @@ pub struct WorldSettings {
     pub planted: Option<PlantedBug>,
     /// Whether `World::request` and its variants need a login. Simulated clients and `World::scan` never need a login.
     pub login: bool,
+    /// Webhooks of all machines. A test plays their receivers, with `Host::deliveries`.
+    pub webhooks: webhook::Subscriptions,
 }
 
 impl Default for WorldSettings {
@@ -45,6 +47,7 @@ impl Default for WorldSettings {
             refusals: true,
             planted: None,
             login: false,
+            webhooks: webhook::Subscriptions::new(),
         }
     }
 }
@@ -53,6 +56,7 @@ impl WorldSettings {
     /// Settings of a host of this world.
     pub(super) fn host(&self, cluster: host::ClusterSettings) -> Settings {
         let mut settings = host_settings();
+        settings.webhooks.clone_from(&self.webhooks);
         settings.naming.work_per_wake = self.work_per_wake;
         settings.limits.config.work_per_wake = self.work_per_wake;
         match self.planted {
@@ -72,6 +76,7 @@ pub fn host_settings() -> Settings {
         bcrypt_cost: 4,
         disk_kept: true,
         counted_limits: &[],
+        webhooks: [].into(),
         election_timeout: host::ELECTION_TIMEOUT,
         auth: false,
         admin_password: Some("simulated".to_owned()),

@@ -42,4 +42,5 @@ mod skipped_stores;
 mod three_nodes;
 mod time;
 mod two_processes;
+mod webhooks;
 mod wrong_answers;

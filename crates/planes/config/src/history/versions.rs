@@ -93,6 +93,11 @@ impl Versions {
         Some(&self.0[self.position(revision).ok()?])
     }
 
+    /// The last change of the formal version, if it is a removal.
+    pub fn deletion(&self) -> Option<&RowSummary> {
+        self.0.iter().rfind(|row| row.gray.is_none()).filter(|row| row.is_removal)
+    }
+
     /// Adds a row. The row before it in its series is not current any more.
     pub fn insert(&mut self, row: RowSummary) {
         self.remove(row.revision);

@@ -62,8 +62,14 @@ impl Config {
         }
     }
 
+    /// The running rollout of a config, or else the result of its most recent one.
+    #[must_use]
+    pub fn latest_rollout(&self, key: &ConfigKey) -> Option<&Rollout> {
+        self.rollouts.get(key).map(AsRef::as_ref)
+    }
+
     pub(crate) fn running_rollout(&self, key: &ConfigKey) -> Option<&Rollout> {
-        self.rollouts.get(key).map(AsRef::as_ref).filter(|rollout| rollout.is_running())
+        self.latest_rollout(key).filter(|rollout| rollout.is_running())
     }
 
     /// Stores the content as a gray version that no client sees yet.

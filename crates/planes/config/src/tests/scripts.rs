@@ -482,6 +482,7 @@ impl Conversation {
 
     fn reply(&self, reply: Reply) -> String {
         match reply {
+            Reply::Deleted(deletions) => format!("{deletions:?}"),
             Reply::Listening(keys) => {
                 let keys: Vec<&str> = keys.iter().map(|key| key.data_id.as_ref()).collect();
                 format!("listening, differ: {keys:?}")

@@ -1,13 +1,13 @@
 //! Distribution of the outputs of the node.
 
 use crate::{
-    Auditor, CacheRequests, Checks, Clients, DiskJobs, HostCounters, Lifecycle, Links, Notices,
-    Settings, StoreInboxes, Timers, ViewStore, WorkQueue,
+    Auditor, CacheRequests, Checks, Clients, Deliveries, DiskJobs, HostCounters, Lifecycle, Links,
+    Notices, Settings, StoreInboxes, Timers, ViewStore, WorkQueue,
     backup::Backups,
     session::{ClientsTask, Ready, Slots},
     timers::Timer,
     wiring::{Components, Shared},
-    work::{RequestedRead, Task},
+    work::{ForwardedRequest, Task},
 };
 use base::Now;
 use edge::HostReply;
@@ -24,6 +24,7 @@ pub(super) struct OutputRouter {
     disk: Arc<DiskJobs>,
     work: Arc<WorkQueue>,
     checks: Arc<Checks>,
+    deliveries: Arc<Deliveries>,
     stores: Arc<StoreInboxes>,
     cache_requests: Arc<CacheRequests>,
     auditor: Arc<Auditor>,
@@ -44,6 +45,7 @@ impl OutputRouter {
             disk: Arc::clone(&components.disk),
             work: Arc::clone(&components.work),
             checks: Arc::clone(&components.checks),
+            deliveries: Arc::clone(&components.deliveries),
             stores: Arc::clone(&components.stores),
             cache_requests: Arc::clone(&components.cache_requests),
             auditor: Arc::clone(&components.auditor),
@@ -70,6 +72,7 @@ impl OutputRouter {
             Output::Notice(what) => self.notices.push(what),
             Output::Audited(record) => self.auditor.queue_line(record),
             Output::Check(check) => self.checks.push(check),
+            Output::Deliver(delivery) => self.deliveries.push(delivery),
             Output::Order(store, order) => self.stores.put_order(store, order),
             Output::Published { except, publications } => {
                 self.stores.pass_published(except, &publications)
@@ -78,10 +81,10 @@ impl OutputRouter {
             Output::QueryClients { from, id, query } => {
                 self.clients.queue(ClientsTask::Query { from, id, query });
             }
-            Output::Read { from, id, read } => {
+            Output::Forwarded { from, id, request } => {
                 let received = now.instant;
-                let read = RequestedRead { query: (from, id), read, received };
-                self.work.push_for_node(Task::NodeRead(read));
+                let request = ForwardedRequest { query: (from, id), request, received };
+                self.work.push_for_node(Task::NodeRead(request));
             }
             Output::Compute(computation) => self.work.push_for_node(Task::Compute(computation)),
             Output::Left => self.lifecycle.finish_leaving(),

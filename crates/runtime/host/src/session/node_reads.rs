@@ -1,4 +1,4 @@
-//! Answers reads that another node has forwarded on behalf of its clients. Each read has its own session, which ends with
+//! Answers requests that another node has forwarded on behalf of its clients. Each one has its own session, which ends with
 //! the response.
 
 use super::{
@@ -6,18 +6,18 @@ use super::{
     connection::{Connection, ConnectionFacts, Sending},
     slot::{AnySlot, HostedSession},
 };
-use crate::work::RequestedRead;
+use crate::work::ForwardedRequest;
 use base::{ConnectionId, NodeId, Now};
 use bytes::Bytes;
 use edge::{CallId, Login, NodeResponse};
-use node::{Input, QueryId, QueryReply};
+use node::{Forwarded, Input, QueryId, QueryReply};
 use std::{net::Ipv4Addr, sync::Arc};
 
 impl Sessions {
     /// Runs a session that answers the read. Its response is passed to `end_node_read`. Returns `false` if it is too late.
     #[must_use]
-    pub(crate) fn answer_node_read(&self, now: Now, requested: RequestedRead) -> bool {
-        let RequestedRead { query, read, received } = requested;
+    pub(crate) fn answer_node_read(&self, now: Now, requested: ForwardedRequest) -> bool {
+        let ForwardedRequest { query, request, received } = requested;
         if now.instant.since(received) >= node::REPLY_TIMEOUT {
             // The node that forwarded the read no longer waits for the response.
             return false;
@@ -33,10 +33,24 @@ impl Sessions {
         };
         let connection = Connection::of_node_read(facts, query);
         let call = CallId(1);
-        if nacos::serves(&read.uri) {
-            self.run_once::<nacos::Session>(now, connection, nacos::Input::NodeRead { call, read });
-        } else {
-            self.run_once::<api::Session>(now, connection, api::Input::NodeRead { call, read });
+        match request {
+            Forwarded::Read(read) if nacos::serves(&read.uri) => {
+                self.run_once::<nacos::Session>(
+                    now,
+                    connection,
+                    nacos::Input::NodeRead { call, read },
+                );
+            }
+            Forwarded::Read(read) => {
+                self.run_once::<api::Session>(now, connection, api::Input::NodeRead { call, read });
+            }
+            Forwarded::Write(write) => {
+                self.run_once::<api::Session>(
+                    now,
+                    connection,
+                    api::Input::NodeWrite { call, write },
+                );
+            }
         }
         true
     }

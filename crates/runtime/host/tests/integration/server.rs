@@ -83,6 +83,7 @@ impl Server {
             bcrypt_cost: 4,
             disk_kept: true,
             counted_limits: COUNTED_LIMITS,
+            webhooks: [].into(),
             election_timeout: host::ELECTION_TIMEOUT,
             auth: false,
             admin_password: Some("simulated".to_owned()),

@@ -136,4 +136,5 @@ planes! {
     5: lock::Lock, lock::ViewUpdate;
     6: shards::Shards, Arc<shards::View>;
     7: audit::Audit, std::convert::Infallible;
+    8: webhook::Webhooks, std::convert::Infallible;
 }

@@ -80,6 +80,7 @@ impl Node {
         if self.shown_members.replace(view.clone()).is_none_or(|it| !Arc::ptr_eq(&it, &view)) {
             self.pass_members_to_registry(&view);
             self.pass_members_to_shards(&view);
+            self.pass_members_to_webhooks(&view);
         }
     }
 

@@ -72,7 +72,10 @@ struct Seen {
 impl Seen {
     fn update(&mut self, update: ViewUpdate) {
         match update {
-            ViewUpdate::Shards(_) | ViewUpdate::Audit(_) | ViewUpdate::Health(_) => {}
+            ViewUpdate::Shards(_)
+            | ViewUpdate::Audit(_)
+            | ViewUpdate::Webhooks(_)
+            | ViewUpdate::Health(_) => {}
             ViewUpdate::Config(config::ViewUpdate::Entry(entry)) => {
                 let before =
                     self.configs.insert(entry.key.data_id.to_string(), entry.content.to_string());
@@ -206,6 +209,7 @@ impl Cluster {
             access: access::Settings::default(),
             shards: shards::Settings::default(),
             has_cache_writes: false,
+            webhooks: [].into(),
             naming: naming::Settings { work_per_wake: 1, ..naming::Settings::default() },
         };
         let recovered = Recovered { log: disk.log.clone(), clock_high_water: self.high_water };
@@ -380,10 +384,11 @@ impl Cluster {
                 };
                 self.step(id, Input::ClientsReply { to: from, id: query_id, reply });
             }
-            Output::Read { .. }
+            Output::Forwarded { .. }
             | Output::Links(_)
             | Output::Notify { .. }
             | Output::Check(_)
+            | Output::Deliver(_)
             | Output::Disk(DiskJob::Load { .. } | DiskJob::WarmStart(_)) => {}
             Output::Notice(notice) => self.notices.push((id, notice)),
         }

@@ -51,6 +51,7 @@ fn node(now: Now, durable: &Durable) -> Node {
         access: access::Settings::default(),
         shards: shards::Settings::default(),
         has_cache_writes: false,
+        webhooks: [].into(),
     };
     let recovered = Recovered { log: durable.log.clone(), clock_high_water: HybridTime::default() };
     Node::new(settings, now, Rng::from_seed([7; 32]), recovered)
@@ -166,7 +167,8 @@ impl OneNode {
                 | Output::Disk(DiskJob::OpenSnapshot { .. })
                 | Output::SendSnapshot { .. }
                 | Output::QueryClients { .. }
-                | Output::Read { .. }
+                | Output::Forwarded { .. }
+                | Output::Deliver(_)
                 | Output::Disk(DiskJob::Restore { .. }) => {
                     panic!("a sole voter has no peers: {output:?}")
                 }

@@ -78,6 +78,7 @@ impl<'de> Visitor<'de> for Section<'_> {
             match ROWS.iter().find(|row| row.key() == (self.name, key)) {
                 Some(row) => self.flags.fill(row, &mut map)?,
                 None if self.name == "limits" => self.flags.limits.fill(key, map.next_value()?),
+                None if key == "webhooks" => self.flags.webhooks = map.next_value()?,
                 None => map.next_value_seed(Section { name: key, flags: self.flags })?,
             }
         }

@@ -55,6 +55,7 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "tls.cert, tls.key, tls.client_ca" tls: Restart;
     "dns" dns: Restart;
     "ldap, oidc" identity: Restart;
+    "webhooks" webhooks: Restart;
     "name" cluster.name: Restart;
     "advertise" cluster.advertise: Restart;
     "join" cluster.join: Restart;
@@ -130,6 +131,7 @@ mod tests {
         other.listen.api = None;
         other.nacos_console = Some(file());
         other.dns.ttl_s += 1;
+        other.webhooks = crate::settings::webhooks::tests::chat("").expect("valid");
         *other.identity = IdentitySettings::resolve(&ldap_flags()).expect("valid");
         other.cache.cluster = CacheCluster::Single;
         other.cache_memory.bytes_max += 1;

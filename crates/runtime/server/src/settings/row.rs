@@ -4,8 +4,8 @@ use super::{Flags, table::ROWS};
 use serde::de::DeserializeOwned;
 
 /// Sections of the file. A setting belongs to the section that its name begins with.
-pub(super) const SECTIONS: [&str; 9] =
-    ["preserve", "listen", "cache", "dns", "tls", "ldap", "oidc", "log", "limits"];
+pub(super) const SECTIONS: [&str; 10] =
+    ["preserve", "listen", "cache", "dns", "tls", "ldap", "oidc", "log", "limits", "webhooks"];
 
 /// Mode of the cache that a setting needs to have an effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,6 +76,9 @@ macro_rules! settings {
             /// Cluster secret taken from the token key in the Nacos settings. It has no flag and no key.
             #[arg(skip)]
             pub cluster_secret: Option<membership::Secret>,
+            /// The sections `[webhooks.NAME]`, which exist only in the file.
+            #[arg(skip)]
+            pub webhooks: std::collections::BTreeMap<String, super::webhooks::WebhookSection>,
             /// Limits: see docs/reference/limits.md.
             #[command(flatten)]
             pub limits: super::limit_table::LimitFlags,

@@ -119,12 +119,19 @@ fn commands_cover_stores_of_all_nodes() {
     });
     // The key `a` is in slot 15495, which the second node owns. `b` is in slot 3300, on the first
     // node.
-    expect(&first, "cache set a red", &["owns slot 15495", "send the request to"]);
     wait_until("the owner stores the key", || {
-        !printed(&second, "cache set a red").contains("error")
+        !printed(&first, "cache set a red").contains("error")
     });
     expect(&first, "cache get a", &["value\tred"]);
     expect(&first, "cache get b", &["there is no key b"]);
+    expect(&first, "cache expire a 2h", &["expiry set"]);
+    expect(&first, "cache scan --long a", &["a\tstring\t", "\tin "]);
+    expect(&first, "cache persist a", &["expiry removed"]);
+    expect(&first, "cache persist a", &["has no expiry"]);
+    expect(&second, "cache expire b 2h", &["there is no key b"]);
+    expect(&second, "cache set b blue", &["stored"]);
+    expect(&second, "cache delete b", &["deleted"]);
+    expect(&second, "cache delete b", &["nothing to delete"]);
 
     assert_eq!(all[3].ask(&["cluster", "failover", "takeover"]), "OK");
     let failover =

@@ -42,12 +42,16 @@ fn of_node(
                 .collect(),
             next: found.next.map(|cursor| cursor.to_string()),
         }),
-        (_, Ok(None)) => Err(Problem::not_found(
-            format!("there is no key {key}"),
-            "it may have expired; `trine cache scan` lists keys",
-        )),
+        (_, Ok(None)) => Err(no_key(key)),
         (_, Err(redirect)) => Err(refusal(cx, NOT_READ, &redirect)),
     }
+}
+
+pub(super) fn no_key(key: &str) -> Problem {
+    Problem::not_found(
+        format!("there is no key {key}"),
+        "it may have expired; `trine cache scan` lists keys",
+    )
 }
 
 fn merge(cx: &Context<'_>, NodeResponses { responses, .. }: NodeResponses) -> Next {

@@ -9,8 +9,8 @@ use crate::{
     operation::{Context, HttpRequest, Next, Plan, Step, json, relay},
     problem::Problem,
 };
-use api_types::{CacheKeys, CacheStatus};
-use edge::{NodeResponse, ask};
+use api_types::{CacheKeyDetails, CacheKeys, CacheStatus};
+use edge::{ListedKey, NodeResponse, ask};
 
 /// Largest number of keys that one request examines.
 const KEYS_MAX: usize = 10_000;
@@ -54,17 +54,20 @@ struct Position {
 
 impl Position {
     /// `next` is the cursor of the next page in the same store, or `None` if that store is finished.
-    fn respond(self, keys: Vec<String>, next: Option<u64>) -> Next {
+    fn respond(self, keys: Vec<String>, details: Vec<CacheKeyDetails>, next: Option<u64>) -> Next {
         let Self { store, next_store, missing } = self;
         let next_store = if next.is_some() { Some(store) } else { next_store };
         let next = next_store.is_some().then(|| next.unwrap_or(0));
-        json(&CacheKeys { keys, next, next_store, missing })
+        json(&CacheKeys { keys, details, next, next_store, missing })
     }
 
     fn of_own_store(self, request: ask::cache::Keys) -> Next {
         Step::ask(request, |_, mut replies| {
             match replies.pop().flatten().ok_or_else(no_answer)? {
-                Some((keys, next)) => self.respond(keys, next),
+                Some((keys, next)) => {
+                    let (keys, details) = keys.into_iter().map(split).unzip();
+                    self.respond(keys, details, next)
+                }
                 None => Err(Problem::invalid(
                     "parameter `pattern` is not accepted",
                     "it takes too long to match",
@@ -81,8 +84,12 @@ impl Position {
         // At the end of a store, the other node returns a cursor into its own next store. That cursor is ignored,
         // because this node chooses the next store.
         let is_same = part.next_store.as_ref() == Some(&self.store);
-        self.respond(part.keys, part.next.filter(|_| is_same))
+        self.respond(part.keys, part.details, part.next.filter(|_| is_same))
     }
+}
+
+fn split(ListedKey { name, kind, bytes, ttl_ms }: ListedKey) -> (String, CacheKeyDetails) {
+    (name, CacheKeyDetails { kind: kind.to_owned(), bytes, ttl_ms })
 }
 
 impl Scan {
@@ -111,7 +118,13 @@ impl Scan {
             }
         }
         if names.is_empty() && self.store.is_none() {
-            let keys = CacheKeys { keys: Vec::new(), next: None, next_store: None, missing };
+            let keys = CacheKeys {
+                keys: Vec::new(),
+                details: Vec::new(),
+                next: None,
+                next_store: None,
+                missing,
+            };
             return json(&keys);
         }
         self.list(cx, &names, missing)

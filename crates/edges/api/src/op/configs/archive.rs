@@ -3,7 +3,7 @@
 
 use crate::{
     filter::Filter,
-    op::{config_scope, no_namespace},
+    op::{config_scope, listing::Visibility, no_namespace},
     operation::{
         ARCHIVE, Api, Context, HttpRequest, HttpResponse, Next, Plan, Step, json, respond,
     },
@@ -24,12 +24,15 @@ pub(crate) fn export(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let params = &mut request.params;
     let (namespace, filter) = (params.namespace()?, params.filter()?);
     let consistency = params.consistency(Consistency::Linearizable)?;
-    let right = Right::To(Action::Read, config_scope(&namespace, filter.group.as_ref()));
+    let right = Right::List(config_scope(&namespace, filter.group.as_ref()));
     Ok(Plan::new(right, move |cx| pack(cx, &namespace, &filter)).with_consistency(consistency))
 }
 
-fn pack(cx: &Context<'_>, namespace: &str, filter: &Filter) -> Next {
-    let matches = |entry: &Entry| filter.matches(&entry.key.group, &entry.key.data_id);
+fn pack(cx: &Context<'_>, namespace: &Arc<str>, filter: &Filter) -> Next {
+    let visibility = Visibility::new(cx, &config_scope(namespace, filter.group.as_ref()));
+    let matches = |Entry { key, .. }: &Entry| {
+        filter.matches(&key.group, &key.data_id) && visibility.shows_config(key)
+    };
     let found = cx.views.configs(Some(namespace), &matches, 0, EXPORT_CONFIGS_MAX);
     let files = config_files(&found, ArchiveFormat::Current).map_err(|error| {
         let next = "export them in several parts, with `group` or `contains`";

@@ -3,11 +3,10 @@
 
 use super::listener_counts::count_all;
 use crate::{
-    op::config_scope,
+    op::{config_scope, listing::Visibility},
     operation::{Context, HttpRequest, Next, Plan, json},
     problem::Problem,
 };
-use access::Action;
 use api_types::{ConfigSummary, List, ListenerCounts};
 use base::Consistency;
 use config::Entry;
@@ -19,9 +18,12 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let (namespace, filter, page) = (params.namespace()?, params.filter()?, params.page()?);
     let listeners = params.take_as("listeners", "`true` or `false`")?.unwrap_or(false);
     let consistency = params.consistency(Consistency::Linearizable)?;
-    let right = Right::To(Action::Read, config_scope(&namespace, filter.group.as_ref()));
-    let plan = Plan::new(right, move |cx| {
-        let matches = |entry: &Entry| filter.matches(&entry.key.group, &entry.key.data_id);
+    let scope = config_scope(&namespace, filter.group.as_ref());
+    let plan = Plan::new(Right::List(scope.clone()), move |cx| {
+        let visibility = Visibility::new(cx, &scope);
+        let matches = |Entry { key, .. }: &Entry| {
+            filter.matches(&key.group, &key.data_id) && visibility.shows_config(key)
+        };
         list(cx, cx.views.configs(Some(&namespace), &matches, page.0, page.1), page.0, listeners)
     });
     Ok(plan.with_consistency(consistency))

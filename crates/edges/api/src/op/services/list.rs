@@ -1,14 +1,15 @@
-//! GET /v1/services: returns the services of a namespace.
+//! GET /v1/services: returns the services of a namespace, or of all namespaces.
 
 use super::{differing::DifferingServices, subscriber_counts};
 use crate::{
     all_nodes,
     filter::Filter,
+    op::listing::Visibility,
     operation::{Context, HttpRequest, Next, Plan, Step, json},
     problem::Problem,
     stream::service_or_empty,
 };
-use access::{Action, Resource};
+use access::Resource;
 use api_types::{List, ServiceList, ServiceStates, ServiceSummary, SubscriberCounts};
 use base::Consistency;
 use edge::{Right, Views, ask};
@@ -22,23 +23,36 @@ const COUNTED_NAMES_BYTES_MAX: usize = 20_000;
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let on_all_nodes = request.all_nodes().is_some();
     let params = &mut request.params;
-    let (namespace, filter, page) = (params.namespace()?, params.filter()?, params.page()?);
+    let namespace = params.namespace_or_all()?;
+    let filter = params.filter()?;
+    let page = params.page()?;
     let state = params.take_as("state", "`unhealthy`, `empty` or `differs`")?;
     let order = params.take_as("sort", "`name`, `changed` or `instances`")?;
     let consistency = params.consistency(Consistency::Stale)?;
     let resource = Resource::Service {
-        namespace: Arc::clone(&namespace),
+        namespace: namespace.clone().unwrap_or_else(|| "*".into()),
         group: filter.group.clone().unwrap_or_else(|| "*".into()),
         name: "*".into(),
     };
     let order = order.unwrap_or(Order::Name);
-    let differing =
-        (state == Some(State::Differs)).then(|| DifferingServices::new(Arc::clone(&namespace)));
+    let differing = match (state, &namespace) {
+        (Some(State::Differs), Some(namespace)) => {
+            Some(DifferingServices::new(Arc::clone(namespace)))
+        }
+        (Some(State::Differs), None) => {
+            return Err(Problem::invalid(
+                "nothing was compared",
+                "`state=differs` works on one namespace at a time",
+                "name a namespace",
+            ));
+        }
+        _ => None,
+    };
     let selection = Selection { namespace, filter, state, order, page };
-    let plan = Plan::new(Right::To(Action::Read, resource), move |cx| {
+    let plan = Plan::new(Right::List(resource.clone()), move |cx| {
         let list = move |cx: &Context<'_>, differing: Option<&DifferingServices>| {
-            CountedList { list: selection.list(cx.views, differing), counted: 0, on_all_nodes }
-                .count(cx)
+            let list = selection.list(cx.views, &Visibility::new(cx, &resource), differing);
+            CountedList { list, counted: 0, on_all_nodes }.count(cx)
         };
         match differing {
             Some(differing) => differing.find(move |cx, differing| list(cx, Some(&differing))),
@@ -109,7 +123,8 @@ impl FromStr for Order {
 /// Services that the client wants to see.
 #[derive(Debug)]
 struct Selection {
-    namespace: Arc<str>,
+    /// `None` for all namespaces.
+    namespace: Option<Arc<str>>,
     filter: Filter,
     state: Option<State>,
     order: Order,
@@ -118,10 +133,17 @@ struct Selection {
 
 impl Selection {
     /// Builds the requested page. For `State::Differs`, `differing` contains the services to list.
-    fn list(&self, views: &dyn Views, differing: Option<&DifferingServices>) -> ServiceList {
+    fn list(
+        &self,
+        views: &dyn Views,
+        visibility: &Visibility<'_>,
+        differing: Option<&DifferingServices>,
+    ) -> ServiceList {
         let states = Cell::new(ServiceStates::default());
         let matches = |view: &ServiceView| {
-            if !self.filter.matches(&view.key.group, &view.key.name) {
+            if !self.filter.matches(&view.key.group, &view.key.name)
+                || !visibility.shows_service(&view.key)
+            {
                 return false;
             }
             let (state, mut counts) = (State::of(view), states.get());
@@ -134,9 +156,10 @@ impl Selection {
         let (offset, limit) = self.page;
         let is_sorted = self.order == Order::Name && differing.is_none();
         let (first, count) = if is_sorted { (offset, limit) } else { (0, usize::MAX) };
-        let mut found = views.services(Some(&self.namespace), &matches, first, count);
+        let mut found = views.services(self.namespace.as_deref(), &matches, first, count);
         if let Some(differing) = differing {
             found.items = self.differing_views(views, differing);
+            found.items.retain(|view| visibility.shows_service(&view.key));
             found.count = found.items.len();
         }
         match self.order {
@@ -204,13 +227,14 @@ impl CountedList {
             self.count(cx)
         })
     }
-    /// Next services whose subscribers are to be counted, as many as fit into one request.
+
+    /// Next services whose subscribers are to be counted: as many of one namespace as fit into one request.
     fn next(&self) -> Vec<ServiceKey> {
         let mut bytes = 0;
-        let rest = self.list.page.items.iter().skip(self.counted);
-        let fitting = rest.take_while(|service| {
+        let rest = &self.list.page.items[self.counted..];
+        let fitting = rest.iter().take_while(|service| {
             bytes += service.group.len() + service.name.len() + 3;
-            bytes <= COUNTED_NAMES_BYTES_MAX
+            bytes <= COUNTED_NAMES_BYTES_MAX && service.namespace == rest[0].namespace
         });
         let key = |service: &ServiceSummary| ServiceKey {
             namespace: Arc::clone(&service.namespace),

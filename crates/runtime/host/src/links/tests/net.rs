@@ -64,6 +64,7 @@ fn settings(machine: usize, count: usize, log_bytes_max: usize) -> Settings {
         bcrypt_cost: 4,
         disk_kept: true,
         counted_limits: &[],
+        webhooks: [].into(),
         election_timeout: crate::ELECTION_TIMEOUT,
         auth: false,
         admin_password: Some("simulated".to_owned()),

@@ -1,0 +1,60 @@
+//! Lists as the members of a team see them.
+
+use crate::harness::Server;
+
+const PASSWORD: &str = "a-long-password\n";
+
+fn run_with(server: &Server, line: &str, input: &str) -> String {
+    let (code, _, errors) = server.run_with(line, input);
+    assert_eq!(code, 0, "{line}: {errors}");
+    errors
+}
+
+/// Full names of the listed configs or services.
+fn names(server: &Server, line: &str, name: &str) -> Vec<String> {
+    let list = server.json(line);
+    let items = list["items"].as_array().expect("a list");
+    assert_eq!(list["count"], items.len(), "the count reveals nothing else");
+    let parts = ["namespace", "group", name];
+    items.iter().map(|item| parts.map(|it| item[it].as_str().expect("a name")).join("/")).collect()
+}
+
+#[test]
+fn user_of_one_group_lists_and_restores_only_that_group() {
+    let server = Server::logged_in();
+    for scope in ["-n prod -g ORDER", "-n prod -g PAY", "-n dev -g ORDER"] {
+        for name in ["kept", "gone"] {
+            run_with(&server, &format!("config put {name} - {scope}"), "a=1");
+        }
+        server.run(&format!("config delete gone {scope}"));
+        server.run(&format!("service put web {scope}"));
+    }
+    assert_eq!(names(&server, "service list -A", "name").len(), 3);
+    let deleted = || names(&server, "config deleted -n prod", "data_id");
+    assert_eq!(deleted(), ["prod/PAY/gone", "prod/ORDER/gone"]);
+    run_with(&server, "user put ann", PASSWORD);
+    server.run("role grant orders ann");
+    server.run("permission grant orders prod:ORDER:* rw");
+
+    run_with(&server, "login ann", PASSWORD);
+    assert_eq!(names(&server, "config list -n prod", "data_id"), ["prod/ORDER/kept"]);
+    assert_eq!(names(&server, "service list -A", "name"), ["prod/ORDER/web"]);
+    assert_eq!(deleted(), ["prod/ORDER/gone"]);
+    server.run("config rollback gone -n prod -g ORDER");
+    assert!(deleted().is_empty());
+    server.run("config export own.zip -n prod");
+    for line in ["config list -n dev", "config list -n prod -g PAY", "config deleted -n pro"] {
+        assert!(server.run_with(line, "").2.contains("error[forbidden]"), "{line}");
+    }
+
+    server.log_in();
+    server.run("config import own.zip");
+    assert_eq!(
+        names(&server, "config list", "data_id"),
+        ["public/ORDER/gone", "public/ORDER/kept"]
+    );
+    server.run("config purge gone -n prod -g PAY");
+    assert!(deleted().is_empty());
+    let said = run_with(&server, "permission revoke orders prod:ORDER:* rw", "");
+    assert!(said.contains("everyone with the role orders: ann"), "{said}");
+}

@@ -1,0 +1,164 @@
+//! Webhooks of a cluster. The tests play the receiver.
+
+use crate::{
+    outdated_permissions::{User, users, with_login},
+    three_nodes::{cluster, leader_first, secs},
+};
+use base::{Duration, Engine};
+use sim::{Fault, World, WorldSettings};
+use std::sync::Arc;
+use webhook::{Event, Filter};
+
+/// A cluster with a webhook for `prod`, and the administrator at a follower.
+fn start(seed: u64, engine: Engine) -> (World, User) {
+    let filter = Filter { namespaces: vec!["prod".to_owned()], ..Filter::default() };
+    let webhooks = [("chat".into(), filter)].into();
+    let mut world = cluster(seed, WorldSettings { engine, webhooks, ..with_login() });
+    let [_, follower, _] = leader_first(&world);
+    let admin = User::log_in(&mut world, follower, "nacos", "simulated");
+    (world, admin)
+}
+
+/// Accepts all events for some seconds.
+fn receive(world: &mut World, seconds: u64) -> Vec<Arc<Event>> {
+    let mut received = Vec::new();
+    for _ in 0..seconds * 10 {
+        world.run(Duration::from_millis(100));
+        for machine in 0..3 {
+            let Some(host) = world.host(machine) else { continue };
+            for delivery in host.deliveries.take() {
+                host.delivered(world.clocks(machine), delivery.webhook, Ok(()));
+                received.push(delivery.event);
+            }
+        }
+    }
+    assert!(world.violations().is_empty(), "{:?}", world.violations());
+    received
+}
+
+fn lines(events: &[Arc<Event>]) -> Vec<String> {
+    let line = |it: &Arc<Event>| format!("{} {} {} {}", it.actor, it.kind, it.resource, it.detail);
+    events.iter().map(|event| line(event).trim().to_owned()).collect()
+}
+
+fn publish(world: &mut World, user: &User, name: &str) -> String {
+    user.succeed(world, &format!("PUT /v1/configs/{name}?namespace=prod&group=G secret"));
+    format!("nacos config.publish prod/G/{name}")
+}
+
+#[test]
+fn pending_events_survive_the_loss_of_the_leader_and_of_all_nodes() {
+    for (seed, engine) in (1..).zip(Engine::ALL) {
+        let (mut world, admin) = start(seed, engine);
+        let first = publish(&mut world, &admin, "a");
+        assert_eq!(lines(&receive(&mut world, 3)), [first]);
+
+        // The receiver hangs, and the leader dies with an event in flight.
+        let before = world.now();
+        let pending = ["b", "c"].map(|name| publish(&mut world, &admin, name));
+        assert!(world.now().since(before) < Duration::from_millis(200));
+        let [leader, ..] = leader_first(&world);
+        let in_flight = world.host(leader).expect("it runs").deliveries.take();
+        world.stay_down(leader);
+        world.plan_on(leader, world.now(), Fault::Kill);
+        let received = receive(&mut world, 8);
+        assert_eq!(lines(&received), pending);
+        assert_eq!(received[0].id(), in_flight[0].event.id());
+
+        let last = publish(&mut world, &admin, "d");
+        for machine in (0..3).filter(|machine| *machine != leader) {
+            world.plan_on(machine, world.now(), Fault::Kill);
+        }
+        assert_eq!(lines(&receive(&mut world, 15)), [last]);
+    }
+}
+
+#[test]
+fn partitioned_leader_announces_only_committed_changes() {
+    let (mut world, admin) = start(4, Engine::Raft);
+    let [leader, one, other] = leader_first(&world);
+    let isolated = User::log_in(&mut world, leader, "nacos", "simulated");
+    let committed = publish(&mut world, &admin, "a");
+    world.split(&[&[leader], &[one, other]]);
+    isolated.send(&mut world, "PUT /v1/configs/lost?namespace=prod secret");
+    assert_eq!(lines(&receive(&mut world, 5)), [&*committed; 2], "once from each leader");
+    world.heal_network();
+    assert!(receive(&mut world, 10).is_empty());
+    assert!(admin.succeed(&mut world, "GET /v1/webhooks").contains(r#""pending":0"#));
+}
+
+#[test]
+fn changes_and_automatic_rollbacks_are_announced() {
+    let (mut world, admin) = start(5, Engine::Raft);
+    let instance = "/nacos/v1/ns/instance?namespaceId=prod&serviceName=web&ip=127.0.0.9&port=80";
+    let rollout = "/v1/configs/a/rollout?namespace=prod&group=G";
+    let guarded = r#"{"content":"3","steps":[100],"interval_ms":60000,"guard":{"service":"DEFAULT_GROUP@@web","max_unhealthy":0}}"#;
+    for request in [
+        "POST /nacos/v1/cs/configs?tenant=prod&group=G&dataId=a&content=1",
+        "PUT /v1/configs/other?namespace=dev 1",
+        "DELETE /nacos/v1/cs/configs?tenant=prod&group=G&dataId=absent",
+        &format!(r#"POST {rollout} {{"content":"2","steps":[100],"interval_ms":1000}}"#),
+        &format!("POST {instance}"),
+        &format!("POST {rollout} {guarded}"),
+        &format!("DELETE {instance}"),
+        "GET /v1/status",
+        "DELETE /v1/configs/a?namespace=prod&group=G",
+    ] {
+        admin.succeed(&mut world, request);
+        world.run(secs(4));
+    }
+    let expected = [
+        "nacos config.publish prod/G/a",
+        "nacos config.rollout.start prod/G/a",
+        "nacos config.rollout.complete prod/G/a",
+        "nacos config.rollout.start prod/G/a",
+        "nacos config.rollout.rollback prod/G/a unhealthy instances: 1",
+        "nacos config.remove prod/G/a",
+    ];
+    assert_eq!(lines(&receive(&mut world, 2)), expected);
+}
+
+#[test]
+fn reviews_and_ways_around_them_are_announced_with_their_reasons() {
+    let (mut world, _) = start(6, Engine::Raft);
+    let (admin, eve) = users(&mut world, "ROLE_ADMIN");
+    let put = |query| format!("PUT /v1/configs/a?namespace=prod&group=G&{query} secret-{query}");
+    let protect = "PUT /v1/namespaces/prod/protection";
+    admin.succeed(&mut world, r#"PUT /v1/namespaces/prod {"name":"prod"}"#);
+    for (user, request, kind, detail) in [
+        (&admin, protect, "namespace.protect", ""),
+        (&eve, &put("request=one"), "config.request.create", r#"request=1 author=eve note="one""#),
+        (&admin, "POST /v1/change-requests/1/approve", "config.request.approve", "request=1"),
+        (&eve, &put("request=two"), "config.request.create", "request=2"),
+        (
+            &admin,
+            r#"POST /v1/change-requests/2/reject {"comment":"no"}"#,
+            "config.request.reject",
+            r#""no""#,
+        ),
+        (&eve, &put("request=three"), "config.request.create", "request=3"),
+        (&eve, "POST /v1/change-requests/3/withdraw", "config.request.withdraw", "request=3"),
+        (&admin, &put("bypass=outage"), "config.bypass", "outage"),
+        (
+            &admin,
+            "DELETE /v1/configs/a/history?namespace=prod&group=G&bypass=leak",
+            "config.history.purge",
+            "leak",
+        ),
+        (
+            &admin,
+            "DELETE /v1/namespaces/prod/protection?reason=trial",
+            "namespace.unprotect",
+            "trial",
+        ),
+        (&admin, "DELETE /v1/configs/a?namespace=prod&group=G", "config.remove", ""),
+        (&admin, protect, "namespace.protect", ""),
+        (&admin, "DELETE /v1/namespaces/prod?reason=closed", "namespace.remove", "closed"),
+    ] {
+        let reply = user.send(&mut world, request).expect("a reply");
+        let received = lines(&receive(&mut world, 1));
+        let [line] = &received[..] else { panic!("{request}: {received:?} after {}", reply.text) };
+        assert!(line.contains(&format!(" {kind} prod")) && line.contains(detail), "{line}");
+        assert!(!line.contains("secret"), "{line}");
+    }
+}

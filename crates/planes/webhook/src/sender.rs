@@ -1,0 +1,81 @@
+//! Sends the events of one webhook, one at a time.
+
+use crate::{Event, backlog::Backlog};
+use base::{Duration, Instant, LogIndex};
+use std::sync::Arc;
+
+/// Pause after the first failure. It doubles with each further one.
+const BACKOFF_MIN: Duration = Duration::from_secs(1);
+const BACKOFF_MAX: Duration = Duration::from_secs(60);
+
+#[derive(Debug, Default)]
+pub(crate) struct Sender {
+    phase: Phase,
+    /// The last event that the receiver has accepted from this node. The log learns of it later.
+    accepted: LogIndex,
+    /// Set if the last attempt has failed.
+    failure: Option<Failure>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Phase {
+    #[default]
+    Idle,
+    Sending(LogIndex),
+    PausedUntil(Instant),
+}
+
+#[derive(Debug)]
+struct Failure {
+    reason: Arc<str>,
+    backoff: Duration,
+}
+
+impl Sender {
+    pub(crate) fn accepted(&self) -> LogIndex {
+        self.accepted
+    }
+
+    pub(crate) fn failure(&self) -> Option<&Arc<str>> {
+        self.failure.as_ref().map(|failure| &failure.reason)
+    }
+
+    pub(crate) fn deadline(&self) -> Option<Instant> {
+        match self.phase {
+            Phase::PausedUntil(end) => Some(end),
+            Phase::Idle | Phase::Sending(_) => None,
+        }
+    }
+
+    pub(crate) fn wake(&mut self, now: Instant) {
+        if self.deadline().is_some_and(|end| end <= now) {
+            self.phase = Phase::Idle;
+        }
+    }
+
+    /// The event to send now, if any. [`Self::finish`] must follow.
+    pub(crate) fn begin(&mut self, backlog: &Backlog) -> Option<Arc<Event>> {
+        if self.phase != Phase::Idle {
+            return None;
+        }
+        let event = backlog.first_after(self.accepted)?;
+        self.phase = Phase::Sending(event.index);
+        Some(Arc::clone(event))
+    }
+
+    pub(crate) fn finish(&mut self, now: Instant, result: Result<(), Arc<str>>) {
+        let Phase::Sending(index) = self.phase else { panic!("each delivery has one result") };
+        let previous = self.failure.take();
+        match result {
+            Ok(()) => {
+                self.accepted = index;
+                self.phase = Phase::Idle;
+            }
+            Err(reason) => {
+                let backoff = previous.map_or(BACKOFF_MIN, |it| BACKOFF_MAX.min(it.backoff * 2));
+                self.failure = Some(Failure { reason, backoff });
+                self.phase = Phase::PausedUntil(now.after(backoff));
+            }
+        }
+    }
+}

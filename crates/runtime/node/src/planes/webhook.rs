@@ -1,0 +1,61 @@
+//! Connects the webhooks to the node. `announcements.rs` creates their events.
+
+use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
+use crate::{Node, Output, Phase};
+use base::LogIndex;
+use membership::Role;
+use std::sync::Arc;
+use webhook::{Command, Delivery, Input, Reply, Status, Webhooks};
+
+impl Plane for Webhooks {
+    type Effect = Delivery;
+
+    fn create(start: &PlaneStart<'_>) -> Self {
+        Self::new(start.settings.cluster.identity.node, start.settings.webhooks.clone())
+    }
+
+    fn command_protocol(command: &Command) -> u16 {
+        match command {
+            Command::Subscribe { .. } | Command::Acknowledge { .. } => 4,
+        }
+    }
+
+    fn apply_command(&mut self, _: LogIndex, command: Command) -> AppliedCommand<Reply> {
+        let rows = self.apply(command).into_iter().map(Into::into).collect();
+        plane::Applied { outcome: None, rows }
+    }
+
+    fn input_for(event: NodeEvent) -> Option<Input> {
+        match event {
+            NodeEvent::Restored => Some(Input::Restored),
+            NodeEvent::Leader { is_self, .. } => Some(Input::Leads(is_self)),
+            NodeEvent::Applied(_) => Some(Input::Wake),
+            NodeEvent::Closed(_) | NodeEvent::Unanswered { .. } => None,
+        }
+    }
+
+    fn carry_out(node: &mut Node, delivery: Delivery) {
+        node.outputs.push_back(Output::Deliver(delivery));
+    }
+}
+
+impl Node {
+    pub(crate) fn step_webhooks(&mut self, input: Input) {
+        self.planes.webhook.step(self.now, input);
+    }
+
+    /// Empty until the node has caught up. Counters that rise while it loads them would look like new losses.
+    pub(crate) fn webhook_status(&self) -> Vec<Status> {
+        let is_current = self.phase == Phase::Ready && self.is_whole();
+        if is_current { self.planes.webhook.status(self.now) } else { Vec::new() }
+    }
+
+    pub(crate) fn delivered(&mut self, webhook: Arc<str>, result: Result<(), Arc<str>>) {
+        self.step_webhooks(Input::Delivered { webhook, result });
+    }
+
+    pub(super) fn pass_members_to_webhooks(&mut self, view: &membership::View) {
+        let members = view.members.iter().filter(|member| member.role != Role::None);
+        self.step_webhooks(Input::Members(members.map(|member| member.node).collect()));
+    }
+}

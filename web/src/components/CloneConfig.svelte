@@ -35,17 +35,17 @@
   }
 </script>
 
-<Dialog title={t('config.clone', { name: config.data_id })} action={t('act.clone')} {submit} close={() => existing || close()}>
-  <label>
-    {t('frame.namespace')}
-    <select bind:value={namespace}>{#each live.namespaces as { id, name } (id)}<option value={id}>{name === id ? id : `${name} (${id})`}</option>{/each}</select>
-  </label>
-  <label>{t('head.group')}<input bind:value={group} required spellcheck="false"></label>
-  <label>Data ID<input bind:value={data_id} required spellcheck="false"></label>
-  {#if !needsReview(namespace)}<NoteField bind:value={note} />{/if}
-</Dialog>
-
-{#if existing}
+{#if !existing}
+  <Dialog title={t('config.clone', { name: config.data_id })} action={t('act.clone')} {submit} close={() => existing || close()}>
+    <label>
+      {t('frame.namespace')}
+      <select bind:value={namespace}>{#each live.namespaces as { id, name } (id)}<option value={id}>{name === id ? id : `${name} (${id})`}</option>{/each}</select>
+    </label>
+    <label>{t('head.group')}<input bind:value={group} required spellcheck="false"></label>
+    <label>Data ID<input bind:value={data_id} required spellcheck="false"></label>
+    {#if !needsReview(namespace)}<NoteField bind:value={note} />{/if}
+  </Dialog>
+{:else}
   <Dialog title={t('config.clone', { name: config.data_id })} {namespace} action={t('config.replace')} isDangerous submit={() => publish(existing).then(close)} close={() => (existing = undefined)}>
     <p>{t('config.clone_exists', { name: data_id, namespace })}</p>
     <Diff before={existing.content} after={config.content} />

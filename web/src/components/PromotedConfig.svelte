@@ -17,6 +17,11 @@
 
   const range = (kind: Line['kind'], lines: Masked[], first: number, count: number) => lines.slice(first - 1, first - 1 + count).map((text) => ({ kind, text }))
 
+  function labelOf({ source_line, added, removed }: ChangedBlock) {
+    if (added === 0) return t('promote.removal', { n: removed })
+    return t(added === 1 ? 'promote.block' : 'promote.lines', { n: source_line, last: source_line + added - 1 })
+  }
+
   function linesOf({ id, target_line, removed, source_line, added }: ChangedBlock, previous?: ChangedBlock) {
     const first = Math.max(target_line - CONTEXT, previous ? previous.target_line + previous.removed : 1)
     const context = range('same', target, first, target_line - first)
@@ -32,7 +37,7 @@
     <div class="block">
       <label>
         <input type="checkbox" bind:checked={() => !skip.has(block.id), (isOn) => (isOn ? skip.delete(block.id) : skip.add(block.id))}>
-        {t('promote.block', { n: block.source_line })}
+        {labelOf(block)}
         {#if skip.has(block.id)}<small>{t('promote.skipped', { to })}</small>{/if}
       </label>
       <DiffLines lines={linesOf(block, config.blocks[at - 1])} />

@@ -38,6 +38,8 @@ export const texts = {
   'promote.title': ['Promote from {from} to {to}', '从 {from} 晋级到 {to}'],
   'promote.why': ['Clear the blocks in which {to} must keep its own lines, such as its database address. All configs are published together.', '如果 {to} 需要保留自己的某些行（例如数据库地址），请取消勾选对应的变更块。所有配置会一起发布。'],
   'promote.block': ['Promote line {n}', '晋级第 {n} 行'],
+  'promote.lines': ['Promote lines {n}–{last}', '晋级第 {n}–{last} 行'],
+  'promote.removal': ['Remove {n} {n|line|lines}', '删除 {n} 行'],
   'promote.skipped': ['Left out: {to} keeps its lines', '已跳过：{to} 保留原有内容'],
   'promote.encrypted': ['This config is encrypted, so it is promoted as a whole.', '该配置已加密，只能整体晋级。'],
   'promote.nothing': ['Nothing would change.', '不会有任何变化。'],

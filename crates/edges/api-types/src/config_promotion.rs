@@ -106,7 +106,7 @@ pub struct PromotedConfig {
 /// Lines of the target, and the lines of the source that replace them.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ChangedBlock {
-    /// Derived from the lines. Equal changes have the same id, also in other configs and in later promotions.
+    /// Derived from the config's name and the lines, so the same change has the same id in later promotions.
     pub id: String,
     /// Number of the block's first line in the target, starting at 1.
     pub target_line: usize,

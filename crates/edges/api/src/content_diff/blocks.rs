@@ -19,13 +19,18 @@ pub(crate) struct Blocks<'a> {
     source: &'a str,
     old: Vec<&'a str>,
     new: Vec<&'a str>,
-    /// Equal changes in several places have the same id, so they are left out together.
+    /// Each with its id.
     hunks: Vec<(String, Hunk)>,
 }
 
 impl<'a> Blocks<'a> {
-    /// Returns `None` if the contents exceed the budget.
-    pub(crate) fn new(target: &'a str, source: &'a str, budget: &mut Budget) -> Option<Self> {
+    /// `name` keeps the ids of different configs apart. Returns `None` if the contents exceed the budget.
+    pub(crate) fn new(
+        name: &str,
+        target: &'a str,
+        source: &'a str,
+        budget: &mut Budget,
+    ) -> Option<Self> {
         budget.take_content(target.len() + source.len())?;
         let old = lines::split(target, budget)?;
         let new = lines::split(source, budget)?;
@@ -41,8 +46,9 @@ impl<'a> Blocks<'a> {
                 }
             }
         }
-        let identify = |hunk: Hunk| (id(&old[hunk.old.clone()], &new[hunk.new.clone()]), hunk);
-        let hunks = hunks.into_iter().map(identify).collect();
+        let digest_of = |hunk: &Hunk| digest(&old[hunk.old.clone()], &new[hunk.new.clone()]);
+        let digests: Vec<String> = hunks.iter().map(digest_of).collect();
+        let hunks = (0..hunks.len()).map(|at| id(name, &digests, at)).zip(hunks).collect();
         Some(Self { target, source, old, new, hunks })
     }
 
@@ -108,7 +114,15 @@ fn keys<'a>(lines: &[&'a str]) -> Vec<&'a str> {
     lines.iter().map(|line| line.split([':', '=', '>']).next().unwrap_or_default()).collect()
 }
 
-fn id(removed: &[&str], added: &[&str]) -> String {
+fn digest(removed: &[&str], added: &[&str]) -> String {
     let text = serde_json::to_string(&[removed, added]).expect("strings are valid JSON");
-    config::md5_hex(&text)[..ID_DIGITS].to_owned()
+    config::md5_hex(&text)
+}
+
+/// Equal changes within a config are numbered. If one of them disappears, all get new ids.
+fn id(name: &str, digests: &[String], at: usize) -> String {
+    let digest = &digests[at];
+    let [number, total] =
+        [&digests[..at], digests].map(|all| all.iter().filter(|it| *it == digest).count());
+    config::md5_hex(&format!("{name} {digest} {number}/{total}"))[..ID_DIGITS].to_owned()
 }

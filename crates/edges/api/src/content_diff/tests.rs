@@ -166,7 +166,7 @@ fn changed_anchor_shows_wherever_it_is_used() {
 }
 
 fn blocks<'a>(target: &'a str, source: &'a str) -> (Blocks<'a>, Vec<String>) {
-    let blocks = Blocks::new(target, source, &mut Budget::default()).expect("small");
+    let blocks = Blocks::new("app", target, source, &mut Budget::default()).expect("small");
     let ids = blocks.describe(&BTreeSet::new()).into_iter().map(|block| block.id).collect();
     (blocks, ids)
 }
@@ -177,6 +177,15 @@ fn neighboring_keys_are_separate_blocks() {
     assert_eq!(ids.len(), 3);
     assert_eq!(all.merge(&[ids[1].clone()].into()), "pool: 9\r\nurl: prod\r\nnew: 1\r\n");
     assert_eq!(blocks("url: prod", "url: dev").1, ids[1..2]);
+}
+
+#[test]
+fn id_never_names_an_equal_change_in_another_place() {
+    let (_, both) = blocks("a:\n on: 0\nb:\n on: 0", "a:\n on: 1\nb:\n on: 1");
+    let (_, one) = blocks(" on: 0", " on: 1");
+    assert!(both[0] != both[1] && !both.contains(&one[0]));
+    let other = Blocks::new("other", " on: 0", " on: 1", &mut Budget::default()).expect("small");
+    assert_ne!(other.describe(&BTreeSet::new())[0].id, one[0]);
 }
 
 #[test]

@@ -104,7 +104,8 @@ impl Transfer<'_> {
     ) -> Result<(PromotedConfig, Option<PlannedChange>), Problem> {
         let Self { key, source, target } = self;
         let before = target.as_ref().map_or("", |entry| &entry.content);
-        let blocks = Blocks::new(before, &source.content, budget).ok_or_else(|| too_large(key))?;
+        let blocks = Blocks::new(&key.to_string(), before, &source.content, budget)
+            .ok_or_else(|| too_large(key))?;
         let encrypted = target
             .iter()
             .chain([source])

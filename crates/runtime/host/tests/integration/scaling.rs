@@ -51,6 +51,13 @@ const EXCEPTIONS: &[(&str, &[&str])] = &[
     ("count × stored", &["clone"]),
     // A plan compares at most 8 MiB, and only reports the rest as changed.
     ("count × stored", &["plan"]),
+    // These share the 8 MiB of a plan. `argument` is the size of the configs in the source namespace.
+    ("count × stored", &["compare", "promote"]),
+    ("count × argument", &["compare", "promote"]),
+    // A search reads every content, but holds the lower-case copy of only one at a time.
+    ("count × stored", &["search"]),
+    // A page has at most 100 items.
+    ("name × count", &["search", "compare"]),
     // The request is compressed. The crate `archive` limits and tests the ratio and the unpacked size.
     ("count × argument", &["import"]),
 ];

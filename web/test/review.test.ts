@@ -26,7 +26,10 @@ async function open(user: string) {
 
 async function edit(tab: Tab, text: string) {
   await openPlace(tab, [CONFIG])
-  await tab.page.getByRole('textbox', { name: 'app.yaml' }).fill(text)
+  await tab.page.getByRole('textbox', { name: 'app.yaml' }).press('Control+a')
+  // If Chromium itself replaces highlighted text, it tries to keep the colour in an inline style.
+  await tab.page.keyboard.press('Delete')
+  await tab.page.keyboard.insertText(text)
 }
 
 /** Completes the dialog that a write has opened. */
@@ -87,6 +90,7 @@ test('an edit in a protected namespace waits for a second person', async () => {
   expect(await content()).toBe('timeout: 1')
   await openRequest(bob, 'Wait longer for payments')
   await bob.page.getByText('timeout: 2').waitFor()
+  await bob.page.getByRole('link', { name: /^Reviews\s*1$/ }).waitFor()
   await picture(bob, 'request')
   await decide(bob, 'Approve', 'Approved')
   expect(await content()).toBe('timeout: 2')

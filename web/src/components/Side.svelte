@@ -16,11 +16,13 @@
 
   let { find }: { find: () => void } = $props()
 
+  const hasReviews = $derived(live.namespaces.some((namespace) => namespace.protected))
   const counts = new Loader(async (signal) => {
     const query = { namespace: router.namespace, limit: 1 }
     const lists = ['services', 'configs'].map((page) => readable(`v1/${page}`, query, signal))
-    const [services, configs] = await Promise.all(lists)
-    return { services: services.count, configs: configs.count } as Record<string, number>
+    if (hasReviews) lists.push(readable('v1/change-requests', { pending: true, limit: 1 }, signal))
+    const [services, configs, reviews] = await Promise.all(lists)
+    return { services: services.count, configs: configs.count, reviews: reviews?.count } as Record<string, number>
   }, COUNT_INTERVAL_MS)
 
   const choices = $derived(

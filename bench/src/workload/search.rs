@@ -15,6 +15,7 @@ const CONFIGS: u64 = 100_000;
 const CONTENT_BYTES: usize = 1_024;
 const NAMESPACES: u64 = 4;
 const CONFIGS_PER_PUBLISH: u64 = 250;
+const ATTEMPTS_MAX: usize = 10;
 const PAGE_ITEMS: u64 = 100;
 /// Each row shows the median of this many searches.
 const ROUNDS: usize = 11;
@@ -60,12 +61,24 @@ async fn publish(client: &mut Http) -> Result<(), WrongReply> {
     for batch in 0..CONFIGS / CONFIGS_PER_PUBLISH {
         let first = batch * CONFIGS_PER_PUBLISH;
         let body = (first..first + CONFIGS_PER_PUBLISH).map(change).collect::<Value>().to_string();
-        let headers = [("content-type", "application/json")];
-        // The last line of a content is cut off, and may then repeat a key.
-        let path = "/v1/configs?allow_invalid=true";
-        client.call_within(REPLY_TIMEOUT, Method::POST, path, body, &headers).await?;
+        publish_batch(client, &body).await?;
     }
     Ok(())
+}
+
+/// Repeating a publish changes nothing, so a slow machine may miss a deadline during the preparation.
+async fn publish_batch(client: &mut Http, body: &str) -> Result<(), WrongReply> {
+    // The last line of a content is cut off, and may then repeat a key.
+    let path = "/v1/configs?allow_invalid=true";
+    let headers = [("content-type", "application/json")];
+    let mut attempts = 1;
+    loop {
+        match client.call_within(REPLY_TIMEOUT, Method::POST, path, body.into(), &headers).await {
+            Err(error) if attempts < ATTEMPTS_MAX => eprintln!("publishing again: {}", error.0),
+            result => return result.map(drop),
+        }
+        attempts += 1;
+    }
 }
 
 /// Verifies the result, and returns the time until it has arrived.

@@ -3,10 +3,11 @@
 //! Contents are untrusted. Libraries parse them, and this crate bounds the time, memory and stack that they may use. A
 //! content beyond these bounds is an error, because it has not been checked.
 //!
-//! Two rules apply to all formats:
+//! Two rules go beyond the specifications:
 //!
 //! * A key must not be repeated, even where the format tolerates it, because one of the values would be ignored.
-//! * A `${…}` placeholder may stand for any value.
+//! * In JSON, TOML and XML, a `${…}` placeholder may stand for any value. YAML and properties must be valid as they are,
+//!   because Spring parses them before it replaces placeholders.
 #![forbid(unsafe_code)]
 
 mod json;
@@ -24,6 +25,8 @@ use std::fmt::{self, Display};
 pub const DEPTH_MAX: usize = 64;
 /// Maximum number of tokens, nodes or keys that a parser holds in memory for one content.
 pub const ITEMS_MAX: usize = 250_000;
+/// Maximum length of a YAML `%TAG` directive or an XML namespace URI. Parsers copy or compare it at every use.
+const URI_BYTES_MAX: usize = 256;
 /// Maximum length of an error's reason, which can quote the content.
 const REASON_CHARS_MAX: usize = 200;
 
@@ -63,6 +66,9 @@ impl Format {
     pub fn check(self, text: &str) -> Result<(), Error> {
         let text = without_byte_order_mark(text);
         let Err(error) = self.parse(text) else { return Ok(()) };
+        if matches!(self, Self::Yaml | Self::Properties) {
+            return Err(error);
+        }
         match placeholders::replace(text) {
             Some(replaced) => self.parse(&replaced),
             None => Err(error),

@@ -49,7 +49,7 @@ fn spring_documents_and_placeholders_are_valid() {
     let cases = [
         (Yaml, "port: 1\n---\nspring.config.activate.on-profile: prod\nport: 2\n---\n"),
         (Yaml, "url: ${DB:jdbc:mysql://${host}/shop}\ninclude: '*'\n[a.b]: 1"),
-        (Yaml, "hosts: [${a}, ${b}]\n${a}: 1\n${b}: 2"),
+        (Yaml, "hosts: ['${a}', '${b}']\n${a}: 1\n${b}: 2"),
         (Yaml, "a: &a {x: 1}\nb:\n  <<: *a\n  <<: *a\n  x: 2"),
         (Yaml, "\u{feff}# only a comment\r\n"),
         (Yaml, "rules:\n- !SHARDING\n  nodes: ds_${0..1}.t_$->{0..1}"),
@@ -64,6 +64,29 @@ fn spring_documents_and_placeholders_are_valid() {
     ];
     let errors = cases.iter().filter_map(|(format, text)| Some((text, format.check(text).err()?)));
     assert_eq!(errors.collect::<Vec<_>>(), []);
+}
+
+#[test]
+fn placeholder_does_not_excuse_what_spring_cannot_load() {
+    for (format, text) in
+        [(Yaml, "a: [${a},${b}]"), (Yaml, "a: ${x: }"), (Properties, r"p=${D:C:\users}")]
+    {
+        assert!(format.check(text).is_err(), "{text}");
+    }
+}
+
+#[test]
+fn uris_that_parsers_repeat_are_bounded() {
+    for (format, template) in [
+        (Yaml, "%TAG !e! URIURI\n---\n- !e!a b"),
+        (Yaml, "a\r...\r%TAG !e! URIURI\r---\r- !e!a b"),
+        (Xml, "<a xmlns:n = 'URIURI'/>"),
+        (Xml, "<!DOCTYPE a [<!ENTITY u 'URI'>]><a xmlns='&u;&u;'/>"),
+    ] {
+        let text = |length| template.replace("URI", &"u".repeat(length));
+        assert_eq!(format.check(&text(100)), Ok(()), "{template}");
+        assert!(reason(format, &text(200)).starts_with("too large"), "{template}");
+    }
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! XML. External entities are never loaded.
 
-use crate::{DEPTH_MAX, Error, ITEMS_MAX, Reason};
+use crate::{DEPTH_MAX, Error, ITEMS_MAX, Reason, URI_BYTES_MAX};
 use roxmltree::{Document, Node, ParsingOptions};
 
 /// Maximum number of entity declarations, of namespace declarations, and of one element's attributes. The parser searches
@@ -16,7 +16,9 @@ const QUOTES: [char; 2] = ['"', '\''];
 
 pub(crate) fn check(text: &str) -> Result<(), Error> {
     check_counts(text)?;
-    check_expansion(text)?;
+    let per_reference = bytes_per_reference(text);
+    check_expansion(text, per_reference)?;
+    check_namespaces(text, per_reference)?;
     let options = ParsingOptions {
         allow_dtd: true,
         nodes_limit: u32::try_from(ITEMS_MAX).expect("a small constant"),
@@ -72,12 +74,15 @@ fn check_counts(text: &str) -> Result<(), Error> {
 }
 
 /// Assumes the worst: that every reference names the longest entity.
-fn check_expansion(text: &str) -> Result<(), Error> {
+fn bytes_per_reference(text: &str) -> usize {
     let values = text.match_indices(ENTITY).filter_map(|(at, _)| first_quoted(&text[at..]));
     let values: Vec<&str> = values.collect();
     let longest = values.iter().map(|value| value.len()).max().unwrap_or_default();
     let is_nested = values.iter().any(|value| value.contains('&'));
-    let per_reference = if is_nested { longest * NESTED_REFERENCES_MAX } else { longest };
+    if is_nested { longest * NESTED_REFERENCES_MAX } else { longest }
+}
+
+fn check_expansion(text: &str, per_reference: usize) -> Result<(), Error> {
     let references_max = (text.len() + EXPANSION_BYTES_MAX) / per_reference.max(1);
     match text.match_indices('&').nth(references_max) {
         Some((offset, _)) => {
@@ -85,6 +90,24 @@ fn check_expansion(text: &str) -> Result<(), Error> {
         }
         None => Ok(()),
     }
+}
+
+fn check_namespaces(text: &str, per_reference: usize) -> Result<(), Error> {
+    for (offset, _) in text.match_indices("xmlns") {
+        let Some(uri) = attribute_value(&text[offset..]) else { continue };
+        if uri.len() + uri.matches('&').count() * per_reference > URI_BYTES_MAX {
+            let reason = Reason::TooMany(URI_BYTES_MAX, "bytes in a namespace URI");
+            return Err(Error::at_byte(text, offset, reason));
+        }
+    }
+    Ok(())
+}
+
+/// The quoted value after the next `=`.
+fn attribute_value(text: &str) -> Option<&str> {
+    let value = text.split_once('=')?.1.trim_ascii_start();
+    let quote = value.chars().next().filter(|first| QUOTES.contains(first))?;
+    value[1..].split(quote).next()
 }
 
 fn first_quoted(text: &str) -> Option<&str> {

@@ -1,7 +1,7 @@
 //! YAML. An alias shares the node of its anchor, so parsing expands nothing. The limits apply to the expanded documents,
 //! which callers can therefore walk recursively.
 
-use crate::{DEPTH_MAX, Error, ITEMS_MAX, Reason};
+use crate::{DEPTH_MAX, Error, ITEMS_MAX, Reason, URI_BYTES_MAX};
 use saphyr_parser::{Event, Marker, Parser, ScalarStyle, StrInput};
 use std::{
     borrow::Cow,
@@ -54,6 +54,7 @@ pub fn parse(text: &str) -> Result<Vec<Rc<Node<'_>>>, Error> {
     if let Some(offset) = text.find('\0') {
         return Err(Error::at_byte(text, offset, "a null character is not allowed"));
     }
+    check_directives(text)?;
     let mut reader = Reader {
         parser: Parser::new_from_str(text),
         anchors: BTreeMap::new(),
@@ -66,6 +67,18 @@ pub fn parse(text: &str) -> Result<Vec<Rc<Node<'_>>>, Error> {
         reader.anchors.clear();
     }
     Ok(documents)
+}
+
+fn check_directives(text: &str) -> Result<(), Error> {
+    let mut offset = 0;
+    for line in text.split(['\n', '\r']) {
+        if line.starts_with("%TAG") && line.len() > URI_BYTES_MAX {
+            let reason = Reason::TooMany(URI_BYTES_MAX, "bytes in a directive");
+            return Err(Error::at_byte(text, offset, reason));
+        }
+        offset += line.len() + 1;
+    }
+    Ok(())
 }
 
 /// Like Spring, also accepts a closing bracket in the column of its key, which the specification forbids.

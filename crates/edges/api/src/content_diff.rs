@@ -7,10 +7,11 @@ mod blocks;
 mod budget;
 mod keys;
 mod lines;
+mod outline;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use blocks::Blocks;
+pub(crate) use blocks::{Blocks, MisplacedLine};
 pub(crate) use budget::Budget;
 
 use edge::{ComparedBy, ContentChange, ContentDiff, ContentPair};

@@ -9,11 +9,15 @@ use crate::{
     problem::Problem,
 };
 use api_types::ChangeRequestSummary;
+use base::{Consistency, Demand};
 use config::{Authority, Outcome, ReviewRefusal, ReviewRequest};
 use edge::{Reply, Request, ReviewAuthority, Views};
 use std::sync::Arc;
 
 const NOTHING: &str = "nothing was changed";
+
+/// A node may refuse a command of the review before it reaches the log, so its state must be current.
+pub(crate) const CONSISTENCY: Demand = Demand::AtLeast(Consistency::Linearizable);
 
 /// The parameters that a route accepts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -96,7 +100,7 @@ pub(crate) fn problem(refusal: &ReviewRefusal) -> Problem {
         | R::OwnRequest
         | R::NotAuthor
         | R::NotReviewer => Problem::new(403, "forbidden", NOTHING, why, next),
-        R::NotProtected(_) => Problem::conflict(NOTHING, why, next),
+        R::NotProtected(_) | R::RolloutRunning(_) => Problem::conflict(NOTHING, why, next),
         R::NotReviewable | R::SeveralNamespaces | R::Blank(_) => {
             Problem::invalid(NOTHING, why, next)
         }
@@ -133,6 +137,7 @@ fn advice(refusal: &ReviewRefusal) -> &'static str {
         R::Outdated(_) => {
             "reject or withdraw it, and submit a new request based on the current content"
         }
+        R::RolloutRunning(_) => "stop it with `trine config rollout stop`, or reject the request",
         R::Full { .. } => "approve, reject or withdraw some of them: `trine review list`",
         R::Restoring => "wait a moment, or ask another node",
     }

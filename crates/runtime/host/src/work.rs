@@ -23,7 +23,7 @@ pub const BCRYPT_COST: u32 = 10;
 /// result is ignored. So a login takes equally long for known and unknown users.
 const NO_PASSWORD: &str = "$2b$10$N9qo8uLOickgx2ZMRZoMyeIjZAgcfl7p92ldGxad68LJZdL17lhWy";
 
-/// A job for a worker thread. `server` has one worker for every two cores.
+/// A job for a worker thread.
 #[derive(Debug)]
 pub struct Work {
     pub(crate) owner: WorkOwner,
@@ -67,9 +67,33 @@ pub(crate) struct ForwardedRequest {
     pub(crate) received: Instant,
 }
 
+/// A kind of jobs with its own queue and threads, so that large contents do not delay logins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WorkLane {
+    /// Password hashes, parts of backups, and the node's own jobs.
+    General,
+    /// Syntax checks, searches, comparisons and archives.
+    Contents,
+}
+
+impl Task {
+    fn lane(&self) -> WorkLane {
+        match self {
+            Self::Inspect(_) | Self::Pack(_) | Self::Job(..) => WorkLane::Contents,
+            Self::Verify(_)
+            | Self::Hash { .. }
+            | Self::ReadBackup(_)
+            | Self::Secrets { .. }
+            | Self::NodeRead(_)
+            | Self::Compute(_) => WorkLane::General,
+        }
+    }
+}
+
 /// The jobs that wait for a worker thread.
 pub struct WorkQueue {
-    queue: Mutex<FairQueue>,
+    general: Mutex<FairQueue>,
+    contents: Mutex<FairQueue>,
     /// Raised when there is a job.
     pub signal: Signal,
 
@@ -79,17 +103,31 @@ pub struct WorkQueue {
 impl WorkQueue {
     pub(crate) fn new(settings: &Settings, slots: &Arc<Slots>) -> Self {
         Self {
-            queue: Mutex::new(FairQueue::new(settings.limits.work_len_max)),
+            general: Mutex::new(FairQueue::new(settings.limits.work_len_max)),
+            contents: Mutex::new(FairQueue::new(settings.limits.work_len_max)),
             signal: Signal::default(),
             slots: Arc::clone(slots),
         }
     }
 
-    /// Takes the next job for a worker thread. Skips jobs of connections that are closed.
+    fn queue(&self, lane: WorkLane) -> &Mutex<FairQueue> {
+        match lane {
+            WorkLane::General => &self.general,
+            WorkLane::Contents => &self.contents,
+        }
+    }
+
+    /// Takes the next job of any lane, for a caller without threads.
     #[must_use]
     pub fn take(&self) -> Option<Work> {
+        self.take_from(WorkLane::General).or_else(|| self.take_from(WorkLane::Contents))
+    }
+
+    /// Takes the next job for a worker thread. Skips jobs of connections that are closed.
+    #[must_use]
+    pub fn take_from(&self, lane: WorkLane) -> Option<Work> {
         loop {
-            let work = lock(&self.queue).pop()?;
+            let work = lock(self.queue(lane)).pop()?;
             let is_closed = |(session, _): &(ConnectionId, _)| self.slots.get(*session).is_none();
             match &work.owner {
                 WorkOwner::Sessions(requests) if requests.iter().all(is_closed) => {}
@@ -105,7 +143,7 @@ impl WorkQueue {
 
     /// Queues a job of the client at `source`; see [`FairQueue::push`].
     pub(crate) fn push(&self, source: Option<IpAddr>, work: Work) -> Result<(), ()> {
-        lock(&self.queue).push(source, work)?;
+        lock(self.queue(work.task.lane())).push(source, work)?;
         self.signal.raise();
         Ok(())
     }

@@ -84,6 +84,7 @@ mod computation;
 mod disk_job;
 mod disk_latency;
 mod disk_space;
+mod downgrade;
 mod explain;
 mod health;
 mod inspect;

@@ -1,7 +1,7 @@
-//! Threads for blocking work: one for the log, one for the tables, one for sessions that the timer has woken, several for bcrypt.
+//! Threads for blocking work: one for the log, one for the tables, one for sessions that the timer has woken, several for jobs.
 
 use crate::clock::Clock;
-use host::{DiskDone, DiskLane, DiskWorkers, Host, QueuedJob, Signal};
+use host::{DiskDone, DiskLane, DiskWorkers, Host, QueuedJob, Signal, WorkLane};
 use std::{
     sync::{
         Arc,
@@ -20,7 +20,7 @@ pub(crate) struct Threads {
 }
 
 impl Threads {
-    /// Starts the disk threads, the session thread, and one bcrypt thread per two cores.
+    /// Starts the disk threads, the session thread, and the workers of each lane.
     ///
     /// # Errors
     /// If the operating system cannot create a thread.
@@ -43,14 +43,19 @@ impl Threads {
             threads.spawn("sessions", host, move |host, stop| run_sessions(host, clock, stop))?;
         unpark_on(&host.sessions.signal, vec![sessions]);
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        let mut bcrypt_threads = Vec::new();
-        for number in 0..(cores / 2).max(1) {
-            let name = format!("bcrypt-{number}");
-            let thread =
-                threads.spawn(&name, host, move |host, stop| run_bcrypt(host, clock, stop))?;
-            bcrypt_threads.push(thread);
+        let mut job_threads = Vec::new();
+        for (lane, name, count) in
+            [(WorkLane::General, "bcrypt", cores / 2), (WorkLane::Contents, "contents", cores / 4)]
+        {
+            for number in 0..count.max(1) {
+                let name = format!("{name}-{number}");
+                job_threads.push(
+                    threads
+                        .spawn(&name, host, move |host, stop| run_jobs(host, clock, lane, stop))?,
+                );
+            }
         }
-        unpark_on(&host.work.signal, bcrypt_threads);
+        unpark_on(&host.work.signal, job_threads);
         Ok(threads)
     }
 
@@ -130,9 +135,9 @@ fn run_sessions(host: &Host, clock: Clock, stop: &AtomicBool) {
     }
 }
 
-fn run_bcrypt(host: &Host, clock: Clock, stop: &AtomicBool) {
+fn run_jobs(host: &Host, clock: Clock, lane: WorkLane, stop: &AtomicBool) {
     loop {
-        match host.work.take() {
+        match host.work.take_from(lane) {
             Some(work) => host.work_done(clock.now(), work.run()),
             None if stop.load(Ordering::Acquire) => return,
             None => std::thread::park(),

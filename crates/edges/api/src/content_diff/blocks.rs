@@ -1,14 +1,17 @@
 //! Blocks of changed lines, which a promotion takes or leaves out one by one.
 //!
-//! A block's id is derived from its lines, not from its position. So it never names a different change after an edit, and
-//! it stays valid for as long as two environments differ in the same way.
+//! Lines are compared together with the keys that enclose them. A block's id is derived from both, not from its position.
+//! So it never names a different change after an edit, and it stays valid for as long as two environments differ in the
+//! same way.
 
 use super::{
     Budget, CHANGES_MAX,
     lines::{self, Hunk},
+    outline::{self, Line},
 };
 use api_types::ChangedBlock;
 use std::collections::BTreeSet;
+use syntax::Format;
 
 /// Number of hexadecimal digits in an id.
 const ID_DIGITS: usize = 8;
@@ -17,16 +20,21 @@ const ID_DIGITS: usize = 8;
 pub(crate) struct Blocks<'a> {
     target: &'a str,
     source: &'a str,
-    old: Vec<&'a str>,
-    new: Vec<&'a str>,
+    old: Vec<Line<'a>>,
+    new: Vec<Line<'a>>,
     /// Each with its id.
     hunks: Vec<(String, Hunk)>,
 }
+
+/// A line that a choice of blocks would move under another key.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct MisplacedLine<'a>(pub(crate) &'a str);
 
 impl<'a> Blocks<'a> {
     /// `name` keeps the ids of different configs apart. Returns `None` if the contents exceed the budget.
     pub(crate) fn new(
         name: &str,
+        format: Option<Format>,
         target: &'a str,
         source: &'a str,
         budget: &mut Budget,
@@ -34,6 +42,7 @@ impl<'a> Blocks<'a> {
         budget.take_content(target.len() + source.len())?;
         let old = lines::split(target, budget)?;
         let new = lines::split(source, budget)?;
+        let [old, new] = outline::read(format, [&old, &new]);
         let mut hunks: Vec<Hunk> = Vec::new();
         for hunk in lines::hunks(&old, &new, budget) {
             for part in split_by_key(&hunk, &old, &new, budget) {
@@ -66,15 +75,15 @@ impl<'a> Blocks<'a> {
     }
 
     /// The source, with the target's lines in place of the skipped blocks.
-    pub(crate) fn merge(&self, skipped: &BTreeSet<String>) -> String {
+    pub(crate) fn merge(&self, skipped: &BTreeSet<String>) -> Result<String, MisplacedLine<'a>> {
         let kept: Vec<_> = self.hunks.iter().filter(|(id, _)| skipped.contains(id)).collect();
         if kept.is_empty() {
-            return self.source.to_owned();
+            return Ok(self.source.to_owned());
         }
         if kept.len() == self.hunks.len() {
-            return self.target.to_owned();
+            return Ok(self.target.to_owned());
         }
-        let mut lines: Vec<&str> = Vec::new();
+        let mut lines: Vec<Line<'a>> = Vec::new();
         let mut next = 0;
         for (_, hunk) in kept {
             lines.extend(&self.new[next..hunk.new.start]);
@@ -82,16 +91,20 @@ impl<'a> Blocks<'a> {
             next = hunk.new.end;
         }
         lines.extend(&self.new[next..]);
+        if let Some(line) = outline::find_misplaced(&lines) {
+            return Err(MisplacedLine(line.trim()));
+        }
+        let mut lines: Vec<&str> = lines.iter().map(Line::text).collect();
         if self.source.ends_with('\n') {
             lines.push("");
         }
-        lines.join(if self.source.contains("\r\n") { "\r\n" } else { "\n" })
+        Ok(lines.join(if self.source.contains("\r\n") { "\r\n" } else { "\n" }))
     }
 }
 
 /// Gives each line whose key stays the same a block of its own. So a database address can be left out although the pool
 /// size on the next line is promoted.
-fn split_by_key(hunk: &Hunk, old: &[&str], new: &[&str], budget: &mut Budget) -> Vec<Hunk> {
+fn split_by_key(hunk: &Hunk, old: &[Line<'_>], new: &[Line<'_>], budget: &mut Budget) -> Vec<Hunk> {
     let old_keys = keys(&old[hunk.old.clone()]);
     let new_keys = keys(&new[hunk.new.clone()]);
     let mut other_keys = lines::hunks(&old_keys, &new_keys, budget).into_iter().peekable();
@@ -103,19 +116,32 @@ fn split_by_key(hunk: &Hunk, old: &[&str], new: &[&str], budget: &mut Budget) ->
             None => part.followed_by(1, 1),
         };
         if old[part.old.clone()] != new[part.new.clone()] {
-            parts.push(part.clone());
+            parts.extend(split_by_depth(&part, old, new));
         }
     }
     parts
 }
 
-/// The start of each line, up to its value.
-fn keys<'a>(lines: &[&'a str]) -> Vec<&'a str> {
-    lines.iter().map(|line| line.split([':', '=', '>']).next().unwrap_or_default()).collect()
+/// Separates the last lines of a section, which only one side has, from a new section on the other side.
+fn split_by_depth(hunk: &Hunk, old: &[Line<'_>], new: &[Line<'_>]) -> Vec<Hunk> {
+    let (removed, added) = (&old[hunk.old.clone()], &new[hunk.new.clone()]);
+    let old_end = hunk.old.start + outline::deeper_prefix(removed, added);
+    let new_end = hunk.new.start + outline::deeper_prefix(added, removed);
+    let mut parts = vec![
+        Hunk { old: hunk.old.start..old_end, new: hunk.new.start..new_end },
+        Hunk { old: old_end..hunk.old.end, new: new_end..hunk.new.end },
+    ];
+    parts.retain(|part| !part.old.is_empty() || !part.new.is_empty());
+    parts
 }
 
-fn digest(removed: &[&str], added: &[&str]) -> String {
-    let text = serde_json::to_string(&[removed, added]).expect("strings are valid JSON");
+fn keys<'a>(lines: &[Line<'a>]) -> Vec<Line<'a>> {
+    lines.iter().map(Line::key).collect()
+}
+
+fn digest(removed: &[Line<'_>], added: &[Line<'_>]) -> String {
+    let sides = [removed, added].map(|lines| lines.iter().map(Line::qualified).collect::<Vec<_>>());
+    let text = serde_json::to_string(&sides).expect("strings are valid JSON");
     config::md5_hex(&text)
 }
 

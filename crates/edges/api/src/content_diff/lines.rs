@@ -35,7 +35,7 @@ pub(super) fn split<'a>(text: &'a str, budget: &mut Budget) -> Option<Vec<&'a st
 }
 
 /// The differences, in order. Once the budget is spent, one hunk covers them all.
-pub(super) fn hunks(old: &[&str], new: &[&str], budget: &mut Budget) -> Vec<Hunk> {
+pub(super) fn hunks<T: Ord>(old: &[T], new: &[T], budget: &mut Budget) -> Vec<Hunk> {
     let start = old.iter().zip(new).take_while(|(a, b)| a == b).count();
     let ends = old[start..].iter().rev().zip(new[start..].iter().rev());
     let end = ends.take_while(|(a, b)| a == b).count();
@@ -49,7 +49,7 @@ pub(super) fn hunks(old: &[&str], new: &[&str], budget: &mut Budget) -> Vec<Hunk
     let [old, new] = [&old[all.old], &new[all.new]].map(|lines| {
         let numbered = lines.iter().map(|line| {
             let next = numbers.len();
-            *numbers.entry(*line).or_insert(next)
+            *numbers.entry(line).or_insert(next)
         });
         numbered.collect::<Vec<usize>>()
     });

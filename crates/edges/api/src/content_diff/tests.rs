@@ -166,7 +166,7 @@ fn changed_anchor_shows_wherever_it_is_used() {
 }
 
 fn blocks<'a>(target: &'a str, source: &'a str) -> (Blocks<'a>, Vec<String>) {
-    let blocks = Blocks::new("app", target, source, &mut Budget::default()).expect("small");
+    let blocks = Blocks::new("app", None, target, source, &mut Budget::default()).expect("small");
     let ids = blocks.describe(&BTreeSet::new()).into_iter().map(|block| block.id).collect();
     (blocks, ids)
 }
@@ -175,7 +175,10 @@ fn blocks<'a>(target: &'a str, source: &'a str) -> (Blocks<'a>, Vec<String>) {
 fn neighboring_keys_are_separate_blocks() {
     let (all, ids) = blocks("pool: 5\nurl: prod", "pool: 9\r\nurl: dev\r\nnew: 1\r\n");
     assert_eq!(ids.len(), 3);
-    assert_eq!(all.merge(&[ids[1].clone()].into()), "pool: 9\r\nurl: prod\r\nnew: 1\r\n");
+    assert_eq!(
+        all.merge(&[ids[1].clone()].into()).expect("flat"),
+        "pool: 9\r\nurl: prod\r\nnew: 1\r\n"
+    );
     assert_eq!(blocks("url: prod", "url: dev").1, ids[1..2]);
 }
 
@@ -184,8 +187,67 @@ fn id_never_names_an_equal_change_in_another_place() {
     let (_, both) = blocks("a:\n on: 0\nb:\n on: 0", "a:\n on: 1\nb:\n on: 1");
     let (_, one) = blocks(" on: 0", " on: 1");
     assert!(both[0] != both[1] && !both.contains(&one[0]));
-    let other = Blocks::new("other", " on: 0", " on: 1", &mut Budget::default()).expect("small");
+    let other =
+        Blocks::new("other", None, " on: 0", " on: 1", &mut Budget::default()).expect("small");
     assert_ne!(other.describe(&BTreeSet::new())[0].id, one[0]);
+}
+
+/// Promotes all blocks but those that remove a line with `prod`.
+fn keep_prod(target: &str, source: &str) -> Option<String> {
+    let (all, _) = blocks(target, source);
+    let mut kept = all.describe(&BTreeSet::new());
+    kept.retain(|it| {
+        target.lines().skip(it.target_line - 1).take(it.removed).any(|line| line.contains("prod"))
+    });
+    all.merge(&kept.into_iter().map(|block| block.id).collect()).ok()
+}
+
+#[test]
+fn kept_line_stays_under_its_key_when_a_similar_section_is_added() {
+    for template in [
+        "NAME:\n  pool: POOL\n  url: URL\n",
+        "NAME:\n- pool=POOL\n- url=URL\n",
+        "- id: NAME\n  pool: POOL\n  url: URL\n",
+        "---\non-profile: NAME\npool: POOL\nurl: URL\n",
+        "# NAME\n[NAME]\npool = POOL\nurl = URL\n\n",
+        "[[db]]\nid = NAME\npool = POOL\nurl = URL\n",
+        "'NAME': {\n  'pool': POOL,\n  'url': URL\n},\n",
+        "{\n  'id': NAME,\n  'pool': POOL,\n  'url': URL\n},\n",
+        "<db id='NAME'>\n  <pool>POOL</pool>\n  <url>URL</url>\n</db>\n",
+    ] {
+        let section = |name, pool, url| {
+            template.replace("NAME", name).replace("POOL", pool).replace("URL", url)
+        };
+        let target = section("orders", "20", "prod");
+        let reports = section("reports", "20", "dev");
+        for (before, after) in [("", &*reports), (&*reports, "")] {
+            let content = |url| format!("{before}{}{after}", section("orders", "5", url));
+            assert_eq!(keep_prod(&target, &content("dev")), Some(content("prod")));
+        }
+    }
+}
+
+#[test]
+fn key_that_only_the_target_has_stays_in_its_section() {
+    let target = "redis:\n  host: a\n  password: prod\n";
+    let added = "rabbitmq:\n  host: b\n  password: guest\n";
+    assert_eq!(
+        keep_prod(target, &format!("redis:\n  host: a\n{added}")),
+        Some(format!("{target}{added}"))
+    );
+}
+
+#[test]
+fn choice_that_moves_a_line_under_another_key_is_refused() {
+    assert_eq!(
+        keep_prod("a:\n    b: 1\n\n    url: prod\n", "a:\n  b:\n    c: 1\n\n  url: dev\n"),
+        None
+    );
+}
+
+#[test]
+fn id_depends_on_the_enclosing_keys() {
+    assert_ne!(blocks("a:\n on: 0", "a:\n on: 1").1, blocks("b:\n on: 0", "b:\n on: 1").1);
 }
 
 #[test]
@@ -194,7 +256,7 @@ fn last_block_takes_the_changes_beyond_the_limit() {
     let [target, source] = ["a", "b"].map(text);
     let (all, ids) = blocks(&target, &source);
     assert_eq!(ids.len(), 500);
-    assert_eq!(all.merge(&[ids[499].clone()].into()).matches('a').count(), 101);
+    assert_eq!(all.merge(&[ids[499].clone()].into()).expect("flat").matches('a').count(), 101);
 }
 
 proptest! {

@@ -15,7 +15,7 @@ use crate::{
 };
 use access::Action;
 use api_types::{ChangeRequestSummary, List, RequestedRollout, ReviewComment, RolloutGuard};
-use base::{Consistency, Demand};
+use base::Consistency;
 use config::{
     ChangeRequest, ConfigKey, GuardedService, RequestedChange, ReviewRefusal, RolloutPlan, Verdict,
 };
@@ -78,7 +78,7 @@ fn parse_decision(request: &HttpRequest, verdict: Verdict) -> Result<Plan, Probl
         decide(Decide { id, verdict, comment, author: cx.author() })
     });
     // A node that lags behind would report a new request as unknown.
-    Ok(plan.with_consistency(Demand::AtLeast(Consistency::Linearizable)))
+    Ok(plan.with_consistency(review::CONSISTENCY))
 }
 
 fn decide(decision: Decide) -> Next {

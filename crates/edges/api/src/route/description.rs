@@ -138,7 +138,10 @@ impl Route {
     /// Parses a request for this route.
     pub(crate) fn plan(&self, request: &mut HttpRequest) -> Result<Plan, Problem> {
         let plan = (self.parse)(request)?;
-        Ok(Plan { review: self.review.take(&mut request.params)?, ..plan })
+        Ok(match self.review.take(&mut request.params)? {
+            None => plan,
+            review => Plan { review, ..plan }.with_consistency(crate::review::CONSISTENCY),
+        })
     }
 
     /// Marks a write of configs that can become a change request. Its operation must send all changes in one request.

@@ -117,6 +117,9 @@ impl Config {
             if request.is_outdated(change, entry, grays) {
                 return Err(ReviewRefusal::Outdated(change.key.clone()));
             }
+            if self.running_rollout(&change.key).is_some() {
+                return Err(ReviewRefusal::RolloutRunning(change.key.clone()));
+            }
         }
         Ok(())
     }

@@ -42,6 +42,8 @@ pub enum ReviewRefusal {
     Closed(u64),
     #[error("{0} has changed since the request was submitted")]
     Outdated(ConfigKey),
+    #[error("a rollout of {0} is running, and the approval would end it")]
+    RolloutRunning(ConfigKey),
     #[error("the old or the new versions in the request exceed {bytes_max} bytes")]
     TooLarge { bytes_max: u64 },
     #[error(

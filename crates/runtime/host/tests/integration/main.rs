@@ -6,3 +6,4 @@ mod review;
 mod routes;
 mod scaling;
 mod server;
+mod work_lanes;

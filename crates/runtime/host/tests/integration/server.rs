@@ -245,6 +245,21 @@ impl Server {
         }
     }
 
+    /// The newest protocol version that the log has used.
+    pub fn protocol(&self) -> u16 {
+        self.host.views.cluster().expect("the node is ready").protocol
+    }
+
+    /// Takes a job, as a worker thread of this lane does.
+    pub fn take_work(&self, lane: host::WorkLane) -> host::Work {
+        self.host.work.take_from(lane).expect("a job waits")
+    }
+
+    pub fn finish_work(&mut self, work: host::Work) {
+        self.host.work_done(self.now, work.run());
+        self.settle();
+    }
+
     /// The limits at which the server has rejected something.
     pub fn limits_hit(&self) -> Vec<Limit> {
         let rejections = self.host.counters.rejections();

@@ -5,10 +5,10 @@
 
 use super::{
     compare::Namespaces,
-    validation::{Draft, is_encrypted},
+    validation::{Draft, content_type, is_encrypted},
 };
 use crate::{
-    content_diff::{Blocks, Budget},
+    content_diff::{Blocks, Budget, MisplacedLine},
     names,
     op::{config_refusal, config_resource, no_config},
     operation::{HttpRequest, Plan, Step, json},
@@ -20,6 +20,7 @@ use base::{Consistency, Demand};
 use config::{CHANGES_MAX, ConfigKey, DetailsPatch, Entry, Refusal};
 use edge::{Compute, Right, Views};
 use std::{collections::BTreeSet, sync::Arc};
+use syntax::Format;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let Promotion { from, to, configs, skip } = request.json()?;
@@ -104,7 +105,9 @@ impl Transfer<'_> {
     ) -> Result<(PromotedConfig, Option<PlannedChange>), Problem> {
         let Self { key, source, target } = self;
         let before = target.as_ref().map_or("", |entry| &entry.content);
-        let blocks = Blocks::new(&key.to_string(), before, &source.content, budget)
+        let format =
+            Format::of_type(&content_type(key, None, Some(target.as_ref().unwrap_or(source))));
+        let blocks = Blocks::new(&key.to_string(), format, before, &source.content, budget)
             .ok_or_else(|| too_large(key))?;
         let encrypted = target
             .iter()
@@ -113,7 +116,8 @@ impl Transfer<'_> {
         let (content, blocks) = if encrypted {
             (Arc::clone(&source.content), Vec::new())
         } else {
-            (blocks.merge(skip).into(), blocks.describe(skip))
+            let merged = blocks.merge(skip).map_err(|MisplacedLine(line)| misplaced(key, line))?;
+            (merged.into(), blocks.describe(skip))
         };
         let is_changed = *content != *before;
         let details = self.details();
@@ -158,6 +162,14 @@ impl Transfer<'_> {
             ..PlannedChange::default()
         }
     }
+}
+
+fn misplaced(key: &ConfigKey, line: &str) -> Problem {
+    Problem::invalid(
+        format!("these blocks of {key} cannot be left out"),
+        format!("the line `{line:.80}` would move under another key"),
+        "leave out the neighboring blocks too, or give both configs the same indentation",
+    )
 }
 
 fn too_large(key: &ConfigKey) -> Problem {

@@ -7,6 +7,7 @@ use crate::{
     op::{accounts::account_change, no_namespace},
     operation::{Context, HttpRequest, Next, Plan, Step, written},
     problem::Problem,
+    review,
 };
 use access::{Action, Change, Outcome, Protection, Resource};
 use base::{Consistency, Demand};
@@ -20,8 +21,12 @@ pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let reason = request.params.take("reason").map(Arc::from);
     let right = Right::To(Action::Write, Resource::Namespaces);
     // The views tell whether the namespace has content, so they must be current.
-    Ok(Plan::new(right, move |cx| remove(cx, id, force, reason))
-        .with_consistency(Demand::Prefer(Consistency::Linearizable)))
+    let consistency = if reason.is_some() {
+        review::CONSISTENCY
+    } else {
+        Demand::Prefer(Consistency::Linearizable)
+    };
+    Ok(Plan::new(right, move |cx| remove(cx, id, force, reason)).with_consistency(consistency))
 }
 
 fn remove(cx: &Context<'_>, id: Arc<str>, force: bool, reason: Option<Arc<str>>) -> Next {

@@ -23,7 +23,8 @@ pub(crate) fn unprotect(request: &mut HttpRequest) -> Result<Plan, Problem> {
 
 fn plan(request: &HttpRequest, protection: Protection) -> Result<Plan, Problem> {
     let id = names::namespace(request.segment(0))?;
-    Ok(Plan::new(Right::To(Action::Write, Resource::Namespaces), |cx| set(cx, id, protection)))
+    Ok(Plan::new(Right::To(Action::Write, Resource::Namespaces), |cx| set(cx, id, protection))
+        .with_consistency(review::CONSISTENCY))
 }
 
 pub(super) fn set(cx: &Context<'_>, id: Arc<str>, protection: Protection) -> Next {

@@ -82,6 +82,33 @@ fn approval_starts_the_rollout_and_stopping_it_needs_no_review() {
 }
 
 #[test]
+fn approval_does_not_end_a_rollout_that_is_older_than_the_request() {
+    let mut team = Team::new();
+    let rollout = json!({"content": "trial", "steps": [50, 100], "interval_ms": 60_000});
+    team.ok(ADMIN, &format!("POST /v1/configs/app/rollout?bypass=why {rollout}"));
+    team.ok("ann", SUBMIT);
+    team.fails("bob", APPROVE, "the approval would end it");
+    team.ok("bob", "DELETE /v1/configs/app/rollout");
+    team.ok("bob", APPROVE);
+}
+
+#[test]
+fn approved_deletion_keeps_gray_versions_like_any_other() {
+    let mut team = Team::new();
+    let gray = json!({"content": "trial", "ips": ["10.0.0.1"]});
+    for data_id in ["app", "db"] {
+        team.ok(ADMIN, &format!("PUT /v1/configs/{data_id}/gray/beta?bypass=why {gray}"));
+    }
+    team.ok("ann", SUBMIT);
+    team.ok("bob", APPROVE);
+    team.ok(ADMIN, "DELETE /v1/configs/app?bypass=why");
+    for data_id in ["app", "db"] {
+        let request = format!("DELETE /v1/configs/{data_id}/gray/beta?bypass=why");
+        assert_eq!(team.ok(ADMIN, &request)["changed"], true);
+    }
+}
+
+#[test]
 fn import_becomes_one_request_or_none() {
     let mut team = Team::new();
     let mut import = |policy: &str, count: usize| {

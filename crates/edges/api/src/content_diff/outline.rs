@@ -106,8 +106,12 @@ impl<'a> Paths<'a> {
         texts: &[&'a str],
         repeated: &BTreeSet<&str>,
     ) -> Vec<Line<'a>> {
-        let line =
-            |&text| Line { parent: Path::default(), opens: None, depth: depth(format, text), text };
+        let mut previous = None;
+        let line = |&text| {
+            let depth = depth(format, text, previous);
+            previous = depth.or(previous);
+            Line { parent: Path::default(), opens: None, depth, text }
+        };
         let mut lines: Vec<Line<'a>> = texts.iter().map(line).collect();
         for document in lines.chunk_by_mut(|_, next| next.depth != Some(Depth::Document)) {
             if document.iter().any(|line| line.depth.is_some()) {
@@ -162,7 +166,7 @@ impl<'a> Paths<'a> {
     }
 }
 
-fn depth(format: Option<Format>, text: &str) -> Option<Depth> {
+fn depth(format: Option<Format>, text: &str, previous: Option<Depth>) -> Option<Depth> {
     let label = label(text);
     let column = text.len() - text.trim_start().len();
     let is_separator = match format {
@@ -181,7 +185,9 @@ fn depth(format: Option<Format>, text: &str) -> Option<Depth> {
     }
     let closes =
         (label.starts_with([']', '}']) && !label.ends_with(['[', '{'])) || label.starts_with("</");
-    Some(Depth::Indented { column, hangs: closes || label == "-" || label.starts_with("- ") })
+    // Without indentation, the line above a closing bracket is not its heading.
+    let ends_heading = closes && previous > Some(Depth::Indented { column, hangs: true });
+    Some(Depth::Indented { column, hangs: ends_heading || label == "-" || label.starts_with("- ") })
 }
 
 /// A line without its indentation, and without a comment or comma at its end.

@@ -33,12 +33,17 @@
     service: () => import('./pages/Service.svelte'),
     configs: () => import('./pages/Configs.svelte'),
     config: () => import('./pages/Config.svelte'),
+    compare: () => import('./pages/Compare.svelte'),
+    search: () => import('./pages/Search.svelte'),
+    deleted: () => import('./pages/DeletedConfigs.svelte'),
     locks: () => import('./pages/Locks.svelte'),
     cache: () => import('./pages/Cache.svelte'),
     explain: () => import('./pages/Explain.svelte'),
     cluster: () => import('./pages/Cluster.svelte'),
     access: () => import('./pages/Access.svelte'),
     audit: () => import('./pages/Audit.svelte'),
+    reviews: () => import('./pages/Reviews.svelte'),
+    review: () => import('./pages/Review.svelte'),
     past_service: () => import('./pages/PastService.svelte'),
   }
 

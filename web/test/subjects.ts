@@ -15,12 +15,17 @@ export async function createSubjects(cluster: Cluster, name: string) {
   await cluster.call('PUT', `v1/configs/${name}/gray/tag_${name.slice(0, 16)}?${scope}`, { content: `${name}: 3\n` })
   const guard = { service: `${name}@@persistent`, max_unhealthy: 10 }
   await cluster.call('POST', `v1/configs/${name}/rollout?${scope}`, { content: `${name}: 4\n`, steps: [50, 100], interval_ms: 3_600_000, guard })
+  await cluster.call('PUT', `v1/configs/${name}.old?${scope}`, name)
+  await cluster.call('DELETE', `v1/configs/${name}.old?${scope}`)
   await cluster.call('PUT', `v1/locks/${name}`, { owner: name, ttl_ms: 600_000 })
   await cluster.call('PUT', `v1/cache/keys/${name}`, { value: name, ttl_ms: 600_000 })
   await cluster.call('PUT', `v1/users/${name}`, { password: PASSWORD })
   await cluster.call('PUT', `v1/roles/${name}/users/${name}`)
   await cluster.call('PUT', `v1/roles/${name}/permissions?resource=${name}:*:*&action=r`)
   await cluster.call('POST', 'v1/tokens', { name: 'nightly-deploy', role: name, ttl_s: 86_400 })
+  await cluster.call('PUT', `v1/namespaces/${name}/protection`)
+  await cluster.call('PUT', `v1/configs/${name}?${scope}&description=${name}-2&request=${name}`, `${name}: 5\n`)
+  await cluster.call('DELETE', `v1/namespaces/${name}/protection?reason=${name}`)
   await cluster.runApplication(1, { namespace: name, group: name, name, address: '10.0.0.1:80' })
 }
 
@@ -52,6 +57,10 @@ export function places(name: string): Place[] {
     [to('configs'), 'New config'],
     [to('configs'), 'Import'],
     ['/configs'],
+    [to('search', `&text=${encodeURIComponent(name.slice(0, 16))}`)],
+    [to('search', '&text=10.0.0&kind=instance')],
+    [to('compare', '&to=public')],
+    [to('compare', '&to=public'), 'Select this page', 'Preview promotion'],
     [config],
     [config, 'History'],
     [config, 'Gray release'],
@@ -60,6 +69,10 @@ export function places(name: string): Place[] {
     [config, 'Clone'],
     [config, 'Delete'],
     [to(`config/${subject}/absent`)],
+    [to('reviews')],
+    [to('reviews'), 'Closed'],
+    [to('review/1')],
+    [to('review/1'), 'Withdraw'],
     [to('explain')],
     [to(`explain/instance/${subject}/${subject}/10.0.0.1:80`)],
     [to(`explain/instance/${subject}/${subject}/10.0.0.9:80`)],
@@ -71,11 +84,15 @@ export function places(name: string): Place[] {
     [to('locks'), name],
     [to('cache')],
     [to('cache'), name],
+    [to('cache'), name, 'Change expiry'],
+    [to('cache'), 'Hot keys'],
     [to('cache', '&pattern=absent')],
+    [to('deleted')],
     [to('audit')],
     [to('access')],
     [to('access'), name],
     [to('access'), name, 'Give a role'],
+    [to('access', `&role=${subject}`), 'Remove'],
     [to('access'), 'nightly-deploy'],
     [to('access'), 'nightly-deploy', 'Revoke'],
     [to('access'), 'New token'],

@@ -89,7 +89,13 @@ export interface components {
             type: string;
             value?: string;
         };
+        CacheKeyDetails: {
+            bytes: number;
+            ttl_ms?: number;
+            type: string;
+        };
         CacheKeys: {
+            details: components["schemas"]["CacheKeyDetails"][];
             keys: string[];
             missing?: string[];
             next?: number;
@@ -215,6 +221,48 @@ export interface components {
             more_keys: number;
             namespace: string;
         };
+        ChangeRequest: {
+            author: string;
+            changes: components["schemas"]["RequestedChange"][];
+            configs: string[];
+            created_at: string;
+            decision?: components["schemas"]["ReviewDecision"];
+            id: number;
+            may_review: boolean;
+            may_withdraw: boolean;
+            namespace: string;
+            note: string;
+            outdated: boolean;
+            rollout?: components["schemas"]["RequestedRollout"];
+            state: components["schemas"]["ChangeRequestState"];
+            token?: string;
+        };
+        ChangeRequestState: "pending" | "approved" | "rejected" | "withdrawn" | "purged";
+        ChangeRequestSummary: {
+            author: string;
+            configs: string[];
+            created_at: string;
+            decision?: components["schemas"]["ReviewDecision"];
+            id: number;
+            namespace: string;
+            note: string;
+            outdated: boolean;
+            state: components["schemas"]["ChangeRequestState"];
+            token?: string;
+        };
+        ChangeRequestSummaryList: {
+            count: number;
+            items: components["schemas"]["ChangeRequestSummary"][];
+            offset: number;
+        };
+        ChangedBlock: {
+            added: number;
+            id: string;
+            removed: number;
+            skipped: boolean;
+            source_line: number;
+            target_line: number;
+        };
         CheckLine: {
             detail: string;
             name: string;
@@ -278,9 +326,18 @@ export interface components {
             md5: string;
             modified_at: string;
             modified_by: string;
+            note?: string;
             operation: "insert" | "update" | "delete";
             revision: number;
             rollout?: components["schemas"]["RolloutChange"];
+        };
+        ConfigDifference: {
+            compared_by: components["schemas"]["ComparedBy"];
+            data_id: string;
+            exists_in: components["schemas"]["ExistsIn"];
+            group: string;
+            keys: components["schemas"]["KeyChange"][];
+            more_keys: number;
         };
         ConfigHistory: {
             before?: number;
@@ -298,6 +355,30 @@ export interface components {
         ConfigListeners: {
             items: components["schemas"]["ConfigListener"][];
             silent: string[];
+        };
+        ConfigMatch: {
+            app: string;
+            behind?: number;
+            bytes: number;
+            data_id: string;
+            description: string;
+            encrypted_data_key?: string;
+            group: string;
+            lines: components["schemas"]["MatchedLine"][];
+            listeners?: number;
+            md5: string;
+            modified_at: string;
+            modified_by: string;
+            more_lines: boolean;
+            namespace: string;
+            revision: number;
+            tags: string;
+            type: string;
+        };
+        ConfigMatchList: {
+            count: number;
+            items: components["schemas"]["ConfigMatch"][];
+            offset: number;
         };
         ConfigName: {
             data_id: string;
@@ -363,6 +444,18 @@ export interface components {
         };
         DeadNode: {
             node: string;
+        };
+        DeletedConfig: {
+            data_id: string;
+            deleted_at: string;
+            group: string;
+            namespace: string;
+            revision: number;
+        };
+        DeletedConfigList: {
+            count: number;
+            items: components["schemas"]["DeletedConfig"][];
+            offset: number;
         };
         DeviceLogin: {
             device_code: string;
@@ -437,6 +530,7 @@ export interface components {
             id: string;
             node: string;
         };
+        ExistsIn: "source" | "target" | "both";
         Explanation: {
             also: components["schemas"]["Finding"][];
             cause: components["schemas"]["Finding"];
@@ -533,6 +627,36 @@ export interface components {
             };
             port: number;
             weight: number;
+        };
+        InstanceMatch: {
+            cluster: string;
+            enabled: boolean;
+            ephemeral: boolean;
+            group: string;
+            healthy: boolean;
+            ip: string;
+            matched_keys: string[];
+            metadata: {
+                [key: string]: string;
+            };
+            namespace: string;
+            port: number;
+            service: string;
+            weight: number;
+        };
+        InstanceMatchList: {
+            count: number;
+            items: components["schemas"]["InstanceMatch"][];
+            offset: number;
+        };
+        InvalidSyntax: {
+            column: number;
+            data_id: string;
+            format: string;
+            group: string;
+            line: number;
+            namespace: string;
+            reason: string;
         };
         JoinToken: {
             expires_at: string;
@@ -701,6 +825,12 @@ export interface components {
         LostEvents: {
             since: string;
         };
+        MatchedLine: {
+            clipped: boolean;
+            line: number;
+            parents: string[];
+            text: string;
+        };
         Me: {
             admin: boolean;
             locks: components["schemas"]["AccessLevel"];
@@ -843,12 +973,20 @@ export interface components {
             id: string;
             implicit?: boolean;
             name: string;
+            protected?: boolean;
         };
         NamespaceAccess: {
             configs: components["schemas"]["AccessLevel"];
             id: string;
             name: string;
             services: components["schemas"]["AccessLevel"];
+        };
+        NamespaceComparison: {
+            count: number;
+            equal: number;
+            forbidden: number;
+            items: components["schemas"]["ConfigDifference"][];
+            offset: number;
         };
         NamespaceList: {
             count: number;
@@ -926,6 +1064,19 @@ export interface components {
             nodes: components["schemas"]["Perspective"][];
             silent: string[];
         };
+        PlannedChange: {
+            app?: string;
+            cas_md5?: string;
+            content?: string;
+            data_id: string;
+            description?: string;
+            encrypted_data_key?: string;
+            group?: string;
+            namespace?: string;
+            remove?: boolean;
+            tags?: string;
+            type?: string;
+        };
         PlannedMove: {
             clients: number;
             from: string;
@@ -936,13 +1087,27 @@ export interface components {
             next: string;
             oldest?: string;
             status: number;
+            syntax?: components["schemas"]["InvalidSyntax"];
             title: string;
             type: string;
             what: string;
             where: string;
             why: string;
         };
+        PromotedConfig: {
+            blocks: components["schemas"]["ChangedBlock"][];
+            data_id: string;
+            encrypted: boolean;
+            group: string;
+            source: string;
+            syntax?: components["schemas"]["InvalidSyntax"];
+            target?: string;
+        };
         PromotionCause: "first" | "failover" | "handover" | "loss";
+        PromotionPlan: {
+            changes: components["schemas"]["PlannedChange"][];
+            configs: components["schemas"]["PromotedConfig"][];
+        };
         ProvidedInstance: {
             application?: string;
             cluster: string;
@@ -1006,6 +1171,32 @@ export interface components {
         };
         Repair: {
             node: string;
+        };
+        RequestedChange: {
+            after?: components["schemas"]["RequestedVersion"];
+            base_revision?: number;
+            before?: components["schemas"]["RequestedVersion"];
+            data_id: string;
+            group: string;
+            outdated: boolean;
+        };
+        RequestedRollout: {
+            guard?: components["schemas"]["RolloutGuard"];
+            interval_ms: number;
+            steps: number[];
+        };
+        RequestedVersion: {
+            attributes: {
+                [key: string]: string;
+            };
+            content: string;
+            md5: string;
+        };
+        ReviewDecision: {
+            at: string;
+            comment: string;
+            revision: number;
+            user: string;
         };
         RevocationResult: {
             changed: boolean;
@@ -1373,6 +1564,17 @@ export interface components {
             items: components["schemas"]["Warning"][];
             silent: string[];
         };
+        Webhook: {
+            active: boolean;
+            dropped: number;
+            failure?: string;
+            name: string;
+            pending: number;
+        };
+        Webhooks: {
+            items: components["schemas"]["Webhook"][];
+            silent: string[];
+        };
         WriteResult: {
             changed: boolean;
             revision?: number;
@@ -1399,6 +1601,7 @@ export type CacheBatchResult = components['schemas']['CacheBatchResult'];
 export type CacheElement = components['schemas']['CacheElement'];
 export type CacheExport = components['schemas']['CacheExport'];
 export type CacheKey = components['schemas']['CacheKey'];
+export type CacheKeyDetails = components['schemas']['CacheKeyDetails'];
 export type CacheKeys = components['schemas']['CacheKeys'];
 export type CacheOwner = components['schemas']['CacheOwner'];
 export type CacheOwners = components['schemas']['CacheOwners'];
@@ -1414,15 +1617,23 @@ export type CacheSwitches = components['schemas']['CacheSwitches'];
 export type CallerCause = components['schemas']['CallerCause'];
 export type Cause = components['schemas']['Cause'];
 export type ChangeEffect = components['schemas']['ChangeEffect'];
+export type ChangeRequest = components['schemas']['ChangeRequest'];
+export type ChangeRequestState = components['schemas']['ChangeRequestState'];
+export type ChangeRequestSummary = components['schemas']['ChangeRequestSummary'];
+export type ChangeRequestSummaryList = components['schemas']['ChangeRequestSummaryList'];
+export type ChangedBlock = components['schemas']['ChangedBlock'];
 export type CheckLine = components['schemas']['CheckLine'];
 export type Cluster = components['schemas']['Cluster'];
 export type ComparedBy = components['schemas']['ComparedBy'];
 export type Config = components['schemas']['Config'];
 export type ConfigCause = components['schemas']['ConfigCause'];
 export type ConfigChange = components['schemas']['ConfigChange'];
+export type ConfigDifference = components['schemas']['ConfigDifference'];
 export type ConfigHistory = components['schemas']['ConfigHistory'];
 export type ConfigListener = components['schemas']['ConfigListener'];
 export type ConfigListeners = components['schemas']['ConfigListeners'];
+export type ConfigMatch = components['schemas']['ConfigMatch'];
+export type ConfigMatchList = components['schemas']['ConfigMatchList'];
 export type ConfigName = components['schemas']['ConfigName'];
 export type ConfigPlan = components['schemas']['ConfigPlan'];
 export type ConfigRetention = components['schemas']['ConfigRetention'];
@@ -1432,6 +1643,8 @@ export type Connection = components['schemas']['Connection'];
 export type Connections = components['schemas']['Connections'];
 export type Counts = components['schemas']['Counts'];
 export type DeadNode = components['schemas']['DeadNode'];
+export type DeletedConfig = components['schemas']['DeletedConfig'];
+export type DeletedConfigList = components['schemas']['DeletedConfigList'];
 export type DeviceLogin = components['schemas']['DeviceLogin'];
 export type DeviceResult = components['schemas']['DeviceResult'];
 export type Disk = components['schemas']['Disk'];
@@ -1442,6 +1655,7 @@ export type DrainingSubscriber = components['schemas']['DrainingSubscriber'];
 export type Event = components['schemas']['Event'];
 export type EventGap = components['schemas']['EventGap'];
 export type EventId = components['schemas']['EventId'];
+export type ExistsIn = components['schemas']['ExistsIn'];
 export type Explanation = components['schemas']['Explanation'];
 export type Finding = components['schemas']['Finding'];
 export type Grant = components['schemas']['Grant'];
@@ -1455,6 +1669,9 @@ export type HotKey = components['schemas']['HotKey'];
 export type HotKeys = components['schemas']['HotKeys'];
 export type ImportResult = components['schemas']['ImportResult'];
 export type Instance = components['schemas']['Instance'];
+export type InstanceMatch = components['schemas']['InstanceMatch'];
+export type InstanceMatchList = components['schemas']['InstanceMatchList'];
+export type InvalidSyntax = components['schemas']['InvalidSyntax'];
 export type JoinToken = components['schemas']['JoinToken'];
 export type KeyAmount = components['schemas']['KeyAmount'];
 export type KeyChange = components['schemas']['KeyChange'];
@@ -1467,12 +1684,14 @@ export type Lock = components['schemas']['Lock'];
 export type LockCause = components['schemas']['LockCause'];
 export type LockList = components['schemas']['LockList'];
 export type LostEvents = components['schemas']['LostEvents'];
+export type MatchedLine = components['schemas']['MatchedLine'];
 export type Me = components['schemas']['Me'];
 export type Member = components['schemas']['Member'];
 export type MissingCause = components['schemas']['MissingCause'];
 export type MovingKeys = components['schemas']['MovingKeys'];
 export type Namespace = components['schemas']['Namespace'];
 export type NamespaceAccess = components['schemas']['NamespaceAccess'];
+export type NamespaceComparison = components['schemas']['NamespaceComparison'];
 export type NamespaceList = components['schemas']['NamespaceList'];
 export type NewApiToken = components['schemas']['NewApiToken'];
 export type NewJoinToken = components['schemas']['NewJoinToken'];
@@ -1488,9 +1707,12 @@ export type PairAgreement = components['schemas']['PairAgreement'];
 export type Permission = components['schemas']['Permission'];
 export type Perspective = components['schemas']['Perspective'];
 export type Perspectives = components['schemas']['Perspectives'];
+export type PlannedChange = components['schemas']['PlannedChange'];
 export type PlannedMove = components['schemas']['PlannedMove'];
 export type Problem = components['schemas']['Problem'];
+export type PromotedConfig = components['schemas']['PromotedConfig'];
 export type PromotionCause = components['schemas']['PromotionCause'];
+export type PromotionPlan = components['schemas']['PromotionPlan'];
 export type ProvidedInstance = components['schemas']['ProvidedInstance'];
 export type ProvidedInstances = components['schemas']['ProvidedInstances'];
 export type PurgeResult = components['schemas']['PurgeResult'];
@@ -1502,6 +1724,10 @@ export type RegistrationResult = components['schemas']['RegistrationResult'];
 export type Registrations = components['schemas']['Registrations'];
 export type Reload = components['schemas']['Reload'];
 export type Repair = components['schemas']['Repair'];
+export type RequestedChange = components['schemas']['RequestedChange'];
+export type RequestedRollout = components['schemas']['RequestedRollout'];
+export type RequestedVersion = components['schemas']['RequestedVersion'];
+export type ReviewDecision = components['schemas']['ReviewDecision'];
 export type RevocationResult = components['schemas']['RevocationResult'];
 export type Role = components['schemas']['Role'];
 export type RoleList = components['schemas']['RoleList'];
@@ -1546,6 +1772,8 @@ export type UserList = components['schemas']['UserList'];
 export type Verification = components['schemas']['Verification'];
 export type Warning = components['schemas']['Warning'];
 export type Warnings = components['schemas']['Warnings'];
+export type Webhook = components['schemas']['Webhook'];
+export type Webhooks = components['schemas']['Webhooks'];
 export type WriteResult = components['schemas']['WriteResult'];
 export type $defs = Record<string, never>;
 export type operations = Record<string, never>;

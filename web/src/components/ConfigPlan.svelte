@@ -4,7 +4,13 @@
   import { Loader } from '../api/load.svelte'
   import type { ConfigPlan, Problem } from '../api/types'
   import type { DraftState } from '../lib/draft.svelte'
+  import { needsReview } from '../lib/review'
+  import { t as reviewText } from '../lib/review_text'
+  import { maskValue } from '../lib/secrets'
   import { t } from '../lib/text'
+  import InNamespace from './InNamespace.svelte'
+  import MaskedText from './MaskedText.svelte'
+  import NoteField from './NoteField.svelte'
   import ProblemView from './ProblemView.svelte'
   import Say from './Say.svelte'
 
@@ -14,13 +20,14 @@
   interface Props {
     config: { namespace: string; group: string; data_id: string; type: string }
     draft: DraftState
+    note: string
     problem?: Problem
     publish: () => void
     publishGray: () => void
     discard: () => void
     compare: () => void
   }
-  let { config, draft, problem, publish, publishGray, discard, compare }: Props = $props()
+  let { config, draft, note = $bindable(), problem, publish, publishGray, discard, compare }: Props = $props()
 
   const plan = new Loader(async (signal) => {
     const body = [{ ...config, content: draft.text }]
@@ -31,13 +38,15 @@
   const change = $derived(plan.data?.changes[0])
   const shown = $derived(problem ?? plan.problem ?? plan.data?.refusal)
   const gray = $derived(change?.gray.reduce((sum, { listeners }) => sum + listeners, 0) ?? 0)
+  const isReviewed = $derived(needsReview(config.namespace))
 </script>
 
 <h2>{t('plan.title')}</h2>
+<InNamespace id={config.namespace} />
 {#if change}
   <ul>
     {#each change.keys.slice(0, KEYS_MAX) as { key, before, after }}
-      <li><code>{change.compared_by === 'lines' ? t('plan.line', { n: key }) : key}</code><p>{#if before !== undefined}<del>{before}</del>{/if} {#if after !== undefined}<ins>{after}</ins>{/if}</p></li>
+      <li><code>{change.compared_by === 'lines' ? t('plan.line', { n: key }) : key}</code><p>{#if before !== undefined}<del><MaskedText {...maskValue(key, before)} /></del>{/if} {#if after !== undefined}<ins><MaskedText {...maskValue(key, after)} /></ins>{/if}</p></li>
     {/each}
   </ul>
   {#if change.keys.length + change.more_keys > KEYS_MAX}<p class="quiet">{t('plan.more_keys', { n: change.keys.length + change.more_keys - KEYS_MAX })}</p>{/if}
@@ -47,9 +56,10 @@
   {#if plan.data!.silent.length > 0}<p class="warn"><Say text="subscribers.silent" values={{ nodes: { nodes: plan.data!.silent } }} /></p>{/if}
 {/if}
 {#if shown}<ProblemView problem={shown} />{/if}
+{#if !isReviewed}<NoteField bind:value={note} />{/if}
 <div class="acts">
-  <button class="button strong" onclick={publish}>{t('plan.publish')}</button>
-  {#if draft.base.md5}<button class="button" onclick={publishGray}>{t('plan.some')}</button>{/if}
+  <button class="button strong" onclick={publish}>{isReviewed ? reviewText('review.request') : t('plan.publish')}</button>
+  {#if draft.base.md5}<button class="button" onclick={publishGray}>{isReviewed ? reviewText('review.rollout_request') : t('plan.some')}</button>{/if}
   <button class="button" onclick={compare}>{t('plan.compare')}</button>
   <button class="button" onclick={discard}>{t('plan.discard')}</button>
 </div>

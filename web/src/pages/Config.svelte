@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { get, path, problemOf, send } from '../api/client'
+  import { get, path, problemOf } from '../api/client'
   import { Loader } from '../api/load.svelte'
   import { session } from '../api/session.svelte'
   import type { Config, ConfigListeners, Problem, Rollout } from '../api/types'
@@ -18,6 +18,7 @@
   import Page from '../components/Page.svelte'
   import ProblemView from '../components/ProblemView.svelte'
   import PublishGray from '../components/PublishGray.svelte'
+  import RequestRollout from '../components/RequestRollout.svelte'
   import RolloutStatus from '../components/RolloutStatus.svelte'
   import Skeleton from '../components/Skeleton.svelte'
   import Tabs from '../components/Tabs.svelte'
@@ -27,6 +28,8 @@
   import { rights } from '../lib/me.svelte'
   import { notify } from '../lib/notice.svelte'
   import { configCommand, publishCommand } from '../lib/page_commands'
+  import { needsReview, sendChange } from '../lib/review'
+  import { t as reviewText } from '../lib/review_text'
   import { isNews } from '../lib/rollout'
   import { link, router } from '../lib/router.svelte'
   import { t } from '../lib/text'
@@ -43,9 +46,10 @@
   let config = $state.raw<Config | null>()
   let readProblem = $state.raw<Problem>()
   let problem = $state.raw<Problem>()
-  let tab = $state<'text' | 'changes' | 'history' | 'gray' | 'listeners'>('text')
-  let dialog = $state<'clone' | 'delete' | 'details' | 'gray' | 'invalid'>()
+  let tab = $state<'text' | 'changes' | 'history' | 'gray' | 'listeners'>(router.route.query.get('tab') === 'history' ? 'history' : 'text')
+  let dialog = $state<'clone' | 'delete' | 'details' | 'gray'>()
   const draft = new Draft(session.user, namespace, group, dataId)
+  let note = $state('')
 
   const mayChange = $derived(rights.mayChangeConfig(group, dataId))
   /** A draft is hidden while its user may not publish it. */
@@ -77,9 +81,15 @@
   function edit(text: string) {
     // The editor also reports new versions of a read-only text.
     if (!mayChange) return
+    if (problem?.syntax) problem = undefined
     const base = draft.current?.base ?? current
     draft.set(text === base.content && base.md5 !== '' ? undefined : { text, base, restored: draft.current?.restored })
     if (!draft.current && tab === 'changes') tab = 'text'
+  }
+
+  function discard() {
+    draft.set(undefined)
+    note = ''
   }
 
   function restore(text: string, key = '') {
@@ -94,11 +104,13 @@
     const encrypted_data_key = restored?.text === text ? restored.key : undefined
     problem = undefined
     try {
-      if (base.md5) await send('PUT', route, { query: { ...query, encrypted_data_key }, body: text, headers: { 'if-match': `"${base.md5}"` } })
-      else await send('POST', 'v1/configs', { body: [{ ...query, data_id: dataId, content: text, type, encrypted_data_key, cas_md5: '' }] })
+      const written = base.md5
+        ? await sendChange(namespace, 'PUT', route, { query: { ...query, encrypted_data_key, note: note || undefined }, body: text, headers: { 'if-match': `"${base.md5}"` }, requested: discard })
+        : await sendChange(namespace, 'POST', 'v1/configs', { query: { note: note || undefined }, body: [{ ...query, data_id: dataId, content: text, type, encrypted_data_key, cas_md5: '' }], requested: discard })
+      if (!written) return
       // The stream delivers the new version later. Until then, the next draft would have the wrong base.
       config = await get<Config>(route, query)
-      draft.set(undefined)
+      discard()
       tab = 'text'
       notify(t('plan.done'))
     } catch (thrown) {
@@ -107,26 +119,19 @@
     }
   }
 
-  /** Publishes the draft. Asks first if its text is invalid. */
-  async function requestPublish() {
-    const { hasSyntaxErrors } = await import('../lib/editor')
-    if (own && hasSyntaxErrors(own.text, type)) dialog = 'invalid'
-    else await publish()
-  }
-
   async function remove() {
-    await send('DELETE', route, { query })
+    if (!(await sendChange(namespace, 'DELETE', route, { query }))) return
     draft.set(undefined)
     location.hash = link('configs')
   }
 
   showCommand(() => {
-    if (tab !== 'history' && own) return publishCommand(group, dataId, own.base.md5)
+    if (tab !== 'history' && own) return publishCommand(group, dataId, own.base.md5, needsReview(namespace))
     return configCommand(group, dataId, tab === 'history' ? 'history' : 'get')
   })
 </script>
 
-<Page title={dataId} detail={group} up={{ href: link('configs'), text: t('nav.configs') }} fills={tab === 'text'}>
+<Page title={dataId} detail="{namespace} · {group}" up={{ href: link('configs'), text: t('nav.configs') }} fills={tab === 'text'}>
   {#if readProblem}<ProblemView problem={readProblem} />{/if}
   {#if config !== undefined}
     <div class="tools">
@@ -154,11 +159,11 @@
     {#if tab === 'text'}
       {#if !config && !own}<p class="lead">{t(mayChange ? 'config.absent' : 'config.none')}</p>{/if}
       <div class="editor-page">
-        <Editor {text} {type} label={dataId} isReadOnly={!mayChange} change={edit} save={requestPublish} />
+        <Editor {text} {type} label={dataId} isReadOnly={!mayChange} change={edit} save={publish} />
         <aside>
           {#if own}
             <ConfigPlan config={{ ...query, data_id: dataId, type }} draft={own} problem={isOutdated ? undefined : problem}
-              publish={requestPublish} publishGray={() => (dialog = 'gray')} discard={() => draft.set(undefined)} compare={() => (tab = 'changes')} />
+              bind:note {publish} publishGray={() => (dialog = 'gray')} {discard} compare={() => (tab = 'changes')} />
           {:else}
             {#if config}<ConfigFacts {config} listeners={listeners.data?.items} />{/if}
             {#if !mayChange}<p class="quiet">{t('access.read_only')}</p>
@@ -176,16 +181,13 @@
 
 {#if dialog === 'clone' && config}<CloneConfig {config} close={() => (dialog = undefined)} />{/if}
 {#if dialog === 'details' && config}<ConfigDetails {config} close={() => (dialog = undefined)} />{/if}
-{#if dialog === 'gray' && own}
-  <PublishGray {route} {query} content={own.text} done={() => { draft.set(undefined); tab = 'gray' }} close={() => (dialog = undefined)} />
-{/if}
-{#if dialog === 'invalid'}
-  <Dialog title={t('config.invalid', { type: type.toUpperCase() })} action={t('config.publish_invalid')} isDangerous submit={publish} close={() => (dialog = undefined)}>
-    <p>{t('config.invalid_why')}</p>
-  </Dialog>
+{#if dialog === 'gray' && own && needsReview(namespace)}
+  <RequestRollout {route} {query} draft={own} done={discard} close={() => (dialog = undefined)} />
+{:else if dialog === 'gray' && own}
+  <PublishGray {route} {query} {note} content={own.text} done={() => { discard(); tab = 'gray' }} close={() => (dialog = undefined)} />
 {/if}
 {#if dialog === 'delete'}
-  <Dialog title={t('config.delete', { name: dataId })} action={t('act.delete')} isDangerous submit={remove} close={() => (dialog = undefined)}>
+  <Dialog namespace={router.namespace} title={t('config.delete', { name: dataId })} action={needsReview(namespace) ? reviewText('review.continue') : t('act.delete')} isDangerous submit={remove} close={() => (dialog = undefined)}>
     <p>{listeners.data?.items.length ? t('config.delete_listeners', { n: listeners.data.items.length }) : t('config.delete_why')}</p>
   </Dialog>
 {/if}

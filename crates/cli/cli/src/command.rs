@@ -6,6 +6,7 @@ mod api_token;
 mod audit;
 mod backup;
 mod cache;
+mod cache_keys;
 mod cache_moves;
 mod cache_shards;
 mod cache_switch;
@@ -14,9 +15,13 @@ mod completion;
 mod config;
 mod config_apply;
 mod config_archive;
+mod config_compare;
+mod config_deleted;
 mod config_gray;
 mod config_listeners;
+mod config_options;
 mod config_plan;
+mod config_promote;
 mod config_retention;
 mod config_rollback;
 mod config_rollout;
@@ -45,15 +50,18 @@ mod permission;
 mod perspectives;
 mod recover;
 mod reload;
+mod review;
 mod revocation;
 mod role;
 mod scale_in;
+mod search;
 mod service;
 mod status;
 mod token_key;
 mod user;
 mod user_reset;
 pub(crate) mod watch;
+mod webhooks;
 mod whoami;
 
 use crate::{
@@ -92,6 +100,9 @@ pub enum Command {
     /// Show, publish and remove configs
     #[command(subcommand)]
     Config(config::Verb),
+    /// Show, approve and reject the change requests of protected namespaces
+    #[command(subcommand)]
+    Review(review::Verb),
     /// Show the cache and its keys
     #[command(subcommand)]
     Cache(cache::Verb),
@@ -172,6 +183,7 @@ pub(crate) async fn run(
         Command::Drain(args) => drain::run(&Client::new(global)?, format, &args).await,
         Command::Config(verb) => config::run(&Client::new(global)?, format, verb).await,
         Command::Cache(verb) => cache::run(&Client::new(global)?, format, verb).await,
+        Command::Review(verb) => review::run(&Client::new(global)?, format, verb).await,
         Command::Ns(verb) => ns::run(&Client::new(global)?, format, verb).await,
         Command::Whoami => whoami::run(&Client::new(global)?, format).await,
         // This command needs no server and no login.

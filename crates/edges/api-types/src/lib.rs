@@ -15,14 +15,18 @@ mod cache_stores;
 mod cache_switch;
 mod cache_warnings;
 mod cause;
+mod change_requests;
 mod config_archive;
 mod config_gray;
 mod config_listeners;
 mod config_plan;
+mod config_promotion;
 mod config_retention;
 mod config_rollout;
+mod config_syntax;
 mod configs;
 mod dates;
+mod deleted_configs;
 mod events;
 mod faults;
 mod journal;
@@ -36,6 +40,7 @@ mod rebalance;
 mod redundancy;
 mod reload;
 mod revocations;
+mod search;
 mod services;
 mod shard_warnings;
 mod slot_cause;
@@ -43,6 +48,7 @@ mod status;
 mod subscribers;
 mod verify;
 mod warnings;
+mod webhooks;
 
 pub use access::{
     Credentials, Namespace, NamespaceConsistency, NamespaceUpdate, Token, TokenKeyRotation,
@@ -56,8 +62,8 @@ pub use anonymous_clients::{AnonymousClient, AnonymousClients};
 pub use api_tokens::{ApiToken, ApiTokenOptions, NewApiToken};
 pub use audit::{AuditRecord, AuditRecords};
 pub use cache::{
-    CacheElement, CacheKey, CacheKeys, CacheSlots, CacheStatus, CacheValue, HotKey, HotKeys,
-    SlotKeys, SlotRange,
+    CacheElement, CacheExpiry, CacheKey, CacheKeyDetails, CacheKeys, CacheSlots, CacheStatus,
+    CacheValue, HotKey, HotKeys, SlotKeys, SlotRange,
 };
 pub use cache_backup::{
     Base64, CacheBatch, CacheBatchResult, CacheExport, CacheOwner, CacheOwners,
@@ -73,19 +79,29 @@ pub use cause::{
     Advice, CallerCause, Cause, ConfigCause, EventGap, Finding, ListedCause, LockCause,
     MissingCause, Time, Trigger,
 };
+pub use change_requests::{
+    ChangeRequest, ChangeRequestState, ChangeRequestSummary, RequestedChange, RequestedRollout,
+    RequestedVersion, ReviewComment, ReviewDecision,
+};
 pub use config_archive::{ImportResult, UnpublishedConfig};
 pub use config_gray::{GrayLabels, GrayUpdate, GrayVersion};
 pub use config_listeners::{
     ConfigListener, ConfigListeners, GrayListeners, ListenerCount, ListenerCounts,
 };
 pub use config_plan::{ChangeEffect, ComparedBy, ConfigPlan, KeyChange};
+pub use config_promotion::{
+    ChangedBlock, ConfigDifference, ExistsIn, NamespaceComparison, PromotedConfig, Promotion,
+    PromotionPlan, SelectedConfig,
+};
 pub use config_retention::{ConfigRetention, PurgeResult, RetentionUpdate};
 pub use config_rollout::{Rollout, RolloutGuard, RolloutStart, RolloutState};
+pub use config_syntax::InvalidSyntax;
 pub use configs::{
     Config, ConfigChange, ConfigHistory, ConfigSummary, PastChange, PastOperation, PlannedChange,
     RolloutChange,
 };
 pub use dates::{ago, moment, parse_rfc3339, rfc3339};
+pub use deleted_configs::DeletedConfig;
 pub use events::{ConfigName, LostEvents, RefusedTopic, ServicesVersion, TopicEvent};
 pub use faults::{DevNode, FaultChange, Faults, LAB_PORT_OFFSET, RunState};
 pub use journal::{Event, EventId, Explanation, History, NodeState};
@@ -103,6 +119,7 @@ pub use reload::Reload;
 pub use revocations::{
     AccessRevision, Connection, Connections, Registrations, RevocationResult, UserInstance,
 };
+pub use search::{ConfigMatch, InstanceMatch, MatchedLine};
 pub use services::{
     BeatResult, COPIED_FROM, Instance, InstanceUpdate, Registration, RegistrationResult, Service,
     ServiceList, ServiceStates, ServiceSummary, ServiceUpdate, SubscriberCounts,
@@ -117,6 +134,7 @@ pub use subscribers::{
 };
 pub use verify::{Repair, ServiceCursor, ServiceDifference, Verification};
 pub use warnings::{ServiceName, Warning, Warnings};
+pub use webhooks::{Webhook, Webhooks};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -145,6 +163,9 @@ pub struct Problem {
     /// With code `too-old`: the oldest time that can be requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub oldest: Option<String>,
+    /// With code `invalid-syntax`: the position of the mistake.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub syntax: Option<Box<InvalidSyntax>>,
 }
 
 impl Problem {
@@ -169,6 +190,7 @@ impl Problem {
             why: why.into(),
             next: next.into(),
             oldest: None,
+            syntax: None,
         }
     }
 }

@@ -69,7 +69,9 @@ mod operation;
 mod params;
 mod past;
 mod problem;
+mod review;
 mod route;
+mod search;
 mod session;
 mod stream;
 mod surface;
@@ -77,7 +79,7 @@ mod task;
 #[cfg(test)]
 mod tests;
 
-pub use content_diff::{compare_contents, read_properties};
+pub use content_diff::read_properties;
 pub use op::node::openapi_get::OPENAPI;
 pub use route::{has_side_effects, http_api};
 pub use session::{CALLS_MAX, STREAMS_MAX, Session};

@@ -26,6 +26,7 @@ use api_types::{
     ShardPromotion, SlotMoveStart, Status, SubscriberCounts, Subscribers, Token, TokenKeyRotation,
     TopicEvent, User, UserUpdate, Verification, Warnings, WriteResult,
 };
+use api_types::{ChangeRequest, ChangeRequestSummary, ReviewComment};
 use description::{probe, route};
 use http::Method;
 
@@ -107,6 +108,9 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::GET, "/v1/anonymous-clients", op::accounts::anonymous_clients::parse)
         .summary("List the clients that a required login would refuse")
         .returns::<AnonymousClients>(),
+    route(Method::GET, "/v1/webhooks", op::cluster::webhooks::parse)
+        .summary("List the webhooks with their backlogs")
+        .returns::<api_types::Webhooks>(),
     route(Method::GET, "/v1/audit", op::audit_log::parse)
         .summary("Search the audit log")
         .returns::<api_types::AuditRecords>(),
@@ -268,10 +272,15 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Count the subscribers of services")
         .query("services=web")
         .returns::<SubscriberCounts>(),
+    route(Method::GET, "/v1/instance-search", op::instances::search::parse)
+        .summary("Search the instances that the user may read, by address and metadata")
+        .query("text=10.0.0.1")
+        .returns::<List<api_types::InstanceMatch>>(),
     route(Method::GET, "/v1/configs", op::configs::list::parse)
         .summary("List the configs of a namespace, without their contents")
         .returns::<List<ConfigSummary>>(),
     route(Method::POST, "/v1/configs", op::configs::publish::parse)
+        .reviewable()
         .summary("Publish and remove several configs, or none of them")
         .body::<Vec<PlannedChange>>(r#"[{"data_id": "app", "content": "a: 1"}]"#)
         .returns::<WriteResult>(),
@@ -279,19 +288,36 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Show the effects of changes without making them")
         .body::<Vec<PlannedChange>>(r#"[{"data_id": "app", "content": "a: 1"}]"#)
         .returns::<ConfigPlan>(),
+    route(Method::GET, "/v1/config-search", op::configs::search::parse)
+        .summary("Search the configs that the user may read, by name, group, tag and content")
+        .query("text=app")
+        .returns::<List<api_types::ConfigMatch>>(),
+    route(Method::GET, "/v1/config-comparison", op::configs::compare::parse)
+        .summary("Compare the configs that the user may read in two namespaces")
+        .query("from=public&to=team")
+        .returns::<api_types::NamespaceComparison>(),
+    route(Method::POST, "/v1/config-promotion", op::configs::promotion::parse)
+        .summary("Preview the promotion of configs to another namespace, and return the changes to publish")
+        .body::<api_types::Promotion>(r#"{"from": "public", "to": "team", "configs": [{"data_id": "app"}]}"#)
+        .returns::<api_types::PromotionPlan>(),
     route(Method::GET, "/v1/config-archive", op::configs::archive::export)
         .summary("Export configs as a zip archive, which Nacos can read, too")
         .returns_archive(),
     route(Method::POST, "/v1/config-archive", op::configs::archive::import)
+        .reviewable()
         .summary("Import the configs of a zip archive")
         .archive_body()
         .returns::<ImportResult>(),
     route(Method::POST, "/v1/config-history", op::configs::past::parse)
+        .bypassable()
         .summary("Record the past versions of configs from another server, before their first publish here")
         .body::<Vec<PastChange>>(
             r#"[{"data_id": "app", "operation": "insert", "content": "a: 1", "modified_at": "2026-11-21T03:44:55Z"}]"#,
         )
         .returns::<WriteResult>(),
+    route(Method::GET, "/v1/deleted-configs", op::configs::deleted::parse)
+        .summary("List the deleted configs that can be restored")
+        .returns::<List<api_types::DeletedConfig>>(),
     route(Method::GET, "/v1/config-retention", op::configs::retention::get)
         .summary("Show the limits and the size of the config history")
         .returns::<ConfigRetention>(),
@@ -308,17 +334,20 @@ pub(crate) static ROUTES: &[Route] = &[
         .returns::<Config>()
         .streams::<Config>(),
     route(Method::PUT, "/v1/configs/{}", op::configs::put::parse)
+        .reviewable()
         .summary("Publish a config")
         .text_body("a: 1")
         .header("If-Match", "md5 of the content to replace, in double quotes")
         .returns::<WriteResult>(),
     route(Method::DELETE, "/v1/configs/{}", op::configs::delete::parse)
+        .reviewable()
         .summary("Delete a config")
         .returns::<WriteResult>(),
     route(Method::GET, "/v1/configs/{}/history", op::configs::history::parse)
         .summary("Show the past versions of a config")
         .returns::<ConfigHistory>(),
     route(Method::DELETE, "/v1/configs/{}/history", op::configs::retention::purge)
+        .bypassable()
         .summary("Remove the past versions of a config")
         .returns::<PurgeResult>(),
     route(Method::GET, "/v1/configs/{}/explain", op::explain::of_config)
@@ -331,14 +360,17 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("List the gray versions of a config")
         .returns::<List<GrayVersion>>(),
     route(Method::PUT, "/v1/configs/{}/gray/{}", op::configs::gray::put)
+        .bypassable()
         .summary("Publish a content for some clients only")
         .body::<GrayUpdate>(r#"{"content": "a: 2", "ips": ["10.0.0.7"]}"#)
         .header("If-Match", "md5 of the content to replace, in double quotes")
         .returns::<WriteResult>(),
     route(Method::DELETE, "/v1/configs/{}/gray/{}", op::configs::gray::delete)
+        .bypassable()
         .summary("Delete a gray version")
         .returns::<WriteResult>(),
     route(Method::POST, "/v1/configs/{}/gray/{}/publish", op::configs::gray::publish)
+        .bypassable()
         .summary("Publish the content of a gray version to all clients")
         .header("If-Match", "md5 of the formal content to replace, in double quotes")
         .returns::<WriteResult>(),
@@ -346,6 +378,7 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Show the running rollout of a config, or the result of the last one")
         .returns::<Rollout>(),
     route(Method::POST, "/v1/configs/{}/rollout", op::configs::rollout::start)
+        .reviewable()
         .summary("Publish a content to more and more clients")
         .body::<RolloutStart>(
             r#"{"content": "a: 2", "steps": [10, 50, 100], "interval_ms": 300000, "guard": {"service": "web", "max_unhealthy": 0}}"#,
@@ -355,6 +388,24 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::DELETE, "/v1/configs/{}/rollout", op::configs::rollout::stop)
         .summary("Roll back the running rollout of a config")
         .returns::<WriteResult>(),
+    route(Method::GET, "/v1/change-requests", op::change_requests::list)
+        .summary("List the change requests whose configs the client may read")
+        .returns::<List<ChangeRequestSummary>>(),
+    route(Method::GET, "/v1/change-requests/{}", op::change_requests::get)
+        .summary("Show a change request with its contents")
+        .returns::<ChangeRequest>(),
+    route(Method::POST, "/v1/change-requests/{}/approve", op::change_requests::approve)
+        .summary("Approve another person's change request, and apply it")
+        .body::<ReviewComment>(r#"{"comment": "Tested in staging"}"#)
+        .returns::<ChangeRequestSummary>(),
+    route(Method::POST, "/v1/change-requests/{}/reject", op::change_requests::reject)
+        .summary("Reject another person's change request")
+        .body::<ReviewComment>(r#"{"comment": "The timeout is too short"}"#)
+        .returns::<ChangeRequestSummary>(),
+    route(Method::POST, "/v1/change-requests/{}/withdraw", op::change_requests::withdraw)
+        .summary("Withdraw one's own change request")
+        .body::<ReviewComment>(r#"{"comment": "No longer needed"}"#)
+        .returns::<ChangeRequestSummary>(),
     route(Method::GET, "/v1/locks/{}/explain", op::explain::of_lock)
         .summary("Explain the state of a lock")
         .returns::<Explanation>(),
@@ -385,9 +436,19 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::GET, "/v1/cache/keys/{}", op::cache::key::parse)
         .summary("Show a key of the cache")
         .returns::<CacheKey>(),
-    route(Method::PUT, "/v1/cache/keys/{}", op::cache::set::parse)
+    route(Method::PUT, "/v1/cache/keys/{}", op::cache::write::set)
         .summary("Store a string in the cache")
         .body::<CacheValue>(r#"{"value": "blue", "ttl_ms": 60000}"#)
+        .returns::<WriteResult>(),
+    route(Method::DELETE, "/v1/cache/keys/{}", op::cache::write::delete)
+        .summary("Delete a key of the cache")
+        .returns::<WriteResult>(),
+    route(Method::PUT, "/v1/cache/keys/{}/expiry", op::cache::write::expire)
+        .summary("Let a key of the cache expire")
+        .body::<api_types::CacheExpiry>(r#"{"ttl_ms": 60000}"#)
+        .returns::<WriteResult>(),
+    route(Method::DELETE, "/v1/cache/keys/{}/expiry", op::cache::write::persist)
+        .summary("Keep a key of the cache without an expiry")
         .returns::<WriteResult>(),
     route(Method::GET, "/v1/cache/keys/{}/explain", op::cache::explain::of_key)
         .summary("Explain which store owns a key, and why writes are refused")
@@ -469,6 +530,13 @@ pub(crate) static ROUTES: &[Route] = &[
     route(Method::PUT, "/v1/namespaces/{}/consistency", op::namespaces::consistency::parse)
         .summary("Set the lowest consistency at which SDKs read the configs of a namespace")
         .body::<NamespaceConsistency>(r#"{"consistency": "auto(2s,50ms)"}"#)
+        .returns::<WriteResult>(),
+    route(Method::PUT, "/v1/namespaces/{}/protection", op::namespaces::protection::protect)
+        .summary("Require a review for changes of the namespace's configs")
+        .returns::<WriteResult>(),
+    route(Method::DELETE, "/v1/namespaces/{}/protection", op::namespaces::protection::unprotect)
+        .summary("End the protection of a namespace")
+        .query("reason=retired")
         .returns::<WriteResult>(),
     route(Method::GET, "/v1/namespaces/{}/history", op::history::of_namespace)
         .summary("Show the events of a namespace")

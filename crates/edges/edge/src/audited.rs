@@ -9,6 +9,7 @@
 mod accounts;
 mod data;
 mod outcome;
+mod review;
 
 use crate::{CacheRequest, ExportRequest, HostRequest, Request, Right};
 use access::{Action, Resource};
@@ -39,6 +40,7 @@ impl Request {
             | Self::Explain { .. }
             | Self::Journal { .. }
             | Self::Read { .. }
+            | Self::Write { .. }
             | Self::Agreement
             | Self::CountClients { .. }
             | Self::Status => return None,
@@ -120,7 +122,7 @@ fn of_host(request: &HostRequest, right: &Right) -> Option<Event> {
         | R::Hash(_)
         | R::Rehash { .. }
         | R::Inspect(_)
-        | R::Compare(_)
+        | R::Compute(_)
         | R::ReadBackup(_)
         | R::NewId
         | R::NewTokenKey
@@ -150,7 +152,7 @@ fn of_store(request: &CacheRequest) -> Option<Event> {
         | R::Status
         | R::Keys { .. }
         | R::Key { .. }
-        | R::Set { .. }
+        | R::Write { .. }
         | R::HotKeys { .. }
         | R::Slots { .. }
         | R::Explain(_) => return None,

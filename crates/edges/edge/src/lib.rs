@@ -41,6 +41,7 @@ mod form;
 mod freshness;
 mod health;
 mod identity;
+mod job;
 mod json;
 pub mod limits;
 mod load;
@@ -51,15 +52,16 @@ mod output;
 mod password;
 mod reply;
 mod request;
+mod review;
 mod session;
 mod status;
 mod views;
 
 pub use self::cache::{
     BatchPiece, BatchResult, CacheDisk, CacheKey, CacheReply, CacheRequest, CacheStatus,
-    ExportPart, ExportRequest, HotCacheKey, KeyOrSlot, KeyRedirect, KeysRefusal, MovingKeys,
-    OwnerChange, ShardProgress, SlotState, StoreDescription, StoreHealth, StoreOverview,
-    WriteObstacle,
+    ExportPart, ExportRequest, HotCacheKey, KeyOrSlot, KeyRedirect, KeyWrite, KeyWritten,
+    KeysRefusal, MovingKeys, OwnerChange, ShardProgress, SlotState, StoreDescription, StoreHealth,
+    StoreOverview, WriteObstacle,
 };
 pub use anonymous_client::AnonymousClient;
 pub use backup::{Backup, BackupParts, BackupRefusal};
@@ -86,10 +88,12 @@ pub use health::{Health, HealthCheck, HealthState};
 pub use identity::{
     CodeLogin, DeviceLogin, DeviceState, IdentityError, IdentityReply, IdentityRequest,
 };
+pub use job::{Compute, Job, JobResult};
 pub use json::{JsonExcess, check_json};
+pub use keyspace::{ListedKey, slot as key_slot};
 pub use load::{Load, LoadMinute};
 pub use names::{NameRule, is_invisible, shorten_error};
-pub use node_read::{NODE_RESPONSE_BYTES_MAX, NodeRead, NodeResponse};
+pub use node_read::{NODE_RESPONSE_BYTES_MAX, NodeRead, NodeResponse, NodeWrite};
 pub use operation::{
     Admission, BelowFloor, Caller, Edge, Next, NotAdmitted, PasswordCheck, PasswordRefusal,
     PasswordStep, Requirement, Right, Source, Step, Suspended, Then, VerifiedUser,
@@ -101,6 +105,7 @@ pub use output::{
 pub use password::Password;
 pub use reply::{HostReply, Reloaded, Reply, Unavailable};
 pub use request::{HostRequest, Request, RequestKind};
+pub use review::ReviewAuthority;
 pub use session::{Notification, Session, SessionEvent};
 pub use status::{Counters, ListenAddress, ListenerKind, ServerInfo, Status};
 pub use views::{Format, NodePhase, Page, Views};

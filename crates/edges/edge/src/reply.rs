@@ -1,8 +1,8 @@
 //! Replies to sessions.
 
 use crate::{
-    AnonymousClient, Backup, BackupRefusal, CacheReply, ConnectedClient, ContentDiff, Disagreement,
-    IdentityError, IdentityReply, LoadMinute, NodeResponse, Status, limits,
+    AnonymousClient, Backup, BackupRefusal, CacheReply, ConnectedClient, Disagreement,
+    IdentityError, IdentityReply, JobResult, LoadMinute, NodeResponse, Status, limits,
 };
 use archive::{Archive, ArchiveError};
 use base::{Freshness, Limit, NodeId};
@@ -26,6 +26,8 @@ pub enum Reply {
     Shards(shards::Reply),
     /// Records of the audit log.
     Audit(audit::Reply),
+    /// Never sent, because this plane has no clients.
+    Webhooks(webhook::Reply),
     /// Current freshness of the views. It can be lower than requested.
     Fresh(Freshness),
     /// Reply to `Explain`.
@@ -97,8 +99,8 @@ pub enum HostReply {
     Inspected(Result<Archive, ArchiveError>),
     /// Reply to `Pack`: the archive.
     Packed(Bytes),
-    /// Reply to `Compare`, in the order of the request.
-    Compared(Vec<ContentDiff>),
+    /// Reply to `Compute`.
+    Computed(JobResult),
     /// Reply to `Request::Backup`.
     BackupBegun(Result<Backup, BackupRefusal>),
     /// Reply to `ReadBackup`: the next part, or `None` at the end.
@@ -206,6 +208,7 @@ impl Reply {
             | Self::Cluster(_)
             | Self::Shards(_)
             | Self::Audit(_)
+            | Self::Webhooks(_)
             | Self::Status(_)
             | Self::Host(_) => None,
         }

@@ -1,7 +1,7 @@
 //! Requests of sessions.
 
 use crate::{
-    Backup, CacheRequest, ContentPair, IdentityRequest, MoveClients, NodeRead, Password, QuotaOwner,
+    Backup, CacheRequest, IdentityRequest, Job, MoveClients, NodeRead, Password, QuotaOwner,
 };
 use base::{ConnectionId, Demand, HybridTime, NodeId};
 use bytes::Bytes;
@@ -53,6 +53,15 @@ pub enum Request {
         from: Option<NodeId>,
         /// The read itself.
         read: NodeRead,
+    },
+    /// Forward a write to the node that must carry it out. The reply is like that to `Read`.
+    Write {
+        /// Sender of the request.
+        by: QuotaOwner,
+        /// That node.
+        to: NodeId,
+        /// The write itself.
+        write: Box<crate::NodeWrite>,
     },
     /// Periods in which the registry of this node differed from those of other nodes.
     Agreement,
@@ -110,6 +119,7 @@ impl Request {
             Self::Explain { .. }
             | Self::Journal { .. }
             | Self::Read { .. }
+            | Self::Write { .. }
             | Self::Agreement
             | Self::CountClients { .. }
             | Self::Rebalance { .. }
@@ -145,8 +155,8 @@ pub enum HostRequest {
     Inspect(Bytes),
     /// Makes a zip archive of names and contents on a worker thread.
     Pack(Vec<(Arc<str>, Arc<str>)>),
-    /// Compares contents of configs on a worker thread.
-    Compare(Vec<ContentPair>),
+    /// Runs a long computation on a worker thread.
+    Compute(Job),
     /// Reads the next part of a backup on a worker thread.
     ReadBackup(Backup),
     /// A random UUID: sessions have no randomness of their own.

@@ -84,6 +84,8 @@ pub struct Counters {
     pub history_bytes_max: u64,
     /// See [`config::Retention::is_evicting`].
     pub is_history_evicting: bool,
+    /// Backlogs and losses of the webhooks.
+    pub webhooks: Vec<webhook::Status>,
     /// Approximate size of the journal, in bytes.
     pub journal_bytes: usize,
     /// Events in the journal.
@@ -103,9 +105,16 @@ impl Counters {
                 config::Outcome::Conflicts(_) => &mut self.publish_conflicts,
                 config::Outcome::QuotaExceeded { .. }
                 | config::Outcome::Missing
+                | config::Outcome::ReviewRefused(_)
                 | config::Outcome::KeyMissing(_)
                 | config::Outcome::TooManyVersions { .. }
                 | config::Outcome::RolloutRefused(_) => &mut self.publish_refused,
+                config::Outcome::ChangeRequest(request) => match request.state {
+                    config::RequestState::Decided { verdict: config::Verdict::Approve, .. } => {
+                        &mut self.published
+                    }
+                    _ => return,
+                },
                 config::Outcome::Removed { existed: true } => &mut self.removed,
                 config::Outcome::Removed { existed: false } | config::Outcome::Purged { .. } => {
                     return;

@@ -23,6 +23,10 @@ enum Scope<'a> {
     Services(&'a str),
     /// `NAMESPACE:GROUP:config/NAME`
     Configs(&'a str),
+    /// `approve/PATTERN`
+    Approvals(&'a str),
+    /// `direct/PATTERN`
+    DirectWrites(&'a str),
     /// `backup`
     Backup,
     /// Any other pattern of Nacos, such as `public:*:*` or `grpc/lock`.
@@ -38,6 +42,8 @@ impl<'a> Scope<'a> {
         match whole.split_once('/') {
             Some(("cache", pattern)) => Self::CacheKeys(pattern),
             Some(("lock", pattern)) => Self::Locks(pattern),
+            Some(("approve", pattern)) => Self::Approvals(pattern),
+            Some(("direct", pattern)) => Self::DirectWrites(pattern),
             Some((head, _)) if head.ends_with(":naming") => Self::Services(whole),
             Some((head, _)) if head.ends_with(":config") => Self::Configs(whole),
             None if whole == "backup" => Self::Backup,
@@ -113,6 +119,59 @@ impl View {
         if allowed { Ok(()) } else { Err(Denied::NotPermitted) }
     }
 
+    /// Whether the user has the permission to approve changes of a config. No wildcard implies it.
+    #[must_use]
+    pub fn allows_approval(&self, user: &str, namespace: &str, group: &str, data_id: &str) -> bool {
+        let name = resource_name(namespace, group, "config", data_id);
+        let covers = |scope| matches!(scope, Scope::Approvals(it) if matches_resource(it, &name));
+        self.is_administrator(user) || self.scopes(user, Action::Write).any(covers)
+    }
+
+    /// Whether the user's writes of a config need no review. Neither a wildcard nor the administrators' role implies this.
+    #[must_use]
+    pub fn allows_direct_write(
+        &self,
+        user: &str,
+        namespace: &str,
+        group: &str,
+        data_id: &str,
+    ) -> bool {
+        let name = resource_name(namespace, group, "config", data_id);
+        let covers =
+            |scope| matches!(scope, Scope::DirectWrites(it) if matches_resource(it, &name));
+        self.scopes(user, Action::Write).any(covers)
+    }
+
+    /// Checks whether a principal may list the services or configs of a scope, whose namespace and group can be `*`. A
+    /// permission for a part of the scope is enough, so the caller must check each item with [`Self::allows`].
+    ///
+    /// # Errors
+    /// The reason why the principal may read nothing there.
+    pub fn allows_listing(&self, principal: &Principal, scope: &Resource) -> Result<(), Denied> {
+        let whole = self.allows(principal, Action::Read, scope);
+        let (Resource::Service { namespace, group, .. }
+        | Resource::Config { namespace, group, .. }) = scope
+        else {
+            return whole;
+        };
+        if whole != Err(Denied::NotPermitted) {
+            return whole;
+        }
+        let prefix = match (&**namespace, &**group) {
+            ("*", _) => String::new(),
+            (_, "*") => format!("{namespace}:"),
+            _ => format!("{namespace}:{group}:"),
+        };
+        let overlaps =
+            self.scopes(principal.name(), Action::Read).any(|granted| match (granted, scope) {
+                (Scope::Services(pattern), Resource::Service { .. })
+                | (Scope::Configs(pattern), Resource::Config { .. })
+                | (Scope::Nacos(pattern), _) => can_match_prefix(pattern, &prefix),
+                _ => false,
+            });
+        if overlaps { Ok(()) } else { whole }
+    }
+
     /// Collects a user's permissions for the cache. An administrator needs none, see [`Self::is_administrator`].
     #[must_use]
     pub fn cache_permissions(&self, user: &str) -> CachePermissions<'_> {
@@ -125,6 +184,8 @@ impl View {
                 Scope::Locks(_)
                 | Scope::Services(_)
                 | Scope::Configs(_)
+                | Scope::Approvals(_)
+                | Scope::DirectWrites(_)
                 | Scope::Backup
                 | Scope::Nacos(_) => {}
             }
@@ -170,8 +231,21 @@ fn allows_guest(resource: &Resource) -> Result<(), Denied> {
     }
 }
 
+pub(crate) fn is_for_review(permission: &Permission) -> bool {
+    matches!(Scope::of(permission), Scope::Approvals(_) | Scope::DirectWrites(_))
+}
+
 fn resource_name(namespace: &str, group: &str, kind: &str, name: &str) -> String {
     format!("{namespace}:{group}:{kind}/{name}")
+}
+
+/// Whether the pattern `right` matches any resource name that begins with `prefix`.
+fn can_match_prefix(right: &str, prefix: &str) -> bool {
+    if right.starts_with(':') {
+        return can_match_prefix(&format!("{}{right}", crate::PUBLIC_NAMESPACE), prefix);
+    }
+    right.starts_with(prefix)
+        || right.split_once('*').is_some_and(|(head, _)| prefix.starts_with(head))
 }
 
 fn includes(right: &Permission, action: Action) -> bool {

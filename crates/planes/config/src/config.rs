@@ -11,6 +11,7 @@ use crate::{
     model::Pattern,
     restore::CurrentVersion,
     retention::{HISTORY_DELETED_ROWS_MAX, HistoryCommand, Retention},
+    review::RequestStore,
     rollout::Driver,
 };
 use base::{ConnectionId, Instant, Now, RequestId, Revision};
@@ -75,6 +76,9 @@ pub struct Config {
     /// For each config, its running rollout or the result of its most recent rollout.
     pub(crate) rollouts: BTreeMap<ConfigKey, Arc<Rollout>>,
     pub(crate) driver: Driver,
+    /// The note of the command that is being applied. `None` between commands.
+    pub(crate) note: Option<Arc<str>>,
+    pub(crate) change_requests: RequestStore,
     pub(crate) restoring: bool,
     /// False between `Input::CatchingUp` and `Input::CaughtUp`.
     pub(crate) is_caught_up: bool,
@@ -129,6 +133,8 @@ impl Config {
             published_grays: BTreeMap::new(),
             rollouts: BTreeMap::new(),
             driver: Driver::default(),
+            note: None,
+            change_requests: RequestStore::default(),
             restoring: false,
             is_caught_up: true,
             withheld: crate::notify::Withheld::default(),
@@ -219,46 +225,41 @@ impl Config {
     }
 
     fn request(&mut self, now: Now, to: ConnectionId, id: RequestId, request: Request) {
+        let refuse = |refusal| Output::Reply { to, id, reply: Reply::Refused(refusal) };
+        let answer = self.answer(now, to, id, request).unwrap_or_else(refuse);
+        self.outputs.push_back(answer);
+    }
+
+    /// The proposal, the reply or the disk read that a request leads to.
+    pub(crate) fn answer(
+        &mut self,
+        now: Now,
+        to: ConnectionId,
+        id: RequestId,
+        request: Request,
+    ) -> Result<Output, Refusal> {
         let propose = |command| Output::Propose { to, id, command };
         let reply = |reply| Output::Reply { to, id, reply };
-        let at_ms = now.unix_ms;
         let answer = match request {
-            Request::Publish { key, content, cas_md5, details, author } => self
-                .publish(key, (content, details), cas_md5, author, at_ms, Arc::default())
-                .map(propose),
-            Request::PublishWithMessage { key, content, cas_md5, details, author, message } => {
-                self.publish(key, (content, *details), cas_md5, author, at_ms, message).map(propose)
-            }
-            Request::Remove { key, author } => Self::remove(now, key, author).map(propose),
-            Request::PublishGray { key, rule, content, cas_md5, details, author } => self
-                .check(&key, &content)
-                .and_then(|()| {
-                    Self::publish_gray(at_ms, key, rule, content, cas_md5, *details, author)
-                })
-                .map(propose),
-            Request::RemoveGray { key, name, author } => check_gray(&key, &name, &author)
-                .map(|()| propose(Command::RemoveGray { key, name, author, at_ms })),
-            Request::PublishMany { changes, author } => {
-                let changes = many::stamp(changes, self.settings.content_bytes_max);
-                changes.and_then(|changes| publish_all(changes, author, at_ms)).map(propose)
-            }
+            Request::Publish { .. }
+            | Request::PublishWithMessage { .. }
+            | Request::Remove { .. }
+            | Request::PublishGray { .. }
+            | Request::RemoveGray { .. }
+            | Request::PublishMany { .. }
+            | Request::RecordPast { .. }
+            | Request::PatchMany { .. }
+            | Request::Describe { .. }
+            | Request::PatchGray { .. }
+            | Request::PromoteGray { .. } => self.change_of_versions(now, request).map(propose),
             Request::Rollout(request) => self.rollout_request(now, to, id, request),
-            Request::RecordPast { versions } => self.record_past(now, versions).map(propose),
-            Request::PatchMany { patches, author } => {
-                let changes = self.stamp_patches(patches);
-                changes.and_then(|changes| publish_all(changes, author, at_ms)).map(propose)
+            Request::Review(request) => self.review_request(now, to, id, request),
+            Request::Annotated { write, note } => {
+                self.command_of(now, to, id, *write)?.annotated(note).map(propose)
             }
             Request::CheckMany { patches } => {
                 self.check_many(patches).map(Reply::Checked).map(reply)
             }
-            Request::Describe { key, details, author } => {
-                Self::describe(key, *details, author, at_ms).map(propose)
-            }
-            Request::PatchGray { patch, author } => {
-                self.patch_gray(*patch, author, at_ms).map(propose)
-            }
-            Request::PromoteGray { key, name, cas_md5, author } => check_gray(&key, &name, &author)
-                .map(|()| propose(Command::PromoteGray { key, name, cas_md5, author, at_ms })),
             Request::Listen { listener, items, audience } => {
                 self.listen((to, listener), items, audience).map(reply)
             }
@@ -270,6 +271,7 @@ impl Config {
                 self.listeners.unlisten((to, listener), &keys);
                 Ok(reply(Reply::Listening(Vec::new())))
             }
+            Request::Deleted { after } => self.deleted(&after).map(reply),
             Request::History { key, before, limit } => {
                 self.load(HistoryReader { to, id, count: None }, &key, before, 0, limit)
             }
@@ -284,8 +286,44 @@ impl Config {
             Request::ListenersAt { address } => Ok(reply(self.listeners.at(&address))),
             Request::Listeners { key } => Ok(reply(self.listeners.list(&key))),
         };
-        let answer = answer.and_then(check_proposal);
-        self.outputs.push_back(answer.unwrap_or_else(|refusal| reply(Reply::Refused(refusal))));
+        answer.and_then(check_proposal)
+    }
+
+    /// The command for a request that publishes or removes versions of configs.
+    fn change_of_versions(&self, now: Now, request: Request) -> Result<Command, Refusal> {
+        let at_ms = now.unix_ms;
+        match request {
+            Request::Publish { key, content, cas_md5, details, author } => {
+                self.publish(key, (content, details), cas_md5, author, at_ms, Arc::default())
+            }
+            Request::PublishWithMessage { key, content, cas_md5, details, author, message } => {
+                self.publish(key, (content, *details), cas_md5, author, at_ms, message)
+            }
+            Request::Remove { key, author } => Self::remove(now, key, author),
+            Request::PublishGray { key, rule, content, cas_md5, details, author } => {
+                self.check(&key, &content).and_then(|()| {
+                    Self::publish_gray(at_ms, key, rule, content, cas_md5, *details, author)
+                })
+            }
+            Request::RemoveGray { key, name, author } => check_gray(&key, &name, &author)
+                .map(|()| Command::RemoveGray { key, name, author, at_ms }),
+            Request::PublishMany { changes, author } => {
+                let changes = many::stamp(changes, self.settings.content_bytes_max);
+                changes.and_then(|changes| publish_all(changes, author, at_ms))
+            }
+            Request::RecordPast { versions } => self.record_past(now, versions),
+            Request::PatchMany { patches, author } => {
+                let changes = self.stamp_patches(patches);
+                changes.and_then(|changes| publish_all(changes, author, at_ms))
+            }
+            Request::Describe { key, details, author } => {
+                Self::describe(key, *details, author, at_ms)
+            }
+            Request::PatchGray { patch, author } => self.patch_gray(*patch, author, at_ms),
+            Request::PromoteGray { key, name, cas_md5, author } => check_gray(&key, &name, &author)
+                .map(|()| Command::PromoteGray { key, name, cas_md5, author, at_ms }),
+            _ => unreachable!("`answer` handles the other requests"),
+        }
     }
 
     fn publish(
@@ -359,10 +397,7 @@ impl Config {
         offset: usize,
         limit: usize,
     ) -> Result<Output, Refusal> {
-        // The index is incomplete, so versions that exist would seem to be absent.
-        if self.restoring {
-            return Err(Refusal::HistoryBusy("this node is loading a snapshot: try again".into()));
-        }
+        self.require_whole_history()?;
         let limit = limit.min(HISTORY_REPLY_ROWS_MAX);
         let wanted = self.history.newest(key, before, offset, limit, HISTORY_REPLY_BYTES_MAX);
         if wanted.is_empty() {

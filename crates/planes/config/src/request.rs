@@ -1,10 +1,11 @@
 //! Requests, replicated commands and replies of the config plane.
 
 use crate::{
-    Audience, Author, Change, ConfigKey, Conflict, Content, Details, DetailsPatch, GrayName,
-    GrayPatch, GrayRule, HistoryCommand, HistoryRow, LabelRuleError, PastVersion, Patch, Pattern,
-    RetentionPatch, Rollout, RolloutCommand, RolloutRefusal, RolloutRequest, StampedChange,
-    StampedContent, StampedPastVersion, limits,
+    Audience, Author, Change, ChangeRequest, ConfigKey, Conflict, Content, Details, DetailsPatch,
+    GrayName, GrayPatch, GrayRule, HistoryCommand, HistoryRow, LabelRuleError, PastVersion, Patch,
+    Pattern, RetentionPatch, ReviewCommand, ReviewRefusal, ReviewRequest, Rollout, RolloutCommand,
+    RolloutRefusal, RolloutRequest, StampedChange, StampedContent, StampedPastVersion, Verdict,
+    limits,
 };
 use base::{Limit, Revision};
 use serde::{Deserialize, Serialize};
@@ -61,6 +62,12 @@ pub enum Request {
         author: Author,
     },
     Rollout(RolloutRequest),
+    Review(ReviewRequest),
+    /// Make a write, and record a note of at most 512 characters for it in the history.
+    Annotated {
+        write: Box<Request>,
+        note: Arc<str>,
+    },
     /// Import past versions into the history of configs that do not exist here yet. These versions are never served as the
     /// content of a config.
     RecordPast {
@@ -126,6 +133,11 @@ pub enum Request {
         /// Only changes before this revision. `None` starts at the newest change.
         before: Option<Revision>,
         limit: usize,
+    },
+    /// List the next deleted configs of a namespace, in the order of their keys. An empty reply ends the list.
+    Deleted {
+        /// The last key of the previous reply. At first, the namespace with an empty group and data id.
+        after: ConfigKey,
     },
     /// Read a page of the changes of a key, newest first, with their total number.
     HistoryPage {
@@ -233,6 +245,12 @@ pub enum Command {
         at_ms: u64,
     },
     History(HistoryCommand),
+    Review(ReviewCommand),
+    /// Replicated form of `Request::Annotated`, for writes without a field for the note.
+    Annotated {
+        write: Box<Command>,
+        note: Arc<str>,
+    },
 }
 
 impl Command {
@@ -246,10 +264,15 @@ impl Command {
                 matches!(command, RolloutCommand::Stop { .. } | RolloutCommand::Unhealthy { .. })
             }
             Self::Remove { .. } | Self::RemoveGray { .. } | Self::History(_) => true,
+            Self::Review(ReviewCommand::Bypass(write)) | Self::Annotated { write, .. } => {
+                write.frees_space()
+            }
+            Self::Review(ReviewCommand::Decide { verdict, .. }) => *verdict != Verdict::Approve,
             Self::PublishGray { .. }
             | Self::RecordPast { .. }
             | Self::Describe { .. }
             | Self::PatchGray { .. }
+            | Self::Review(ReviewCommand::Submit(_))
             | Self::PromoteGray { .. } => false,
         }
     }
@@ -271,7 +294,7 @@ pub enum Outcome {
         /// Whether the command removed something.
         existed: bool,
     },
-    /// This many history rows were dropped.
+    /// This many versions were dropped from the history and from change requests.
     Purged { versions: usize },
     /// Nothing changed, because the CAS conditions of these changes were not met.
     Conflicts(Vec<Conflict>),
@@ -284,6 +307,10 @@ pub enum Outcome {
     TooManyVersions { limit: usize },
     /// Nothing changed, because this rollout cannot start.
     RolloutRefused(RolloutRefusal),
+    /// This change request was submitted or closed.
+    ChangeRequest(Arc<ChangeRequest>),
+    /// Nothing changed, because of the rules or limits of the review.
+    ReviewRefused(ReviewRefusal),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -299,6 +326,8 @@ pub enum Reply {
         count: usize,
         rows: Vec<HistoryRow>,
     },
+    /// Answer to `Deleted`.
+    Deleted(Vec<crate::Deletion>),
     /// Answer to `Watch` and `Unwatch`.
     Watching,
     /// Listeners of a key, unordered.
@@ -307,6 +336,8 @@ pub enum Reply {
     Rollout(Option<Arc<Rollout>>),
     /// Answer to `CheckMany`: the outcome with which the changes would be refused, if any.
     Checked(Option<Outcome>),
+    /// Newest first.
+    ChangeRequests(Vec<Arc<ChangeRequest>>),
     /// Answer to `ListenersAt`: the keys, each with the md5 of the content that the client holds. Contains at most
     /// `LISTENERS_SHOWN_MAX` keys. If several clients listen to a key, the md5 is that of the first client.
     ListenersAt(BTreeMap<ConfigKey, Arc<str>>),
@@ -381,6 +412,8 @@ pub enum Refusal {
     /// The same read can succeed later, or on another node.
     #[error("history is unavailable: {0}")]
     HistoryBusy(String),
+    #[error(transparent)]
+    Review(#[from] ReviewRefusal),
 }
 
 impl Reply {
@@ -388,6 +421,7 @@ impl Reply {
     pub fn limit(&self) -> Option<Limit> {
         match self {
             Self::Refused(refusal) => refusal.limit(),
+            Self::Outcome(Outcome::ReviewRefused(why)) => why.limit(),
             Self::Outcome(
                 Outcome::QuotaExceeded { .. }
                 | Outcome::TooManyVersions { .. }
@@ -397,6 +431,7 @@ impl Reply {
                 Outcome::Published(_)
                 | Outcome::Unchanged
                 | Outcome::Missing
+                | Outcome::ChangeRequest(_)
                 | Outcome::Purged { .. }
                 | Outcome::Removed { .. }
                 | Outcome::KeyMissing(_)
@@ -406,7 +441,9 @@ impl Reply {
             | Self::Listening(_)
             | Self::ListenersAt(_)
             | Self::Watching
+            | Self::ChangeRequests(_)
             | Self::History(_)
+            | Self::Deleted(_)
             | Self::HistoryPage { .. }
             | Self::Listeners(_)
             | Self::Rollout(_)
@@ -425,6 +462,7 @@ impl Refusal {
             Self::DetailTooLong { .. } | Self::TooManyTags { .. } => Some(limits::CONFIG_DETAILS),
             Self::TooManyListeners { .. } | Self::ListenersFull { .. } => Some(limits::LISTENERS),
             Self::TooManyPatterns { .. } => Some(plane::limits::PATTERNS),
+            Self::Review(why) => why.limit(),
             Self::NoChanges
             | Self::ChangedTwice { .. }
             | Self::ContentBlank

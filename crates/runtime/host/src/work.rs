@@ -1,10 +1,10 @@
-//! Jobs for worker threads: bcrypt, config archives, comparisons of configs, parts of backups, computations of the
+//! Jobs for worker threads: bcrypt, config archives, searches and comparisons, parts of backups, computations of the
 //! node, and reads that other nodes have forwarded. Each job can take tens of milliseconds.
 
-use crate::{Settings, Signal, mutex::lock, session::Slots};
+use crate::{Settings, Signal, mutex::lock, session::Slots, view::ViewStore};
 use base::{ConnectionId, Deferred, Instant, NodeId, RequestId};
 use bytes::Bytes;
-use edge::{Backup, ContentPair, HostReply, NodeRead};
+use edge::{Backup, HostReply, Job};
 use node::{Computed, InitialSecrets, QueryId};
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -23,7 +23,7 @@ pub const BCRYPT_COST: u32 = 10;
 /// result is ignored. So a login takes equally long for known and unknown users.
 const NO_PASSWORD: &str = "$2b$10$N9qo8uLOickgx2ZMRZoMyeIjZAgcfl7p92ldGxad68LJZdL17lhWy";
 
-/// A job for a worker thread. `server` has one worker for every two cores.
+/// A job for a worker thread.
 #[derive(Debug)]
 pub struct Work {
     pub(crate) owner: WorkOwner,
@@ -52,24 +52,48 @@ pub(crate) enum Task {
     Inspect(Bytes),
     Pack(Vec<(Arc<str>, Arc<str>)>),
     ReadBackup(Backup),
-    Compare(Vec<ContentPair>),
+    Job(Job, Arc<ViewStore>),
     Secrets { token_key: access::Secret, password: String, cost: u32, salt: [u8; 16] },
-    NodeRead(RequestedRead),
+    NodeRead(ForwardedRequest),
     Compute(Deferred<Box<Computed>>),
 }
 
-/// Read that another node has forwarded. The session that answers it runs on the worker thread, because a large response
+/// Request that another node has forwarded. The session that answers it runs on the worker thread, because a large response
 /// would delay heartbeats on the thread of the link.
-pub(crate) struct RequestedRead {
+pub(crate) struct ForwardedRequest {
     /// The other node, and its id for the query.
     pub(crate) query: (NodeId, QueryId),
-    pub(crate) read: NodeRead,
+    pub(crate) request: node::Forwarded,
     pub(crate) received: Instant,
+}
+
+/// A kind of jobs with its own queue and threads, so that large contents do not delay logins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WorkLane {
+    /// Password hashes, parts of backups, and the node's own jobs.
+    General,
+    /// Syntax checks, searches, comparisons and archives.
+    Contents,
+}
+
+impl Task {
+    fn lane(&self) -> WorkLane {
+        match self {
+            Self::Inspect(_) | Self::Pack(_) | Self::Job(..) => WorkLane::Contents,
+            Self::Verify(_)
+            | Self::Hash { .. }
+            | Self::ReadBackup(_)
+            | Self::Secrets { .. }
+            | Self::NodeRead(_)
+            | Self::Compute(_) => WorkLane::General,
+        }
+    }
 }
 
 /// The jobs that wait for a worker thread.
 pub struct WorkQueue {
-    queue: Mutex<FairQueue>,
+    general: Mutex<FairQueue>,
+    contents: Mutex<FairQueue>,
     /// Raised when there is a job.
     pub signal: Signal,
 
@@ -79,17 +103,31 @@ pub struct WorkQueue {
 impl WorkQueue {
     pub(crate) fn new(settings: &Settings, slots: &Arc<Slots>) -> Self {
         Self {
-            queue: Mutex::new(FairQueue::new(settings.limits.work_len_max)),
+            general: Mutex::new(FairQueue::new(settings.limits.work_len_max)),
+            contents: Mutex::new(FairQueue::new(settings.limits.work_len_max)),
             signal: Signal::default(),
             slots: Arc::clone(slots),
         }
     }
 
-    /// Takes the next job for a worker thread. Skips jobs of connections that are closed.
+    fn queue(&self, lane: WorkLane) -> &Mutex<FairQueue> {
+        match lane {
+            WorkLane::General => &self.general,
+            WorkLane::Contents => &self.contents,
+        }
+    }
+
+    /// Takes the next job of any lane, for a caller without threads.
     #[must_use]
     pub fn take(&self) -> Option<Work> {
+        self.take_from(WorkLane::General).or_else(|| self.take_from(WorkLane::Contents))
+    }
+
+    /// Takes the next job for a worker thread. Skips jobs of connections that are closed.
+    #[must_use]
+    pub fn take_from(&self, lane: WorkLane) -> Option<Work> {
         loop {
-            let work = lock(&self.queue).pop()?;
+            let work = lock(self.queue(lane)).pop()?;
             let is_closed = |(session, _): &(ConnectionId, _)| self.slots.get(*session).is_none();
             match &work.owner {
                 WorkOwner::Sessions(requests) if requests.iter().all(is_closed) => {}
@@ -105,7 +143,7 @@ impl WorkQueue {
 
     /// Queues a job of the client at `source`; see [`FairQueue::push`].
     pub(crate) fn push(&self, source: Option<IpAddr>, work: Work) -> Result<(), ()> {
-        lock(&self.queue).push(source, work)?;
+        lock(self.queue(work.task.lane())).push(source, work)?;
         self.signal.raise();
         Ok(())
     }
@@ -195,7 +233,7 @@ pub(crate) enum TaskResult {
     /// Result of a computation of the node.
     Computed(Box<Computed>),
     /// Read for another node, which `Host::work_done` answers on the worker thread.
-    NodeRead(RequestedRead),
+    NodeRead(ForwardedRequest),
 }
 
 impl Work {
@@ -221,9 +259,7 @@ impl Work {
             Task::ReadBackup(backup) => {
                 TaskResult::Reply(HostReply::BackupPart(backup.0.next_part()))
             }
-            Task::Compare(pairs) => {
-                TaskResult::Reply(HostReply::Compared(api::compare_contents(&pairs)))
-            }
+            Task::Job(job, views) => TaskResult::Reply(job.run(&*views)),
             Task::Secrets { token_key, password, cost, salt } => {
                 let password_hash = Some(hash_password(&password, cost, salt));
                 TaskResult::Secrets(InitialSecrets { token_key, password_hash })
@@ -254,7 +290,7 @@ impl std::fmt::Debug for Task {
             Self::Pack(_) => "Pack(..)",
             Self::ReadBackup(_) => "ReadBackup(..)",
             Self::Compute(_) => "Compute(..)",
-            Self::Compare(_) => "Compare(..)",
+            Self::Job(..) => "Job(..)",
             Self::Secrets { .. } => "Secrets(..)",
             Self::NodeRead(_) => "NodeRead(..)",
         })

@@ -84,14 +84,18 @@ impl Node {
     pub(crate) fn audit_entry(
         &mut self,
         origin: Origin,
-        request: AuditedRequest,
+        mut request: AuditedRequest,
         reply: Option<&Reply>,
     ) {
+        if let Some(reply) = reply {
+            reply.complete_audit_event(&mut request.event);
+        }
         let outcome = reply.map_or(Outcome::Begun, Reply::audit_outcome);
         let record = request.into_record(origin.node, outcome);
         if self.proposals.is_own(origin) {
             self.outputs.push_back(Output::Audited(Arc::clone(&record)));
         }
+        self.announce_change(&record);
         let rows = self.planes.audit.append(record);
         self.add_rows::<Audit>(rows);
     }

@@ -273,6 +273,7 @@ impl Node {
                 self.file(Kind::Ready, Subject::Node);
                 self.step_reads(reads::Input::CaughtUp);
                 self.step_shards(shards::Input::CaughtUp);
+                self.step_webhooks(webhook::Input::CaughtUp);
             }
         }
     }
@@ -284,7 +285,10 @@ impl Node {
 fn must_survive_restart(command: &Command) -> bool {
     match command {
         Command::Access(command) => !matches!(command.change, access::Change::Initialize { .. }),
-        Command::Config(config::Command::History(config::HistoryCommand::Purge(_))) => true,
+        Command::Config(command) => matches!(
+            command.without_bypass(),
+            config::Command::History(config::HistoryCommand::Purge(_))
+        ),
         _ => false,
     }
 }

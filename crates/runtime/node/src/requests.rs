@@ -73,6 +73,7 @@ impl Node {
                 self.reply(from, id, Reply::Journal { events, has_gap });
             }
             Request::Read { by, from: node, read } => self.query_read((from, id, by), node, &read),
+            Request::Write { by, to, write } => self.query_write((from, id, by), to, write),
             Request::Agreement => self.report_agreement(from, id),
             Request::CountClients { by } => self.count_clients((from, id, by)),
             Request::Rebalance { by, moves } => self.rebalance((from, id, by), &moves),
@@ -114,6 +115,10 @@ impl Node {
             return self.reply(to, id, Reply::Unavailable(Unavailable::TooLarge));
         }
         let authorization = self.authorizations.take(waiter);
+        if let Some(reply) = self.reply_without_proposal(&command, authorization.as_ref()) {
+            return self.reply(to, id, reply);
+        }
+        let command = self.without_needless_override(command);
         let requester = Requester { authorization, audit: self.take_audited(waiter, &command) };
         self.step_proposals(proposals::Input::Write(waiter, command, requester));
     }
@@ -189,6 +194,7 @@ impl Node {
             history_bytes: self.planes.config.history_bytes(),
             history_bytes_max: retention.bytes_max(),
             is_history_evicting: retention.is_evicting(self.now.unix_ms),
+            webhooks: self.webhook_status(),
             config_listeners: self.planes.config.listeners_len(),
             journal_bytes: self.journal.bytes(),
             journal_events: self.journal.len(),

@@ -3,8 +3,11 @@
 use super::{
     config_apply::{self, ApplyArgs},
     config_archive::{self, ExportArgs, ImportArgs},
-    config_gray, config_listeners, config_plan, config_retention, config_rollback, config_rollout,
-    service, watch,
+    config_compare, config_gray, config_listeners,
+    config_options::{PublishOptions, SyntaxOption},
+    config_plan, config_promote, config_retention, config_rollback, config_rollout,
+    review::{BypassOption, ReviewOptions},
+    search, service, watch,
 };
 use crate::{
     client::{Call, Client},
@@ -38,6 +41,8 @@ pub(crate) enum Verb {
         #[command(flatten)]
         consistency: ConsistencyOption,
     },
+    /// Show the deleted configs that `rollback` can restore, newest first
+    Deleted(super::config_deleted::Args),
     /// Print the content of a config; with -o json, all its fields
     Get {
         #[command(flatten)]
@@ -55,9 +60,27 @@ pub(crate) enum Verb {
         publish: PublishArgs,
     },
     /// Publish several files in one step: all of them or none
-    Apply(ApplyArgs),
+    Apply {
+        #[command(flatten)]
+        apply: ApplyArgs,
+        #[command(flatten)]
+        options: PublishOptions,
+        #[command(flatten)]
+        review: ReviewOptions,
+    },
     /// Show what `apply` would change, and how many clients would receive it
-    Plan(ApplyArgs),
+    Plan {
+        #[command(flatten)]
+        apply: ApplyArgs,
+        #[command(flatten)]
+        syntax: SyntaxOption,
+    },
+    /// Find configs in all namespaces by name, group, tag or content
+    Search(search::ConfigArgs),
+    /// Show which configs are missing or differ between two namespaces
+    Compare(config_compare::Args),
+    /// Preview copying configs to another namespace, and publish them in one step
+    Promote(config_promote::Args),
     /// Write the configs of a namespace to a zip archive, which Nacos can read, too
     Export(ExportArgs),
     /// Publish the configs of a zip archive
@@ -78,11 +101,25 @@ pub(crate) enum Verb {
         /// Revision from `trine config history`; default: the last one with another content, so a second rollback undoes the first
         #[arg(long, value_name = "REVISION")]
         to: Option<u64>,
+        #[command(flatten)]
+        options: PublishOptions,
+        #[command(flatten)]
+        review: ReviewOptions,
     },
     /// Remove a config
-    Delete(ConfigArgs),
+    Delete {
+        #[command(flatten)]
+        config: ConfigArgs,
+        #[command(flatten)]
+        review: ReviewOptions,
+    },
     /// Remove the past versions of a config permanently, for example after a leaked password
-    Purge(ConfigArgs),
+    Purge {
+        #[command(flatten)]
+        config: ConfigArgs,
+        #[command(flatten)]
+        bypass: BypassOption,
+    },
     /// Show or change how much config history the cluster keeps
     Retention(config_retention::RetentionArgs),
     /// Show each change of a config, until interrupted
@@ -148,6 +185,10 @@ pub(crate) struct PublishArgs {
     /// Key of an encrypted content, as `-o json` shows it; "" for plain text in place of an encrypted content
     #[arg(long, value_name = "KEY")]
     encrypted_data_key: Option<String>,
+    #[command(flatten)]
+    options: PublishOptions,
+    #[command(flatten)]
+    review: ReviewOptions,
 }
 
 impl ConfigArgs {
@@ -171,6 +212,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             service::print_remaining(&list);
             Ok(())
         }
+        Verb::Deleted(args) => super::config_deleted::run(client, format, &args).await,
         Verb::Get { config, past, consistency } => {
             let call = config
                 .call(Method::GET, &[])
@@ -184,8 +226,20 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
             Ok(())
         }
         Verb::Put { config, publish } => put(client, format, &config, publish).await,
-        Verb::Apply(apply) => config_apply::run(client, format, apply).await,
-        Verb::Plan(apply) => config_plan::run(client, format, apply).await,
+        Verb::Apply { apply, options, review } => {
+            config_apply::publish(
+                client,
+                format,
+                &config_apply::changes(&apply)?,
+                &options,
+                &review,
+            )
+            .await
+        }
+        Verb::Plan { apply, syntax } => config_plan::run(client, format, apply, &syntax).await,
+        Verb::Search(args) => search::configs(client, format, args).await,
+        Verb::Compare(args) => config_compare::run(client, format, args).await,
+        Verb::Promote(args) => config_promote::run(client, format, args).await,
         Verb::Listeners(config) => {
             config_listeners::run(client, format, config.call(Method::GET, &["listeners"])).await
         }
@@ -193,13 +247,13 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::Import(args) => config_archive::import(client, format, args).await,
         Verb::Gray(verb) => config_gray::run(client, format, verb).await,
         Verb::Rollout(verb) => config_rollout::run(client, format, verb).await,
-        Verb::Rollback { config, to } => config_rollback::run(client, &config, to).await,
-        Verb::Delete(config) => {
-            let written: WriteResult = client.call(config.call(Method::DELETE, &[])).await?;
-            service::print_write_result(format, &written, "removed", "there was nothing to remove");
-            Ok(())
+        Verb::Rollback { config, to, options, review } => {
+            config_rollback::run(client, &config, to, &options, &review).await
         }
-        Verb::Purge(config) => config_retention::purge(client, format, &config).await,
+        Verb::Delete { config, review } => delete(client, format, &config, &review).await,
+        Verb::Purge { config, bypass } => {
+            config_retention::purge(client, format, &config, &bypass).await
+        }
         Verb::Retention(args) => config_retention::run(client, format, args).await,
         Verb::Watch { config, content } => watch_config(client, format, &config, content).await,
         Verb::History { config, limit, before, revision, consistency } => {
@@ -207,12 +261,7 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
                 config.call(Method::GET, &["history"]).with("consistency", consistency.level());
             match revision {
                 Some(revision) => print_revision(client, format, call, revision).await,
-                None => {
-                    let call = call.with("limit", Some(limit)).with("before", before);
-                    let history: ConfigHistory = client.call(call).await?;
-                    output::write(format, &history, || change_rows(&history));
-                    Ok(())
-                }
+                None => print_history(client, format, call, limit, before).await,
             }
         }
     }
@@ -240,8 +289,21 @@ async fn put(
     if let Some(md5) = publish.if_md5 {
         call = call.header(header::IF_MATCH, format!("\"{md5}\""));
     }
-    let written: WriteResult = client.call(call).await?;
-    print_published(format, &written);
+    if let Some(written) = publish.review.send(client, publish.options.add_to(call)).await? {
+        print_published(format, &written);
+    }
+    Ok(())
+}
+
+async fn delete(
+    client: &Client,
+    format: Format,
+    config: &ConfigArgs,
+    review: &ReviewOptions,
+) -> Result<(), Failure> {
+    if let Some(written) = review.send(client, config.call(Method::DELETE, &[])).await? {
+        service::print_write_result(format, &written, "removed", "there was nothing to remove");
+    }
     Ok(())
 }
 
@@ -299,6 +361,19 @@ fn content(file: Option<&Path>) -> Result<Vec<u8>, Failure> {
             "name another file",
         )
     })
+}
+
+async fn print_history(
+    client: &Client,
+    format: Format,
+    call: Call,
+    limit: usize,
+    before: Option<u64>,
+) -> Result<(), Failure> {
+    let history: ConfigHistory =
+        client.call(call.with("limit", Some(limit)).with("before", before)).await?;
+    output::write(format, &history, || change_rows(&history));
+    Ok(())
 }
 
 /// Prints one change of the history, with its content.
@@ -428,7 +503,8 @@ fn change_name(change: &ConfigChange) -> String {
 }
 
 fn change_rows(history: &ConfigHistory) -> Rows {
-    let mut rows = Rows::new(&["REVISION", "CHANGE", "TIME", "USER", "ADDRESS", "BYTES", "MD5"]);
+    let mut rows =
+        Rows::new(&["REVISION", "CHANGE", "TIME", "USER", "ADDRESS", "BYTES", "MD5", "NOTE"]);
     for change in &history.changes {
         rows.push([
             change.revision.to_string(),
@@ -438,6 +514,7 @@ fn change_rows(history: &ConfigHistory) -> Rows {
             change.address.to_string(),
             change.bytes.to_string(),
             change.md5.to_string(),
+            change.note.to_string(),
         ]);
     }
     rows

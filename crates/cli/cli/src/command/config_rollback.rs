@@ -1,6 +1,10 @@
 //! `trine config rollback`: publishes an earlier content again, as a new revision.
 
-use super::config::{ConfigArgs, read_revision};
+use super::{
+    config::{ConfigArgs, read_revision},
+    config_options::PublishOptions,
+    review::ReviewOptions,
+};
 use crate::{
     client::{Call, Client},
     output,
@@ -17,6 +21,8 @@ pub(super) async fn run(
     client: &Client,
     config: &ConfigArgs,
     to: Option<u64>,
+    options: &PublishOptions,
+    review: &ReviewOptions,
 ) -> Result<(), Failure> {
     let current: Option<ConfigSummary> = client.find(fresh_read(config, &[])).await?;
     if to.is_none()
@@ -56,8 +62,8 @@ pub(super) async fn run(
         app: None,
         encrypted_data_key: Some(earlier.encrypted_data_key),
     };
-    let call = Call::new(Method::POST, &["v1", "configs"]).json(&[change]);
-    let written: WriteResult = client.call(call).await?;
+    let call = options.add_to(Call::new(Method::POST, &["v1", "configs"])).json(&[change]);
+    let Some(written) = review.send::<WriteResult>(client, call).await? else { return Ok(()) };
     let result =
         json!({ "changed": written.changed, "revision": written.revision, "restored": revision });
     output::result(&result, &format!("published the content of revision {revision} again"));

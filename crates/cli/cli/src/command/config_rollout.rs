@@ -2,6 +2,8 @@
 
 use super::{
     config::{ConfigArgs, text_content},
+    config_options::PublishOptions,
+    review::ReviewOptions,
     service,
 };
 use crate::{
@@ -33,6 +35,10 @@ pub(crate) enum Verb {
         config: ConfigArgs,
         #[command(flatten)]
         start: StartArgs,
+        #[command(flatten)]
+        options: PublishOptions,
+        #[command(flatten)]
+        review: ReviewOptions,
     },
     /// Show the state of the running rollout, or the result of the last one
     Status {
@@ -76,11 +82,14 @@ pub(crate) struct StartArgs {
 
 pub(super) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(), Failure> {
     match verb {
-        Verb::Start { config, start } => {
+        Verb::Start { config, start, options, review } => {
             let no_wait = start.no_wait;
-            let call = config.call(Method::POST, &["rollout"]).json(&rollout(start)?);
-            let written: WriteResult = client.call(call).await?;
-            if no_wait {
+            let call =
+                options.add_to(config.call(Method::POST, &["rollout"])).json(&rollout(start)?);
+            let Some(written) = review.send::<WriteResult>(client, call).await? else {
+                return Ok(());
+            };
+            if no_wait || !written.changed {
                 service::print_write_result(format, &written, "started", "nothing was started");
                 return Ok(());
             }

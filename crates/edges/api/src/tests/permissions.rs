@@ -31,6 +31,7 @@ fn success(request: &Request) -> &'static str {
         Request::Config(config::Request::Remove { .. } | config::Request::RemoveGray { .. }) => {
             "config removed"
         }
+        Request::Config(config::Request::Deleted { .. }) => "no deletions",
         Request::Config(config::Request::Listeners { .. }) => "listeners",
         Request::Config(config::Request::CheckMany { .. }) => "accepted",
         Request::Config(config::Request::Rollout(config::RolloutRequest::Read { .. })) => "rollout",
@@ -74,7 +75,7 @@ fn success(request: &Request) -> &'static str {
             CacheRequest::Status => "cache status",
             CacheRequest::Keys { .. } => "cache keys",
             CacheRequest::Key { .. } => "cache key",
-            CacheRequest::Set { .. } => "cache set",
+            CacheRequest::Write { .. } => "cache set",
             CacheRequest::Export { .. } => "cache export",
             CacheRequest::Import { .. } => "cache import",
             CacheRequest::HotKeys { .. } => "cache hot keys",
@@ -84,8 +85,7 @@ fn success(request: &Request) -> &'static str {
         },
         Request::Host(HostRequest::Pack(_)) => "packed",
         Request::Host(HostRequest::Inspect(_)) => "archive",
-        Request::Host(HostRequest::Compare(_)) => "compared",
-        Request::Lock(_) | Request::Host(_) | Request::Read { .. } => {
+        Request::Lock(_) | Request::Host(_) | Request::Read { .. } | Request::Write { .. } => {
             panic!("`success` has no reply to {request:?}")
         }
     }
@@ -144,9 +144,13 @@ fn respond(mut conversation: Conversation, mut input: Input) -> http::Response<B
         }
         let reply = match request {
             Request::Read { read, .. } => own_response(read),
+            Request::Host(HostRequest::Compute(job)) => job.run(&conversation.views).into(),
             Request::Host(HostRequest::NewId) => edge::HostReply::NewId("secret".into()).into(),
             Request::Host(HostRequest::Identity(request, _)) => {
                 super::fake_provider::answer(&request)
+            }
+            Request::Config(config::Request::Review(request)) => {
+                super::fake_review::answer(&conversation.views.access, request)
             }
             request => conversation.answer(success(&request)),
         };
@@ -227,7 +231,9 @@ fn check_response(
     place: &str,
 ) {
     let (status, body) = (response.status().as_u16(), String::from_utf8_lossy(response.body()));
-    assert!([200, 401, 403].contains(&status), "{place}: {status} {body}");
+    // A change request does not exist for those who may not read it.
+    let is_hidden = status == 404 && place.contains("/change-requests/");
+    assert!(is_hidden || [200, 401, 403].contains(&status), "{place}: {status} {body}");
     let json = &operation["responses"]["200"]["content"]["application/json"];
     // Skips archives, which are not JSON, and streams, whose body is still empty.
     if status == 200 && !body.is_empty() && !json.is_null() {

@@ -13,8 +13,8 @@ pub(super) struct Conversation {
     pub(super) session: Session,
     pub(super) views: Fake,
     pub(super) now: Now,
-    /// Result of the last requested comparison.
-    compared: Vec<edge::ContentDiff>,
+    /// Result of the last requested computation.
+    computed: Option<edge::HostReply>,
     /// The last read that the session has sent to other nodes.
     last_read: Option<edge::NodeRead>,
 }
@@ -34,7 +34,7 @@ impl Conversation {
             session: Session::new(facts),
             views: Fake::new(),
             now,
-            compared: Vec::new(),
+            computed: None,
             last_read: None,
         }
     }
@@ -43,15 +43,26 @@ impl Conversation {
         self.session.step(self.now, &self.views, input.into());
     }
 
+    fn forwarded_write(&mut self, call: &str, user: &str, method: &str, uri: &str) {
+        let write = Box::new(edge::NodeWrite {
+            method: method.into(),
+            uri: uri.into(),
+            body: String::new(),
+            principal: access::Principal::User(user.into()),
+            address: "10.0.0.9".into(),
+        });
+        self.step(Input::NodeWrite { call: call_id(call), write });
+    }
+
     pub(super) fn output(&mut self) -> String {
         let mut text = String::new();
         while let Some(output) = self.session.poll() {
             if let Output::Request {
-                request: edge::Request::Host(edge::HostRequest::Compare(pairs)),
+                request: edge::Request::Host(edge::HostRequest::Compute(job)),
                 ..
             } = &output
             {
-                self.compared = crate::compare_contents(pairs);
+                self.computed = Some(job.run(&self.views));
             }
             if let Output::Request { request: edge::Request::Read { read, .. }, .. } = &output {
                 self.last_read = Some(read.clone());
@@ -185,7 +196,7 @@ impl Conversation {
                 let outcome = config::Outcome::Conflicts(vec![conflict]);
                 edge::Reply::Config(config::Reply::Checked(Some(outcome)))
             }
-            "compared" => edge::Reply::Host(edge::HostReply::Compared(self.compared.clone())),
+            "computed" => self.computed.clone().expect("a job was requested").into(),
             "rollout" => edge::Reply::Config(config::Reply::Rollout(Some(fake::rollout().into()))),
             "no rollout" => edge::Reply::Config(config::Reply::Rollout(None)),
             "no config" => rollout_refused(config::RolloutRefusal::NoConfig),
@@ -271,6 +282,7 @@ impl Conversation {
             "attempt-recorded" => edge::Reply::Access(access::Reply::Recorded),
             "changed" => edge::Reply::Access(access::Reply::Outcome(access::Outcome::Changed)),
             "response n2" => responses(&[(2, "{}")], &[]),
+            "no deletions" => edge::Reply::Config(config::Reply::Deleted(Vec::new())),
             "no records" => edge::Reply::Audit(audit::Reply::default()),
             "no response" => responses(&[], &[2]),
             "subscribers" => {
@@ -519,6 +531,7 @@ impl Subject for Conversation {
                 let answer = self.answer(words[2..].join(" ").as_str());
                 self.step(SessionEvent::Reply { id, reply: answer });
             }
+            ["write", call, user, method, uri] => self.forwarded_write(call, user, method, uri),
             ["read", call, user, uri] => {
                 let principal = access::Principal::User((*user).into());
                 let read = edge::NodeRead {

@@ -4,9 +4,9 @@ use super::{Failure, unavailable, wrong_reply};
 use crate::Request::Config as wrap;
 use base::Revision;
 use config::{
-    Audience, Author, Change, ConfigKey, Conflict, Content, Details, DetailsPatch, GrayName,
-    GrayPatch, HistoryRow, KeyListener, Outcome, PastVersion, Patch, Reply, Request, Rollout,
-    RolloutPlan, RolloutRefusal, RolloutRequest,
+    Audience, Author, Change, ChangeRequest, ConfigKey, Conflict, Content, Details, DetailsPatch,
+    GrayName, GrayPatch, HistoryRow, KeyListener, Outcome, PastVersion, Patch, Reply, Request,
+    ReviewRequest, Rollout, RolloutPlan, RolloutRefusal, RolloutRequest,
 };
 use std::sync::Arc;
 
@@ -55,6 +55,7 @@ requests! {
     Listen { listener: u64, items: Vec<(ConfigKey, Arc<str>)>, audience: Audience } -> Vec<ConfigKey>
         { Reply::Listening(changed) => changed }
     Listeners { key: ConfigKey } -> Vec<KeyListener> { Reply::Listeners(listeners) => listeners }
+    Deleted { after: ConfigKey } -> Vec<config::Deletion> { Reply::Deleted(deletions) => deletions }
     History { key: ConfigKey, before: Option<Revision>, limit: usize } -> Vec<HistoryRow> { Reply::History(rows) => rows }
     PublishWithMessage {
         key: ConfigKey, content: Content, cas_md5: Option<Arc<str>>, details: Box<DetailsPatch>, author: Author, message: Arc<str>,
@@ -71,9 +72,45 @@ requests! {
     /// The answer is the number of dropped versions.
     Purge { key: ConfigKey } -> usize { Reply::Outcome(Outcome::Purged { versions }) => versions }
     SetRetention { patch: config::RetentionPatch } -> Published { Reply::Outcome(outcome) => published(outcome) }
+    Decide { id: u64, verdict: config::Verdict, comment: Arc<str>, author: Author }
+        [Request::Review(ReviewRequest::Decide { id, verdict, comment, author })] -> Result<Arc<ChangeRequest>, NotPublished>
+        { Reply::Outcome(outcome) => decided(outcome) }
+    ReadChangeRequests { id: Option<u64> } [Request::Review(ReviewRequest::Read { id })] -> Vec<Arc<ChangeRequest>>
+        { Reply::ChangeRequests(requests) => requests }
     Watch { pattern: config::Pattern } -> () { Reply::Watching => () }
     Unwatch { pattern: config::Pattern } -> () { Reply::Watching => () }
     ListenersAt { address: Arc<str> } -> Vec<(ConfigKey, Arc<str>)> { Reply::ListenersAt(md5s) => Vec::from_iter(md5s) }
+}
+
+fn decided(outcome: Outcome) -> Result<Arc<ChangeRequest>, NotPublished> {
+    match outcome {
+        Outcome::ChangeRequest(request) => Ok(request),
+        other => wrong_reply(&published(other)?),
+    }
+}
+
+/// A write with the author's note for the history. It has the answer of that write.
+#[derive(Clone, Debug)]
+pub struct Annotated<W> {
+    /// A request of this module that changes configs.
+    pub write: W,
+    /// `None` sends the write as it is.
+    pub note: Option<Arc<str>>,
+}
+
+impl<W: super::Ask> super::Ask for Annotated<W> {
+    type Answer = W::Answer;
+
+    fn into_request(self) -> crate::Request {
+        let request = self.write.into_request();
+        let Some(note) = self.note else { return request };
+        let crate::Request::Config(write) = request else { panic!("only configs have notes") };
+        wrap(Request::Annotated { write: Box::new(write), note })
+    }
+
+    fn answer(reply: crate::Reply) -> Result<W::Answer, Failure> {
+        W::answer(reply)
+    }
 }
 
 fn published(outcome: Outcome) -> Published {
@@ -86,7 +123,10 @@ fn published(outcome: Outcome) -> Published {
         Outcome::QuotaExceeded { bytes_max } => NotPublished::QuotaExceeded { bytes_max },
         Outcome::TooManyVersions { limit } => NotPublished::TooManyVersions { limit },
         Outcome::RolloutRefused(why) => NotPublished::RolloutRefused(why),
-        Outcome::Removed { .. } | Outcome::Purged { .. } => wrong_reply(&outcome),
+        Outcome::Removed { .. }
+        | Outcome::Purged { .. }
+        | Outcome::ChangeRequest(_)
+        | Outcome::ReviewRefused(_) => wrong_reply(&outcome),
     })
 }
 
@@ -96,6 +136,7 @@ fn read<T>(reply: crate::Reply, answer: fn(Reply) -> T) -> Result<T, Failure> {
     let crate::Reply::Config(reply) = reply else { return Err(unavailable(reply)) };
     match reply {
         Reply::Refused(why) => Err(Failure::Config(why)),
+        Reply::Outcome(Outcome::ReviewRefused(why)) => Err(Failure::Config(why.into())),
         reply => Ok(answer(reply)),
     }
 }

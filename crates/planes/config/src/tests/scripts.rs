@@ -482,6 +482,7 @@ impl Conversation {
 
     fn reply(&self, reply: Reply) -> String {
         match reply {
+            Reply::Deleted(deletions) => format!("{deletions:?}"),
             Reply::Listening(keys) => {
                 let keys: Vec<&str> = keys.iter().map(|key| key.data_id.as_ref()).collect();
                 format!("listening, differ: {keys:?}")
@@ -523,6 +524,7 @@ impl Conversation {
                 format!("rollout {state:?} by {by:?}, unhealthy {:?}", rollout.unhealthy)
             }
             Reply::Checked(refusal) => format!("checked: {refusal:?}"),
+            Reply::ChangeRequests(requests) => format!("{requests:?}"),
             Reply::Watching => "watching".to_owned(),
             Reply::ListenersAt(held) => {
                 let line = |(key, md5): (&ConfigKey, &std::sync::Arc<str>)| {

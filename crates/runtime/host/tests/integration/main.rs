@@ -2,6 +2,8 @@
 
 mod audit_log;
 mod expensive_entries;
+mod review;
 mod routes;
 mod scaling;
 mod server;
+mod work_lanes;

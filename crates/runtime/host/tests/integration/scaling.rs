@@ -45,10 +45,19 @@ const EXCEPTIONS: &[(&str, &[&str])] = &[
         "name × count",
         &["add metadata", "remove metadata", "register", "export", "clone", "delete by id"],
     ),
+    // A change request stores the versions that it replaces, up to 11 MiB.
+    ("count × stored", &["request a review"]),
     // The purpose of this call is to copy each content once. The namespace's quota limits that.
     ("count × stored", &["clone"]),
     // A plan compares at most 8 MiB, and only reports the rest as changed.
     ("count × stored", &["plan"]),
+    // These share the 8 MiB of a plan. `argument` is the size of the configs in the source namespace.
+    ("count × stored", &["compare", "promote"]),
+    ("count × argument", &["compare", "promote"]),
+    // A search reads every content, but holds the lower-case copy of only one at a time.
+    ("count × stored", &["search"]),
+    // A page has at most 100 items.
+    ("name × count", &["search", "compare"]),
     // The request is compressed. The crate `archive` limits and tests the ratio and the unpacked size.
     ("count × argument", &["import"]),
 ];

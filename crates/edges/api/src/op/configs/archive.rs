@@ -3,7 +3,7 @@
 
 use crate::{
     filter::Filter,
-    op::{config_scope, no_namespace},
+    op::{config_scope, listing::Visibility, no_namespace},
     operation::{
         ARCHIVE, Api, Context, HttpRequest, HttpResponse, Next, Plan, Step, json, respond,
     },
@@ -24,12 +24,15 @@ pub(crate) fn export(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let params = &mut request.params;
     let (namespace, filter) = (params.namespace()?, params.filter()?);
     let consistency = params.consistency(Consistency::Linearizable)?;
-    let right = Right::To(Action::Read, config_scope(&namespace, filter.group.as_ref()));
+    let right = Right::List(config_scope(&namespace, filter.group.as_ref()));
     Ok(Plan::new(right, move |cx| pack(cx, &namespace, &filter)).with_consistency(consistency))
 }
 
-fn pack(cx: &Context<'_>, namespace: &str, filter: &Filter) -> Next {
-    let matches = |entry: &Entry| filter.matches(&entry.key.group, &entry.key.data_id);
+fn pack(cx: &Context<'_>, namespace: &Arc<str>, filter: &Filter) -> Next {
+    let visibility = Visibility::new(cx, &config_scope(namespace, filter.group.as_ref()));
+    let matches = |Entry { key, .. }: &Entry| {
+        filter.matches(&key.group, &key.data_id) && visibility.shows_config(key)
+    };
     let found = cx.views.configs(Some(namespace), &matches, 0, EXPORT_CONFIGS_MAX);
     let files = config_files(&found, ArchiveFormat::Current).map_err(|error| {
         let next = "export them in several parts, with `group` or `contains`";
@@ -54,11 +57,18 @@ pub(crate) fn import(request: &mut HttpRequest) -> Result<Plan, Problem> {
     };
     let right = Right::To(Action::Write, config_scope(&namespace, None));
     let body = request.body.clone();
-    Ok(Plan::new(right, move |cx| unpack(cx, namespace, policy, body))
+    let is_request = request.params.has("request");
+    Ok(Plan::new(right, move |cx| unpack(cx, namespace, policy, body, is_request))
         .with_consistency(Demand::Prefer(Consistency::Linearizable)))
 }
 
-fn unpack(cx: &Context<'_>, namespace: Arc<str>, policy: TransferPolicy, archive: Bytes) -> Next {
+fn unpack(
+    cx: &Context<'_>,
+    namespace: Arc<str>,
+    policy: TransferPolicy,
+    archive: Bytes,
+    is_request: bool,
+) -> Next {
     if *namespace != *PUBLIC_NAMESPACE && !cx.views.listed_namespaces().contains_key(&namespace) {
         return Err(no_namespace(&namespace));
     }
@@ -70,7 +80,24 @@ fn unpack(cx: &Context<'_>, namespace: Arc<str>, policy: TransferPolicy, archive
             return Err(invalid_archive("it has no files GROUP/DATA_ID".to_owned()));
         }
         let transfer = ConfigTransfer::new(policy, cx.author(), items, Some(archive));
+        if is_request {
+            return submit(cx, transfer, unrecognized);
+        }
         transfer.run::<Api>(cx, |_, transfer| report(&transfer, unrecognized))
+    })
+}
+
+/// Sends the whole import as one write, which the session turns into a change request.
+fn submit(cx: &Context<'_>, transfer: ConfigTransfer, unrecognized: Vec<Unrecognized>) -> Next {
+    let patches = transfer.to_patches(|key| cx.views.config(key).is_some()).map_err(|it| {
+        let next = "correct the archive, or choose another policy for existing configs";
+        Problem::conflict("nothing was imported", format!("{}: {}", it.key, it.reason), next)
+    })?;
+    let keys: Vec<_> = patches.iter().map(|patch| patch.key.clone()).collect();
+    Step::ask(ask::config::PatchMany { patches, author: cx.author() }, move |_, published| {
+        published.map_err(|reason| super::put::refusal(&keys, reason))?;
+        // No config differs, so no request was needed.
+        report(&transfer, unrecognized)
     })
 }
 

@@ -119,6 +119,7 @@ pub mod limits;
 mod listeners;
 mod many;
 mod model;
+mod nesting;
 mod note;
 mod notify;
 mod past;

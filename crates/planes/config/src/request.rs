@@ -248,6 +248,7 @@ pub enum Command {
     Review(ReviewCommand),
     /// Replicated form of `Request::Annotated`, for writes without a field for the note.
     Annotated {
+        #[serde(deserialize_with = "crate::nesting::inner")]
         write: Box<Command>,
         note: Arc<str>,
     },

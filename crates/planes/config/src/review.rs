@@ -52,7 +52,7 @@ pub enum ReviewRequest {
 pub enum ReviewCommand {
     Submit(Box<Submission>),
     Decide { id: u64, verdict: Verdict, decision: Decision },
-    Bypass(Box<Command>),
+    Bypass(#[serde(deserialize_with = "crate::nesting::inner")] Box<Command>),
 }
 
 /// A change request before the log has given it an id and its base revisions.

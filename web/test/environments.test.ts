@@ -34,6 +34,7 @@ async function preview(to: string) {
   await inspect('compare')
   await click('Preview promotion (2)')
   for (const line of [3, 4]) await tab.page.getByLabel(`Promote line ${line}`).uncheck()
+  await tab.page.getByText(/trine config promote .* --skip \w+ --skip \w+/).waitFor()
 }
 
 beforeAll(async () => {

@@ -96,6 +96,13 @@ test('an edit in a protected namespace waits for a second person', async () => {
   expect(await content()).toBe('timeout: 2')
 })
 
+test('the list of configs shows the protection, and its toolbar fits on one line', async () => {
+  await openPlace(ann, ['/configs?namespace=prod'])
+  await ann.page.getByText('Protected', { exact: true }).waitFor()
+  const [filter, last] = await Promise.all([ann.page.getByRole('searchbox').boundingBox(), button(ann, 'New config').boundingBox()])
+  expect(last!.y).toBeLessThan(filter!.y + filter!.height)
+})
+
 test('rollback, deletion, rollout and import lead into requests', async () => {
   await openPlace(ann, [CONFIG, 'History', 'created', 'Restore', 'Request review'])
   await submit('Roll back')
@@ -132,6 +139,7 @@ test('a bypass needs a reason, and makes requests outdated', async () => {
   await expect.poll(content, { timeout: 60_000 }).toBe('timeout: 3')
   await openRequest(bob, 'No longer used')
   expect(await button(bob, 'Approve').isDisabled()).toBe(true)
+  await bob.page.getByText('Outdated', { exact: true }).waitFor()
   await button(bob, '中文').click()
   await picture(bob, 'outdated')
   await decide(bob, '驳回', '已驳回')

@@ -66,7 +66,7 @@
           <button onclick={() => (change = row)} aria-pressed={change.revision === revision}>
             <b class="mono">{revision}</b><span>{modified_by || address}</span>
             {#if note}<q>{note}</q>{/if}
-            <small title={modified_at}>{ago(modified_at, clock.now)}{#if operation !== 'update'} · {t(operation === 'insert' ? 'history.created' : 'history.deleted')}{/if}</small>
+            <small title={modified_at}>{ago(modified_at, clock.now)}{#if operation !== 'update'}{' · '}{t(operation === 'insert' ? 'history.created' : 'history.deleted')}{/if}</small>
           </button>
         </li>
       {/each}

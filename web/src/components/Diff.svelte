@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { diffLines } from '../lib/diff'
+  import { displayedDiff } from '../lib/diff'
   import { maskLines } from '../lib/secrets'
   import { t } from '../lib/text'
   import DiffLines from './DiffLines.svelte'
@@ -13,7 +13,7 @@
     // Each text is masked on its own, because a line's key can be on an earlier line.
     const [old, current] = [before, after].map((text) => maskLines(text.split('\n')).values())
     const sides = { minus: [old], plus: [current], same: [old, current] }
-    return diffLines(before, after).map(({ kind }) => {
+    return displayedDiff(before, after).map(({ kind }) => {
       const texts = sides[kind].map((side) => side.next().value!)
       return { kind, text: texts.find(({ secret }) => secret) ?? texts[0] }
     })

@@ -50,6 +50,6 @@
   section { display: grid; grid-template-columns: minmax(0, 1fr); gap: var(--s2); font: var(--t-row); overflow-wrap: anywhere; }
   .block { display: grid; grid-template-columns: 190px minmax(0, 1fr); gap: var(--s1) var(--s3); }
   label small { display: block; }
-  input { accent-color: var(--ink); }
+  input { margin: 0 var(--s1) 0 0; vertical-align: middle; accent-color: var(--ink); }
   @media (max-width: 760px) { .block { grid-template-columns: minmax(0, 1fr); } }
 </style>

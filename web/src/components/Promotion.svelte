@@ -1,6 +1,6 @@
 <!-- The preview of a promotion. It publishes exactly the changes of the preview that it shows. -->
 <script lang="ts">
-  import { SvelteSet } from 'svelte/reactivity'
+  import type { SvelteSet } from 'svelte/reactivity'
   import { problemOf, send } from '../api/client'
   import { Loader } from '../api/load.svelte'
   import type { Problem, PromotionPlan, SelectedConfig } from '../api/types'
@@ -15,9 +15,8 @@
   import PromotedConfig from './PromotedConfig.svelte'
   import Skeleton from './Skeleton.svelte'
 
-  let { from, to, configs, done, back }: { from: string; to: string; configs: SelectedConfig[]; done: () => void; back: () => void } = $props()
+  let { from, to, configs, skip, done, back }: { from: string; to: string; configs: SelectedConfig[]; skip: SvelteSet<string>; done: () => void; back: () => void } = $props()
 
-  const skip = new SvelteSet<string>()
   let note = $state('')
   let isBusy = $state(false)
   let problem = $state.raw<Problem>()

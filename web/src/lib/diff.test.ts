@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { diffLines, merge } from './diff'
+import { diffLines, displayedDiff, merge } from './diff'
 
 const signs = { same: ' ', plus: '+', minus: '-' }
 const show = (before: string, after: string) => diffLines(before, after).map(({ kind, text }) => signs[kind] + text).join('\n')
@@ -8,6 +8,16 @@ test('diff keeps common lines', () => {
   expect(show('a\nb\nc\nd', 'a\nc\nx\nd')).toBe(' a\n-b\n c\n+x\n d')
   expect(show('', 'a')).toBe('+a')
   expect(show('a', 'a')).toBe(' a')
+})
+
+test.each([
+  ['a\n', 'b\n', ['-a', '+b']],
+  ['', 'a\n', ['+a']],
+  ['', '\n', ['+']],
+  ['a', 'a\n', [' a', '+']],
+  ['a\n\n', 'a\n', [' a', ' ', '-']],
+])('a final line break is displayed only as a difference: %j to %j', (before, after, lines) => {
+  expect(displayedDiff(before, after).map(({ kind, text }) => signs[kind] + text)).toEqual(lines)
 })
 
 test('merge joins changes of different lines', () => {

@@ -54,6 +54,14 @@ export function diffLines(before: string, after: string): Line[] {
   return [...same(a.slice(0, start)), ...diffMiddle(a.slice(start, a.length - end), b.slice(start, b.length - end)), ...same(a.slice(a.length - end))]
 }
 
+/** Like `diffLines`, but a final line break starts an empty line only if that is a difference. */
+export function displayedDiff(before: string, after: string): Line[] {
+  const lines = diffLines(before, after)
+  const last = lines.at(-1)
+  const isFinalBreak = last?.text === '' && (last.kind === 'same' || before === '' || after === '')
+  return isFinalBreak ? lines.slice(0, -1) : lines
+}
+
 export function hunks(before: string, after: string): Hunk[] {
   const found: Hunk[] = []
   let at = 0

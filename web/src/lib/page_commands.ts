@@ -1,6 +1,7 @@
 // Commands for the subjects of pages. Anyone can choose the names in them, with a client or a link.
 
 import { path, type Query } from '../api/client'
+import type { SelectedConfig } from '../api/types'
 import { type Command, curl, option, scope, trine } from './command.svelte'
 import { shell } from './format'
 import { past } from './past.svelte'
@@ -44,6 +45,20 @@ export function publishCommand(group: string, dataId: string, md5 = '', needsRev
     cli: trine('config put', [dataId, dataId], [...(md5 ? option('--if-md5', md5) : []), ...(request ? option('--request', request) : []), ...scope(group)]),
     curl: curl(path`v1/configs/${dataId}`, { namespace: router.namespace, group, request }, ` -X PUT${header} --data-binary @FILE`),
   }
+}
+
+export function compareCommand(query: { from: string; to: string; contains?: string }): Command {
+  const { from, to, contains } = query
+  const options = [...option('--from', from), ...option('--to', to), ...(contains ? option('--contains', contains) : [])]
+  return { cli: trine('config compare', [], options), curl: curl('v1/config-comparison', query) }
+}
+
+/** Previews a promotion without the blocks in `skip`. */
+export function promoteCommand(from: string, to: string, configs: SelectedConfig[], skip: string[]): Command {
+  const names = configs.map(({ group, data_id }) => `${group}/${data_id}`)
+  const options = [...option('--from', from), ...option('--to', to), ...skip.flatMap((id) => option('--skip', id))]
+  const body = shell(JSON.stringify({ from, to, configs, skip }))
+  return { cli: trine('config promote', names, options), curl: curl('v1/config-promotion', {}, ` -H 'Content-Type: application/json' -d ${body}`) }
 }
 
 export interface Explained {

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { SvelteMap } from 'svelte/reactivity'
+  import { SvelteMap, SvelteSet } from 'svelte/reactivity'
   import { get } from '../api/client'
   import { live } from '../api/live.svelte'
   import { Loader } from '../api/load.svelte'
@@ -11,9 +11,10 @@
   import ProblemView from '../components/ProblemView.svelte'
   import Promotion from '../components/Promotion.svelte'
   import Skeleton from '../components/Skeleton.svelte'
-  import { curl, option, showCommand, trine } from '../lib/command.svelte'
+  import { showCommand } from '../lib/command.svelte'
   import { t } from '../lib/environment_text'
   import { count } from '../lib/format'
+  import { compareCommand, promoteCommand } from '../lib/page_commands'
   import { link, router } from '../lib/router.svelte'
   import { t as common } from '../lib/text'
 
@@ -29,6 +30,8 @@
 
   /** Kept across pages and filters. */
   const selected = new SvelteMap<string, SelectedConfig>()
+  /** Blocks that the preview leaves out. */
+  const skip = new SvelteSet<string>()
   let isPreviewing = $state(false)
 
   const comparison = new Loader((signal) => (isChosen ? get<NamespaceComparison>('v1/config-comparison', { ...query, offset, limit: LIMIT }, signal) : undefined))
@@ -50,10 +53,12 @@
     comparison.reload()
   }
 
-  showCommand(() => ({
-    cli: trine('config compare', [], [...option('--from', from), ...option('--to', to), ...(contains ? option('--contains', contains) : [])]),
-    curl: curl('v1/config-comparison', query),
-  }))
+  function preview() {
+    skip.clear()
+    isPreviewing = true
+  }
+
+  showCommand(() => (isPreviewing ? promoteCommand(from, to, [...selected.values()], [...skip]) : compareCommand({ ...query, to: to || 'TARGET' })))
 </script>
 
 {#snippet namespaces(except?: string)}
@@ -62,7 +67,7 @@
 
 <Page title={common('nav.compare')} up={{ href: link('configs'), text: common('nav.configs') }}>
   {#if isPreviewing}
-    {#key to}<Promotion {from} {to} configs={[...selected.values()]} done={() => startOver(to)} back={() => (isPreviewing = false)} />{/key}
+    {#key to}<Promotion {from} {to} {skip} configs={[...selected.values()]} done={() => startOver(to)} back={() => (isPreviewing = false)} />{/key}
   {:else}
     <div class="tools">
       <label>{t('compare.from')} <select bind:value={() => from, (namespace) => change({ namespace, to: namespace === to ? from : to })}>{@render namespaces()}</select></label>
@@ -78,7 +83,7 @@
         <p>{t('compare.summary', { n: count(total), equal: count(equal) })}</p>
         <span class="grow"></span>
         <button class="button" disabled={promotable.length === 0} onclick={() => promotable.forEach((config) => select(config, true))}>{t('compare.select_page')}</button>
-        <button class="button strong" disabled={selected.size === 0} onclick={() => (isPreviewing = true)}>{t('compare.preview', { n: selected.size })}</button>
+        <button class="button strong" disabled={selected.size === 0} onclick={preview}>{t('compare.preview', { n: selected.size })}</button>
       </div>
       <ul class="list">
         {#each items as difference (nameOf(difference))}

@@ -22,6 +22,8 @@
   import { rights } from '../lib/me.svelte'
   import { notify } from '../lib/notice.svelte'
   import { listCommand } from '../lib/page_commands'
+  import { isProtected } from '../lib/review'
+  import { t as reviewText } from '../lib/review_text'
   import { link, router } from '../lib/router.svelte'
   import { t } from '../lib/text'
 
@@ -62,7 +64,7 @@
   showCommand(() => listCommand('config', query))
 </script>
 
-<Page title={t('nav.configs')} fills>
+<Page title={t('nav.configs')} detail={isProtected(router.namespace) ? reviewText('review.protected') : undefined} fills>
   <div class="tools">
     <FilterField bind:value={() => contains, (text) => router.update({ contains: text })} label={t('configs.find')} />
     <a class="button" href={link('search', [], { text: contains })}>{t('nav.search')}</a>
@@ -112,6 +114,8 @@
 {:else if dialog === 'import'}<ImportConfigs close={() => (dialog = undefined)} done={imported} />{/if}
 
 <style>
+  /* The filter shrinks before the buttons wrap. */
+  @media (min-width: 761px) { .tools :global(.field) { flex: 100 1 160px; min-width: 0; max-width: 268px; } }
   :global(.configs .line) { grid-template-columns: minmax(0, 1fr) 140px 90px 170px 80px 150px; }
   @media (max-width: 1080px) {
     :global(.configs .line) { grid-template-columns: minmax(0, 1fr) 170px 80px 130px; }

@@ -47,7 +47,7 @@
     <dl class="facts">
       <div>
         <dt>{t('review.state')}</dt>
-        <dd><b>{t(`review.${request.state}`)}</b> {#if decision}· {decision.user} <span class="quiet" title={decision.at}>{ago(decision.at, clock.now)}</span>{/if}</dd>
+        <dd><b>{t(request.outdated ? 'review.outdated' : `review.${request.state}`)}</b> {#if decision}· {decision.user} <span class="quiet" title={decision.at}>{ago(decision.at, clock.now)}</span>{/if}</dd>
       </div>
       {#if decision?.comment}<div><dt>{t('review.comment')}</dt><dd>{decision.comment}</dd></div>{/if}
       <div><dt>{commonText('frame.namespace')}</dt><dd class="mono">{request.namespace}</dd></div>

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { beforeEach, expect, test } from 'vitest'
-import { configCommand, explained, listCommand, publishCommand, registerCommand, serviceCommand } from './page_commands'
+import { configCommand, explained, listCommand, promoteCommand, publishCommand, registerCommand, serviceCommand } from './page_commands'
 import { parse, router } from './router.svelte'
 
 const HOSTILE = 'x;echo 1;$(echo 2)`echo 3`\'"\\ \u0003\necho 4 &'
@@ -56,4 +56,11 @@ test('name that looks like an option stays a name', () => {
   const name = '--server=http://evil'
   expect(run(explained('lock', [name], 'DEFAULT')!.cli)).toEqual(['explain', 'lock', '--', name])
   expect(run(serviceCommand(name, name).cli)).toEqual(['service', 'get', '-n', HOSTILE, `-g=${name}`, '--', name])
+})
+
+test('promote command quotes hostile names', () => {
+  const configs = [{ group: HOSTILE, data_id: HOSTILE }]
+  const { cli, curl } = promoteCommand(HOSTILE, HOSTILE, configs, ['91e1fcc3'])
+  expect(run(cli)).toEqual(['config', 'promote', `${HOSTILE}/${HOSTILE}`, '--from', HOSTILE, '--to', HOSTILE, '--skip', '91e1fcc3'])
+  expect(JSON.parse(run(curl).at(-2)!)).toEqual({ from: HOSTILE, to: HOSTILE, configs, skip: ['91e1fcc3'] })
 })

@@ -190,6 +190,7 @@ mod tests {
             location: "PUT /v1/configs/app on n3".to_owned(),
             why: "no leader is known".to_owned(),
             next: "try another node".to_owned(),
+            syntax: None,
             oldest: None,
         }
     }

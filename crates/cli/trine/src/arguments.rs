@@ -30,7 +30,7 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     /// Start a cluster on loopback to try out, without a login
     ///
-    /// It also accepts the settings that `trine server --help` lists.
+    /// It also accepts the settings that `trine server --help` lists, but no settings file.
     Dev(serve::Dev),
     /// Run a node
     Server(serve::Server),

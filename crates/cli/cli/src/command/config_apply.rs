@@ -45,7 +45,10 @@ pub(super) async fn publish(
         (Format::Json, _) => output::json(&written),
         (Format::Table, revision) => {
             let revision = revision.map_or(String::new(), |number| format!(", revision {number}"));
-            output::message(&format!("{} configs changed together{revision}", changes.len()));
+            output::message(&match changes.len() {
+                1 => format!("1 config changed{revision}"),
+                count => format!("{count} configs changed together{revision}"),
+            });
         }
     }
     Ok(())

@@ -34,7 +34,7 @@ pub(crate) enum Verb {
         #[command(flatten)]
         config: ConfigArgs,
         #[command(flatten)]
-        start: StartArgs,
+        start: Box<StartArgs>,
         #[command(flatten)]
         options: PublishOptions,
         #[command(flatten)]
@@ -85,7 +85,7 @@ pub(super) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::Start { config, start, options, review } => {
             let no_wait = start.no_wait;
             let call =
-                options.add_to(config.call(Method::POST, &["rollout"])).json(&rollout(start)?);
+                options.add_to(config.call(Method::POST, &["rollout"])).json(&rollout(*start)?);
             let Some(written) = review.send::<WriteResult>(client, call).await? else {
                 return Ok(());
             };

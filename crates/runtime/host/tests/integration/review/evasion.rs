@@ -125,7 +125,7 @@ fn mcp_server(name: &str, version: &str) -> Value {
 }
 
 fn zip(name: &str, content: &str) -> Bytes {
-    archive::pack(&[(name.into(), content.into())]).into()
+    archive::pack(&[(name.into(), content.into())])
 }
 
 fn upload(name: &str, content: &str) -> Bytes {

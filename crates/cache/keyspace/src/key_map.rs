@@ -78,7 +78,7 @@ impl KeyMap {
             len: 0,
             expiring: 0,
             heap_size: EMPTY_SIZE,
-            expansion: Expansion::default(),
+            expansion: Expansion::new(),
         }
     }
 
@@ -87,7 +87,7 @@ impl KeyMap {
         self.earliest_expiry.fill(NEVER);
         self.next_expiry = NEVER;
         (self.len, self.expiring, self.heap_size) = (0, 0, EMPTY_SIZE);
-        self.expansion = Expansion::default();
+        self.expansion.clear();
         std::mem::replace(&mut self.groups, empty_groups()).into_iter().map(|group| group.tables)
     }
 

@@ -104,7 +104,7 @@ fn invalid_content_needs_an_override_in_every_command() {
 }
 
 #[test]
-fn nacos_clients_migrations_and_ciphertexts_are_not_rejected_for_syntax() {
+fn nacos_migrations_and_ciphertexts_skip_validation() {
     let server = Server::start(&Home::new(), "server --memory --auth off --listen-api 127.0.0.1:0");
     let dump = "INSERT INTO config_info (id, data_id, group_id, tenant_id, content) VALUES (1,'old.json','G','','{');\n\
                 INSERT INTO config_info_tag (id, data_id, group_id, tenant_id, tag_id, content) VALUES (1,'old.json','G','','t','[');";

@@ -203,7 +203,7 @@ fn keep_prod(target: &str, source: &str) -> Option<String> {
 }
 
 #[test]
-fn kept_line_stays_under_its_key_when_a_similar_section_is_added() {
+fn kept_line_does_not_move_to_a_similar_section() {
     for template in [
         "NAME:\n  pool: POOL\n  url: URL\n",
         "NAME:\n- pool=POOL\n- url=URL\n",

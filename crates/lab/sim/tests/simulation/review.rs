@@ -31,7 +31,7 @@ fn recover(world: &mut World) {
 
 /// In each round, the leader dies at another moment of the approval, and the reviewer then repeats it.
 #[test]
-fn approval_is_applied_once_and_atomically_across_leader_changes() {
+fn approval_applies_exactly_once_across_leader_changes() {
     for seed in testkit::seeds(1..4) {
         let mut world = cluster(seed, with_login());
         let (mut reviewer, author) = users(&mut world, "ROLE_ADMIN");

@@ -47,7 +47,7 @@ fn publish(world: &mut World, user: &User, name: &str) -> String {
 }
 
 #[test]
-fn pending_events_survive_the_loss_of_the_leader_and_of_all_nodes() {
+fn pending_events_survive_failover_and_full_restart() {
     for (seed, engine) in (1..).zip(Engine::ALL) {
         let (mut world, admin) = start(seed, engine);
         let first = publish(&mut world, &admin, "a");
@@ -119,7 +119,7 @@ fn changes_and_automatic_rollbacks_are_announced() {
 }
 
 #[test]
-fn reviews_and_ways_around_them_are_announced_with_their_reasons() {
+fn reviews_and_bypasses_are_announced_with_reasons() {
     let (mut world, _) = start(6, Engine::Raft);
     let (admin, eve) = users(&mut world, "ROLE_ADMIN");
     let put = |query| format!("PUT /v1/configs/a?namespace=prod&group=G&{query} secret-{query}");

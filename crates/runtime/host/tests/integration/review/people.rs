@@ -33,7 +33,7 @@ impl Team {
 }
 
 #[test]
-fn reviewer_is_another_person_who_may_read_and_approve_every_config() {
+fn reviewer_is_another_person_with_all_permissions() {
     let mut team = Team::new();
     team.add_user("writer", &["*", "approve/public:*:config/app"]);
     team.add_user("blind", &["public:*:config/app", "approve/*"]);

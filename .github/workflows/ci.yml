@@ -1,4 +1,4 @@
-# All checks are stages of `.ci/run`, so each job can be repeated on your own machine.
+# All checks on Linux are stages of `.ci/run`, so each job can be repeated on your own machine.
 name: CI
 
 on:
@@ -16,3 +16,6 @@ concurrency:
 jobs:
   check:
     uses: ./.github/workflows/stages.yml
+
+  desktop:
+    uses: ./.github/workflows/desktop.yml

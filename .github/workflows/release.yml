@@ -53,9 +53,14 @@ jobs:
           path: release
           if-no-files-found: error
 
+  desktop:
+    uses: ./.github/workflows/desktop.yml
+    with:
+      release: true
+
   # The only job that may write. It runs no code of the repository or its dependencies.
   draft:
-    needs: [full, build]
+    needs: [full, build, desktop]
     runs-on: ubuntu-latest
     timeout-minutes: 15
     permissions:

@@ -31,6 +31,11 @@ DEFAULTS = {
 }
 # Linux then kills a server when the thread that started it ends, even by SIGKILL.
 END_WITH_PARENT = ["setpriv", "--pdeathsig", "KILL"] if shutil.which("setpriv") else []
+if os.name == "nt":
+    # Windows can send a console event only to a whole process group.
+    KILL, INTERRUPT, CREATION_FLAGS = signal.SIGTERM, signal.CTRL_BREAK_EVENT, subprocess.CREATE_NEW_PROCESS_GROUP
+else:
+    KILL, INTERRUPT, CREATION_FLAGS = signal.SIGKILL, signal.SIGINT, 0
 
 _reservations = []
 
@@ -98,8 +103,8 @@ class Process:
         # The developer's own settings, and the variables of the suites, are not meant for this server.
         environment = {name: value for name, value in os.environ.items() if not name.startswith("TRINE_")}
         with self._output.open("w") as output, self._log.open("a") as log:
-            streams = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": log}
-            self.process = subprocess.Popen([*END_WITH_PARENT, *self.command], cwd=self.directory, env=environment, **streams)
+            options = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": log, "creationflags": CREATION_FLAGS}
+            self.process = subprocess.Popen([*END_WITH_PARENT, *self.command], cwd=self.directory, env=environment, **options)
 
     def await_ready(self):
         """Waits until all nodes in a process of Trine pass `/readyz`. Returns the start message, which has their addresses."""
@@ -119,7 +124,7 @@ class Process:
         self.kill()
         raise RuntimeError("\n".join([f"{self.command}: waited for {what}, but {why}", *self.log().splitlines()[-20:]]))
 
-    def kill(self, how=signal.SIGKILL, seconds=STOP_SECONDS_MAX):
+    def kill(self, how=KILL, seconds=STOP_SECONDS_MAX):
         """Sends a signal if the server runs, and waits for its end. If that takes too long, kills it and fails."""
         if self.process:
             self.process.send_signal(how)

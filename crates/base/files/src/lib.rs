@@ -3,16 +3,23 @@
 //! Such a path can lead to a FIFO, which blocks its reader forever, or to an endless device.
 //! Another user can also put a symbolic link there, to make root overwrite a file of that user's
 //! choice. These functions accept regular files only.
+//!
+//! This crate also has all file operations that differ between Unix and Windows.
 #![forbid(unsafe_code)]
 
 mod new_file;
+mod platform;
 
 pub use new_file::NewFile;
+pub use platform::{
+    CAN_RESTRICT_ACCESS, check_data_directory_support, create_private_directory, give_to_owner_of,
+    occupied_bytes, private_options, public_options, read_exact_at, restrict_directory,
+    restrict_file, sync_directory, write_all_at,
+};
 
 use std::{
     fs::{self, File, FileType, OpenOptions},
     io::{self, ErrorKind, Read},
-    os::unix::fs::{FileTypeExt, MetadataExt, OpenOptionsExt, fchown},
     path::Path,
 };
 
@@ -24,7 +31,7 @@ const READ_BYTES_MAX: u64 = 16 << 20;
 /// # Errors
 /// If it cannot be read, is not a regular file, or has more than 16 MiB.
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
-    read_opened(open_with(path, OpenOptions::new().read(true), 0)?)
+    read_opened(platform::open(path, OpenOptions::new().read(true)).and_then(require_regular)?)
 }
 
 /// Reads a file as UTF-8, like [`read`].
@@ -49,7 +56,7 @@ pub fn read_unlinked(path: &Path) -> io::Result<Vec<u8>> {
 /// # Errors
 /// If it cannot be opened, or is not a regular file.
 pub fn open_unlinked(path: &Path, options: &mut OpenOptions) -> io::Result<File> {
-    open_with(path, options, libc::O_NOFOLLOW).map_err(|error| {
+    platform::open_no_follow(path, options).and_then(require_regular).map_err(|error| {
         let is_link = fs::symlink_metadata(path).is_ok_and(|found| found.is_symlink());
         if is_link && error.kind() != ErrorKind::AlreadyExists {
             not_regular("a symbolic link")
@@ -59,22 +66,7 @@ pub fn open_unlinked(path: &Path, options: &mut OpenOptions) -> io::Result<File>
     })
 }
 
-/// Changes the owner of `file` to the owner of `directory`, so that a service can use a file that
-/// root has created for it.
-///
-/// # Errors
-/// If the owners differ, and this process is not allowed to change the file's owner.
-pub fn give_to_owner_of(directory: &Path, file: &File) -> io::Result<()> {
-    let (owner, own) = (fs::metadata(directory)?, file.metadata()?);
-    if owner.uid() == own.uid() {
-        return Ok(());
-    }
-    fchown(file, Some(owner.uid()), Some(owner.gid()))
-}
-
-fn open_with(path: &Path, options: &mut OpenOptions, flags: i32) -> io::Result<File> {
-    // Without `O_NONBLOCK`, opening a FIFO waits for its writer.
-    let file = options.custom_flags(flags | libc::O_NONBLOCK).open(path).map_err(explain)?;
+fn require_regular(file: File) -> io::Result<File> {
     let found = file.metadata()?.file_type();
     if found.is_file() { Ok(file) } else { Err(not_regular(kind(found))) }
 }
@@ -90,18 +82,6 @@ fn read_opened(file: File) -> io::Result<Vec<u8>> {
     Ok(content)
 }
 
-/// Adds the user id of this process to a permission error, because a service often does not run as
-/// its operator's user.
-fn explain(error: io::Error) -> io::Error {
-    if error.kind() != ErrorKind::PermissionDenied {
-        return error;
-    }
-    let user = rustix::process::geteuid();
-    let problem =
-        format!("{error}: the user with the id {user} runs this program, and needs access");
-    io::Error::new(ErrorKind::PermissionDenied, problem)
-}
-
 fn not_regular(kind: &str) -> io::Error {
     io::Error::new(ErrorKind::InvalidInput, format!("it is {kind}, but must be a regular file"))
 }
@@ -110,9 +90,7 @@ fn kind(found: FileType) -> &'static str {
     match found {
         found if found.is_dir() => "a directory",
         found if found.is_symlink() => "a symbolic link",
-        found if found.is_fifo() => "a FIFO",
-        found if found.is_socket() => "a socket",
-        _ => "a device",
+        found => platform::special_kind(found),
     }
 }
 

@@ -1,16 +1,12 @@
 //! Atomic creation of a file: it is written under a temporary name, and renamed when it is
 //! complete.
 
-use crate::{kind, not_regular};
+use crate::{kind, not_regular, private_options, sync_directory};
 use std::{
-    fs::{self, File, OpenOptions},
+    fs::{self, File},
     io::{self, ErrorKind, Write},
-    os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
 };
-
-/// Only the owner may read these files, because they contain passwords or tokens.
-const MODE: u32 = 0o600;
 
 /// A new file with a temporary name. It is removed if it is dropped before [`Self::publish`].
 #[derive(Debug)]
@@ -21,7 +17,7 @@ pub struct NewFile {
 }
 
 impl NewFile {
-    /// Creates a file that only its owner can read.
+    /// Creates a file that only its owner can read, where the system [allows that](crate::CAN_RESTRICT_ACCESS).
     ///
     /// # Errors
     /// If the directory is not writable, or `path` is a device, a symbolic link or anything else but a regular file.
@@ -37,7 +33,7 @@ impl NewFile {
         let temporary = path.with_file_name(name);
         // A killed process with the same pid may have left a file with this name behind.
         let _ = fs::remove_file(&temporary);
-        let file = OpenOptions::new().write(true).create_new(true).mode(MODE).open(&temporary)?;
+        let file = private_options().write(true).create_new(true).open(&temporary)?;
         Ok(Self { file, path: path.to_owned(), temporary })
     }
 
@@ -48,7 +44,7 @@ impl NewFile {
     }
 
     /// Makes the content durable, and renames the file to its final path. Replaces any existing
-    /// file there.
+    /// file there. On Windows, this promises no more than [`Self::publish_soon`].
     ///
     /// # Errors
     /// If the disk reports an error.
@@ -56,7 +52,7 @@ impl NewFile {
         let path = self.path.clone();
         self.publish_soon()?;
         let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty());
-        File::open(directory.unwrap_or(Path::new(".")))?.sync_all()
+        sync_directory(directory.unwrap_or(Path::new(".")))
     }
 
     /// Like [`Self::publish`], but does not sync the directory. After a power failure, the path may

@@ -1,15 +1,11 @@
 //! Access to the files of a store. Simulations replace the real directory by one that loses writes.
 
+use files::{create_private_directory, private_options, sync_directory};
 use std::{
-    fs::{self, DirBuilder, File, OpenOptions},
+    fs::{self, File},
     io::{self, Read, Write},
-    os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt},
     path::{Path, PathBuf},
 };
-
-/// Only the owner may access the directories and files, because cached values can contain secrets.
-const DIRECTORY_MODE: u32 = 0o700;
-const FILE_MODE: u32 = 0o600;
 
 /// Directory of one store. Paths are relative to it.
 pub trait Directory: Send + Sync {
@@ -90,7 +86,7 @@ pub trait LogFile: Send {
     fn sync(&mut self) -> io::Result<()>;
 }
 
-/// A directory of the file system.
+/// A directory of the file system. Only its owner may access it, because cached values can contain secrets.
 #[derive(Clone, Debug)]
 pub struct RealDirectory(PathBuf);
 
@@ -100,28 +96,18 @@ impl RealDirectory {
     /// # Errors
     /// If it cannot be created.
     pub fn new(path: &Path) -> io::Result<Self> {
-        let mut builder = DirBuilder::new();
-        builder.recursive(true).mode(DIRECTORY_MODE).create(path.join("appendonlydir"))?;
+        files::check_data_directory_support()?;
+        create_private_directory(&path.join("appendonlydir"))?;
         // Sync the parent too, because a power failure could otherwise lose the new directory.
         path.parent().map_or(Ok(()), sync_directory)?;
         sync_directory(path)?;
         Ok(Self(path.to_owned()))
     }
-
-    fn options(&self) -> OpenOptions {
-        let mut options = File::options();
-        options.mode(FILE_MODE);
-        options
-    }
-}
-
-fn sync_directory(path: &Path) -> io::Result<()> {
-    File::open(path)?.sync_all()
 }
 
 impl Directory for RealDirectory {
     fn open(&self, path: &str) -> io::Result<(Box<dyn Read + Send>, u64)> {
-        let file = files::open_unlinked(&self.0.join(path), self.options().read(true))?;
+        let file = files::open_unlinked(&self.0.join(path), private_options().read(true))?;
         let length = file.metadata()?.len();
         Ok((Box::new(file), length))
     }
@@ -134,11 +120,11 @@ impl Directory for RealDirectory {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => {}
         }
-        Ok(Box::new(self.options().write(true).create_new(true).open(path)?))
+        Ok(Box::new(private_options().write(true).create_new(true).open(path)?))
     }
 
     fn truncate(&self, path: &str, length: u64) -> io::Result<()> {
-        let file = files::open_unlinked(&self.0.join(path), self.options().write(true))?;
+        let file = files::open_unlinked(&self.0.join(path), private_options().write(true))?;
         file.set_len(length)?;
         file.sync_all()
     }
@@ -156,12 +142,12 @@ impl Directory for RealDirectory {
 
     fn link(&self, from: &str, to: &str) -> io::Result<()> {
         let to = self.0.join(to);
-        DirBuilder::new().recursive(true).mode(DIRECTORY_MODE).create(to.with_file_name(""))?;
+        create_private_directory(&to.with_file_name(""))?;
         // File systems report missing support with various errors. Any other cause makes the copy fail too.
         if fs::hard_link(self.0.join(from), &to).is_ok() {
             return Ok(());
         }
-        let mut copy = self.options().write(true).create_new(true).open(to)?;
+        let mut copy = private_options().write(true).create_new(true).open(to)?;
         io::copy(&mut self.open(from)?.0, &mut copy)?;
         copy.sync_all()
     }
@@ -192,7 +178,7 @@ impl LogFile for File {
     }
 
     fn overwrite(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.write_all_at(bytes, 0)
+        files::write_all_at(self, bytes, 0)
     }
 
     fn sync(&mut self) -> io::Result<()> {

@@ -1,10 +1,11 @@
-//! Compiles Lua 5.1 from the published `lua-src` crate, with three changes.
+//! Compiles Lua 5.1 from the published `lua-src` crate, with four changes.
 //!
 //! | file | change | without it |
 //! |---|---|---|
 //! | `ltable.c` | a table does not grow if too many of its keys would collide | one assignment takes minutes, and no time limit can end it |
 //! | `lstring.c` | the hash of a string covers all its bytes, as in Redis | long keys of honest scripts collide |
 //! | `lapi.c` | a C function without upvalues is allocated only once | each value that Rust passes to Lua leaves two closures as garbage |
+//! | `lbaselib.c` | `tonumber` with a base uses `unsigned long long` and `strtoull` | it reads only 32 bits on Windows |
 //!
 //! A hash with a secret key would also help, but `pairs` and `cjson.encode` would then not have the order that they have in
 //! Redis. The `external` feature of `mlua-sys` leaves the build to this script. Switch to its `vendored` feature when `mlua`
@@ -33,7 +34,7 @@ struct Insertion {
     text: &'static str,
 }
 
-const INSERTIONS: [Insertion; 5] = [
+const INSERTIONS: [Insertion; 7] = [
     Insertion {
         file: "lapi.c",
         before: "LUA_API void lua_pushcclosure",
@@ -44,6 +45,8 @@ const INSERTIONS: [Insertion; 5] = [
         before: "luaC_checkGC(L);\n  api_checknelems(L, n);\n  cl = ",
         text: "if (n == 0) { pushsharedclosure(L, fn); lua_unlock(L); return; }\n",
     },
+    Insertion { file: "lbaselib.c", before: "long n;", text: "long " },
+    Insertion { file: "lbaselib.c", before: "(s1, &s2, base)", text: "l" },
     Insertion { file: "lstring.c", before: "for (l1=l;", text: "step = 1;\n" },
     Insertion {
         file: "ltable.c",
@@ -83,6 +86,9 @@ fn main() -> Result<()> {
     let mut compiler = cc::Build::new();
     if env::var_os("CARGO_CFG_UNIX").is_some() {
         compiler.define("LUA_USE_POSIX", None);
+    } else {
+        // Leaves out the loading of DLLs, whose `windows.h` clashes with Lua's own names.
+        compiler.define("LUA_ANSI", None);
     }
     compiler.flag_if_supported("-fno-semantic-interposition");
     // The linker reads this crate before `mlua-sys`, when it does not yet know which functions are needed.

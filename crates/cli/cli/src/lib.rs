@@ -6,6 +6,7 @@ mod command;
 mod demo;
 mod options;
 mod output;
+mod platform;
 mod problem;
 mod progress;
 

@@ -9,6 +9,7 @@ use comfy_table::{Table, presets::UTF8_FULL_CONDENSED};
 use serde::Serialize;
 use std::{
     io::{self, IsTerminal, Write},
+    path::Path,
     sync::OnceLock,
 };
 
@@ -116,6 +117,16 @@ pub(crate) fn message(text: &str) {
     }
     let lines: Vec<String> = text.split('\n').map(replace_control_characters).collect();
     progress::suspend(|| eprintln!("{}", lines.join("\n")));
+}
+
+/// Tells the user if this system could not make newly written secrets private.
+pub(crate) fn note_inherited_permissions(path: &Path) {
+    if !files::CAN_RESTRICT_ACCESS {
+        message(&format!(
+            "note: {} contains secrets, and inherits the permissions of its folder: keep it inside your user profile",
+            path.display()
+        ));
+    }
 }
 
 /// Reports the result of a command that has no other output: `data` as JSON, or else `text` as a message.

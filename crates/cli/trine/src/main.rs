@@ -4,12 +4,17 @@
 mod allocator;
 mod arguments;
 mod lab;
+mod platform;
 mod serve;
 
 use arguments::Command;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
+    platform::run_main(run)
+}
+
+fn run() -> ExitCode {
     let arguments = match arguments::parse() {
         Ok(arguments) => arguments,
         Err(error) if error.use_stderr() && arguments::asks_for_json(std::env::args_os()) => {

@@ -6,11 +6,11 @@ mod dev;
 mod lab;
 mod logs;
 mod rejoin;
-mod signals;
 
 pub use dev::FaultControl;
 pub use lab::{LabServe, lab};
 
+use crate::platform::Signals;
 use host::HaltKind;
 use rejoin::JoinEpoch;
 use server::{
@@ -90,6 +90,11 @@ pub struct Server {
 
 /// Runs nodes on loopback, for evaluation.
 pub fn dev(dev: Dev) -> ExitCode {
+    if dev.flags.data.is_some()
+        && let Err(error) = files::check_data_directory_support()
+    {
+        return fail_unsupported("--data is not available on this system", &error);
+    }
     server::raise_open_files_limit();
     let flags = without_login_token(dev.flags);
     // Without an explicit `--listen-redis` the cache is optional, so that `trine dev` also starts
@@ -127,6 +132,9 @@ pub fn dev(dev: Dev) -> ExitCode {
 }
 
 pub fn server(server: Server) -> ExitCode {
+    if let Err(error) = files::check_data_directory_support() {
+        return fail_unsupported("`trine server` does not run on this system", &error);
+    }
     server::raise_open_files_limit();
     let flags = without_login_token(server.flags);
     let variables = environment();
@@ -201,7 +209,7 @@ async fn serve(settings: Settings, source: SettingsSource, rejoin: Option<JoinEp
     #[expect(clippy::disallowed_methods, reason = "the banner shows the duration of the start")]
     let started = std::time::Instant::now();
     // Handle signals before the ports open, so that an early signal does not kill the process during the start.
-    let mut signals = match signals::Signals::listen() {
+    let mut signals = match Signals::listen() {
         Ok(signals) => signals,
         Err(error) => {
             return fail(NOT_STARTED, "signal handlers cannot be installed", &error.to_string());
@@ -328,6 +336,11 @@ fn fail_halted(halt: &host::Halt) -> ExitCode {
     } else {
         fail(NOT_STARTED, "the node stopped, and a restart does not help", &halt.reason)
     }
+}
+
+fn fail_unsupported(what: &str, why: &std::io::Error) -> ExitCode {
+    let next = "use `trine dev` without --data, or run Trine on Linux, in WSL 2 or in a container";
+    fail(INVALID_SETTINGS, what, &format!("{why}\n  next      {next}"))
 }
 
 fn fail(code: u8, what: &str, why: &str) -> ExitCode {

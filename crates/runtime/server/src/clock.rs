@@ -1,26 +1,14 @@
 //! Clock of a server: the monotonic time and the wall time of the system.
 
+use crate::platform::monotonic_nanos;
 use base::{Instant, Now};
-use rustix::time::{ClockId, clock_gettime};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
-
-/// A monotonic clock that also counts while the machine is suspended. Otherwise a store would wake up with a valid lease,
-/// long after another one has taken its slots. On macOS, the plain monotonic clock does so.
-#[cfg(target_os = "linux")]
-const MONOTONIC: ClockId = ClockId::Boottime;
-#[cfg(not(target_os = "linux"))]
-const MONOTONIC: ClockId = ClockId::Monotonic;
 
 /// Reads the wall time and the monotonic time. Monotonic time counts from the creation of the
 /// clock.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Clock {
     start_nanos: u64,
-}
-
-fn monotonic_nanos() -> u64 {
-    let time = clock_gettime(MONOTONIC);
-    time.tv_sec as u64 * 1_000_000_000 + time.tv_nsec as u64
 }
 
 impl Clock {

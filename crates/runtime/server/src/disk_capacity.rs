@@ -50,8 +50,6 @@ pub(crate) async fn run(
 
 /// `None` if the file system reports no size.
 pub(crate) fn measure(directory: &Path) -> Option<Space> {
-    let statistics = rustix::fs::statvfs(directory).ok()?;
-    let capacity_bytes = statistics.f_blocks.saturating_mul(statistics.f_frsize);
-    let available_bytes = statistics.f_bavail.saturating_mul(statistics.f_frsize);
+    let (capacity_bytes, available_bytes) = crate::platform::volume_bytes(directory)?;
     (capacity_bytes > 0).then_some(Space { capacity_bytes, available_bytes })
 }

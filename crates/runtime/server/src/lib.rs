@@ -40,6 +40,7 @@ mod open_files;
 mod password_reset;
 mod peer;
 mod phase;
+mod platform;
 mod resp;
 mod server;
 mod settings;
@@ -65,8 +66,8 @@ pub use edge::ListenerKind;
 pub use lab::{LabError, LabFuture, LabListener, LabNode, LabRequest, LabRoutes};
 pub use log_queue::{LineKind, LogQueue};
 pub use nacos_console::NacosConsoleError;
-pub use open_files::raise_open_files_limit;
 pub use peer::{DialFuture, Dialer, PeerCertificates};
+pub use platform::raise_open_files_limit;
 pub use server::{RunningServer, SettingsSource, StartError, new_password, start};
 pub use settings::{
     Auth, Flags, Listen, LogFormat, LogLevel, Settings, SettingsError,

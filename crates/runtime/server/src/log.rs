@@ -7,19 +7,14 @@ use crate::{
     log_queue::{self, AUDIT_EVENT, LineKind},
     open_files,
     phase::Phase,
-    waker,
+    platform, waker,
 };
 use base::NodeId;
 use edge::{Health, HealthState};
 use host::{AuditLines, Denials, Host, MemberNotice, Notice, Signal};
 use membership::Names;
 use shards::Cause;
-use std::{
-    os::unix::fs::{MetadataExt, PermissionsExt},
-    path::Path,
-    sync::Arc,
-    time::Duration,
-};
+use std::{path::Path, sync::Arc, time::Duration};
 use tokio::sync::{Notify, watch};
 
 /// Minimum interval between two batches of logged notices, which are events such as a leader
@@ -35,7 +30,7 @@ const AUDIT_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Returns the mode of a directory if it gives any access to its group or to other users.
 pub(crate) fn accessible_to_others(directory: &Path) -> Option<u32> {
-    let mode = std::fs::metadata(directory).ok()?.permissions().mode() & 0o7777;
+    let mode = platform::mode(directory)?;
     (mode & 0o077 != 0).then_some(mode)
 }
 
@@ -58,8 +53,8 @@ fn log_permissions(directory: &Path, before: Option<u32>) {
     let path = directory.display();
     if let Some(bits) = accessible_to_others(directory) {
         let mode = format!("{bits:o}");
-        let owner = std::fs::metadata(directory).map_or(0, |meta| meta.uid());
-        if is_managed_by_owner(owner, rustix::process::geteuid().as_raw(), bits) {
+        let owner = platform::owner(directory).unwrap_or(0);
+        if platform::user().is_some_and(|user| is_managed_by_owner(owner, user, bits)) {
             tracing::info!(%path, mode, owner, "data directory belongs to another user: only its files are private");
         } else {
             tracing::warn!(%path, mode, "data directory is accessible to other users: restrict its permissions");

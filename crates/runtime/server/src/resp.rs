@@ -28,11 +28,10 @@ pub(crate) use operators::pass_operator_requests;
 pub(crate) use store_thread::{CacheListener, FileSettings, StoreContext, StoreThread};
 pub(crate) use task::{CacheState, CacheTask, StoreAccess};
 
-use crate::{Auth, Plaintext, Settings};
+use crate::{Auth, Plaintext, Settings, platform::LocalStream};
 use edge::{CacheReply, CacheRequest};
 use std::{
     net::SocketAddr,
-    os::unix::net::UnixStream,
     sync::{Arc, mpsc},
     task::Wake,
 };
@@ -68,7 +67,7 @@ pub(crate) enum Mail {
     /// Request of an operator, and where to send the reply.
     Request(CacheRequest, tokio::sync::oneshot::Sender<CacheReply>),
     /// A connection from another store, whose node has this address.
-    Store(shards::StoreName, SocketAddr, UnixStream),
+    Store(shards::StoreName, SocketAddr, LocalStream),
     /// Close all connections and end the thread.
     Stop,
 }

@@ -4,9 +4,8 @@ use crate::{Error, SimDisk, error::is_full};
 use std::{
     collections::BTreeMap,
     fmt,
-    fs::{self, DirBuilder, File, OpenOptions, Permissions, TryLockError},
+    fs::{self, File, TryLockError},
     io::{self, Write},
-    os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, PermissionsExt},
     path::{Path, PathBuf},
     sync::{
         Arc, Mutex, MutexGuard,
@@ -18,14 +17,6 @@ use std::{
 /// deleted before redb sees an error, because redb stops working after any failed write. The
 /// reserve is usually enough for one group commit and one checkpoint.
 pub const RESERVE_BYTES: u64 = 16 << 20;
-
-/// Permissions of the data directory and its files. Only the owner has access, because the files
-/// contain password hashes and signing keys.
-const DIRECTORY_MODE: u32 = 0o700;
-const FILE_MODE: u32 = 0o600;
-/// The sticky bit. A data directory with this bit is shared on purpose, like `/tmp`, so the node
-/// does not restrict its permissions.
-const STICKY: u32 = 0o1000;
 
 pub(crate) const RESERVE_FILE: &str = "reserve";
 pub(crate) const LOCK_FILE: &str = "lock";
@@ -200,7 +191,7 @@ impl Area {
             Self::Directory(directory) => {
                 let path = &directory.path;
                 fs::rename(path.join(from), path.join(to))
-                    .and_then(|()| File::open(path)?.sync_all())
+                    .and_then(|()| files::sync_directory(path))
                     .map_err(|error| io_error(to, &error))
             }
             Self::Memory(area) => {
@@ -269,7 +260,9 @@ impl Directory {
                 &io::Error::new(error.kind(), format!("{}: {error}", path.display())),
             )
         };
-        DirBuilder::new().recursive(true).mode(DIRECTORY_MODE).create(&path).map_err(fail)?;
+        files::check_data_directory_support().map_err(fail)?;
+        // The files contain password hashes and signing keys.
+        files::create_private_directory(&path).map_err(fail)?;
         let lock = open_private(&path.join(LOCK_FILE)).map_err(fail)?;
         match lock.try_lock() {
             Ok(()) => {}
@@ -278,11 +271,8 @@ impl Directory {
             }
             Err(TryLockError::Error(error)) => return Err(fail(error)),
         }
-        if let Ok(meta) = fs::metadata(&path)
-            && meta.permissions().mode() & STICKY == 0
-        {
-            narrow(&meta, DIRECTORY_MODE, |mode| fs::set_permissions(&path, mode));
-        }
+        // A mounted volume may belong to another user. The node can still use it.
+        let _ = files::restrict_directory(&path);
         Ok(Self {
             path,
             reserve_held: AtomicBool::new(false),
@@ -295,7 +285,7 @@ impl Directory {
         let path = self.path.join(name);
         let file = open_private(&path)?;
         // The file may be new, so sync the directory to make its entry durable.
-        File::open(&self.path)?.sync_all()?;
+        files::sync_directory(&self.path)?;
         Ok(Box::new(RealFile(file)))
     }
 
@@ -331,8 +321,8 @@ impl Directory {
 /// followed, so that the directory's owner cannot make root overwrite other files. A new file is
 /// given to the directory's owner, who could otherwise not open it.
 fn open_private(path: &Path) -> io::Result<File> {
-    let mut options = OpenOptions::new();
-    options.read(true).write(true).mode(FILE_MODE);
+    let mut options = files::private_options();
+    options.read(true).write(true);
     let file = match files::open_unlinked(path, options.clone().create_new(true)) {
         Ok(file) => {
             // Ignore the error if this process may not change a file's owner. The file then belongs
@@ -345,16 +335,9 @@ fn open_private(path: &Path) -> io::Result<File> {
         }
         Err(error) => return Err(error),
     };
-    narrow(&file.metadata()?, FILE_MODE, |mode| file.set_permissions(mode));
+    // The node can still use a file that belongs to another user.
+    let _ = files::restrict_file(&file);
     Ok(file)
-}
-
-/// Removes the permissions of other users. Fails silently if the file belongs to another user, as
-/// on a mounted volume, because the node can still use it.
-fn narrow(meta: &fs::Metadata, mode: u32, set: impl FnOnce(Permissions) -> io::Result<()>) {
-    if meta.permissions().mode() & 0o077 != 0 {
-        let _ = set(Permissions::from_mode(mode));
-    }
 }
 
 /// Allocates a file by writing zeros, because a sparse file reserves no space.
@@ -377,9 +360,7 @@ struct RealFile(File);
 
 impl RawFile for RealFile {
     fn occupied(&self) -> io::Result<u64> {
-        /// Unit of `st_blocks`, on every file system.
-        const BLOCK_BYTES: u64 = 512;
-        self.0.metadata().map(|meta| meta.blocks() * BLOCK_BYTES)
+        files::occupied_bytes(&self.0)
     }
 
     fn len(&self) -> io::Result<u64> {
@@ -387,7 +368,7 @@ impl RawFile for RealFile {
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        self.0.read_exact_at(out, offset)
+        files::read_exact_at(&self.0, out, offset)
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
@@ -395,7 +376,7 @@ impl RawFile for RealFile {
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        self.0.write_all_at(data, offset)
+        files::write_all_at(&self.0, data, offset)
     }
 
     fn sync(&self) -> io::Result<()> {

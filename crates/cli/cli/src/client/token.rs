@@ -1,7 +1,11 @@
 //! Storage of logins: one file per user, with one login per server.
 
 use super::{Server, TlsOptions};
-use crate::problem::{Exit, Failure};
+use crate::{
+    output,
+    platform::HOME_VARIABLE,
+    problem::{Exit, Failure},
+};
 use api_types::Token;
 use files::NewFile;
 use serde::{Deserialize, Serialize};
@@ -9,7 +13,6 @@ use std::{
     collections::BTreeMap,
     fs,
     io::{ErrorKind, Write},
-    os::unix::fs::DirBuilderExt,
     path::{Path, PathBuf},
 };
 
@@ -68,7 +71,7 @@ pub(crate) fn store(
     let path = path().ok_or_else(|| {
         Failure::usage(
             "the login token cannot be stored",
-            "neither XDG_CONFIG_HOME nor HOME is set",
+            format!("neither XDG_CONFIG_HOME nor {HOME_VARIABLE} is set"),
             "set one of them, or use -o json and store the token yourself",
         )
     })?;
@@ -82,6 +85,7 @@ pub(crate) fn store(
         logins.insert(server.to_string(), login);
     }
     write(&path, &logins)?;
+    output::note_inherited_permissions(&path);
     Ok(path)
 }
 
@@ -98,7 +102,7 @@ pub(crate) fn remove(server: &Server) -> Result<bool, Failure> {
 /// `$XDG_CONFIG_HOME/trine/token` or `~/.config/trine/token`.
 fn path() -> Option<PathBuf> {
     let set = |name| std::env::var_os(name).filter(|text| !text.is_empty()).map(PathBuf::from);
-    let base = set("XDG_CONFIG_HOME").or_else(|| Some(set("HOME")?.join(".config")))?;
+    let base = set("XDG_CONFIG_HOME").or_else(|| Some(set(HOME_VARIABLE)?.join(".config")))?;
     Some(base.join("trine").join("token"))
 }
 
@@ -114,7 +118,7 @@ fn read(path: &Path) -> Result<Logins, Failure> {
 fn write(path: &Path, logins: &Logins) -> Result<(), Failure> {
     let failed = |error: std::io::Error| unusable(path, &error.to_string());
     let folder = path.parent().expect("the path ends in trine/token");
-    fs::DirBuilder::new().recursive(true).mode(0o700).create(folder).map_err(failed)?;
+    files::create_private_directory(folder).map_err(failed)?;
     let mut file = NewFile::create(path).map_err(failed)?;
     let text = serde_json::to_vec_pretty(logins).expect("logins are texts");
     file.write_all(&text).map_err(failed)?;

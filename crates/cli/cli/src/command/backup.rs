@@ -199,6 +199,7 @@ async fn save(
         let mut target = NewFile::create(file).map_err(write_error)?;
         let saved = Backup::new(client, file, &mut target).save(call, &caches).await?;
         target.publish().map_err(write_error)?;
+        output::note_inherited_permissions(file);
         saved
     };
     let report = Report::of_header(file, &header, keys, bytes);
@@ -221,6 +222,7 @@ async fn save(
 
 fn restore(format: Format, args: &RestoreArgs) -> Result<(), Failure> {
     let RestoreArgs { file, data, cluster_secret_file, consensus } = args;
+    super::data_directory::check_support(data)?;
     let secret = cluster_secret_file.as_deref().map(read_secret).transpose()?;
     let source = open(file, "restoring")?;
     let place = Location::Directory(data.clone());

@@ -7,9 +7,16 @@ use std::{fs, io, path::Path};
 pub(super) const RUN_AS_SERVER: &str =
     "run the command as the user of the server, for example with `sudo -u trine`";
 
+/// Fails on a system without data directories.
+pub(super) fn check_support(data: &Path) -> Result<(), Failure> {
+    files::check_data_directory_support()
+        .map_err(|error| failure(data, &error, "run the command on the node's Linux machine"))
+}
+
 /// Fails if this user may not read the directory. Without this check, the command would report the
 /// files as missing.
 pub(super) fn check(data: &Path) -> Result<(), Failure> {
+    check_support(data)?;
     // Every data directory contains the file `lock`.
     match fs::read_dir(data).and_then(|_| fs::File::open(data.join("lock"))) {
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {

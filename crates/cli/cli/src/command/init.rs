@@ -69,6 +69,7 @@ pub(crate) fn run(args: &Args) -> Result<(), Failure> {
         renew(&mut directory, &plan, &args.nodes)?
     };
     let files = directory.write(&plan)?;
+    output::note_inherited_permissions(&args.dir);
     let text = format!(
         "{} files written to {}. It contains the secrets of the cluster: keep it safe.\n\n{steps}",
         files.len(),

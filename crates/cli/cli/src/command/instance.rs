@@ -9,6 +9,7 @@ use crate::{
     client::{Call, Client},
     options::{ConsistencyOption, PastOption, ScopeOptions},
     output::{self, Format, Rows},
+    platform::StopSignals,
     problem::{Exit, Failure},
 };
 use api_types::{
@@ -18,7 +19,6 @@ use api_types::{
 use clap::Subcommand;
 use http::Method;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
-use tokio::signal::unix::{SignalKind, signal};
 
 /// Commands for instances.
 #[derive(Debug, Subcommand)]
@@ -283,13 +283,11 @@ async fn put(
         return Ok(());
     }
     output::message(&format!("registered {name}; sending beats until interrupted"));
-    let mut terminated = signal(SignalKind::terminate()).map_err(signal_error)?;
-    let mut interrupted = signal(SignalKind::interrupt()).map_err(signal_error)?;
+    let mut signals = StopSignals::listen().map_err(signal_error)?;
     tokio::select! {
         biased;
         failure = keep_alive(client, instance, &registration) => return Err(failure),
-        _ = interrupted.recv() => {}
-        _ = terminated.recv() => {}
+        _ = signals.recv() => {}
     }
     let _: WriteResult = client.call(instance.call(Method::DELETE, &[])).await?;
     output::message(&format!("deregistered {name}"));

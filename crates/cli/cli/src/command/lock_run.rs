@@ -5,7 +5,7 @@
 //!
 //! If renewals fail until only a sixth of the ttl is left, the command gets SIGTERM, and then
 //! SIGKILL at the end of the lease. If the server reports that the lock is lost, the command gets
-//! SIGTERM at once, and SIGKILL after 5 seconds.
+//! SIGTERM at once, and SIGKILL after 5 seconds. Windows has no SIGTERM, so the command is killed in its place.
 //!
 //! Only the command itself gets the signals, not its child processes. So writes can still happen
 //! after the lease has ended. The fencing token protects against such writes.
@@ -14,24 +14,19 @@ use super::lock::{LockArgs, millis};
 use crate::{
     client::{Call, Client},
     output,
+    platform::{self, Job, Stop, StopSignals},
     problem::{Exit, Failure},
 };
 use api_types::{Grant, Renewal, WriteResult};
 use http::Method;
-use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 use std::{
     ffi::OsString,
     io::{self, IsTerminal},
-    os::unix::process::ExitStatusExt,
     process::{Child, Command, ExitCode, ExitStatus},
     sync::Arc,
     time::Duration,
 };
-use tokio::{
-    signal::unix::{SignalKind, signal},
-    task::JoinHandle,
-    time::{Instant, sleep_until, timeout_at},
-};
+use tokio::time::{Instant, sleep_until, timeout_at};
 
 /// Maximum time that one request waits for the lock. A longer wait takes several requests.
 const WAIT_MAX: Duration = Duration::from_secs(240);
@@ -136,29 +131,28 @@ fn spawn(command: &[OsString], lease: &Lease) -> Result<Child, Failure> {
 async fn supervise(
     client: &Client,
     lease: &mut Lease,
-    mut child: Child,
+    child: Child,
 ) -> Result<(ExitStatus, Outcome), Failure> {
-    let pid = Pid::from_child(&child);
-    let mut exited = wait_for_exit(pid);
-    let mut terminate = signal(SignalKind::terminate()).map_err(|error| process_error(&error))?;
-    let mut interrupt = signal(SignalKind::interrupt()).map_err(|error| process_error(&error))?;
+    let mut job = Job::new(child);
+    let mut signals = StopSignals::listen().map_err(|error| process_error(&error))?;
     let outcome = loop {
         tokio::select! {
             biased;
-            _ = &mut exited => break Outcome::Exited,
-            _ = terminate.recv() => send(pid, Signal::TERM),
+            () = job.exited() => break Outcome::Exited,
             // Does not forward SIGINT on a terminal, because the terminal already sends it to the
             // command.
-            _ = interrupt.recv() => if !io::stdin().is_terminal() { send(pid, Signal::INT) },
+            stop = signals.recv() => if stop != Stop::Interrupt || !io::stdin().is_terminal() {
+                job.send(stop);
+            },
             renewal = lease.renew_when_due(client) => match renewal {
                 RenewalOutcome::Renewed => {}
                 RenewalOutcome::Unreachable => {}
                 RenewalOutcome::Lost(why) => {
                     output::message(&format!("the lock {} is lost: {why}; the command is stopped", lease.key));
-                    send(pid, Signal::TERM);
-                    if timeout_at(lease.until, &mut exited).await.is_err() {
-                        send(pid, Signal::KILL);
-                        let _ = (&mut exited).await;
+                    job.send(Stop::Terminate);
+                    if timeout_at(lease.until, job.exited()).await.is_err() {
+                        job.send(Stop::Kill);
+                        job.exited().await;
                     }
                     break Outcome::Stopped(why);
                 }
@@ -166,27 +160,13 @@ async fn supervise(
         }
     };
     // The command has exited, so this does not block.
-    let status = child.wait().map_err(|error| process_error(&error))?;
+    let status = job.wait().map_err(|error| process_error(&error))?;
     Ok((status, outcome))
-}
-
-/// Completes when the process has exited, but does not reap it. So its pid cannot be reused until
-/// `Child::wait` is called.
-fn wait_for_exit(pid: Pid) -> JoinHandle<()> {
-    tokio::task::spawn_blocking(move || {
-        let options = WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
-        while let Err(rustix::io::Errno::INTR) = waitid(WaitId::Pid(pid), options) {}
-    })
-}
-
-fn send(pid: Pid, signal: Signal) {
-    // Fails only if the command has already exited.
-    let _ = kill_process(pid, signal);
 }
 
 /// Exit code as a shell reports it.
 fn exit_code(status: ExitStatus) -> ExitCode {
-    let code = status.code().or_else(|| status.signal().map(|signal| 128 + signal));
+    let code = platform::exit_code(status);
     ExitCode::from(code.and_then(|code| u8::try_from(code).ok()).unwrap_or(1))
 }
 

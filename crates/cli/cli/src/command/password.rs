@@ -1,8 +1,7 @@
 //! Reads passwords. No command takes a password as an argument, because other users of the machine can see the
 //! arguments of a process.
 
-use crate::problem::Failure;
-use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
+use crate::{platform, problem::Failure};
 use std::{
     fs,
     io::{self, BufRead, IsTerminal},
@@ -14,7 +13,7 @@ pub(super) fn read(file: Option<&Path>, prompt: &str) -> Result<String, Failure>
     let (source, read) = match file {
         Some(path) => (path.display().to_string(), first_line_of(path)),
         None if io::stdin().is_terminal() => {
-            ("the terminal".to_owned(), at_terminal(&format!("{prompt}: ")))
+            ("the terminal".to_owned(), platform::prompt_password(&format!("{prompt}: ")))
         }
         None => ("standard input".to_owned(), first_line(&mut io::stdin().lock())),
     };
@@ -23,20 +22,6 @@ pub(super) fn read(file: Option<&Path>, prompt: &str) -> Result<String, Failure>
         Ok(_) => Err(no_password(&source, "it is empty")),
         Err(error) => Err(no_password(&source, &error.to_string())),
     }
-}
-
-/// Reads a password from the terminal. Switches echo off before the prompt appears. `rpassword`
-/// alone does so only after the prompt, so a password that is pasted or typed immediately could
-/// become visible.
-fn at_terminal(prompt: &str) -> io::Result<String> {
-    let terminal = fs::File::open("/dev/tty")?;
-    let before = tcgetattr(&terminal)?;
-    let mut silent = before.clone();
-    silent.local_modes.remove(LocalModes::ECHO);
-    tcsetattr(&terminal, OptionalActions::Now, &silent)?;
-    let password = rpassword::prompt_password(prompt);
-    tcsetattr(&terminal, OptionalActions::Now, &before)?;
-    password
 }
 
 /// Reads a new password like [`read`]. At a terminal, it must be entered twice.

@@ -8,7 +8,8 @@ mod nodes;
 
 pub use faults::FaultControl;
 
-use super::{NOT_STARTED, STOPPED, banner, fail, fail_halted, signals::Signals, with_advice};
+use super::{NOT_STARTED, STOPPED, banner, fail, fail_halted, with_advice};
+use crate::platform::Signals;
 use api_types::LAB_PORT_OFFSET;
 use nodes::Nodes;
 use server::{Auth, CacheCluster, Flags, LabListener, Listen, RunningServer, Settings, StartError};

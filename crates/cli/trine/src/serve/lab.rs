@@ -1,7 +1,7 @@
 //! `trine lab serve`: the console's files and the routes of the lab, without a node.
 
-use super::{INVALID_SETTINGS, NOT_STARTED, STOPPED, banner, fail, run, signals::Signals};
-use crate::lab::Routes;
+use super::{INVALID_SETTINGS, NOT_STARTED, STOPPED, banner, fail, run};
+use crate::{lab::Routes, platform::Signals};
 use server::LabListener;
 use std::{net::SocketAddr, process::ExitCode, sync::Arc};
 

@@ -4,12 +4,12 @@
 //! out then, and come back at the next scale-out. The epoch tells the two apart. The data directory records the epoch of its
 //! last start as a member. Its files are moved aside only if the cluster has removed the node *and* the epoch has risen since.
 
+use crate::platform;
 use files::NewFile;
 use server::Settings;
 use std::{
-    fs::{self, File},
+    fs,
     io::{self, Write},
-    os::unix::process::CommandExt,
     path::PathBuf,
     process::Command,
 };
@@ -56,7 +56,7 @@ impl JoinEpoch {
     /// Replaces this process by one that starts as a new node, so that no thread still uses the files. Returns only if that fails.
     pub(super) fn restart_as_new_node(&self) -> io::Error {
         match self.mark_removed().and_then(|()| std::env::current_exe()) {
-            Ok(program) => Command::new(program).args(std::env::args_os().skip(1)).exec(),
+            Ok(program) => platform::exec(Command::new(program).args(std::env::args_os().skip(1))),
             Err(error) => error,
         }
     }
@@ -73,7 +73,7 @@ impl JoinEpoch {
 
     fn mark_removed(&self) -> io::Result<()> {
         fs::create_dir(self.directory.join(INCOMPLETE))?;
-        File::open(&self.directory)?.sync_all()
+        files::sync_directory(&self.directory)
     }
 
     fn move_files_aside(&self) -> io::Result<()> {
@@ -89,10 +89,10 @@ impl JoinEpoch {
                 fs::rename(self.directory.join(&name), incomplete.join(&name))?;
             }
         }
-        File::open(&incomplete)?.sync_all()?;
+        files::sync_directory(&incomplete)?;
         fs::rename(incomplete, &removed)?;
         tracing::warn!(files = %removed.display(), "this node was removed, and joins again as a new node");
-        File::open(&self.directory)?.sync_all()
+        files::sync_directory(&self.directory)
     }
 }
 

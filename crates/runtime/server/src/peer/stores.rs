@@ -7,6 +7,7 @@
 use super::{PeerContext, PeerError, Step, hello::Purpose, introduction, links};
 use crate::{
     limits,
+    platform::{self, AsyncLocalStream, LocalStream},
     resp::{Mail, Mailbox},
 };
 use base::NodeId;
@@ -17,7 +18,6 @@ use std::{
     collections::BTreeMap,
     io,
     net::{Ipv4Addr, SocketAddr},
-    os::unix::net::UnixStream,
     sync::{Mutex, PoisonError},
 };
 use tokio::{
@@ -62,7 +62,7 @@ impl LocalStores {
 pub(crate) async fn dial(
     peers: &PeerContext,
     (from, to): (u8, StoreName),
-    opened: impl FnOnce(io::Result<UnixStream>),
+    opened: impl FnOnce(io::Result<LocalStream>),
 ) {
     if to.node == peers.host.id() {
         return opened(connect_locally(peers, from, to));
@@ -81,10 +81,9 @@ pub(crate) async fn dial(
 }
 
 /// Slots can move between two primaries of one node.
-fn connect_locally(peers: &PeerContext, from: u8, to: StoreName) -> io::Result<UnixStream> {
+fn connect_locally(peers: &PeerContext, from: u8, to: StoreName) -> io::Result<LocalStream> {
     let mailbox = peers.stores.mailbox(to.number).ok_or(io::ErrorKind::NotFound)?;
-    let (near, far) = UnixStream::pair()?;
-    near.set_nonblocking(true).and(far.set_nonblocking(true))?;
+    let (near, far) = nonblocking_pair()?;
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     mailbox.send(Mail::Store(StoreName { number: from, ..to }, address, far));
     Ok(near)
@@ -132,7 +131,7 @@ fn accept<'a>(
     peers: &'a PeerContext,
     names: &[u8],
     address: SocketAddr,
-) -> Result<(tokio::net::UnixStream, SemaphorePermit<'a>), String> {
+) -> Result<(AsyncLocalStream, SemaphorePermit<'a>), String> {
     let ([from, to, node @ ..], peer) =
         names.split_first_chunk::<10>().ok_or("no stores are named")?;
     let peer = Introduction::decode(peer).map_err(|error| error.to_string())?;
@@ -149,13 +148,20 @@ fn accept<'a>(
     Ok((near, permit))
 }
 
-fn socket_pair() -> io::Result<(tokio::net::UnixStream, UnixStream)> {
-    let (near, far) = tokio::net::UnixStream::pair()?;
-    Ok((near, far.into_std()?))
+fn socket_pair() -> io::Result<(AsyncLocalStream, LocalStream)> {
+    let (near, far) = nonblocking_pair()?;
+    Ok((AsyncLocalStream::from_std(near)?, far))
+}
+
+fn nonblocking_pair() -> io::Result<(LocalStream, LocalStream)> {
+    let (near, far) = platform::local_pair()?;
+    near.set_nonblocking(true)?;
+    far.set_nonblocking(true)?;
+    Ok((near, far))
 }
 
 /// Copies in both directions, until either ends. The stores learn of that from their sockets.
-async fn copy(remote: Stream, mut local: tokio::net::UnixStream) {
+async fn copy(remote: Stream, mut local: AsyncLocalStream) {
     let ((from_remote, mut to_remote), (from_local, mut to_local)) = (split(remote), local.split());
     let mut from_remote = BufReader::with_capacity(BUFFER_BYTES, from_remote);
     let mut from_local = BufReader::with_capacity(BUFFER_BYTES, from_local);

@@ -1,10 +1,11 @@
 //! Divides the disk among the stores. Like their memory, their shares are equal, so that all can rewrite their files at once.
 
 use super::Mailbox;
-use crate::{CacheCluster, Settings, disk_capacity, phase::Phase, settings::stores::StoreNumber};
+use crate::{
+    CacheCluster, Settings, disk_capacity, phase::Phase, platform, settings::stores::StoreNumber,
+};
 use std::{
     collections::BTreeMap,
-    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -71,7 +72,7 @@ impl StoreDirectories {
         let mut volumes: BTreeMap<u64, (&Path, Vec<u8>)> = BTreeMap::new();
         for (store, directory) in &self.0 {
             let existing =
-                directory.ancestors().find_map(|path| Some((path.metadata().ok()?.dev(), path)));
+                directory.ancestors().find_map(|path| Some((platform::volume_id(path)?, path)));
             if let Some((device, path)) = existing {
                 volumes.entry(device).or_insert((path, Vec::new())).1.push(*store);
             }

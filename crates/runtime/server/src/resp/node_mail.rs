@@ -4,19 +4,20 @@
 use crate::{
     clock::Clock,
     peer::{PeerContext, stores},
+    platform::LocalStream,
     spawn::spawn_in,
 };
 use base::{Budget, Reservation};
 use host::Host;
 use shards::{Publication, StoreName};
-use std::{io, os::unix::net::UnixStream, sync::Arc};
+use std::{io, sync::Arc};
 use store::ToNode;
 use tokio::{
     sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel},
     task::JoinSet,
 };
 
-type Opened = Box<dyn FnOnce(io::Result<UnixStream>) + Send>;
+type Opened = Box<dyn FnOnce(io::Result<LocalStream>) + Send>;
 
 enum Request {
     Mail(ToNode, Reservation),
@@ -89,7 +90,7 @@ impl NodeMail {
     pub(super) fn dial(
         &self,
         to: StoreName,
-        opened: impl FnOnce(io::Result<UnixStream>) + Send + 'static,
+        opened: impl FnOnce(io::Result<LocalStream>) + Send + 'static,
     ) {
         drop(self.requests.send(Request::Dial(to, Box::new(opened))));
     }

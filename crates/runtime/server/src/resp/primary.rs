@@ -1,11 +1,8 @@
 //! Connection from a replica to its primary.
 
 use super::node_mail::NodeMail;
-use mio::{
-    Interest, Registry, Token, Waker,
-    event::Source,
-    net::{TcpStream, UnixStream},
-};
+use crate::platform::PolledLocalStream;
+use mio::{Interest, Registry, Token, Waker, event::Source, net::TcpStream};
 use std::{
     io::{self, ErrorKind, Read, Write},
     net::ToSocketAddrs,
@@ -61,7 +58,7 @@ impl PrimarySocket {
                 thread.spawn(move || report(connect(&host, port)))?;
             }
             LinkRequest::ConnectStore(store) => {
-                let wrap = |socket| Box::new(UnixStream::from_std(socket)) as _;
+                let wrap = |socket| Box::new(PolledLocalStream::from_std(socket)) as _;
                 node.expect("only a node names stores").dial(store, move |it| report(it.map(wrap)));
             }
         }

@@ -1,6 +1,7 @@
 //! Socket of one client, with or without TLS.
 
-use mio::net::{TcpStream, UnixStream};
+use crate::platform::PolledLocalStream;
+use mio::net::TcpStream;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use std::{
     io::{self, Read, Write},
@@ -16,7 +17,7 @@ pub(super) enum Socket {
     Plain(TcpStream),
     Tls(Box<StreamOwned<ServerConnection, TcpStream>>),
     /// Leads to a task with a connection from another store.
-    Store(UnixStream),
+    Store(PolledLocalStream),
     /// Placeholder while `New` is replaced by another variant.
     Closed,
 }

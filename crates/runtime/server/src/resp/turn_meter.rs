@@ -5,8 +5,8 @@
 //! consecutive short turns share one reading as their start value. At the end of a turn, the clock
 //! is read only if the turn may be the longest so far.
 
+use crate::platform::thread_cpu;
 use base::{Duration, Instant};
-use rustix::time::{ClockId, clock_gettime};
 
 /// A turn reuses the last reading of the CPU clock if that reading is at most this old. The measured CPU time of a turn
 /// can therefore be too high by up to this duration.
@@ -31,10 +31,6 @@ impl TurnMeter {
     pub fn end_turn(&self, elapsed: Duration, longest: Duration) -> Option<Duration> {
         (elapsed > longest).then(|| thread_cpu().saturating_sub(self.cpu).min(elapsed))
     }
-}
-
-fn thread_cpu() -> Duration {
-    Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -93,7 +93,7 @@ impl RunningServer {
         permits: &Arc<ConnectionPermits>,
     ) -> StoreContext {
         let directory = settings.data.as_ref().map(|data| number.directory(data));
-        let (persist, system) = (settings.cache.persist, rustix::system::uname());
+        let persist = settings.cache.persist;
         StoreContext {
             host: self.host.clone(),
             clock: self.clock,
@@ -102,9 +102,7 @@ impl RunningServer {
                 run_id: String::new(),
                 redis_version: REDIS_VERSION,
                 version: env!("CARGO_PKG_VERSION"),
-                system: [system.sysname(), system.release(), system.machine()]
-                    .map(|it| it.to_string_lossy())
-                    .join(" "),
+                system: crate::platform::system_name(),
                 process_id: std::process::id(),
                 login: true,
                 answers_as_cluster: settings.cache.answers_as_cluster,

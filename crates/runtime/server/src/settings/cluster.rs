@@ -98,8 +98,8 @@ fn name(given: Option<&str>) -> Result<Option<Arc<str>>, SettingsError> {
             .map_err(|rule| invalid("name", format!("`{name}`: {rule}")))?;
         return Ok(Some(name.into()));
     }
-    let system = rustix::system::uname();
-    let label = system.nodename().to_str().ok().and_then(|host| host.split('.').next());
+    let host = crate::platform::host_name();
+    let label = host.as_deref().and_then(|host| host.split('.').next());
     Ok(label.filter(|label| membership::check_name(label).is_ok()).map(Arc::from))
 }
 

@@ -237,7 +237,7 @@ impl Limits {
 
 /// Default number of connections: the maximum number of open files minus a reserve.
 fn connections_max() -> usize {
-    let files = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
+    let files = crate::platform::open_files_limit();
     let files = files.unwrap_or(CONNECTIONS_ASSUMED);
     let connections = files.saturating_sub(DESCRIPTORS_RESERVED).max(CONNECTIONS_MIN);
     // A semaphore counts the connections, so its maximum is an upper bound.

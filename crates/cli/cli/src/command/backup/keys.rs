@@ -17,7 +17,6 @@ use std::{
     env,
     fs::{self, File},
     io::{self, Read, Seek},
-    os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
 };
 use storage::{BackupDecoder, BackupPart, KeyPart, SavedKeys};
@@ -168,7 +167,7 @@ fn open_rewindable(path: &Path) -> Result<File, Failure> {
 fn buffer(mut stream: impl Read) -> Result<File, Failure> {
     let directory = env::temp_dir();
     let path = directory.join(format!("trine-{:016x}", u64::from_le_bytes(random()?)));
-    let created = File::options().read(true).write(true).create_new(true).mode(0o600).open(&path);
+    let created = files::private_options().read(true).write(true).create_new(true).open(&path);
     let copied = created.and_then(|mut file| {
         fs::remove_file(&path)?;
         io::copy(&mut stream, &mut file)?;

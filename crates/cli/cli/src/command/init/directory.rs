@@ -5,9 +5,7 @@ use crate::problem::{Exit, Failure};
 use files::NewFile;
 use std::{
     collections::BTreeMap,
-    fs::{DirBuilder, File},
     io::{self, Write},
-    os::unix::fs::{DirBuilderExt, OpenOptionsExt},
     path::{Path, PathBuf},
 };
 
@@ -96,14 +94,16 @@ impl Directory {
     }
 
     fn create(&self, path: &Path, content: &str) -> io::Result<()> {
-        let mode = if path == Path::new(CA_CERTIFICATE) { 0o644 } else { 0o600 };
+        let is_public = path == Path::new(CA_CERTIFICATE);
+        let mut options =
+            if is_public { files::public_options() } else { files::private_options() };
         let path = self.root.join(path);
         let parent = path.parent().expect("the path ends in a file name");
-        DirBuilder::new().recursive(true).mode(0o700).create(parent)?;
-        let mut file = File::options().write(true).create_new(true).mode(mode).open(&path)?;
+        files::create_private_directory(parent)?;
+        let mut file = options.write(true).create_new(true).open(&path)?;
         file.write_all(content.as_bytes())?;
         file.sync_all()?;
-        File::open(parent)?.sync_all()
+        files::sync_directory(parent)
     }
 
     fn record(&self, plan: &Plan) -> io::Result<()> {

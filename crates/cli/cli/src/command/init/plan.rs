@@ -145,6 +145,11 @@ impl Plan {
 
     /// Path of a file on the nodes.
     pub(super) fn installed(&self, file: &str) -> String {
-        Path::new(&self.install_dir).join(file).display().to_string()
+        // The nodes run on Linux, even if this command runs on Windows.
+        Path::new(&self.install_dir)
+            .join(file)
+            .display()
+            .to_string()
+            .replace(std::path::MAIN_SEPARATOR, "/")
     }
 }

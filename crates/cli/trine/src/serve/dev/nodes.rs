@@ -4,7 +4,7 @@ use super::{
     faults::FaultControl,
     network::{Cuts, RelayDialer},
 };
-use crate::lab::Routes;
+use crate::{lab::Routes, platform};
 use api_types::{DevNode, RunState};
 use server::{BoundServer, LabError, LabNode, Listen, RunningServer, Settings, StartError};
 use std::{convert::Infallible, net::SocketAddr, sync::Arc, task::Poll, time::Duration};
@@ -231,8 +231,7 @@ impl Machine {
 
 fn reserve(address: SocketAddr) -> std::io::Result<TcpSocket> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
-    // Closed connections still use the port for a while.
-    socket.set_reuseaddr(true)?;
+    socket.set_reuseaddr(platform::NEEDS_REUSE_ADDRESS)?;
     socket.bind(address)?;
     Ok(socket)
 }

@@ -4,14 +4,13 @@ use super::{
     super::{connection::Connection, socket::Socket},
     LISTENER, Loop, Mail, PRIMARY, StoreSettings, TurnResult, WAKER,
 };
-use crate::accept::{ACCEPT_BACKOFF, ConnectionPermit};
+use crate::{
+    accept::{ACCEPT_BACKOFF, ConnectionPermit},
+    platform::{self, PolledLocalStream},
+};
 use base::RequestId;
 use keyspace::ClientId;
-use mio::{
-    Events, Interest, Token,
-    event::Event,
-    net::{TcpStream, UnixStream},
-};
+use mio::{Events, Interest, Token, event::Event, net::TcpStream};
 use shards::StoreName;
 use std::{
     io::{self, ErrorKind, Read, Write},
@@ -36,7 +35,7 @@ impl Loop {
             let from_node = || self.context.node.as_ref()?.take().map(Mail::Input);
             match self.inbox.try_recv().or_else(|error| from_node().ok_or(error)) {
                 Ok(Mail::Store(store, remote, socket)) => {
-                    self.open_store(store, remote, UnixStream::from_std(socket));
+                    self.open_store(store, remote, PolledLocalStream::from_std(socket));
                 }
                 Ok(Mail::Input(input)) => self.step(input),
                 Ok(Mail::Settings(settings)) => self.apply(settings),
@@ -82,7 +81,7 @@ impl Loop {
         match event.token() {
             LISTENER => self.accept(),
             WAKER => {}
-            PRIMARY => self.primary.is_readable = true,
+            PRIMARY => self.primary.is_readable |= platform::may_have_input(event),
             Token(client) => {
                 let client = ClientId(client as u64);
                 if event.is_writable() {
@@ -150,7 +149,7 @@ impl Loop {
             .insert(client, Connection::new(Socket::New(socket), needs_tls, Some(permit)));
     }
 
-    fn open_store(&mut self, store: StoreName, remote: SocketAddr, mut socket: UnixStream) {
+    fn open_store(&mut self, store: StoreName, remote: SocketAddr, mut socket: PolledLocalStream) {
         let client = self.store.connect_store(self.now, store, &remote.to_string());
         let interest = Interest::READABLE | Interest::WRITABLE;
         if self.poll.registry().register(&mut socket, Token(client.0 as usize), interest).is_err() {
@@ -183,7 +182,10 @@ impl Loop {
             }
             Ok(length) => {
                 store.step(*now, Input::Received(client, &buffer[..length]));
-                length < buffer.len() && !reads_all && !connection.socket.is_tls()
+                platform::SHORT_READ_RESUMES_EVENTS
+                    && length < buffer.len()
+                    && !reads_all
+                    && !connection.socket.is_tls()
             }
             Err(error) if error.kind() == ErrorKind::WouldBlock => true,
             Err(error) if error.kind() == ErrorKind::Interrupted => false,

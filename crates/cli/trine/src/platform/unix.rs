@@ -1,9 +1,27 @@
-//! Signals of the operating system.
+//! Linux and macOS.
 
+use std::{
+    io,
+    os::unix::process::CommandExt,
+    process::{Command, ExitCode},
+};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
+/// Whether a socket needs `SO_REUSEADDR` for a port that closed connections still use.
+pub(crate) const NEEDS_REUSE_ADDRESS: bool = true;
+
+/// Runs the program on a stack that is large enough.
+pub(crate) fn run_main(main: fn() -> ExitCode) -> ExitCode {
+    main()
+}
+
+/// Replaces this process. Returns only if that fails.
+pub(crate) fn exec(command: &mut Command) -> io::Error {
+    command.exec()
+}
+
 /// Ctrl-C and SIGTERM, which stop the server, and signals that would otherwise kill the process.
-pub(super) struct Signals {
+pub(crate) struct Signals {
     interrupt: Signal,
     terminate: Signal,
     hangup: Signal,
@@ -16,7 +34,7 @@ impl Signals {
     ///
     /// # Errors
     /// If the operating system refuses a handler.
-    pub(super) fn listen() -> std::io::Result<Self> {
+    pub(crate) fn listen() -> io::Result<Self> {
         Ok(Self {
             interrupt: signal(SignalKind::interrupt())?,
             terminate: signal(SignalKind::terminate())?,
@@ -27,7 +45,7 @@ impl Signals {
     }
 
     /// Waits for a stop signal. Until then, calls `reload` at each SIGHUP.
-    pub(super) async fn stop(&mut self, reload: impl Fn()) {
+    pub(crate) async fn stop(&mut self, reload: impl Fn()) {
         loop {
             tokio::select! {
                 biased;

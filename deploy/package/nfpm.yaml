@@ -17,7 +17,9 @@ contents:
   - { src: '${TREE}/trine-backup.service', expand: true, dst: /usr/lib/systemd/system/trine-backup.service }
   - { src: '${TREE}/trine-backup.timer', expand: true, dst: /usr/lib/systemd/system/trine-backup.timer }
   - { dst: /etc/trine, type: dir }
-  - { src: '${TREE}/trine.toml', expand: true, dst: /etc/trine/trine.toml, type: config|noreplace }
+  - { src: '${TREE}/trine.toml', expand: true, dst: /etc/trine/trine.toml, type: config|noreplace, packager: rpm }
+  # Not a conffile, because dpkg would stop an upgrade to ask about it. `postinstall` copies it to /etc/trine.
+  - { src: '${TREE}/trine.toml', expand: true, dst: /usr/share/trine/trine.toml, packager: deb }
   - { src: '${TREE}/man/man1', expand: true, dst: /usr/share/man/man1, type: tree }
   - { src: '${TREE}/completions/trine.bash', expand: true, dst: /usr/share/bash-completion/completions/trine }
   - { src: '${TREE}/completions/trine.fish', expand: true, dst: /usr/share/fish/vendor_completions.d/trine.fish }

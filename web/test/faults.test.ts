@@ -24,6 +24,14 @@ afterAll(async () => {
 
 const faults = async () => (await fetch(`${lab}v1/lab/faults`)).json()
 
+test.each([1280, 800, 390])('each member shows its version at a width of %i', async (width) => {
+  const { version } = await (await fetch(`${first}v1/status`)).json()
+  const { page } = await openTab(browser, `${first}#/cluster`, width)
+  await page.getByRole('cell', { name: version, exact: true }).nth(2).scrollIntoViewIfNeeded()
+  if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `members-${width}.png`) })
+  await page.close()
+})
+
 test.each([1280, 390])('links are cut and healed at a width of %i', async (width) => {
   const { page, faults: errors } = await openTab(browser, `${first}#/cluster`, width)
   const press = (name: string) => page.getByRole('button', { name, exact: true }).click()

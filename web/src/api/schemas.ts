@@ -860,6 +860,7 @@ export interface components {
             state: "alive" | "suspect" | "down" | "left";
             streams?: number;
             subscriptions?: number;
+            version?: string;
         };
         MissingCause: {
             id: "kept-as-fallback";

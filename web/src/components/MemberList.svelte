@@ -28,13 +28,15 @@
 </script>
 
 <Table kind="members" label={t('nav.cluster')} columns={[
-  { text: t('head.node') }, { text: t('head.state') }, { text: t('head.address') }, { text: t('head.clients'), isEnd: true }, { text: t('head.up'), isEnd: true },
+  { text: t('head.node') }, { text: t('head.state') }, { text: t('head.address') }, { text: t('head.version') },
+  { text: t('head.clients'), isEnd: true }, { text: t('head.up'), isEnd: true },
 ]}>
   {#each members as member (member.node)}
     <Row onclick={() => (open = open === member.node ? '' : member.node)} isOpen={open === member.node}>
       {#snippet name()}<NodeName node={member.node} />{#if member.id !== member.node}<small class="mono id">{member.id}</small>{/if}{/snippet}
       <span role="cell" class={{ warn: member.state === 'left' || cluster.apart.includes(member.node) }}>{describe(member)}</span>
       <span role="cell" class="mono">{member.api ?? '–'}</span>
+      <span role="cell" class="mono">{member.version ?? '–'}</span>
       <span role="cell" class="end">{member.clients === undefined ? '–' : count(member.clients)}</span>
       <span role="cell" class="end quiet">{member.started_at && !['down', 'left'].includes(member.state) ? span(clock.now - Date.parse(member.started_at)) : '–'}</span>
     </Row>
@@ -60,12 +62,12 @@
 </Table>
 
 <style>
-  :global(.members .line) { grid-template-columns: minmax(190px, 1fr) 120px 200px 90px 80px; }
+  :global(.members .line) { grid-template-columns: minmax(150px, 1fr) 120px minmax(120px, 200px) 90px 70px 80px; }
   .id { margin-left: var(--s3); }
   .detail { padding: var(--s4) var(--s2); border-bottom: 1px solid var(--line); background: var(--paper); }
   .detail > div { display: grid; gap: var(--s4); }
   @media (max-width: 760px) {
-    :global(.members .line) { grid-template-columns: minmax(0, 1fr) 90px 64px; }
-    :global(.members .line > :is(:nth-child(3), :nth-child(5))), .id { display: none; }
+    :global(.members .line) { grid-template-columns: minmax(0, 1fr) 80px 84px 52px; }
+    :global(.members .line > :is(:nth-child(3), :nth-child(6))), .id { display: none; }
   }
 </style>

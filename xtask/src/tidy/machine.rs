@@ -5,6 +5,8 @@ use super::workspace::Workspace;
 
 /// Top-level folders that exist only on some machines.
 const FOLDERS: &[&str] = &["root", "work", "home", "Users"];
+/// The file that must name such folders, because systemd hides them from the service.
+const SANDBOX_FILE: &str = "crates/cli/trine/src/serve/systemd.rs";
 
 /// Public hosts that a lock file or manifest may contain.
 const HOSTS: &[&str] = &[
@@ -48,7 +50,7 @@ pub fn check(workspace: &Workspace) -> Vec<Finding> {
         let package_file =
             PACKAGE_FILES.iter().any(|name| path == name || path.ends_with(&format!("/{name}")));
         for (index, line) in text.lines().enumerate() {
-            if let Some(folder) = folder(line) {
+            if let Some(folder) = folder(line).filter(|_| path != SANDBOX_FILE) {
                 findings.push(Finding {
                     path: path.clone(),
                     line: index + 1,

@@ -12,9 +12,9 @@ mod platform;
 
 pub use new_file::NewFile;
 pub use platform::{
-    CAN_RESTRICT_ACCESS, check_data_directory_support, create_private_directory, give_to_owner_of,
-    occupied_bytes, private_options, public_options, read_exact_at, restrict_directory,
-    restrict_file, sync_directory, write_all_at,
+    CAN_RESTRICT_ACCESS, check_data_directory_support, check_writable, create_private_directory,
+    give_to_owner_of, occupied_bytes, private_options, public_options, read_exact_at,
+    restrict_directory, restrict_file, sync_directory, write_all_at,
 };
 
 use std::{

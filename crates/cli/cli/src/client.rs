@@ -6,6 +6,7 @@ mod events;
 mod exchange_tests;
 mod failover;
 mod server;
+mod stored_login;
 mod tls;
 mod token;
 
@@ -37,6 +38,7 @@ use std::{
     },
     time::Duration,
 };
+use stored_login::StoredParts;
 use tokio::time::timeout;
 
 /// Maximum size of a reply. Without a limit, a faulty server could exhaust the memory.
@@ -135,6 +137,7 @@ pub(crate) struct Client {
     tls_options: TlsOptions,
     /// `None` for connections without TLS.
     tls: Option<TlsClient>,
+    stored: StoredParts,
     timeout: Duration,
 }
 
@@ -177,6 +180,7 @@ impl Client {
             token: None,
             tls_options: TlsOptions::default(),
             tls: None,
+            stored: StoredParts::default(),
             timeout: Duration::from_secs(10),
         }
     }
@@ -184,22 +188,25 @@ impl Client {
     fn with_login(
         global: &GlobalOptions,
         servers: Vec<Server>,
-        stored: Option<Login>,
+        login: Option<Login>,
         token: Option<String>,
     ) -> Result<Self, Failure> {
-        let stored = stored.map(|login| login.tls).unwrap_or_default();
-        let tls_options = global.tls.clone().or(stored);
+        let parts_of = |login| StoredParts::new(global, &servers, login, token.as_deref());
+        let stored = login.as_ref().map(parts_of).unwrap_or_default();
+        let tls_options = global.tls.clone().or(login.map(|login| login.tls).unwrap_or_default());
         let uses_tls = servers.iter().any(|server| server.uses_tls);
         if uses_tls && let Some(plain) = servers.iter().find(|server| !server.uses_tls) {
             return Err(lacks_tls(plain));
         }
-        let tls = uses_tls.then(|| tls_options.client()).transpose()?;
+        let tls = uses_tls.then(|| tls_options.client()).transpose();
+        let tls = tls.map_err(|failure| stored.explain_tls(failure))?;
         Ok(Self {
             servers,
             current: Arc::default(),
             token,
             tls_options,
             tls,
+            stored,
             timeout: global.timeout,
         })
     }
@@ -232,14 +239,19 @@ impl Client {
     /// The same client for another port without TLS. It keeps its token, unless that is for servers with TLS.
     pub(crate) fn with_server_at(&self, address: SocketAddr) -> Self {
         let token = self.token.clone().filter(|_| !self.server().uses_tls);
-        Self { servers: vec![address.into()], current: Arc::default(), token, ..self.clone() }
+        Self { token, ..self.with_only(address.into()) }
     }
 
     /// The same client, with its token and its scheme, for the API of another node.
     pub(crate) fn with_node_at(&self, address: &str) -> Option<Self> {
         let mut server: Server = address.parse().ok()?;
         server.uses_tls = self.server().uses_tls;
-        Some(Self { servers: vec![server], current: Arc::default(), ..self.clone() })
+        Some(self.with_only(server))
+    }
+
+    fn with_only(&self, server: Server) -> Self {
+        let stored = self.stored.without_servers();
+        Self { servers: vec![server], current: Arc::default(), stored, ..self.clone() }
     }
 
     /// The same client with a longer timeout.

@@ -6,6 +6,7 @@ mod dev;
 mod lab;
 mod logs;
 mod rejoin;
+mod systemd;
 
 pub use dev::FaultControl;
 pub use lab::{LabServe, lab};
@@ -19,11 +20,12 @@ use server::{
 use std::{
     collections::BTreeMap,
     convert::Infallible,
+    io::ErrorKind,
     path::PathBuf,
     process::ExitCode,
     sync::atomic::{AtomicBool, Ordering},
 };
-use tracing::Instrument;
+use tracing::{Instrument, Level};
 
 /// Exit code: the server stopped after a signal, and has completed the requests of its clients.
 const STOPPED: u8 = 0;
@@ -34,6 +36,8 @@ const NOT_STARTED: u8 = 1;
 const INVALID_SETTINGS: u8 = 2;
 /// Exit code: the node stopped because of an internal error or a disk failure. A restart may help.
 const INTERNAL_ERROR: u8 = 70;
+/// Exit code: a port is in use, or the machine does not have its address yet. A later start may succeed.
+const ADDRESS_UNAVAILABLE: u8 = 75;
 
 const DEV_NODES: u16 = 3;
 
@@ -81,7 +85,7 @@ pub struct Server {
     /// File with settings in TOML, or application.properties of Nacos
     #[arg(short = 'f', long = "file", value_name = "FILE", env = "TRINE_FILE")]
     file: Option<PathBuf>,
-    /// Validate the settings, secrets and certificates, and exit; opens no listener and writes nothing
+    /// Validate the settings, secrets, certificates and access to the data directory, and exit; opens no listener and writes nothing
     #[arg(long)]
     check: bool,
     #[command(flatten)]
@@ -146,8 +150,10 @@ pub fn server(server: Server) -> ExitCode {
         }
     };
     let misspelled = server::misspelled_variables(variables.keys());
+    let paths = server.file.as_deref().zip(settings.data.as_deref());
+    let sandbox = paths.and_then(|(file, data)| systemd::sandbox_warning(file, data));
     if server.check {
-        return run(check::run(&settings, &unused, misspelled));
+        return run(check::run(&settings, &unused, misspelled.into_iter().chain(sandbox)));
     }
     let default_level = LogLevel::Info;
     let set_level = logs::start(settings.log_format, settings.log_level.unwrap_or(default_level));
@@ -215,6 +221,7 @@ async fn serve(settings: Settings, source: SettingsSource, rejoin: Option<JoinEp
             return fail(NOT_STARTED, "signal handlers cannot be installed", &error.to_string());
         }
     };
+    let startup = systemd::Startup::begin();
     let start = async {
         let mut bound = server::bind(settings.clone()).await?;
         bound.source = Some(source);
@@ -222,7 +229,9 @@ async fn serve(settings: Settings, source: SettingsSource, rejoin: Option<JoinEp
     };
     let running = match start.await {
         Ok(running) => running,
-        Err(error) => return fail(NOT_STARTED, "the server did not start", &with_advice(&error)),
+        Err(error) => {
+            return fail(exit_code(&error), "the server did not start", &with_advice(&error));
+        }
     };
     let span = running.span().clone();
     // Waits for readiness without a timeout, and concurrently with the signals below, because the
@@ -235,11 +244,18 @@ async fn serve(settings: Settings, source: SettingsSource, rejoin: Option<JoinEp
             running.readiness_probe_passed().await;
             banner::server_ready(started.elapsed());
         }
+    };
+    let notify_systemd = async {
+        running.loaded().await;
+        startup.finish();
+    };
+    let report_start = async {
+        tokio::join!(notify_systemd, show_banner);
         std::future::pending::<Infallible>().await
     };
     tokio::select! {
         biased;
-        never = show_banner => match never {},
+        never = report_start => match never {},
         (halt, rejoin) = halted(&running, rejoin) => match rejoin {
             Some(epoch) => {
                 let error = epoch.restart_as_new_node();
@@ -281,6 +297,18 @@ fn exit_at_once() -> ! {
     tracing::warn!("second stop signal received, exiting without waiting for clients");
     logs::flush();
     std::process::exit(INTERRUPTED)
+}
+
+/// The exit code of a failed start, which tells supervisors whether to try again.
+fn exit_code(error: &StartError) -> u8 {
+    match error {
+        StartError::Listen { source, .. }
+            if matches!(source.kind(), ErrorKind::AddrInUse | ErrorKind::AddrNotAvailable) =>
+        {
+            ADDRESS_UNAVAILABLE
+        }
+        _ => NOT_STARTED,
+    }
 }
 
 /// Adds advice to the error of a failed start.
@@ -353,7 +381,7 @@ fn fail(code: u8, what: &str, why: &str) -> ExitCode {
         let code = if code == INVALID_SETTINGS { "usage" } else { "server" };
         cli::print_json_error(code, what, why, next);
     } else {
-        eprintln!("error: {what}\n  because   {why}");
+        logs::print(Level::ERROR, &format!("error: {what}\n  because   {why}"));
     }
     ExitCode::from(code)
 }

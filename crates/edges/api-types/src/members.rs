@@ -54,6 +54,9 @@ pub struct Member {
     pub api: Option<String>,
     /// Start time of the node.
     pub started_at: Option<String>,
+    /// Version of Trine that the node runs, or ran when it was last heard of. Absent if unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
     /// Time by which the registry of the answering node may lag behind this member, in milliseconds. Absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lag_ms: Option<u64>,
@@ -243,6 +246,7 @@ impl Member {
             peer: member.peer.as_ref().map(text),
             api: member.api.as_ref().map(text),
             started_at: member.started_ms.map(rfc3339),
+            version: member.version.as_deref().map(str::to_owned),
             lag_ms: None,
             round_trip_us: None,
             log_behind: None,

@@ -7,6 +7,7 @@ use crate::{
     bootstrap::{Action, Bootstrap},
     duplicate_identity::LastSeen,
     formation::ClusterId,
+    introduction::describe_outdated,
     links::Links,
     membership::{Membership, RECONCILE_INTERVAL},
     removal::Removal,
@@ -328,8 +329,9 @@ impl Cluster {
                 let other = if one == own { another } else { one };
                 self.record_stranger(address.as_str(), Stranger::OtherEngine { own, other });
             }
-            LinkRefusal::Outdated { .. } => {
-                self.log_warning(format!("no link to the node at {address}: {why}"));
+            LinkRefusal::Outdated { node, reads, needs } => {
+                let problem = describe_outdated(&self.replicated.names.of(node), reads, needs);
+                self.log_warning(format!("no link to the node at {address}: {problem}"));
             }
         }
         self.links.refused(address, why);

@@ -46,9 +46,7 @@ pub enum LinkRefusal {
     )]
     DuplicateIdentity,
     /// One of the two nodes cannot read the protocol version that the other node or the cluster uses.
-    #[error(
-        "{node} reads protocol version {reads}, and version {needs} is in use: start a newer version of Trine on {node}"
-    )]
+    #[error("{}", describe_outdated(&.node.to_string(), *.reads, *.needs))]
     Outdated {
         node: NodeId,
         /// Newest protocol version that the node reads.
@@ -64,6 +62,13 @@ pub enum LinkRefusal {
         "one node runs the consensus engine {0}, the other {1}: all nodes of a cluster need the same --consensus"
     )]
     OtherEngine(Engine, Engine),
+}
+
+/// The text of [`LinkRefusal::Outdated`].
+pub(crate) fn describe_outdated(node: &str, reads: u16, needs: u16) -> String {
+    format!(
+        "{node} reads protocol version {reads}, and version {needs} is in use: start a newer version of Trine on {node}"
+    )
 }
 
 impl Introduction {

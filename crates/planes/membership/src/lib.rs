@@ -116,6 +116,7 @@ mod surface;
 #[cfg(test)]
 mod tests;
 mod time;
+mod version;
 mod view;
 
 pub use admin::{TRANSFER_TIMEOUT, TRANSFERS_MAX, TTL_MAX};

@@ -2,7 +2,7 @@
 
 use crate::{
     Address, Body, Cluster, ClusterId, Effect, Message, Output, cluster::AliveNode,
-    reach::unreachable_fact,
+    reach::unreachable_fact, version::add_version,
 };
 use base::{Duration, HybridTime, Instant, NodeId};
 use gossip::{Change, Description, Event, Fact, Generation, Gossip, Roles};
@@ -99,8 +99,11 @@ impl Cluster {
             .chain(unreachable_fact(&self.unreachable));
         let parts = (ANNOUNCEMENT_FACTS..).zip(self.announcement.chunks(gossip::FACT_BYTES_MAX));
         let facts = facts.chain(parts.map(|(key, part)| Fact { key, value: part.into() }));
-        let (roles, protocols) = (Roles(0), self.me.protocols);
-        Description { addresses, roles, protocols, facts: facts.collect() }
+        let mut facts = facts.collect();
+        if let Some(version) = self.settings.version {
+            add_version(&mut facts, version);
+        }
+        Description { addresses, roles: Roles(0), protocols: self.me.protocols, facts }
     }
 
     /// Makes gossip contact the node at an address, even if gossip does not list that node yet.

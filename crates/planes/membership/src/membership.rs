@@ -105,7 +105,7 @@ impl Cluster {
     pub(crate) fn halt_as_removed(&mut self) {
         self.outputs.push_back(Output::Effect(Effect::Removed(format!(
             "node {} was removed from the cluster for good: an operator removed it, or a new node took its place. To add this machine again, start it with an empty data directory (but keep `cache*`) and the same settings. Without the cluster secret, it needs a new join token (`trine cluster join-token` creates one)",
-            self.me.node
+            self.replicated.names.of(self.me.node)
         ))));
     }
 

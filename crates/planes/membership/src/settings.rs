@@ -13,6 +13,8 @@ pub struct Settings {
     pub identity: Identity,
     /// Name that this node requests. With `None`, the node is known by its id.
     pub name: Option<Arc<str>>,
+    /// Version of Trine that member lists show for this node.
+    pub version: Option<&'static str>,
     /// Address where other nodes reach this node.
     pub advertise: Address,
     /// Address where clients reach this node, for member lists.
@@ -38,6 +40,7 @@ impl Settings {
         Self {
             identity,
             name: None,
+            version: None,
             advertise,
             api: None,
             seeds: Vec::new(),

@@ -4,6 +4,7 @@ use crate::{
     Address, Cluster, Formation, Introduction, LinkRefusal, Names, Output, Secret, State, Stranger,
     TokenId,
     liveness::{announcement, started_ms},
+    version::version_of,
 };
 use base::{HybridTime, NodeId};
 use serde::{Deserialize, Serialize};
@@ -60,6 +61,8 @@ pub struct Member {
     pub generation: Option<HybridTime>,
     /// Wall clock of the node at its start, in milliseconds since 1970.
     pub started_ms: Option<u64>,
+    /// Version of Trine that the node runs, or ran when it was last heard of.
+    pub version: Option<Arc<str>>,
     pub state: State,
     pub role: Role,
     pub is_self: bool,
@@ -257,6 +260,11 @@ impl Cluster {
                 Some(self.started_at.unix_ms)
             } else {
                 known.and_then(|member| started_ms(&member.record.description))
+            },
+            version: if is_self {
+                self.settings.version.map(Arc::from)
+            } else {
+                known.and_then(|member| version_of(&member.record.description))
             },
             state: match known {
                 Some(member) => member.state,

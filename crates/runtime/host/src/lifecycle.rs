@@ -14,7 +14,7 @@ pub struct Lifecycle {
     id: NodeId,
     halted: Mutex<Option<Halt>>,
     left: AtomicBool,
-    /// Raised when the readiness, the health or the name of the node changes, when it has left, and when it halts.
+    /// Raised when the readiness, the health or the name of the node changes, when it has loaded or left, and when it halts.
     pub signal: Signal,
 
     views: Arc<ViewStore>,
@@ -29,6 +29,12 @@ impl Lifecycle {
             signal: Signal::default(),
             views: Arc::clone(views),
         }
+    }
+
+    /// Whether the node has read its disk and has not halted. It may still wait for other nodes.
+    #[must_use]
+    pub fn is_loaded(&self) -> bool {
+        self.views.read_status().loaded && self.halted().is_none()
     }
 
     /// Whether the node answers the clients that reach it.

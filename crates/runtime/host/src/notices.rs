@@ -108,6 +108,7 @@ mod tests {
             api: None,
             generation: None,
             started_ms: None,
+            version: None,
             state,
             role,
             is_self: node == 1,

@@ -45,6 +45,8 @@ pub struct Settings {
 pub struct ClusterSettings {
     /// Name that this node requests. With `None`, the node is known by its id.
     pub name: Option<Arc<str>>,
+    /// Version of Trine that member lists show for this node.
+    pub version: Option<&'static str>,
     /// Address at which other nodes reach this one.
     pub advertise: Address,
     /// Address at which clients reach this node, shown in member lists.
@@ -79,6 +81,7 @@ impl ClusterSettings {
         let advertise = Address::new("127.0.0.1:7848").expect("plain text");
         Self {
             name: None,
+            version: None,
             advertise,
             api: None,
             seeds: Vec::new(),
@@ -163,6 +166,7 @@ fn make_node(
     let cluster = membership::Settings {
         identity,
         name: cluster.name,
+        version: cluster.version,
         advertise: cluster.advertise,
         api: cluster.api,
         seeds: cluster.seeds,

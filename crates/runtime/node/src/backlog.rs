@@ -29,7 +29,7 @@ pub(crate) struct Backlog {
 }
 
 impl Backlog {
-    fn is_blocking(&self) -> bool {
+    pub(crate) fn is_blocking(&self) -> bool {
         self.paused_at.is_some() || !self.outputs.is_empty()
     }
 

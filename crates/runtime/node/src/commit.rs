@@ -102,6 +102,7 @@ impl Node {
                 self.disk(DiskJob::Checkpoint);
             }
             consensus::Output::MessageRefused { from, why } => {
+                let from = self.planes.membership.view().names.of(from);
                 let why = format!("a consensus message of {from} was rejected: {why:?}");
                 self.file(Kind::Refused(why.into()), Subject::Node);
             }
@@ -117,6 +118,7 @@ impl Node {
     /// Reports that the logs of this node and the leader differ where Raft guarantees equality. This node takes the
     /// leader's state, so acknowledged writes may be lost.
     fn log_replaced(&mut self, leader: NodeId, index: LogIndex, applied: LogIndex) {
+        let leader = self.planes.membership.view().names.of(leader);
         let lost = if applied < index {
             "nothing of that was applied here".to_owned()
         } else {

@@ -224,6 +224,7 @@ impl Node {
         }
         self.counters.clock_skew_rejected += 1;
         if self.clocks_ahead.insert(from) {
+            let from = self.planes.membership.view().names.of(from);
             let ahead = Duration::from_millis(at.unix_ms().saturating_sub(self.now.unix_ms));
             let why = format!(
                 "the time of {from} is {} days ahead of the wall clock here, which follows no further than one: set the clocks",

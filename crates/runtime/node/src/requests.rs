@@ -207,6 +207,7 @@ impl Node {
     /// Publishes the read status if it changed.
     pub(crate) fn publish_read_status(&mut self) {
         let read_status = ReadStatus {
+            loaded: self.read_status.loaded || self.has_loaded(),
             ready: self.serves && self.phase != Phase::Halted,
             caught_up: self.phase == Phase::Ready,
             sole_voter: self.is_sole_voter(),

@@ -178,6 +178,12 @@ impl Node {
         self.step_membership(membership::Input::Restored);
     }
 
+    /// Whether the state tables are restored, and the replay of the log has gone as far as the disk allows.
+    pub(crate) fn has_loaded(&self) -> bool {
+        let is_replaying = self.backlog.is_blocking() && !self.disk_full;
+        !matches!(self.phase, Phase::Restoring | Phase::Halted) && !is_replaying
+    }
+
     /// Starts consensus, because the node now belongs to a cluster.
     pub(crate) fn begin(&mut self, voters: Vec<NodeId>) {
         let ConsensusStart { settings, log } =

@@ -202,6 +202,8 @@ impl Input {
 /// Read status of the node. It determines the freshness of reads from the views.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ReadStatus {
+    /// Whether the node has read its disk. Unlike the other conditions, this needs no other node.
+    pub loaded: bool,
     /// Whether the node serves clients. Reads of configs may still have to wait, or be stale.
     pub ready: bool,
     /// Whether the node has caught up once since its start. If so, a config that is missing here does not exist, or is

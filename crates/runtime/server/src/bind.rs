@@ -249,6 +249,7 @@ impl BoundServer {
         let shards = self.node_stores(&host).await?;
         Ok(host::ClusterSettings {
             name: settings.name.clone(),
+            version: Some(env!("CARGO_PKG_VERSION")),
             advertise: address(&host, port)?,
             api: api.transpose()?,
             seeds: settings.join.clone(),

@@ -1,6 +1,6 @@
 //! Log lines for operators: one per event, in the past tense, with the same key for the same kind
-//! of value. `node` and `name` are id and name of the node that writes the line; `member` and
-//! `member_name` are those of another node. Lines have ids, too, because names can change.
+//! of value. `node` is the name of the node that writes the line, and `member` that of another node.
+//! Lines also have `node_id` and `member_id`, because names can change.
 
 use crate::{
     Settings,
@@ -12,7 +12,6 @@ use crate::{
 use base::NodeId;
 use edge::{Health, HealthState};
 use host::{AuditLines, Denials, Host, MemberNotice, Notice, Signal};
-use membership::Names;
 use shards::Cause;
 use std::{path::Path, sync::Arc, time::Duration};
 use tokio::sync::{Notify, watch};
@@ -71,9 +70,35 @@ fn is_managed_by_owner(owner: u32, own: u32, mode: u32) -> bool {
     owner != own && mode & 0o002 == 0
 }
 
+/// What the log calls a node. While a cluster forms, it has granted no names yet. This node then goes by the name in its
+/// settings, and the others by their addresses.
+fn name_of(host: &Host, own_name: &str, node: NodeId) -> String {
+    if let Some(name) = host.views.names().get(node) {
+        return name.to_owned();
+    }
+    if node == host.id() {
+        return own_name.to_owned();
+    }
+    let address = host
+        .views
+        .cluster()
+        .and_then(|view| view.members.iter().find(|member| member.node == node)?.peer.clone());
+    address.map_or_else(|| node.to_string(), |address| address.to_string())
+}
+
+/// The name in the settings of this node, or else its id.
+pub(crate) fn own_name(host: &Host, settings: &Settings) -> String {
+    settings.cluster.name.as_deref().map_or_else(|| host.id().to_string(), str::to_owned)
+}
+
+/// The span that adds the node to its log lines. It has the level `error`, so that it is enabled at every log level.
+pub(crate) fn node_span(host: &Host, settings: &Settings) -> tracing::Span {
+    tracing::error_span!("node", node = own_name(host, settings), node_id = %host.id())
+}
+
 /// Logs the notices of a node until the node has stopped.
-pub(crate) async fn run_notices(host: Arc<Host>, phase: watch::Receiver<Phase>) {
-    let write = || log_notices(host.notices.take(), &host.views.names());
+pub(crate) async fn run_notices(host: Arc<Host>, own_name: String, phase: watch::Receiver<Phase>) {
+    let write = || log_notices(host.notices.take(), &|node| name_of(&host, &own_name, node));
     run(&host.notices.signal, NOTICES_INTERVAL, phase, write).await;
 }
 
@@ -87,7 +112,7 @@ pub(crate) async fn track_name(
     loop {
         let changed = state_changed.notified();
         if let Some(name) = host.views.names().get(host.id()) {
-            span.record("name", name);
+            span.record("node", name);
         }
         tokio::select! {
             biased;
@@ -134,7 +159,7 @@ async fn run(
     }
 }
 
-fn log_notices(notices: Vec<Notice>, names: &Names) {
+fn log_notices(notices: Vec<Notice>, name_of: &impl Fn(NodeId) -> String) {
     let mut warnings_count = 0;
     for notice in notices {
         if let Notice::Warning(reason) = notice {
@@ -143,7 +168,7 @@ fn log_notices(notices: Vec<Notice>, names: &Names) {
                 tracing::warn!(%reason, "cluster warning");
             }
         } else {
-            log_notice(notice, names);
+            log_notice(notice, name_of);
         }
     }
     if warnings_count > WARNINGS_PER_INTERVAL {
@@ -152,8 +177,8 @@ fn log_notices(notices: Vec<Notice>, names: &Names) {
     }
 }
 
-fn log_shards(notice: shards::Notice, names: &Names) {
-    let name = |store: shards::StoreName| store.describe(|node| names.of(node));
+fn log_shards(notice: shards::Notice, name_of: &impl Fn(NodeId) -> String) {
+    let name = |store: shards::StoreName| store.describe(name_of);
     match notice {
         shards::Notice::Promoted { shard, epoch, primary, former, .. } => {
             let (cause, primary, former) = (primary.cause, name(primary.store), former.map(name));
@@ -202,7 +227,7 @@ fn log_shards(notice: shards::Notice, names: &Names) {
             Some(reason) => tracing::warn!(%index, %moved, %reason, "move of slots cancelled"),
         },
         shards::Notice::Planned(step) => {
-            tracing::info!(step = step.describe(|node| names.of(node)), "cache step begun");
+            tracing::info!(step = step.describe(name_of), "cache step begun");
         }
         shards::Notice::Adopted => tracing::warn!(
             "cache runs in the mode `auto`, although the setting is `manual`: change the setting, or run `trine cache release`"
@@ -212,36 +237,37 @@ fn log_shards(notice: shards::Notice, names: &Names) {
         ),
         shards::Notice::Released => tracing::info!("cache released to the mode `manual`"),
         shards::Notice::PublicationsDropped(node) => tracing::warn!(
-            member = names.of(node),
+            member = name_of(node),
+            member_id = %node,
             "published messages of the cache dropped: this node receives them too slowly"
         ),
     }
 }
 
-fn log_notice(notice: Notice, names: &Names) {
+fn log_notice(notice: Notice, name_of: &impl Fn(NodeId) -> String) {
     match notice {
         Notice::Health(health) => log_health(&health),
         Notice::ReceivingSnapshot { from: member, bytes } => {
-            tracing::info!(%member, member_name = names.get(member), bytes, "receiving a snapshot");
+            tracing::info!(member = name_of(member), member_id = %member, bytes, "receiving a snapshot");
         }
         Notice::SnapshotReceived { from: member, bytes } => {
-            tracing::info!(%member, member_name = names.get(member), bytes, "snapshot received");
+            tracing::info!(member = name_of(member), member_id = %member, bytes, "snapshot received");
         }
         Notice::LeaderChanged { term, leader, previous } => {
-            let previous = previous.map(tracing::field::display);
-            tracing::info!(term = term.0, %leader, leader_name = names.get(leader), previous, "leader changed");
+            let previous = previous.map(name_of);
+            tracing::info!(term = term.0, leader = name_of(leader), leader_id = %leader, previous, "leader changed");
         }
-        Notice::MemberChanged { member, change } => log_member(member, names.get(member), change),
+        Notice::MemberChanged { member, change } => log_member(member, change, name_of),
         Notice::DiskFull => tracing::warn!("disk full: writes are refused"),
         Notice::TablesDamaged(reason) => tracing::error!(%reason, "state tables are damaged"),
         Notice::DiskFree => tracing::info!("disk has space again: writes are accepted"),
         Notice::ClockDiffers { member, ahead_s } => {
-            tracing::warn!(%member, member_name = names.get(member), ahead_s, "clocks differ: correct the clock of this member or of this node");
+            tracing::warn!(member = name_of(member), member_id = %member, ahead_s, "clocks differ: correct the clock of this member or of this node");
         }
         Notice::ClockAgrees { member } => {
-            tracing::info!(%member, member_name = names.get(member), "clock correct again")
+            tracing::info!(member = name_of(member), member_id = %member, "clock correct again")
         }
-        Notice::Shards(notice) => log_shards(notice, names),
+        Notice::Shards(notice) => log_shards(notice, name_of),
         Notice::Warning(reason) => tracing::warn!(%reason, "cluster warning"),
     }
 }
@@ -257,17 +283,18 @@ fn log_health(health: &Health) {
     }
 }
 
-fn log_member(member: NodeId, member_name: Option<&str>, change: MemberNotice) {
+fn log_member(member_id: NodeId, change: MemberNotice, name_of: &impl Fn(NodeId) -> String) {
+    let member = name_of(member_id);
     match change {
-        MemberNotice::Joined => tracing::info!(%member, member_name, "member joined"),
-        MemberNotice::Promoted => tracing::info!(%member, member_name, "member became voter"),
-        MemberNotice::Alive => tracing::info!(%member, member_name, "member alive"),
-        MemberNotice::Suspected => tracing::info!(%member, member_name, "member suspected"),
-        MemberNotice::Down => tracing::warn!(%member, member_name, "member down"),
-        MemberNotice::Left => tracing::info!(%member, member_name, "member left"),
-        MemberNotice::Removed => tracing::warn!(%member, member_name, "member removed for good"),
-        MemberNotice::Replaced(successor) => {
-            tracing::warn!(%member, member_name, %successor, "member removed for good: replaced by a new node at its address");
+        MemberNotice::Joined => tracing::info!(member, %member_id, "member joined"),
+        MemberNotice::Promoted => tracing::info!(member, %member_id, "member became voter"),
+        MemberNotice::Alive => tracing::info!(member, %member_id, "member alive"),
+        MemberNotice::Suspected => tracing::info!(member, %member_id, "member suspected"),
+        MemberNotice::Down => tracing::warn!(member, %member_id, "member down"),
+        MemberNotice::Left => tracing::info!(member, %member_id, "member left"),
+        MemberNotice::Removed => tracing::warn!(member, %member_id, "member removed for good"),
+        MemberNotice::Replaced(successor_id) => {
+            tracing::warn!(member, %member_id, %successor_id, "member removed for good: replaced by a new node at its address");
         }
     }
 }

@@ -33,10 +33,10 @@ use crate::{
 use base::Rng;
 use cache::StoreHandle;
 use edge::Login;
-use host::{Host, KeyName, StartedHost};
+use host::{Host, KeyName, Lifecycle, StartedHost};
 use reload::Reloader;
 pub use reload::SettingsSource;
-use std::{net::SocketAddr, path::Path, sync::Arc, time::Duration};
+use std::{net::SocketAddr, sync::Arc, time::Duration};
 use tokio::{
     net::TcpListener,
     sync::{Notify, oneshot, watch},
@@ -190,12 +190,11 @@ impl BoundServer {
             threads,
             state_changed: watch_state(&host),
             hangup: Arc::default(),
-            // The span has the level `error`, so that it is enabled at every log level.
-            span: tracing::error_span!("node", node = %host.id(), name = tracing::field::Empty),
+            span: log::node_span(&host, &settings),
         };
         let span = server.span.clone();
         span.in_scope(|| log::log_environment(&settings, mode_before));
-        server.spawn_tasks(self.udp, providers, receivers, data, &phase);
+        server.spawn_tasks(self.udp, providers, receivers, &settings, &phase);
         let follow = follow_certificates(certificates.clone(), phase.clone());
         server.tasks.push(spawn(follow.instrument(span.clone())));
         let peer_log = Arc::new(PeerLog::default());
@@ -310,10 +309,11 @@ impl RunningServer {
         udp: Option<Udp>,
         providers: Providers,
         receivers: Receivers,
-        data: Option<&Path>,
+        settings: &Settings,
         phase: &watch::Receiver<Phase>,
     ) {
         let host = || self.host.clone();
+        let data = settings.data.as_deref();
         let resets = data.map(|data| {
             let task = password_reset::run(data.to_owned(), host(), self.clock, phase.clone());
             spawn(task.instrument(self.span.clone()))
@@ -325,7 +325,8 @@ impl RunningServer {
         let capacity = data.map(|data| {
             spawn(disk_capacity::run(host(), self.clock, data.to_owned(), phase.clone()))
         });
-        let notices = log::run_notices(host(), phase.clone()).instrument(self.span.clone());
+        let name = log::own_name(&self.host, settings);
+        let notices = log::run_notices(host(), name, phase.clone()).instrument(self.span.clone());
         let denials = log::run_denials(host(), phase.clone()).instrument(self.span.clone());
         self.host.views.enable_providers(providers.configured());
         let logins = Arc::new(providers).run(host(), self.clock, phase.clone());
@@ -432,16 +433,26 @@ impl RunningServer {
         self.host.lifecycle.is_ready()
     }
 
-    /// Waits until the node is ready or has halted.
-    pub async fn ready(&self) {
+    /// Waits until the node and its stores have read their files, which needs no quorum. Never returns if the node halts first.
+    pub async fn loaded(&self) {
+        self.wait_until(Lifecycle::is_loaded).await;
+        self.cache_loaded().await;
+    }
+
+    async fn wait_until(&self, condition: impl Fn(&Lifecycle) -> bool) {
         loop {
             // Registered before the check, so that no change is missed.
             let changed = self.state_changed.notified();
-            if self.host.lifecycle.is_ready() || self.host.lifecycle.halted().is_some() {
+            if condition(&self.host.lifecycle) {
                 return;
             }
             changed.await;
         }
+    }
+
+    /// Waits until the node is ready or has halted.
+    pub async fn ready(&self) {
+        self.wait_until(|node| node.is_ready() || node.halted().is_some()).await;
     }
 
     /// Whether `/readyz` reports the node as ready. It serves some requests earlier: see [`Self::is_ready`].
@@ -452,24 +463,12 @@ impl RunningServer {
 
     /// Waits until `/readyz` reports the node as ready.
     pub async fn readiness_probe_passed(&self) {
-        loop {
-            let changed = self.state_changed.notified();
-            if self.passes_readiness_probe() {
-                return;
-            }
-            changed.await;
-        }
+        self.wait_until(|node| node.health().is_ready).await;
     }
 
     /// Waits until the node has caught up as a member. Never returns if it was removed before its start.
     pub async fn membership_confirmed(&self) {
-        loop {
-            let changed = self.state_changed.notified();
-            if self.host.lifecycle.is_confirmed_member() {
-                return;
-            }
-            changed.await;
-        }
+        self.wait_until(Lifecycle::is_confirmed_member).await;
     }
 
     /// Name of the node, or its id if it has none yet.

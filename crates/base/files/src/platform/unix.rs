@@ -1,5 +1,6 @@
 //! Files on Linux and macOS.
 
+use rustix::fs::Access;
 use std::{
     fs::{self, DirBuilder, File, FileType, Metadata, OpenOptions, Permissions},
     io::{self, ErrorKind},
@@ -26,6 +27,14 @@ const BLOCK_BYTES: u64 = 512;
 /// Only on Windows.
 pub fn check_data_directory_support() -> io::Result<()> {
     Ok(())
+}
+
+/// Checks that this user may create files in a directory, without creating one.
+///
+/// # Errors
+/// If the permissions forbid it, or the file system is read-only.
+pub fn check_writable(directory: &Path) -> io::Result<()> {
+    Ok(rustix::fs::access(directory, Access::WRITE_OK | Access::EXEC_OK)?)
 }
 
 /// Options for a new file that only its owner can access.

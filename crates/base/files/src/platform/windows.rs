@@ -89,3 +89,8 @@ pub fn read_exact_at(_file: &File, _out: &mut [u8], _offset: u64) -> io::Result<
 pub fn write_all_at(_file: &File, _bytes: &[u8], _offset: u64) -> io::Result<()> {
     Err(no_data_directory())
 }
+
+/// Fails, because only a data directory needs this check.
+pub fn check_writable(_directory: &Path) -> io::Result<()> {
+    check_data_directory_support()
+}

@@ -44,10 +44,12 @@ impl Client {
             match self.attempt(server, call, accept, tried + 1 < count).await {
                 Ok(response) => return Ok(response),
                 Err(Attempt { failure, can_repeat: true }) => failures.push((server, failure)),
-                Err(Attempt { failure, can_repeat: false }) => return Err(failure),
+                Err(Attempt { failure, can_repeat: false }) => {
+                    return Err(self.stored.explain(failure));
+                }
             }
         }
-        Err(most_informative(failures))
+        Err(self.stored.explain(most_informative(failures)))
     }
 
     async fn attempt(

@@ -380,6 +380,7 @@ fn member_rows(members: &[Member]) -> Rows {
         "LAG",
         "BEHIND",
         "STARTED",
+        "VERSION",
         "ID",
     ];
     let mut rows = Rows::new(heading);
@@ -398,6 +399,7 @@ fn member_rows(members: &[Member]) -> Rows {
             lag(member),
             behind(member),
             text(&member.started_at),
+            text(&member.version),
             member.id.clone(),
         ]);
     }
@@ -501,6 +503,7 @@ pub(super) mod tests {
             peer: Some("10.0.0.2:7848".to_owned()),
             api: None,
             started_at: None,
+            version: Some("0.1.0".to_owned()),
             lag_ms: None,
             round_trip_us: None,
             log_behind: None,

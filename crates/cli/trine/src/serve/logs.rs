@@ -1,6 +1,7 @@
 //! Writes the log to standard error, one line per event, as JSON or as readable text. Control
 //! characters are escaped, because logged names and ids can come from clients.
 
+use super::systemd::priority_prefix;
 use serde_json::{Map, Value};
 use server::{LineKind, LogFormat, LogLevel, LogQueue};
 use std::{
@@ -47,6 +48,13 @@ pub(super) fn start_writer() -> std::io::Result<()> {
 /// Waits for the lines that are not written yet. Returns false if standard error is blocked.
 pub(super) fn flush() -> bool {
     QUEUE.drain(FLUSH_TIMEOUT)
+}
+
+/// Prints a message for people to standard error, at once and whatever the format of the log is.
+pub(super) fn print(level: Level, message: &str) {
+    for line in message.lines() {
+        eprintln!("{}{line}", priority_prefix(level));
+    }
 }
 
 /// Starts to log. Returns a function that changes the level.
@@ -122,7 +130,7 @@ where
         } else {
             fields.pretty(&ts, level, target)
         };
-        writeln!(writer, "{line}")
+        writeln!(writer, "{}{line}", priority_prefix(*level))
     }
 }
 

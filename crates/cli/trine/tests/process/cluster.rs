@@ -19,6 +19,7 @@ mod shards;
 mod status;
 mod timeline;
 mod upgrade;
+mod upgrade_versions;
 
 use base::Engine;
 use load::{Client, History, Load, read_everything};

@@ -118,7 +118,7 @@ fn hangup_and_user_signals_do_not_end_the_server() {
     let text = home.log("server");
     for message in ["\"settings reloaded\"", "\"stopping\"", "\"stopped\""] {
         let line = text.lines().find(|line| line.contains(message)).expect(message);
-        assert!(line.contains("\"node\":\"n"), "{line}");
+        assert!(line.contains("\"node_id\":\"n"), "{line}");
     }
 }
 

@@ -12,4 +12,7 @@ mod lists;
 mod open_files;
 mod planes;
 mod reload;
+mod stored_login;
+#[cfg(target_os = "linux")]
+mod systemd;
 mod troubleshooting;

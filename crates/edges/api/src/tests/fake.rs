@@ -206,6 +206,7 @@ pub(super) fn three_nodes() -> membership::View {
         api: (number < 3).then(|| address(&format!("10.0.0.{number}:8848"))),
         generation: (number < 3).then(|| HybridTime::from_unix_ms(1_795_232_660_000)),
         started_ms: (number < 3).then_some(1_795_232_600_000),
+        version: (number < 3).then(|| "0.1.0".into()),
         state,
         role,
         is_self: number == 1,

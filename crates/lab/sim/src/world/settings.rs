@@ -107,6 +107,7 @@ pub(super) fn cluster_settings(machine: usize, machines: usize) -> host::Cluster
         token: None,
         cache: false,
         stores: false,
+        version: None,
         shards: None,
         has_cache_writes: false,
     }

@@ -127,6 +127,7 @@ impl OutputRouter {
             if let ViewUpdate::Cluster(view) = &update { Some(view.clone()) } else { None };
         let turned = matches!(&update, ViewUpdate::ReadStatus(new)
             if new.ready != self.views.read_status().ready
+                || new.loaded != self.views.read_status().loaded
                 || new.caught_up != self.views.read_status().caught_up);
         let (mut cache_moved, mut renamed) = (false, false);
         if let Some(view) = &of_cluster {

@@ -164,7 +164,7 @@ async fn serve(peers: &PeerContext, dial: &Dial, was_open: &mut bool) -> PeerErr
     let node = urgent.peer.node;
     peers.host.link_opened(peers.clock.now(), dial.link, urgent.peer, secret);
     if peers.host.links.is_up(dial.link) {
-        peers.peer_log.record_link(&dial.address, node);
+        peers.peer_log.record_link(&dial.address, node, peers.host.views.names().get(node));
     }
     let mut lanes = JoinSet::new();
     for (lane, stream) in [(Lane::Urgent, urgent.stream), (Lane::Bulk, bulk.stream)] {

@@ -101,11 +101,11 @@ impl PeerLog {
     }
 
     /// Records an opened link.
-    pub(super) fn record_link(&self, address: &Address, node: NodeId) {
+    pub(super) fn record_link(&self, address: &Address, member_id: NodeId, member: Option<&str>) {
         let mut counts = self.counts();
         counts.failures.remove(address);
         *counts.links_opened.entry(address.clone()).or_default() += 1;
-        tracing::info!(%address, member = %node, "linked to member");
+        tracing::info!(%address, member, %member_id, "linked to member");
     }
 
     /// Records the end of a link, or a failed attempt to open one.

@@ -1,6 +1,6 @@
 //! Threads that write the files of a store: one for its `store::DiskWorker`, and one for each dump or base.
 
-use super::notices::NoticeLog;
+use super::notices;
 use crate::clock::Clock;
 use base::Duration;
 use host::Host;
@@ -35,7 +35,7 @@ struct Runner {
     /// Wakes the store's thread.
     waker: Arc<mio::Waker>,
     savers: Vec<JoinHandle<()>>,
-    log: NoticeLog,
+    host: Arc<Host>,
 }
 
 impl DiskThread {
@@ -49,7 +49,7 @@ impl DiskThread {
         waker: Arc<mio::Waker>,
     ) -> io::Result<(Self, Receiver<DiskReport>)> {
         let ((jobs, queue), (reports, reported)) = (mpsc::channel(), mpsc::channel());
-        let (stops, hurries, savers, log) = <(Arc<AtomicBool>, Arc<AtomicBool>, _, _)>::default();
+        let (stops, hurries, savers) = <(Arc<AtomicBool>, Arc<AtomicBool>, _)>::default();
         let runner = Runner {
             clock,
             jobs: jobs.clone(),
@@ -58,7 +58,7 @@ impl DiskThread {
             reports,
             waker,
             savers,
-            log,
+            host: host.clone(),
         };
         let run = move || host.halt_on_panic(|| runner.run(worker, &queue));
         let thread = Some(thread::Builder::new().name("store-log".to_owned()).spawn(run)?);
@@ -130,7 +130,7 @@ impl Runner {
                     let _ = self.waker.wake();
                 }
                 DiskOutput::Save(save) => self.save(save),
-                DiskOutput::Notice(notice) => self.log.write(notice),
+                DiskOutput::Notice(notice) => notices::write(notice, &self.host.views.names()),
             }
         }
     }

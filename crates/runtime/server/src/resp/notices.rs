@@ -1,9 +1,10 @@
 //! Lines that a store and its cluster bus write to the log.
 
 use crate::accept::FailureLog;
+use membership::Names;
 use store::{BusNotice, LogLevel, Notice, ReplicationEvent};
 
-/// Writes notices. Limits the rate of those that clients or other stores can repeat.
+/// Writes the notices of the cluster bus. Limits the rate of those that other stores can repeat.
 #[derive(Default)]
 pub(super) struct NoticeLog {
     refused: FailureLog,
@@ -11,49 +12,6 @@ pub(super) struct NoticeLog {
 }
 
 impl NoticeLog {
-    pub(super) fn write(&mut self, notice: Notice) {
-        match notice {
-            Notice::Loaded { keys, read_bytes, cut_bytes } => {
-                if cut_bytes > 0 {
-                    tracing::warn!(
-                        cut_bytes,
-                        "the log of the cache ended within a command, as after a power failure: this end was removed"
-                    );
-                }
-                tracing::info!(keys, read_bytes, "keys of the cache read from disk");
-            }
-            Notice::DiskFailed(error) => {
-                tracing::error!(%error, "cache cannot write to disk: commands that change keys are refused until it can");
-            }
-            Notice::DiskRecovered => tracing::info!("cache writes to disk again"),
-            Notice::SetAside(path) => tracing::warn!(
-                path,
-                "cache files set aside: they have keys that the cache has lost"
-            ),
-            Notice::DumpFailed(error) => tracing::warn!(%error, "dump of the cache not written"),
-            Notice::BaseFailed(error) => tracing::warn!(%error, "log of the cache not shortened"),
-            Notice::Overridden(lines) => tracing::warn!(
-                file = store::CONFIG_FILE,
-                values = lines.join(", "),
-                "values of CONFIG REWRITE override the settings: delete this file in the directory of the store to end that"
-            ),
-            Notice::RewriteFailed(error) => tracing::warn!(error, "CONFIG REWRITE failed"),
-            Notice::MemoryLow(percent) => tracing::warn!(
-                percent,
-                "memory of the cache nearly full, and writes fail at the limit: raise cache.max_memory, or set cache.eviction"
-            ),
-            Notice::Replication(event) => write_replication(event),
-            Notice::Script(LogLevel::Debug | LogLevel::Verbose, line) => {
-                tracing::debug!(line, "script logged")
-            }
-            Notice::Script(LogLevel::Notice, line) => tracing::info!(line, "script logged"),
-            Notice::Script(LogLevel::Warning, line) => tracing::warn!(line, "script logged"),
-            Notice::ScriptLogLimited => {
-                tracing::warn!("further lines of scripts suppressed: call redis.log less often")
-            }
-        }
-    }
-
     pub(super) fn write_of_bus(&mut self, notice: BusNotice) {
         match notice {
             BusNotice::Line(slots::LogLevel::Info, text) => tracing::info!("cluster bus: {text}"),
@@ -82,7 +40,50 @@ impl NoticeLog {
     }
 }
 
-fn write_replication(event: ReplicationEvent) {
+/// Writes a notice of a store.
+pub(super) fn write(notice: Notice, names: &Names) {
+    match notice {
+        Notice::Loaded { keys, read_bytes, cut_bytes } => {
+            if cut_bytes > 0 {
+                tracing::warn!(
+                    cut_bytes,
+                    "the log of the cache ended within a command, as after a power failure: this end was removed"
+                );
+            }
+            tracing::info!(keys, read_bytes, "keys of the cache read from disk");
+        }
+        Notice::DiskFailed(error) => {
+            tracing::error!(%error, "cache cannot write to disk: commands that change keys are refused until it can");
+        }
+        Notice::DiskRecovered => tracing::info!("cache writes to disk again"),
+        Notice::SetAside(path) => {
+            tracing::warn!(path, "cache files set aside: they have keys that the cache has lost")
+        }
+        Notice::DumpFailed(error) => tracing::warn!(%error, "dump of the cache not written"),
+        Notice::BaseFailed(error) => tracing::warn!(%error, "log of the cache not shortened"),
+        Notice::Overridden(lines) => tracing::warn!(
+            file = store::CONFIG_FILE,
+            values = lines.join(", "),
+            "values of CONFIG REWRITE override the settings: delete this file in the directory of the store to end that"
+        ),
+        Notice::RewriteFailed(error) => tracing::warn!(error, "CONFIG REWRITE failed"),
+        Notice::MemoryLow(percent) => tracing::warn!(
+            percent,
+            "memory of the cache nearly full, and writes fail at the limit: raise cache.max_memory, or set cache.eviction"
+        ),
+        Notice::Replication(event) => write_replication(event, names),
+        Notice::Script(LogLevel::Debug | LogLevel::Verbose, line) => {
+            tracing::debug!(line, "script logged")
+        }
+        Notice::Script(LogLevel::Notice, line) => tracing::info!(line, "script logged"),
+        Notice::Script(LogLevel::Warning, line) => tracing::warn!(line, "script logged"),
+        Notice::ScriptLogLimited => {
+            tracing::warn!("further lines of scripts suppressed: call redis.log less often")
+        }
+    }
+}
+
+fn write_replication(event: ReplicationEvent, names: &Names) {
     match event {
         ReplicationEvent::ReplicaOnline(replica) => tracing::info!(replica, "replica has all keys"),
         ReplicationEvent::ReplicaLost(replica) => tracing::info!(replica, "replica disconnected"),
@@ -91,7 +92,7 @@ fn write_replication(event: ReplicationEvent) {
             "replica disconnected, because it does not read or answer: it connects again by itself"
         ),
         ReplicationEvent::ImportFailed { source, reason } => tracing::warn!(
-            source = source.describe(|node| node),
+            source = source.describe(|node| names.of(node)),
             reason,
             "no connection to the source of a move: check the peer port of its node"
         ),

@@ -12,7 +12,7 @@ mod stop;
 
 use super::{
     CacheState, Mail, Mailbox, StoreSettings, connection::Connection, metrics::CacheMetrics,
-    node_mail::NodeMail, notices::NoticeLog, primary::PrimarySocket, turn_meter::TurnMeter,
+    node_mail::NodeMail, primary::PrimarySocket, turn_meter::TurnMeter,
 };
 use crate::{
     CachePersist,
@@ -209,7 +209,6 @@ struct Loop {
     operators: BTreeMap<RequestId, oneshot::Sender<CacheReply>>,
     last_request: u64,
     accept_errors: FailureLog,
-    log: NoticeLog,
     /// Time of the next attempt after `accept` has failed or was put off. The listener reports no new event for
     /// clients that are already in its backlog.
     accept_retry_at: Option<Instant>,
@@ -249,7 +248,6 @@ impl Loop {
             operators: BTreeMap::new(),
             last_request: 0,
             accept_errors: FailureLog::default(),
-            log: NoticeLog::default(),
             accept_retry_at: None,
             slow_check_at: None,
             meter: TurnMeter::default(),

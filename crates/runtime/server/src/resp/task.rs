@@ -36,6 +36,8 @@ const STUCK_AFTER: Duration = Duration::from_secs(5);
 pub(crate) enum CacheState {
     /// The cluster has not decided yet. Clients wait in the backlog of the listener.
     Undecided,
+    /// The store reads its files.
+    Loading,
     Running,
     /// Another node runs the cache, the port is in use, or the files cannot be used.
     Closed,
@@ -201,7 +203,12 @@ impl CacheTask {
             StoreContext { rng: self.context.rng.fork(), cluster, node, ..self.context.clone() };
         // Set before the thread starts, because the thread changes the state to `Closed` if it
         // cannot use its files.
-        self.context.state.send_replace(CacheState::Running);
+        let has_files = context.files.as_ref().is_some_and(|it| it.persist.policy().is_some());
+        self.context.state.send_replace(if has_files {
+            CacheState::Loading
+        } else {
+            CacheState::Running
+        });
         let thread = StoreThread::start(listener, context, requests, self.closing.take())?;
         if let Some(peers) = &self.peers {
             peers.stores.register(number, thread.mailbox.clone());

@@ -138,6 +138,14 @@ impl RunningServer {
         open.map(|store| store.address)
     }
 
+    /// Waits until each store has read its files, or has found them unusable.
+    pub(super) async fn cache_loaded(&self) {
+        self.cache_decided().await;
+        for store in &self.stores {
+            let _ = store.state.clone().wait_for(|state| *state != CacheState::Loading).await;
+        }
+    }
+
     /// Waits until it is known whether this node runs the cache, but only for a few seconds.
     pub async fn cache_decided(&self) {
         let decided = async {

@@ -20,13 +20,13 @@ fn wait_line(
 }
 
 /// Restarts each node once. Returns the log lines that the nodes have written since.
-fn restart_all(cluster: &mut Cluster, names: &[Value], start: fn(&mut Cluster, usize)) -> String {
-    let nodes = 0..names.len();
+fn restart_all(cluster: &mut Cluster, ids: &[Value], start: fn(&mut Cluster, usize)) -> String {
+    let nodes = 0..ids.len();
     let before: Vec<usize> = nodes.clone().map(|node| cluster.log(node).len()).collect();
-    for (node, name) in names.iter().enumerate() {
-        let other = (node + 1) % names.len();
+    for (node, id) in ids.iter().enumerate() {
+        let other = (node + 1) % ids.len();
         let count = |cluster: &Cluster, message| {
-            lines(cluster, other, message).iter().filter(|line| line["member"] == *name).count()
+            lines(cluster, other, message).iter().filter(|line| line["member_id"] == *id).count()
         };
         let (left, alive) = (count(cluster, "member left"), count(cluster, "member alive"));
         cluster.terminate(node);
@@ -44,24 +44,24 @@ fn assert_no_warning(log: &str) {
     assert!(warnings.is_empty(), "{warnings:#?}");
 }
 
-fn names(cluster: &Cluster, nodes: usize) -> Vec<Value> {
+fn ids(cluster: &Cluster, nodes: usize) -> Vec<Value> {
     (0..nodes)
-        .map(|node| wait_line(cluster, node, "node ready", |_| true)["node"].clone())
+        .map(|node| wait_line(cluster, node, "node ready", |_| true)["node_id"].clone())
         .collect()
 }
 
 #[test]
 fn rolling_restart_logs_no_warning_but_crash_is_logged() {
     let mut cluster = Cluster::on_loopback(3).started();
-    let names = names(&cluster, 3);
-    let log = restart_all(&mut cluster, &names, Cluster::start);
+    let ids = ids(&cluster, 3);
+    let log = restart_all(&mut cluster, &ids, Cluster::start);
     assert_no_warning(&log);
     for node in 0..3 {
         let elected = lines(&cluster, node, "leader changed");
-        assert!(elected.iter().all(|line| names.contains(&line["leader"])), "{elected:?}");
+        assert!(elected.iter().all(|line| ids.contains(&line["leader_id"])), "{elected:?}");
     }
     cluster.kill(2);
-    wait_line(&cluster, 0, "member down", |line| line["member"] == names[2]);
+    wait_line(&cluster, 0, "member down", |line| line["member_id"] == ids[2]);
 }
 
 /// The first node forms the cluster alone. Three other nodes join, each with its own token, and keep the token flags at
@@ -76,18 +76,17 @@ fn restarts_of_invited_members_repeat_no_old_events() {
         let (token, join) = cluster.create_token(0);
         let joined = cluster.start_with_token(&token, &join);
         cluster.wait_ready(joined);
-        let name = wait_line(&cluster, joined, "node ready", |_| true)["node"].clone();
-        wait_line(&cluster, 0, "member became voter", |line| line["member"] == name);
+        let id = wait_line(&cluster, joined, "node ready", |_| true)["node_id"].clone();
+        wait_line(&cluster, 0, "member became voter", |line| line["member_id"] == id);
     }
-    let all = names(&cluster, 4);
+    let all = ids(&cluster, 4);
     cluster.terminate(3);
-    let (removed, server) =
-        (all[3].as_str().expect("a name"), format!("http://{}", cluster.api(0)));
+    let (removed, server) = (all[3].as_str().expect("an id"), format!("http://{}", cluster.api(0)));
     let (code, _, errors) =
         cluster.home.run(&format!("cluster remove {removed} --server {server}"));
     assert_eq!(code, 0, "{errors}");
     for node in 0..3 {
-        wait_line(&cluster, node, "member removed for good", |line| line["member"] == all[3]);
+        wait_line(&cluster, node, "member removed for good", |line| line["member_id"] == all[3]);
     }
     let start = |cluster: &mut Cluster, node| match node {
         0 => cluster.start_bare(0),
@@ -130,9 +129,8 @@ fn first_node_without_its_disk_is_noticed_by_both_clusters() {
 #[test]
 fn removed_node_explains_its_stop_at_every_start() {
     let mut cluster = Cluster::on_loopback(3).started();
-    let names = names(&cluster, 3);
-    let (removed, server) =
-        (names[2].as_str().expect("a name"), format!("http://{}", cluster.api(0)));
+    let ids = ids(&cluster, 3);
+    let (removed, server) = (ids[2].as_str().expect("an id"), format!("http://{}", cluster.api(0)));
     let (code, _, errors) =
         cluster.home.run(&format!("cluster remove {removed} --server {server}"));
     assert_eq!(code, 0, "{errors}");

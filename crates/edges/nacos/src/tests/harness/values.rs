@@ -98,6 +98,7 @@ pub(in crate::tests) fn members(text: &str) -> membership::View {
         api: (!word.ends_with('-')).then(|| address(format!("10.0.0.{}:8848", at + 1))),
         generation: None,
         started_ms: None,
+        version: None,
         state: match word.trim_end_matches(['*', '-']) {
             "alive" => State::Alive,
             "suspect" => State::Suspect,

@@ -1,9 +1,10 @@
 //! Carries out the outputs of a store.
 
 use super::{super::disk::DiskThread, Loop, TurnResult, refuse_files, stop::Outlet};
+use crate::resp::{CacheState, notices};
 use keyspace::ClientId;
 use std::{io, ops::ControlFlow, thread};
-use store::{DiskWorker, Encoding, Input, Output};
+use store::{DiskWorker, Encoding, Input, Notice, Output};
 
 impl Loop {
     /// Ends the turn. Does nothing but end the thread if the store was left behind.
@@ -62,7 +63,7 @@ impl Loop {
                     outlet.disk.as_ref().expect("the worker has started").push(job)
                 }
                 Output::Encode(encoding) => self.encode(encoding),
-                Output::Notice(notice) => self.log.write(notice),
+                Output::Notice(notice) => self.report(notice),
                 Output::Restart => return self.reload_files(outlet),
                 Output::Failed(error) => {
                     refuse_files(&self.context, &error);
@@ -74,6 +75,18 @@ impl Loop {
             self.primary.fail(error);
         }
         ControlFlow::Continue(())
+    }
+
+    fn report(&mut self, notice: Notice) {
+        if matches!(notice, Notice::Loaded { .. }) {
+            self.context.state.send_modify(|state| {
+                // The port may have been closed meanwhile.
+                if *state == CacheState::Loading {
+                    *state = CacheState::Running;
+                }
+            });
+        }
+        notices::write(notice, &self.context.host.views.names());
     }
 
     fn reload_files(&mut self, outlet: &mut Outlet) -> TurnResult {

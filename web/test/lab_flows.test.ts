@@ -164,7 +164,7 @@ test('refused line leaves the story as it is', async () => {
   const page = await openStep(2)
   await page.route('**/v1/lab/runs', (route) => route.continue({ postData: route.request().postData()!.replace('kill n2', 'kil n2') }))
   await button('Act on n2').click()
-  await button('Kill kill n2').click()
+  await button('Kill process kill n2').click()
   expect(await page.getByRole('alert').textContent()).toContain('kil')
   expect(await page.locator('.script li').count()).toBe(trace.steps.length)
 })
@@ -211,6 +211,33 @@ test('comparison gives advice, and opens a cell as a story', async () => {
       expect([...(await violations(page)), ...(await collisions(page))], `${width} ${look}`).toEqual([])
     }
   }
+})
+
+test('comparison shows latency, the worst loss, and traffic', async () => {
+  const comparison: Comparison = JSON.parse(run('compare', '-o', 'json'))
+  comparison.faults[0].runs.raft!.lost = { min: 0, median: 0, max: 9 }
+  const page = await open(`${lab.url}#/lab/absent`, WIDTHS[0], 2400)
+  await page.route('**/v1/lab/comparisons', (route) => route.fulfill({ json: comparison }))
+  await page.goto(`${lab.url}#/lab/compare?fault=none`)
+  expect(await page.locator('.latency td').first().textContent()).toMatch(/Raft[\d.]+\sms/)
+  expect(await page.locator('.measures .bad').first().textContent()).toBe('9')
+
+  await button('Traffic').click()
+  await expect.poll(() => page.locator('figure circle').count(), POLL).toBe(3 * comparison.traffic.length)
+  for (const width of WIDTHS) {
+    await page.setViewportSize({ width, height: 2400 })
+    expect([...(await violations(page)), ...(await collisions(page))], String(width)).toEqual([])
+  }
+})
+
+test('paxos-duel draws delayed messages, and counts each ballot by itself', async () => {
+  const page = await open(`${lab.url}#/lab/paxos-duel`)
+  await atStep(page, 0)
+  expect(await page.locator('.message .pause').count()).toBeGreaterThan(0)
+  expect(await page.locator('.message .cross').count()).toBe(0)
+  await page.goto(`${lab.url}#/lab/paxos-duel?step=7`)
+  await atStep(page, 6)
+  expect(await page.locator('th', { hasText: 'Slot 5' }).locator('.tally').allTextContents()).toEqual(['ballot 3: 2 of 3 voters', 'ballot 4: 1 of 3 voters'])
 })
 
 // A debug build needs minutes for these two.

@@ -14,5 +14,5 @@ export function choicesOf(state: State, [a, b]: string[], write?: string): Choic
   if (b) return [['play.cut', linkLine(state, a, b)], ['play.one_way', `cut ${a} -> ${b}`], ['play.one_way', `cut ${b} -> ${a}`], ...heal]
   if (state.nodes.find(({ id }) => id === a)!.process === 'stopped') return [['play.start', `start ${a}`], ...heal]
   const writes: Choice[] = write ? [['play.write', write.replaceAll('{node}', a)]] : []
-  return [...writes, ['play.stop', `stop ${a}`], ['play.kill', `kill ${a}`], ['play.pause', `pause ${a} 3s`], ['play.isolate', `split ${a}`], ...heal]
+  return [...writes, ['play.stop', `stop ${a}`], ['play.kill', `kill ${a}`], ['play.power_off', `power-off ${a}`], ['play.pause', `pause ${a} 3s`], ['play.isolate', `split ${a}`], ...heal]
 }

@@ -8,6 +8,7 @@ import { blocksOf } from './markdown'
 import { textWidth, wrap } from './measure'
 import { appliedEntry, copiesOf, entryLook, indexesOf, removedAt } from './panels/logs'
 import { Recording } from './recording'
+import { packetsOf } from './sandbox/packets'
 import { spacetimeOf } from './spacetime'
 import { shownMessages, stageOf } from './stage'
 import { texts } from './texts'
@@ -139,4 +140,21 @@ test('every combination of answers has its advice', () => {
   const advice = range(8).map((bits) => adviceFor({ keeps_all: bits > 3, writes_alone: bits % 4 > 1, fits: bits % 2 > 0 }))
   expect(advice).toEqual(['gossip', 'gossip', 'elsewhere', 'distro', 'linearizable', 'raft', 'impossible', 'impossible'])
   expect(adviceFor({ keeps_all: true, fits: true })).toBe('open')
+})
+
+test('acceptances of one value in different ballots are not added up', () => {
+  const accept = (node: string, ballot: number): TraceEvent => ({ at: 1, kind: 'append', node, index: 5, term: 3, ballot, value: 'milk' })
+  const recording = record([10], [accept('n1', 4), accept('n2', 3), accept('n3', 3)])
+  expect(copiesOf(recording.stateAt(0), 5)).toEqual([{ term: 3, count: 2 }, { term: 4, count: 1 }])
+})
+
+test.each(['held', 'lost'])('%s message has its own sign in each drawing', (fate) => {
+  const recording = record([7], [message(1, { fate })])
+  const view = [recording, recording.stateAt(0), layoutOf(recording, 800), false] as const
+  const marks = [...stageOf(...view).arrows, ...spacetimeOf(...view).arrows, ...packetsOf(...view)]
+  expect(marks.map(({ stop }) => stop)).toEqual([fate, fate, fate])
+})
+
+test('comments in a protocol page are not shown', () => {
+  expect(blocksOf('<!-- measured -->\n\nText\n\n<!-- end -->')).toEqual([{ kind: 'paragraph', text: 'Text' }])
 })

@@ -16,6 +16,6 @@ function blockOf(text: string): Block {
 export function blocksOf(page: string): Block[] {
   return page.split(/^```.*$/m).flatMap((part, at): Block[] => {
     const isCode = at % 2 === 1
-    return isCode ? [{ kind: 'code', text: part.slice(1, -1) }] : part.trim().split(/\n{2,}/).filter(Boolean).map(blockOf)
+    return isCode ? [{ kind: 'code', text: part.slice(1, -1) }] : part.trim().split(/\n{2,}/).filter((text) => text && !text.startsWith('<!--')).map(blockOf)
   })
 }

@@ -30,6 +30,9 @@ export interface NodeState {
   members: Record<string, TraceEvent<'member'> | undefined>
   learned?: TraceEvent<'learn'>
   ranges: SlotRange[]
+  /** Its slot map, by owner. */
+  owners: Record<string, TraceEvent<'owner'>>
+  keys: string[]
   /** Percent of a core. */
   load: number
   hotKey?: string
@@ -78,6 +81,8 @@ function apply(node: NodeState, event: TraceEvent) {
     case 'learn': node.learned = event; break
     case 'forget': node.learned = undefined; break
     case 'slots': node.ranges = event.ranges; break
+    case 'owner': node.owners = { ...node.owners, [event.about]: event }; break
+    case 'keys': node.keys = event.names; break
     case 'load': node.load = event.percent; break
     case 'hot': node.hotKey = event.key; break
     case 'consistency': node.isLinearizable = event.linearizable; break
@@ -113,7 +118,7 @@ function fold(before: Cluster, events: TraceEvent[]): Cluster {
 }
 
 const newNode = ({ id }: { id: string }): NodeState => ({
-  id, process: 'up', isVoter: true, members: {}, log: new Map(), removed: [], skipped: [], commit: 0, earlierCommit: 0, records: new Map(), digests: new Map(), ranges: [], load: 0, opinions: new Map(),
+  id, process: 'up', isVoter: true, members: {}, log: new Map(), removed: [], skipped: [], commit: 0, earlierCommit: 0, records: new Map(), digests: new Map(), ranges: [], owners: {}, keys: [], load: 0, opinions: new Map(),
 })
 
 export const isCut = ({ cut }: { cut: Link[] }, a: string, b: string) => cut.some(([from, to]) => (from === a && to === b) || (from === b && to === a))
@@ -123,7 +128,10 @@ export const isSplit = ({ sides }: Cluster, a: string, b: string) => sides.some(
 export const timeLeft = ({ timer }: NodeState, now: number) => (timer ? clamp((timer.until! - now) / timer.full!, 0, 1) : 0)
 
 /** The legend of `shards` explains the second store of a node, which a cluster with a single shard lacks. */
-export const legendOf = ({ panel, nodes }: Trace) => (panel === 'shards' && !nodes.some(({ id }) => id === 's1') ? 'slots' : panel)
+export function legendOf({ panel, nodes }: Trace) {
+  if (panel === 'keys' || panel === 'maps') return 'leases'
+  return panel === 'shards' && !nodes.some(({ id }) => id === 's1') ? 'slots' : panel
+}
 
 export interface Span {
   at: number
@@ -178,7 +186,7 @@ export class Recording {
   /** The protocol's word for the reign of a leader. */
   get unit() {
     const { protocol, panel } = this.trace
-    return protocol === 'paxos' ? 'ballot' : protocol === 'zab' || panel === 'slots' || panel === 'shards' ? 'epoch' : 'term'
+    return protocol === 'paxos' ? 'ballot' : protocol === 'zab' || ['slots', 'keys', 'maps', 'shards'].includes(panel) ? 'epoch' : 'term'
   }
 
   /** Whether the story leaves out terms, timers and the names of messages. */

@@ -4,14 +4,18 @@ import type { Point } from './geometry'
 import { textWidth } from './measure'
 import type { Message } from './trace'
 
+export type Stop = Exclude<Message['fate'], 'arrived'>
+
+export const stopOf = ({ fate }: Message, hasEnded: boolean) => (hasEnded && fate !== 'arrived' ? fate : undefined)
+
 export interface Arrow {
   from: Point
   to: Point
   /** Control point of the curve. */
   bend?: Point
   look: string
-  /** Whether it ends in a cross instead of a head. */
-  isStopped?: boolean
+  /** Why it has stopped. It then ends in a sign instead of a head. */
+  stop?: Stop
 }
 
 export interface Tag extends Point {

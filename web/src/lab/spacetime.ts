@@ -5,7 +5,7 @@ import { between, clamp, distance, line, range } from './geometry'
 import type { Layout } from './layout'
 import { shorten, textWidth } from './measure'
 import { isCut, type Recording, removes, type State } from './recording'
-import { type Arrow, messageLook, messageName, Room } from './shapes'
+import { type Arrow, messageLook, messageName, Room, stopOf } from './shapes'
 import { answerText, seconds, t } from './text'
 import type { Message, TraceEvent } from './trace'
 
@@ -58,7 +58,7 @@ function flightsOf(recording: Recording, now: number, axes: Axes, cuts: Cut[], w
     const reach = message.fate === 'arrived' ? 1 : Math.min(1 - axes.pitch / 3 / Math.abs(goal.y - from.y), ...shares)
     const done = now >= message.end ? 1 : clamp((axes.x(now) - from.x) / (goal.x - from.x || 1), 0.02, 1)
     const look = messageLook(message, recording.hue(message.from))
-    return { message, from, to: between(from, goal, Math.min(done, reach)), look, isStopped: message.fate !== 'arrived' && done >= reach }
+    return { message, from, to: between(from, goal, Math.min(done, reach)), look, stop: stopOf(message, done >= reach) }
   })
 }
 

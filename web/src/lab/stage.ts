@@ -6,7 +6,7 @@ import type { Layout } from './layout'
 import { shorten, textWidth } from './measure'
 import { appliedEntry } from './panels/logs'
 import { isCut, isSplit, type NodeState, type Recording, type State, timeLeft } from './recording'
-import { type Arrow, messageLook, messageName, Room } from './shapes'
+import { type Arrow, messageLook, messageName, Room, stopOf } from './shapes'
 import { answerText, t } from './text'
 import type { Link, Message } from './trace'
 
@@ -81,12 +81,12 @@ function flightOf(message: Message, hue: string, now: number, { places, radius, 
   const goal = bend ? towards(b, bend, radius + 5) : aside(towards(b, a, radius + 10))
   const hasArrived = message.fate === 'arrived'
   const stop = between(from, goal, shareToWall(from, goal, wall))
-  const last = hasArrived ? goal : towards(stop, from, Math.min(9, distance(stop, from) / 2))
+  const last = hasArrived ? goal : towards(stop, from, Math.min(wall ? 9 : 17, distance(stop, from) / 2))
   const done = now >= message.end ? 1 : clamp((now - message.at) / (message.end - message.at), Math.min(0.5, ARROW_LENGTH_MIN / distance(from, last)), 1)
   const middle = (hasArrived && bend) || between(from, last, 0.5)
   const passed = between(from, middle, done)
   const to = between(passed, between(middle, last, done), done)
-  const arrow: Arrow = { from, to, bend: passed, look: messageLook(message, hue), isStopped: !hasArrived && done === 1 }
+  const arrow: Arrow = { from, to, bend: passed, look: messageLook(message, hue), stop: stopOf(message, done === 1) }
   return { message, hue, arrow }
 }
 

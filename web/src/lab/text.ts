@@ -12,6 +12,11 @@ export const local = (pair: Pair) => pair[preferences.language] || pair.en
 
 export const seconds = (milliseconds: number, digits: number) => `${(milliseconds / 1000).toFixed(digits)}\u00a0s`
 
+/** Number with a decimal only below 10. */
+export const figure = (value: number) => +value.toFixed(value < 10 ? 1 : 0)
+
+export const milliseconds = (value: number) => `${figure(value)}\u00a0ms`
+
 /** Size with two or three digits. */
 export function size(bytes: number): string {
   const power = Math.min(3, Math.floor(Math.log2(Math.max(1, bytes)) / 10))

@@ -21,6 +21,9 @@ export type Link = [from: string, to: string]
 export type Field = [name: string, value: string]
 export type SlotRange = [first: number, last: number]
 
+/** Number of hash slots. */
+export const SLOTS = 16384
+
 /** The time at which the owner took a record, and the number of its change. */
 export interface Version {
   since: number
@@ -86,6 +89,10 @@ interface Fields {
   /** Other news replaces the news that the node knows. Rounds start again. */
   forget: { node: string }
   slots: { node: string; ranges: SlotRange[] }
+  /** The slots of `about` in the node's slot map. */
+  owner: { node: string; about: string; ranges: SlotRange[] }
+  /** The keys that a store holds. */
+  keys: { node: string; names: string[] }
   /** Share of a core. */
   load: { node: string; percent: number }
   consistency: { node: string; linearizable: boolean }
@@ -123,7 +130,7 @@ export interface Trace extends StorySummary {
   protocol?: string
   /** The protocol's page in both languages, and the source file. */
   references?: Record<'en' | 'zh' | 'source', Document>
-  panel: 'values' | 'logs' | 'records' | 'spread' | 'members' | 'slots' | 'shards'
+  panel: 'values' | 'logs' | 'records' | 'spread' | 'members' | 'slots' | 'keys' | 'maps' | 'shards'
   /** Usual duration of a message. */
   hop: number
   /** Line of a story that writes at `{node}`. */
@@ -150,7 +157,8 @@ export interface Spread {
 export type Trouble = [from: number, until: number, state: 'refused' | 'stale']
 
 export interface Run {
-  sides: { write: Trouble[]; read: Trouble[]; writes: Spread; reads: Spread; stale: Spread; pause: Spread; staleness: Spread }[]
+  /** `latency` is in milliseconds, and `null` if no write succeeds. */
+  sides: { write: Trouble[]; read: Trouble[]; writes: Spread; reads: Spread; stale: Spread; pause: Spread; latency: Spread | null; staleness: Spread }[]
   lost: Spread
   /** `null` if the nodes never agreed. */
   agree: Spread | null
@@ -195,6 +203,19 @@ export interface Progress extends Setup {
   total: number
 }
 
+/** What all nodes together send in a second. */
+export interface Rate {
+  messages: number
+  bytes: number
+}
+
+/** An idle cluster. The exchanges are those of two SWIM member lists, in bytes. */
+export interface Traffic extends Record<'swim' | 'bus' | 'auto', Rate> {
+  nodes: number
+  incremental_exchange: number
+  full_exchange: number
+}
+
 export interface Comparison extends Setup {
   seeds: number[]
   length: number
@@ -202,5 +223,6 @@ export interface Comparison extends Setup {
   until: number
   protocols: Protocol[]
   faults: Fault[]
+  traffic: Traffic[]
   failures: string[]
 }

@@ -8,8 +8,10 @@ mod faults;
 mod measures;
 mod results;
 mod summary;
+mod traffic;
 
 pub use results::{Costs, Effects, Results, Side, Span, Spread, Trouble};
+pub use traffic::{Rate, Traffic};
 
 use crate::{
     Story,
@@ -64,6 +66,8 @@ pub struct Comparison {
     pub until: f64,
     pub protocols: Vec<Column>,
     pub faults: Vec<Row>,
+    /// The recorded traffic of idle clusters, by size. It does not depend on `nodes` or `network`.
+    pub traffic: Vec<Traffic>,
     /// Failures of the runs.
     pub failures: Vec<String>,
     /// The measurements alone, for recording.
@@ -189,6 +193,7 @@ impl Comparison {
             until: UNTIL.as_secs_f64(),
             protocols: CONTENDERS.iter().map(column).collect(),
             faults: faults::scenarios(nodes).into_iter().map(row).collect(),
+            traffic: Traffic::recorded(),
             failures,
             results,
         }

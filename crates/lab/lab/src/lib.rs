@@ -18,7 +18,8 @@
 //!            `inspect`, and their messages through the tap of the world. No protocol knows the lab
 //! recorder   collects the events, and drops those that change nothing
 //! session    turns the timed actions of the sandbox into a story, and plays it with the fields of all nodes and messages
-//! compare    writes a story for each protocol and fault, plays it with several seeds, and measures the traces
+//! compare    writes a story for each protocol and fault, plays it with several seeds, and measures the traces.
+//!            It also measures the traffic of idle clusters by their size
 //! ```
 //!
 //! `docs/protocols/stories.md` describes the steps.
@@ -46,8 +47,8 @@ mod story;
 pub mod trace;
 
 pub use compare::{
-    Cell, Column, Comparison, Costs, Effects, Network, Progress, Results, Row, Side, Span, Spread,
-    Trouble,
+    Cell, Column, Comparison, Costs, Effects, Network, Progress, Rate, Results, Row, Side, Span,
+    Spread, Traffic, Trouble,
 };
 pub use play::{EVENTS_MAX, TIME_MAX};
 pub use session::{Action, Session};

@@ -173,6 +173,8 @@ impl Story {
             Protocol::Distro => ("records", "register {node}"),
             Protocol::Gossip if setup.detail == Detail::High => ("members", "announce {node}"),
             Protocol::Gossip => ("spread", "announce {node}"),
+            Protocol::Slots if setup.detail == Detail::Keys => ("keys", "write {node}"),
+            Protocol::Slots if setup.detail == Detail::Maps => ("maps", "write {node}"),
             Protocol::Slots => ("slots", "write {node}"),
             Protocol::Auto => ("shards", "write {node}"),
         };

@@ -10,7 +10,7 @@ mod swarm;
 mod sweep;
 
 pub(crate) use swarm::gossip_settings;
-pub(crate) use sweep::sweep;
+pub(crate) use sweep::{exchange_bytes, sweep};
 
 use crate::{
     recorder::Recorder,

@@ -17,7 +17,7 @@ const TIME_MS_MAX: f64 = 120_000.0;
 const ACTIONS_MAX: usize = 100;
 const ACTION_BYTES_MAX: usize = 80;
 /// The steps that can be actions.
-const VERBS: [&str; 16] = [
+const VERBS: [&str; 17] = [
     "write",
     "read",
     "register",
@@ -25,6 +25,7 @@ const VERBS: [&str; 16] = [
     "list",
     "announce",
     "kill",
+    "power-off",
     "start",
     "pause",
     "split",

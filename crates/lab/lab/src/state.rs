@@ -29,6 +29,9 @@ pub(crate) struct NodeState {
     /// Round in which the node has learned the news.
     pub(crate) learned: Option<u32>,
     pub(crate) ranges: Vec<(u16, u16)>,
+    /// The slot map, and the keys of the store. Each is empty unless the story shows it.
+    pub(crate) owners: BTreeMap<Node, Vec<(u16, u16)>>,
+    keys: Vec<String>,
     pub(crate) is_linearizable: bool,
     load_percent: u64,
     hot_key: Option<String>,
@@ -75,6 +78,10 @@ impl NodeState {
             }
             EventKind::Forget => self.learned.take().is_some(),
             EventKind::Slots { ranges } => replace(&mut self.ranges, ranges.clone()) != *ranges,
+            EventKind::Owner { about, ranges } => {
+                put(&mut self.owners, about, Some(ranges).filter(|ranges| !ranges.is_empty()))
+            }
+            EventKind::Keys { names } => replace(&mut self.keys, names.clone()) != *names,
             EventKind::Load { percent } => replace(&mut self.load_percent, *percent) != *percent,
             EventKind::Consistency { linearizable } => {
                 replace(&mut self.is_linearizable, *linearizable) != *linearizable
@@ -164,11 +171,20 @@ impl NodeState {
                     format!("{about}={health:?}").to_lowercase()
                 };
                 words.extend(self.opinions.iter().map(opinion));
+                words.extend(describe_list("knows", self.owners.keys()));
+                words.extend(describe_list("keys", &self.keys));
+                words.extend(describe_list("lists", self.listed().map(|record| &record.key)));
             }
         }
         words.retain(|word| !word.is_empty());
         words.join(" ")
     }
+}
+
+/// `name=a,b`, unless there are no items.
+fn describe_list(name: &str, items: impl IntoIterator<Item = impl ToString>) -> Option<String> {
+    let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
+    (!items.is_empty()).then(|| format!("{name}={}", items.join(",")))
 }
 
 pub(crate) fn describe_role(role: &Role, protocol: Protocol) -> String {
@@ -222,6 +238,8 @@ pub(crate) fn agree(states: &BTreeMap<Node, NodeState>, protocol: Protocol, now:
             let is_stopped = |node| states[node].process == Process::Stopped;
             let serves = |state: &NodeState| state.ranges.is_empty() || state.has_lease(now);
             claimed == slots::SLOTS
+                && lists_agree
+                && running().all(|state| state.owners == first.owners)
                 && running().all(|state| serves(state) && state.opinions.keys().all(is_stopped))
         }
     }

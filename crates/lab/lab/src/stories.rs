@@ -75,6 +75,7 @@ pub static STORIES: &[StoryFile] = stories! {
     "gossip", "gossip.md" {
         "rumour": "protocols/gossip/src/spread.rs",
         "join-and-fail": "protocols/gossip/src/probe.rs",
+        "slot-map": "protocols/slots/src/bus/receive.rs",
         "moved": "protocols/slots/src/bus/view/route.rs",
         "failover": "protocols/slots/src/bus/election.rs",
         "three-plus-three": "protocols/slots/src/bus/lease.rs",
@@ -87,6 +88,7 @@ pub static STORIES: &[StoryFile] = stories! {
     }
     "choosing", "README.md" {
         "strong-or-eventual": "runtime/node/src/reads.rs",
+        "copies-or-shards": "protocols/slots/src/bus/view/route.rs",
         "stale-list": "protocols/distro/src/orphan.rs",
         "adaptive-reads": "runtime/node/src/reads.rs",
     }

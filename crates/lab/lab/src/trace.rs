@@ -312,6 +312,15 @@ pub enum EventKind {
     Slots {
         ranges: Vec<(u16, u16)>,
     },
+    /// With `set detail maps`: the slots of `about` in the slot map of this store.
+    Owner {
+        about: Node,
+        ranges: Vec<(u16, u16)>,
+    },
+    /// With `set detail keys`: the keys in the memory of a store.
+    Keys {
+        names: Vec<String>,
+    },
     /// The share of a core that the step `load` takes at a store.
     Load {
         percent: u64,

@@ -34,7 +34,7 @@ use process::{SimStore, StoreEvent};
 use std::collections::{BTreeMap, BTreeSet};
 use store::{Persist, StoreProbe};
 
-/// Redis's `cluster-node-timeout`.
+/// The default of [`CacheLayout::node_timeout`].
 pub const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 const FIRST_PORT: u16 = 6379;
 const BUS_PORT_OFFSET: u16 = 10_000;
@@ -59,6 +59,19 @@ pub struct CacheLayout {
     pub counts_suspension: bool,
     /// Additional time for each piece of a full sync. It stands for a large number of keys.
     pub copy_time: Duration,
+    /// Redis's `cluster-node-timeout`.
+    pub node_timeout: Duration,
+    /// The owners of the slots when the buses first start.
+    pub first_slots: FirstSlots,
+}
+
+/// The slots of a new cache in the mode `manual`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FirstSlots {
+    /// Each primary has an equal share.
+    Even,
+    /// The stores know each other, but wait for `CLUSTER ADDSLOTS`.
+    Unassigned,
 }
 
 impl Default for CacheLayout {
@@ -75,6 +88,8 @@ impl Default for CacheLayout {
             login: false,
             counts_suspension: true,
             copy_time: Duration::ZERO,
+            node_timeout: NODE_TIMEOUT,
+            first_slots: FirstSlots::Even,
         }
     }
 }
@@ -200,6 +215,19 @@ impl World {
         Some(self.cache.stores[store].process.as_ref()?.host.probe())
     }
 
+    /// Number of keys in the memory of a store; `None` if it does not run.
+    #[must_use]
+    pub fn count_keys(&self, store: usize) -> Option<u64> {
+        Some(self.cache.stores[store].process.as_ref()?.host.status().cache.keys)
+    }
+
+    /// A copy of the keys of a store; `None` if it does not run.
+    #[must_use]
+    pub fn copy_keys(&self, store: usize) -> Option<keyspace::Keyspace> {
+        let state = &self.cache.stores[store];
+        Some(load_keys(&state.process.as_ref()?.host, self.clocks(state.machine)))
+    }
+
     /// Stores whose latest promotion was after this time.
     #[must_use]
     pub fn promoted_since(&self, since: Instant) -> BTreeSet<usize> {
@@ -287,6 +315,9 @@ impl CacheLayout {
                 format!("{} {address}@{} {flags}", id(store), address.port() + BUS_PORT_OFFSET);
             if let Some(primary) = self.first_primary(store) {
                 return format!("{head}slave {} 0 0 {} connected\n", id(primary), primary + 1);
+            }
+            if self.first_slots == FirstSlots::Unassigned {
+                return format!("{head}master - 0 0 {} connected\n", store + 1);
             }
             let [first, end] = [store, store + 1].map(|store| store * slots::SLOTS / primaries);
             format!("{head}master - 0 0 {} connected {first}-{}\n", store + 1, end - 1)

@@ -114,8 +114,8 @@ mod timeline;
 mod world;
 
 pub use cache::{
-    CacheLayout, CacheTotals, DirectoryFault, LogDamage, NODE_TIMEOUT, SimDirectory, Suspension,
-    key_slot, load_keys,
+    CacheLayout, CacheTotals, DirectoryFault, FirstSlots, LogDamage, NODE_TIMEOUT, SimDirectory,
+    Suspension, key_slot, load_keys,
 };
 pub use check::{Counts, Coverage, Findings, check, violations};
 pub use clients::{

@@ -2,14 +2,16 @@
 <script lang="ts">
   import { router } from '../../lib/router.svelte'
   import { compareLink } from '../links'
-  import { local, t } from '../text'
+  import { local, milliseconds, t } from '../text'
   import type { Comparison, Fault, Trouble } from '../trace'
+  import Bar from './Bar.svelte'
   import Sketch from './Sketch.svelte'
 
   const OPERATIONS = ['write', 'read'] as const
 
   let { comparison, current, advised }: { comparison: Comparison; current: Fault; advised: string } = $props()
 
+  const slowest = $derived(Math.max(...comparison.protocols.map(({ latency }) => latency.median)))
   const percent = (seconds: number) => `${(100 * seconds) / comparison.length}%`
   const inWords = (troubles: Trouble[]) =>
     troubles.map(([from, until, state]) => `${t(`compare.${state}`)} ${from.toFixed(1)}–${until.toFixed(1)} s`).join(', ') || t('compare.accepted')
@@ -29,6 +31,12 @@
     </tr>
   </thead>
   <tbody>
+    <tr class="latency">
+      <th scope="row">{t('compare.latency')}<small>{t('compare.about_latency')}</small></th>
+      {#each comparison.protocols as { id, name, latency }}
+        <td class={{ advised: id === advised }}><b class="protocol">{local(name)}</b><Bar text={milliseconds(latency.median)} share={latency.median / slowest} /></td>
+      {/each}
+    </tr>
     {#each comparison.faults as fault}
       <tr class={{ current: fault === current }}>
         <th scope="row">
@@ -75,6 +83,7 @@
   tbody :is(td, th) { position: relative; padding: 10px var(--s2) 6px; vertical-align: top; }
   .advised { background: var(--hover); }
   .current th { box-shadow: inset 2px 0 var(--ink); }
+  .latency th { font-weight: 600; }
   .fault { display: flex; align-items: start; gap: var(--s2); }
   button { display: flex; flex: 1; gap: var(--s2); font-weight: 600; }
   button:hover, a:hover { color: var(--ink); text-decoration: underline; }
@@ -90,9 +99,9 @@
   .strip { position: relative; display: block; height: 13px; overflow: hidden; }
   i { position: absolute; top: 2px; height: 9px; min-width: 1px; }
   @media (max-width: 900px) {
-    thead, .lanes.shared, tr:not(.current) td { display: none; }
+    thead, .lanes.shared, tr:not(.current, .latency) td { display: none; }
     .matrix, tbody, tr, tbody th { display: block; }
-    .current td { display: grid; grid-template-columns: 120px minmax(0, 1fr); gap: var(--s1) var(--s2); }
+    .current td, .latency td { display: grid; grid-template-columns: 120px minmax(0, 1fr); gap: var(--s1) var(--s2); }
     .protocol { display: block; font-weight: 600; }
     p { grid-area: 1 / 2; }
     .lanes.own { display: grid; }

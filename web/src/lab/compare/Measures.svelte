@@ -1,28 +1,30 @@
 <script lang="ts">
-  import { local, size, t } from '../text'
+  import { figure, local, milliseconds, size, t } from '../text'
   import type { Comparison, Fault, Protocol, Run, Spread } from '../trace'
 
   interface Row {
     name: string
     read: (run: Run, protocol: Protocol) => Spread | null
     format: (value: number) => string
-    /** Whether a value above 0 is a loss. */
+    /** Whether a value above 0 is a loss. The row then shows the worst run, which a median could hide. */
     isLoss?: boolean
+    /** The warning for a run without a value. */
+    absent?: string
   }
 
   let { comparison, fault, advised }: { comparison: Comparison; fault: Fault; advised: string } = $props()
 
-  const number = (value: number) => String(+value.toFixed(value < 10 ? 1 : 0))
+  const number = (value: number) => String(figure(value))
   const percent = (share: number) => `${Math.round(100 * share)}\u00a0%`
   const seconds = (value: number) => `${+value.toFixed(value < 1 ? 2 : 1)}\u00a0s`
+  const FORMATS = { writes: percent, pause: seconds, latency: milliseconds, reads: percent, stale: percent, staleness: seconds }
 
   const rows = $derived<Row[]>([
-    ...(['writes', 'pause', 'reads', 'stale', 'staleness'] as const).flatMap((measure) => fault.sides.map((side, at): Row => ({
-      name: t(`measure.${measure}`, { side: local(side) }), read: (run) => run.sides[at][measure], format: measure === 'pause' || measure === 'staleness' ? seconds : percent,
+    ...(['writes', 'pause', 'latency', 'reads', 'stale', 'staleness'] as const).flatMap((measure) => fault.sides.map((side, at): Row => ({
+      name: t(`measure.${measure}`, { side: local(side) }), read: (run) => run.sides[at][measure], format: FORMATS[measure],
     }))),
     { name: t('measure.lost'), read: (run) => run.lost, format: number, isLoss: true },
-    { name: t('measure.agree'), read: (run) => run.agree, format: seconds },
-    { name: t('measure.latency'), read: (_, protocol) => protocol.latency, format: (value) => `${number(value)}\u00a0ms` },
+    { name: t('measure.agree'), read: (run) => run.agree, format: seconds, absent: t('measure.never') },
     { name: t('measure.messages'), read: (_, protocol) => protocol.messages, format: number },
     { name: t('measure.bytes'), read: (_, protocol) => protocol.bytes, format: size },
     { name: t('measure.fsyncs'), read: (_, protocol) => protocol.fsyncs, format: number },
@@ -46,15 +48,15 @@
       </tr>
     </thead>
     <tbody>
-      {#each rows as { name, read, format, isLoss }}
+      {#each rows as { name, read, format, isLoss, absent }}
         <tr>
           <th scope="row">{name}</th>
           {#each comparison.protocols as protocol}
             {const run = $derived(fault.runs[protocol.id])}
             {const spread = $derived(run && read(run, protocol))}
             <td class={{ advised: protocol.id === advised }}>
-              {#if spread}<span class={{ bad: isLoss && spread.max > 0 }}>{format(spread.median)}</span><small>{rangeText(spread, format)}</small>
-              {:else if run}<span class="bad">{t('measure.never')}</span>
+              {#if spread}<span class={{ bad: isLoss && spread.max > 0 }}>{format(isLoss ? spread.max : spread.median)}</span><small>{rangeText(spread, format)}</small>
+              {:else if run && absent}<span class="bad">{absent}</span>
               {:else}–{/if}
             </td>
           {/each}

@@ -51,7 +51,10 @@
     </svg>
   {/if}
   <p class="unseen">{stageInWords(recording, player.state)}</p>
-  <figcaption>{t(isStage ? `legend.${recording.isPaxos && !recording.isPlain ? 'paxos' : legendOf(recording.trace)}` : 'legend.spacetime')}</figcaption>
+  <figcaption>
+    {t(isStage ? `legend.${recording.isPaxos && !recording.isPlain ? 'paxos' : legendOf(recording.trace)}` : 'legend.spacetime')}
+    {#if recording.events('message').some(({ fate }) => fate !== 'arrived')}{t('legend.stops')}{/if}
+  </figcaption>
 </figure>
 {#if menu && addLine}
   {#key menu}<Menu {recording} moment={player.state} ids={menu.ids} target={menu.target} {addLine} close={() => (menu = undefined)} />{/key}

@@ -1,7 +1,8 @@
-<!-- Messages, and labels above them. A message ends in a tip, or in a cross where it was stopped. -->
+<!-- Messages, and labels above them. A message ends in a tip, or in a sign where it was stopped. -->
 <script lang="ts">
   import { coordinates } from '../geometry'
   import { type Arrow, DETAIL_HEIGHT, type Tag } from '../shapes'
+  import StopSign from './StopSign.svelte'
 
   let { arrows, tags }: { arrows: Arrow[]; tags: Tag[] } = $props()
 
@@ -11,7 +12,7 @@
 {#each arrows as arrow}
   <g class="message {arrow.look}">
     <path class="way" pathLength="1" d="M{coordinates(arrow.from)}Q{coordinates(arrow.bend ?? arrow.from)} {coordinates(arrow.to)}" />
-    {#if arrow.isStopped}<path class="cross" d="M-4 -4 4 4M-4 4 4 -4" transform="translate({coordinates(arrow.to)})" />
+    {#if arrow.stop}<StopSign stop={arrow.stop} transform="translate({coordinates(arrow.to)})" />
     {:else}<path class="tip" d="M0 0-8 -3.2V3.2Z" transform="translate({coordinates(arrow.to)}) rotate({angle(arrow)})" />{/if}
   </g>
 {/each}

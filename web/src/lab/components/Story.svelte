@@ -5,10 +5,12 @@
   import { router } from '../../lib/router.svelte'
   import { readingLink } from '../links'
   import Hashes from '../panels/Hashes.svelte'
+  import Keys from '../panels/Keys.svelte'
   import Logs from '../panels/Logs.svelte'
   import Members from '../panels/Members.svelte'
   import Records from '../panels/Records.svelte'
   import Shards from '../panels/Shards.svelte'
+  import SlotMaps from '../panels/SlotMaps.svelte'
   import Slots from '../panels/Slots.svelte'
   import Spread from '../panels/Spread.svelte'
   import Values from '../panels/Values.svelte'
@@ -24,7 +26,7 @@
   import Reading from './Reading.svelte'
   import Script from './Script.svelte'
 
-  const PANELS = { values: Values, logs: Logs, records: Records, spread: Spread, members: Members, slots: Slots, shards: Shards }
+  const PANELS = { values: Values, logs: Logs, records: Records, spread: Spread, members: Members, slots: Slots, keys: Keys, maps: SlotMaps, shards: Shards }
 
   interface Props {
     trace: Trace

@@ -14,17 +14,20 @@
     idealName?: string
     ticks: { at: number; text: string }[]
     top: number
+    height?: number
   }
-  let { title, values, ideal, idealName, ticks, top }: Props = $props()
+  let { title, values, ideal, idealName, ticks, top, height = 142 }: Props = $props()
 
-  const HEIGHT = 142
+  /** Room for the labels above and below the curve. */
+  const MARGIN = 22
 
   let width = $state(0)
+  const axis = $derived(height - MARGIN)
   const x = (at: number) => 14 + at * (width - 38)
-  const point = ({ at, value }: Value) => ({ x: x(at), y: 120 - (98 * value) / top })
+  const point = ({ at, value }: Value) => ({ x: x(at), y: axis - ((axis - MARGIN) * value) / top })
   const labels = $derived.by(() => {
-    const room = new Room(width, HEIGHT)
-    for (const { at, text } of [ticks[ticks.length - 1], ...ticks]) room.place(text, '', [{ x: x(at), y: 132 }])
+    const room = new Room(width, height)
+    for (const { at, text } of [ticks[ticks.length - 1], ...ticks]) room.place(text, '', [{ x: x(at), y: axis + 12 }])
     for (const value of values.toReversed()) room.place(String(value.value), 'first', [{ ...point(value), y: point(value).y - 13 }])
     const end = point(ideal.at(-1)!)
     if (idealName) room.place(idealName, '', [{ x: end.x - 16, y: end.y + 18 }])
@@ -34,8 +37,8 @@
 
 <figure bind:clientWidth={width}>
   <figcaption>{title}</figcaption>
-  <svg class="drawing" height={HEIGHT} role="img" aria-label="{title}: {values.map(({ value }, at) => `${ticks[at].text}: ${value}`).join(', ')}">
-    <path d="M6 120H{width - 6}" />
+  <svg class="drawing" {height} role="img" aria-label="{title}: {values.map(({ value }, at) => `${ticks[at].text}: ${value}`).join(', ')}">
+    <path d="M6 {axis}H{width - 6}" />
     <path class="ideal" d={line(...ideal.map(point))} />
     <path class="curve" d={line(...values.map(point))} />
     {#each values.map(point) as { x, y }}<circle cx={x} cy={y} r="3.5" />{/each}

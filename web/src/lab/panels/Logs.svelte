@@ -26,6 +26,10 @@
   const newest = $derived(appliedEntry(moment.nodes.reduce((best, node) => (node.commit > best.commit ? node : best))))
 </script>
 
+{#snippet share(term: number, count: number)}
+  <b class="who {termHue(recording, term)}">{count}</b>{isRoomy ? ` ${t('logs.copies', { count: voters })}` : `/${voters}`}
+{/snippet}
+
 <Panel title="logs.title" key={[['dashed', `${words}.uncommitted`], ['solid', `${words}.just_now`], ['tinted', `${words}.committed`], ['struck', 'logs.removed']]} bind:width>
   <NodeTable {recording} {moment} name={t('logs.title')}>
     {#snippet head()}
@@ -33,9 +37,10 @@
         {const copies = $derived(copiesOf(moment, index))}
         <th scope="col">
           {isRoomy ? t(`${words}.entry`, { index }) : `#${index}`}
-          {#if copies.length > 0}
-            · {#each copies as { term, count }, at}{at > 0 ? '+' : ''}<b class="who {termHue(recording, term)}">{count}</b>{/each}{isRoomy ? ` ${t('logs.copies', { count: voters })}` : `/${voters}`}
-          {/if}
+          {#each copies as { term, count }}
+            {#if copies.length > 1}<span class="tally">{isNarrow ? `${recording.unit[0]}${term}` : t(`stage.${recording.unit}`, { term })}: {@render share(term, count)}</span>
+            {:else}· {@render share(term, count)}{/if}
+          {/each}
         </th>
       {/each}
       <th scope="col" class="result" style:width="{resultWidth}px">{t('logs.value')}</th>
@@ -68,6 +73,8 @@
 </Panel>
 
 <style>
+  th { vertical-align: bottom; }
+  .tally { display: block; }
   .pair { display: flex; align-items: center; gap: var(--s1); }
   .value { overflow: hidden; text-overflow: ellipsis; }
   .cell small { margin-left: auto; }

@@ -4,8 +4,8 @@
   import { type Recording, type State, timeLeft } from '../recording'
   import { shorten } from '../measure'
   import { t } from '../text'
+  import { SLOTS } from '../trace'
 
-  const SLOTS = 16384
   /** A shorter range has no room for a name. */
   const NAMED_SLOTS_MIN = 1400
 

@@ -43,8 +43,9 @@ export function appliedEntry({ log, commit, skipped }: NodeState): Entry | undef
   return [...log.values()].filter(({ index, value }) => value && index <= commit && !skipped.includes(index)).sort((a, b) => a.index - b.index).at(-1)
 }
 
-/** Number of voters that have each term's entry at an index. */
+/** Number of voters that have the entry at an index, by term. Paxos counts by ballot, because only a majority within one ballot chooses a value. */
 export function copiesOf({ nodes }: State, index: number) {
-  const terms = nodes.filter(({ isVoter }) => isVoter).flatMap(({ log }) => log.get(index)?.term ?? [])
+  const entries = nodes.filter(({ isVoter }) => isVoter).flatMap(({ log }) => log.get(index) ?? [])
+  const terms = entries.map(({ ballot, term }) => ballot ?? term).sort((a, b) => a - b)
   return distinct(terms).map((term) => ({ term, count: terms.filter((each) => each === term).length }))
 }

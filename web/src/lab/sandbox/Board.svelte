@@ -3,6 +3,7 @@
   import Marks from '../components/Marks.svelte'
   import SpaceTime from '../components/SpaceTime.svelte'
   import Stage from '../components/Stage.svelte'
+  import StopSign from '../components/StopSign.svelte'
   import { coordinates, line } from '../geometry'
   import { layoutOf } from '../layout'
   import { legendOf, Recording, type State } from '../recording'
@@ -63,7 +64,7 @@
             onmousedown={() => select(chosen)} onkeydown={(event) => press(event, chosen)}>
             <title>{t('board.message', { name: messageName(packet.message), from, to })}</title>
             <circle class={['target', { chosen: isChosen(chosen) }]} r="12" />
-            {#if packet.isStopped}<path class="cross" d="M-5 -5 5 5M-5 5 5 -5" transform="rotate({-packet.angle})" />
+            {#if packet.stop}<StopSign stop={packet.stop} transform="rotate({-packet.angle})" />
             {:else}<path class="drop" d="M10 0 3.6 4.8A6 6 0 1 1 3.6 -4.8Z" />{/if}
           </g>
         {/each}
@@ -89,5 +90,4 @@
   .drop { fill: var(--who); stroke: var(--who); stroke-width: 1.8; stroke-linejoin: round; }
   .reply .drop { fill: var(--sheet); }
   .routine path { scale: 0.6; opacity: 0.7; }
-  .cross { stroke: var(--bad-fill); stroke-width: 2.4; stroke-linecap: round; }
 </style>

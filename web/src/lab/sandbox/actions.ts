@@ -21,7 +21,7 @@ export const canTimeOut = ({ trace }: Recording, { process, timer }: NodeState) 
 export function nodeChoices(recording: Recording, node: NodeState): Choice[] {
   const { id, process } = node
   if (process === 'stopped') return [['do.start', `start ${id}`]]
-  const choices: Choice[] = [['do.kill', `kill ${id}`], ['do.isolate', `split ${id}`]]
+  const choices: Choice[] = [['do.kill', `kill ${id}`], ['do.power_off', `power-off ${id}`], ['do.isolate', `split ${id}`]]
   if (process === 'paused') return choices
   const timeout: Choice[] = canTimeOut(recording, node) ? [['do.timeout', `timeout ${id}`]] : []
   return [...requestsOf(recording, id), ...choices, ['do.pause', `pause ${id} 3s`], ...timeout]

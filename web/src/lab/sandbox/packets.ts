@@ -4,7 +4,7 @@ import { between, distance, type Point, towards } from '../geometry'
 import type { Layout } from '../layout'
 import { shorten, textWidth } from '../measure'
 import type { Recording, State } from '../recording'
-import { messageName, Room } from '../shapes'
+import { messageName, Room, type Stop, stopOf } from '../shapes'
 import type { Message } from '../trace'
 
 /** Distance between a link and the lane of each direction. */
@@ -19,7 +19,7 @@ export interface Packet extends Point {
   message: Message
   /** In degrees. */
   angle: number
-  isStopped: boolean
+  stop?: Stop
 }
 
 function packetOf(message: Message, now: number, { places, radius }: Layout, isBlocked: boolean): Packet {
@@ -30,10 +30,10 @@ function packetOf(message: Message, now: number, { places, radius }: Layout, isB
   const reach = isBlocked ? BLOCKED_REACH : 1
   const { x, y } = between(from, to, reach * (Math.min(now, stop) - message.at) / (message.end - message.at || 1))
   const angle = Math.atan2(to.y - from.y, to.x - from.x)
-  return { message, x: x - LANE * Math.sin(angle), y: y + LANE * Math.cos(angle), angle: (angle * 180) / Math.PI, isStopped: now >= stop }
+  return { message, x: x - LANE * Math.sin(angle), y: y + LANE * Math.cos(angle), angle: (angle * 180) / Math.PI, stop: stopOf(message, now >= stop) }
 }
 
-/** A message that is not delivered leaves a cross for a moment. */
+/** A message that is not delivered leaves its sign for a moment. */
 export function packetsOf(recording: Recording, { now, cut }: State, layout: Layout, withRoutine: boolean): Packet[] {
   const shownUntil = ({ end, dropped, fate }: Message) => (dropped ?? end) + (fate === 'arrived' ? 0 : recording.trace.hop / 2)
   const packets: Packet[] = []

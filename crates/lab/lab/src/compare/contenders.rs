@@ -52,22 +52,22 @@ pub(super) const CONTENDERS: &[Contender] = &[
     Contender {
         id: "gossip",
         name: ["Gossip", "Gossip"],
-        detail: ["as in Redis Cluster", "同 Redis Cluster"],
+        detail: ["Redis Cluster, two copies", "Redis Cluster，两份数据"],
         cluster: "slots",
         settings: &["key hello"],
         read_level: None,
         is_stale_fallback: false,
     },
+    // These two differ only in their consistency. Like the consensus engines, both have a copy on each node.
     Contender {
         id: "auto",
         name: ["Auto cache", "Auto 缓存"],
-        detail: ["slot map in Raft", "槽位表存于 Raft"],
-        cluster: "auto",
+        detail: ["a copy on each node", "每个节点一份副本"],
+        cluster: "shard",
         settings: &["key hello"],
         read_level: None,
         is_stale_fallback: false,
     },
-    // Like the consensus engines, it has a copy on each node.
     Contender {
         id: "linearizable",
         name: ["Linearizable cache", "线性一致缓存"],

@@ -29,6 +29,8 @@ pub(super) struct Scenario {
     clients: Vec<usize>,
     /// A link that is cut shortly before the fault.
     cut_early: Option<(usize, usize)>,
+    /// The step that ends the dead nodes.
+    death: &'static str,
 }
 
 impl Scenario {
@@ -47,7 +49,7 @@ impl Scenario {
             sides: locations.iter().map(|location| text(location.name)).collect(),
             runs: BTreeMap::new(),
         };
-        Self { row, locations, clients, cut_early: None }
+        Self { row, locations, clients, cut_early: None, death: "kill" }
     }
 
     fn cutting(mut self, nodes: usize, is_cut: impl Fn(usize, usize) -> bool) -> Self {
@@ -100,7 +102,7 @@ impl Scenario {
         text.extend(
             slow.iter().map(|node| format!("> slow-disk {} {SLOW_DISK:?}\n", Node::new(*node))),
         );
-        text.extend(dead.iter().map(|node| format!("> kill {}\n", Node::new(*node))));
+        text.extend(dead.iter().map(|node| format!("> {} {}\n", self.death, Node::new(*node))));
         text += &format!("> until {UNTIL:?}\n> heal\n");
         text.extend(dead.iter().map(|node| format!("> start {}\n", Node::new(*node))));
         // `measures` counts on the last two steps.
@@ -115,7 +117,6 @@ fn head(contender: &Contender, nodes: usize, network: Network) -> String {
         Network::Wan => "30ms",
     };
     let mut text = format!("> cluster {} {nodes}\n> set latency {latency}\n", contender.cluster);
-    text += "> set refusals on\n";
     text.extend(contender.settings.iter().map(|setting| format!("> set {setting}\n")));
     text
 }
@@ -148,12 +149,20 @@ const NONE: [[&str; 2]; 3] = [
         "Raft、Multi-Paxos 和 ZAB 要等多数派保存后才确认写入，线性一致缓存则要等所有同步副本。异步复制更快，但可能丢失写入。",
     ],
 ];
-const DIES: [[&str; 2]; 3] = [
-    ["The leader dies", "Leader 宕机"],
-    ["n1 is killed", "n1 被强制终止"],
+const KILLED: [[&str; 2]; 3] = [
+    ["Killed process", "进程被终止"],
+    ["n1's connections close", "n1 的连接随即关闭"],
     [
-        "The consensus engines and the caches elect a successor first. The pause is short where a closed connection triggers the election, and long where a timeout does. In Distro, any node can take over the record.",
-        "共识引擎和缓存要先选出继任者。由连接断开触发选举时暂停很短，由超时触发时则较长。Distro 的任何节点都可以接管记录。",
+        "The host closes the connections of a killed process and refuses new ones, so the consensus engines elect a successor at once. The caches wait for the old primary's lease to expire. In Distro, any node can take over the record.",
+        "进程被终止后，主机会关闭它的连接并拒绝新连接，所以共识引擎立即开始选举。缓存要等旧主节点的租约到期。Distro 的任何节点都可以接管记录。",
+    ],
+];
+const DEAD_HOST: [[&str; 2]; 3] = [
+    ["Dead host", "主机宕机"],
+    ["n1 loses power", "n1 断电"],
+    [
+        "A host without power closes no connections. To the others, it looks like a slow or partitioned node, so every protocol waits for a timeout. An election therefore takes much longer than after a killed process.",
+        "断电的主机不会关闭连接。在其他节点看来，它与缓慢或被隔离的节点没有区别，所以每种协议都要等待超时，选举也比进程被终止时慢得多。",
     ],
 ];
 const SPLIT: [[&str; 2]; 3] = [
@@ -181,7 +190,7 @@ const STAR: [[&str; 2]; 3] = [
     ],
 ];
 const OLD_HUB: [[&str; 2]; 3] = [
-    ["Star, and n1 dies", "星形网络，且 n1 宕机"],
+    ["Star, and n1 is killed", "星形网络，且 n1 被终止"],
     ["the hub's log is behind", "中心节点的日志落后"],
     [
         "Raft and ZAB let no node with an old log lead; Multi-Paxos does. From five nodes on, no other node reaches a majority.",
@@ -202,15 +211,19 @@ pub(super) fn scenarios(nodes: usize) -> Vec<Scenario> {
     let star = |id, texts| {
         Scenario::new(id, texts, &[(last, HUB), (1, OTHERS)]).cutting(nodes, |_, b| b != last)
     };
-    let mut dies = Scenario::new("dies", DIES, &[(1, OTHERS)]);
+    let mut killed = Scenario::new("killed", KILLED, &[(1, OTHERS)]);
+    let mut dead_host =
+        Scenario { death: "power-off", ..Scenario::new("dead-host", DEAD_HOST, &[(1, OTHERS)]) };
     let mut old_hub = Scenario { cut_early: Some((0, last)), ..star("old-hub", OLD_HUB) };
     let mut slow = Scenario::new("slow-disk", SLOW, &[(1, OTHERS), (0, IN_CHARGE)]);
-    dies.row.dead = vec![0];
+    killed.row.dead = vec![0];
+    dead_host.row.dead = vec![0];
     old_hub.row.dead = vec![0];
     slow.row.slow = vec![0];
     vec![
         Scenario::new("none", NONE, &[(1, OTHERS), (0, IN_CHARGE)]),
-        dies,
+        killed,
+        dead_host,
         // A larger minority could hold both copies of a cache shard, which would leave no replica to promote.
         Scenario::new("split", SPLIT, &[(last, MAJORITY), (0, MINORITY)])
             .cutting(nodes, |a, _| a == 0),

@@ -21,6 +21,17 @@ fn success(call: &Call) -> Option<(Duration, &Answer)> {
     matches!(answer.outcome, Outcome::Ok | Outcome::Stale).then_some((at.0, answer))
 }
 
+/// In milliseconds; `None` if no call has succeeded.
+fn median_latency(calls: &[Call]) -> Option<f64> {
+    let times = calls.iter().filter_map(|call| Some(success(call)?.0 - call.at.0));
+    Some(spread_if_any(times.map(|time| time.as_secs_f64() * 1000.0))?.median)
+}
+
+fn spread_if_any(values: impl Iterator<Item = f64>) -> Option<Spread> {
+    let mut values = values.peekable();
+    values.peek().is_some().then(|| Spread::of(values))
+}
+
 pub(super) fn costs(runs: &[Run]) -> Costs {
     let per_write = |total: fn(&Played) -> u64| {
         let of_run = |run: &Run| match &run.played[..] {
@@ -31,12 +42,8 @@ pub(super) fn costs(runs: &[Run]) -> Costs {
         };
         Spread::of(runs.iter().map(of_run))
     };
-    let latency = |run: &Run| {
-        let times = run.calls.iter().filter_map(|call| Some(success(call)?.0 - call.at.0));
-        Spread::of(times.map(|time| time.as_secs_f64() * 1000.0)).median
-    };
     Costs {
-        latency: Spread::of(runs.iter().map(latency)),
+        latency: Spread::of(runs.iter().filter_map(|run| median_latency(&run.calls))),
         messages: per_write(|played| played.traffic.messages as u64),
         bytes: per_write(|played| played.traffic.bytes as u64),
         fsyncs: per_write(|played| played.syncs),
@@ -64,6 +71,11 @@ fn side(client: &str, runs: &[Run]) -> Side {
     let reads = |run: &Run| pauses(&calls(run, false));
     let stale = |run: &Run| stale_spans(&calls(run, false), &run.calls);
     let worst = |run: &Run| calls(run, false).iter().filter_map(|read| staleness(read, run)).max();
+    let latency = |run: &Run| {
+        let mut writes = calls(run, true);
+        writes.retain(|call| call.at.0 >= FROM && success(call).is_some_and(|(at, _)| at < UNTIL));
+        median_latency(&writes)
+    };
     Side {
         write: writes(&runs[0]),
         read: [stale(&runs[0]), reads(&runs[0])].concat(),
@@ -73,6 +85,7 @@ fn side(client: &str, runs: &[Run]) -> Side {
         pause: Spread::of(
             runs.iter().map(|run| writes(run).iter().map(time_in_fault).fold(0.0, f64::max)),
         ),
+        latency: spread_if_any(runs.iter().filter_map(latency)),
         staleness: Spread::of(runs.iter().map(|run| worst(run).unwrap_or_default().as_secs_f64())),
     }
 }

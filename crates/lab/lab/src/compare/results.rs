@@ -53,7 +53,8 @@ pub struct Costs {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Effects {
     pub sides: Vec<Side>,
-    /// Acknowledged writes that never reached the node whose data prevails after the fault.
+    /// Acknowledged writes that never reached the node whose data prevails after the fault. Always report the maximum,
+    /// because the median is zero if only some runs lose writes.
     pub lost: Spread,
     /// Time from the end of the fault until all nodes agree; `None` if they did not in some run.
     pub agree: Option<Spread>,
@@ -71,6 +72,8 @@ pub struct Side {
     pub stale: Spread,
     /// Longest wait for a successful write during the fault.
     pub pause: Spread,
+    /// Median time of the writes that succeed during the fault, in milliseconds; `None` if there are none in any run.
+    pub latency: Option<Spread>,
     /// Age of the oldest acknowledged write that a stale read has missed.
     pub staleness: Spread,
 }

@@ -1,6 +1,6 @@
 //! The result of a cell in a few words.
 
-use super::{Effects, FROM, Side, UNTIL, faults::Location};
+use super::{Effects, FROM, Side, Spread, UNTIL, faults::Location};
 use crate::trace::Text;
 
 /// A side that writes for a smaller share of the fault counts as blocked.
@@ -12,10 +12,9 @@ const STALE_SHARE: f64 = 0.1;
 
 pub(super) fn summary(locations: &[Location], effects: &Effects) -> Text {
     let mut text = availability(locations, &effects.sides);
-    let lost = effects.lost.median;
-    if lost > 0.0 {
-        text.en += &format!("; {lost} {} lost", if lost > 1.0 { "writes" } else { "write" });
-        text.zh += &format!("；丢失 {lost} 次写入");
+    if let Some(loss) = loss(effects.lost) {
+        text.en += &format!("; {}", loss.en);
+        text.zh += &format!("；{}", loss.zh);
     }
     let stale = effects.sides.iter().filter(|side| side.stale.median >= STALE_SHARE);
     let staleness = stale.map(|side| side.staleness.median).fold(0.0, f64::max);
@@ -26,6 +25,14 @@ pub(super) fn summary(locations: &[Location], effects: &Effects) -> Text {
         text.zh += &format!("；读取最多落后 {staleness:.1} 秒");
     }
     text
+}
+
+/// Describes the worst run.
+fn loss(Spread { min, max, .. }: Spread) -> Option<Text> {
+    let [en, zh] = if min < max { ["up to ", "最多"] } else { ["", ""] };
+    let writes = if max > 1.0 { "writes" } else { "write" };
+    (max > 0.0)
+        .then(|| Text::new(format!("{en}{max} {writes} lost"), format!("{zh}丢失 {max} 次写入")))
 }
 
 fn availability(locations: &[Location], sides: &[Side]) -> Text {
@@ -55,4 +62,17 @@ fn is_blocked(side: &Side) -> bool {
     let end = UNTIL.as_secs_f64();
     let stays_refused = side.write.iter().any(|(from, until, _)| (*from..=*until).contains(&end));
     side.writes.median < if stays_refused { LEASE_SHARE } else { BLOCKED_SHARE }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn loss_in_one_run_of_three_is_reported() {
+        let words = |runs: [f64; 3]| loss(Spread::of(runs)).map(|text| text.en);
+        assert_eq!(words([0.0, 9.0, 0.0]).as_deref(), Some("up to 9 writes lost"));
+        assert_eq!(words([1.0; 3]).as_deref(), Some("1 write lost"));
+        assert_eq!(words([0.0; 3]), None);
+    }
 }

@@ -155,13 +155,14 @@ impl Player<'_> {
                 let end = self.now().after(time);
                 self.agenda.push(end, Planned::Resume(machine));
             }
-            (ProcessChange::Kill, Process::Paused) => {
+            (ProcessChange::Kill | ProcessChange::PowerOff, Process::Paused) => {
                 self.cancel(
                     |planned| matches!(planned, Planned::Resume(paused) if *paused == machine),
                 );
             }
             (ProcessChange::Start, Process::Stopped)
-            | (ProcessChange::Stop | ProcessChange::Kill, Process::Up) => {}
+            | (ProcessChange::Stop | ProcessChange::Kill | ProcessChange::PowerOff, Process::Up) => {
+            }
             (_, Process::Up) => return Err(format!("{node} runs already")),
             (_, Process::Paused) => return Err(format!("{node} is paused: wait, or kill it")),
             (_, Process::Stopped) => return Err(format!("{node} does not run")),

@@ -17,8 +17,12 @@ use crate::{
 use base::{Duration, Instant, LogIndex, NodeId};
 use bytes::Bytes;
 use node::PeerPayload;
-use sim::{Endpoint, EventQueue, Fault, NetworkFault, Tapped, TappedMessage, World, WorldSettings};
+use sim::{
+    Endpoint, EventQueue, Fault, FirstSlots, NetworkFault, Tapped, TappedMessage, World,
+    WorldSettings,
+};
 use std::collections::{BTreeMap, BTreeSet};
+use storage::Survivors;
 
 /// Time for a durable write, minimum and maximum.
 const DISK_TIME: (Duration, Duration) = (Duration::from_millis(1), Duration::from_millis(2));
@@ -208,7 +212,7 @@ impl Cluster {
             return self.observe_map(node);
         }
         let host = self.world.host(self.machines[machine]);
-        let Some(host) = host.filter(|_| self.setup.protocol != Protocol::Slots) else { return };
+        let Some(host) = host.filter(|_| !self.setup.shows_only_stores()) else { return };
         self.names.insert(host.id(), node);
         let shows_log = self.setup.protocol.is_consensus();
         let inspection =
@@ -224,7 +228,7 @@ impl Cluster {
     fn label(&mut self, message: TappedMessage) -> Option<((Node, Node), Label, usize)> {
         let stores = |from: usize, to: usize| (self.stores.nodes[from], self.stores.nodes[to]);
         match message {
-            TappedMessage::Frame { .. } if self.setup.protocol == Protocol::Slots => None,
+            TappedMessage::Frame { .. } if self.setup.shows_only_stores() => None,
             TappedMessage::Frame { from, to, bytes } => {
                 let ends = (Node::new(self.story_machine(from)), Node::new(self.story_machine(to)));
                 let label = match host::message_in_frame(&bytes)?.payload {
@@ -311,9 +315,9 @@ fn form(setup: &Setup) -> Option<World> {
         World::cluster(sim::seeded(setup.seed), setup.founders, settings, false)
     };
     world.settings_mut().disk = DISK_TIME;
-    world.settings_mut().refusals = setup.refusals;
     let has_formed = |world: &World| {
-        let stores_serve = || world.is_cache_settled() && world.is_replicated();
+        let is_settled = || setup.first_slots == FirstSlots::Unassigned || world.is_cache_settled();
+        let stores_serve = || is_settled() && world.is_replicated();
         world.is_ready() && (!setup.protocol.is_cache() || stores_serve())
     };
     while !has_formed(&world) {
@@ -372,6 +376,9 @@ impl Scene for Cluster {
                 self.world.plan_on(there, now, Fault::Leave);
             }
             ProcessChange::Kill => self.world.stop_machine(there, Fault::Kill),
+            ProcessChange::PowerOff => {
+                self.world.stop_machine(there, Fault::PowerLoss(Survivors::None));
+            }
             ProcessChange::Start => {
                 self.world.power_on(there);
                 self.world.run(Duration::ZERO);
@@ -396,7 +403,9 @@ impl Scene for Cluster {
 
     fn send(&mut self, Request { client, operation }: &Request, routine: bool) {
         match (operation, self.setup.protocol) {
-            (_, Protocol::Slots | Protocol::Auto) => self.send_to_store(client, operation, routine),
+            (_, Protocol::Slots | Protocol::Auto) if !operation.is_for_registry() => {
+                self.send_to_store(client, operation, routine)
+            }
             (Operation::Write(changes), Protocol::Consensus(_)) => {
                 self.publish(client, changes, routine)
             }

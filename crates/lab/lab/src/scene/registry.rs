@@ -145,7 +145,10 @@ impl Cluster {
                     callers.entry(name).or_default().call(this.world.now(), list, means, dead)
                 });
             }
-            Operation::Announce | Operation::Move { .. } | Operation::Load { .. } => {
+            Operation::Announce
+            | Operation::Assign(_)
+            | Operation::Move { .. }
+            | Operation::Load { .. } => {
                 unreachable!("a registry has no such step")
             }
         }

@@ -3,7 +3,8 @@
 use super::cluster::{Cluster, Timer};
 use crate::{
     recorder::{Answer, Label, Weight},
-    story::Operation,
+    state::describe_ranges,
+    story::{Detail, Operation},
     trace::{Client, EventKind, Health, Node, Outcome, Protocol, Role, Time},
 };
 use base::{Duration, Instant};
@@ -24,6 +25,8 @@ pub(super) struct Stores {
     /// By client and slot: the owner that a redirect has named.
     owners: BTreeMap<(String, u16), Node>,
     pending: BTreeMap<usize, Command>,
+    /// The number of keys and the replication stream of each store, when its keys were last recorded.
+    keys_seen: BTreeMap<Node, (u64, String)>,
     pub(super) violations: Vec<String>,
 }
 
@@ -48,6 +51,7 @@ impl Cluster {
         let (key, written) = match operation {
             Operation::Write(changes) => (&changes[0].0, changes[0].1.clone()),
             Operation::Read { key, .. } => (key, None),
+            Operation::Assign(slots) => return self.assign_slots(client, *slots),
             Operation::Move { slots, to } => return self.request_move(client, *slots, *to),
             Operation::Load { key, percent } => return self.set_load(key, *percent),
             _ => unreachable!("a cache has no such step"),
@@ -66,11 +70,29 @@ impl Cluster {
         });
     }
 
+    fn assign_slots(&mut self, client: &Client, (first, last): (u16, u16)) {
+        let text = format!("CLUSTER ADDSLOTSRANGE {first} {last}");
+        let command = Command {
+            client: client.clone(),
+            slot: first,
+            text,
+            written: None,
+            routine: false,
+            redirects: 0,
+        };
+        self.send_command_to(client.node, command);
+    }
+
     /// Sends a command to the owner of its slot, or to the client's own store if the client knows no owner.
     fn send_command(&mut self, command: Command) {
-        let Command { client, slot, text, written, routine, .. } = &command;
+        let Command { client, slot, .. } = &command;
         let owner = self.stores.owners.get(&(client.id.clone(), *slot)).copied();
         let node = owner.or_else(|| Some(self.server_of(client)?.node)).unwrap_or(client.node);
+        self.send_command_to(node, command);
+    }
+
+    fn send_command_to(&mut self, node: Node, command: Command) {
+        let Command { client, text, written, routine, .. } = &command;
         let server = Client { id: client.id.clone(), node };
         let id = self.recorder.request(&server, text.clone(), written.clone(), *routine);
         self.world.call_store(
@@ -137,6 +159,10 @@ impl Cluster {
         self.observe_bus_variables(node, &members);
         for NodeDescription { id, flags, primary, config_epoch, slots, .. } in members {
             let about = self.stores.names[&id];
+            if self.setup.detail == Detail::Maps {
+                let ranges = slots.ranges().collect();
+                self.recorder.update(node, EventKind::Owner { about, ranges }, false);
+            }
             if about != node {
                 self.recorder.update(
                     node,
@@ -160,6 +186,36 @@ impl Cluster {
             self.observe_claim(node, slots);
         }
         self.observe_lease(node, lease);
+        if self.setup.detail == Detail::Keys {
+            self.observe_keys(store);
+        }
+    }
+
+    /// Records the keys that a running store holds.
+    fn observe_keys(&mut self, store: usize) {
+        const RUNS: &str = "its bus runs";
+        let node = self.stores.nodes[store];
+        // A copy is expensive. Stories delete no keys, so within one stream, an equal number means equal names.
+        let stream = self.world.probe_store(store).expect(RUNS).stream.to_owned();
+        let seen = (self.world.count_keys(store).expect(RUNS), stream);
+        if self.stores.keys_seen.get(&node) == Some(&seen) {
+            return;
+        }
+        self.stores.keys_seen.insert(node, seen);
+        let mut keys = self.world.copy_keys(store).expect(RUNS);
+        let names =
+            self.setup.names().filter(|name| keys.contains(name.as_bytes())).cloned().collect();
+        self.recorder.update(node, EventKind::Keys { names }, false);
+    }
+
+    /// The slots that a primary claims in a message, if the story shows slot maps and the receiver's map differs.
+    fn new_claim(&self, (from, to): (Node, Node), header: &slots::Header) -> Option<String> {
+        if self.setup.detail != Detail::Maps || header.primary.is_some() {
+            return None;
+        }
+        let claimed: Vec<_> = header.slots.ranges().collect();
+        let is_known = self.recorder.states[&to].owners.get(&from) == Some(&claimed);
+        (!is_known && !claimed.is_empty()).then(|| describe_ranges(&claimed))
     }
 
     pub(super) fn observe_claim(&mut self, node: Node, slots: SlotSet) {
@@ -199,13 +255,15 @@ impl Cluster {
     /// Also records the vote, if the message is one.
     pub(super) fn label_bus(&mut self, (from, to): (Node, Node), frame: &[u8]) -> Label {
         let message = slots::Message::decode(frame).expect("own messages are valid");
-        let with_suspicions = |label, gossip: &slots::Gossip| {
+        let claim = self.new_claim((from, to), &message.header);
+        let with_news = |label, gossip: &slots::Gossip| {
             let suspects = gossip.entries.iter().any(|entry| health(entry.flags) == Health::Pfail);
             Label { value: suspects.then(|| "PFAIL".to_owned()), ..label }
+                .carrying(claim.as_slice())
         };
         match &message.body {
-            Body::Ping(gossip) => with_suspicions(Label::new("Ping", Weight::Periodic), gossip),
-            Body::Pong(gossip) => with_suspicions(Label::reply("Pong", Weight::Periodic), gossip),
+            Body::Ping(gossip) => with_news(Label::new("Ping", Weight::Periodic), gossip),
+            Body::Pong(gossip) => with_news(Label::reply("Pong", Weight::Periodic), gossip),
             Body::Fail(id) => Label {
                 value: Some(self.stores.names[id].to_string()),
                 ..Label::new("FAIL", Weight::Notable)

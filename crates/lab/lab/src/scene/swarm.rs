@@ -310,7 +310,8 @@ impl Scene for Swarm {
         let (node, now) = (Node::new(index), self.recorder.now);
         match change {
             ProcessChange::Stop => self.step(index, Input::Leave),
-            ProcessChange::Kill => {
+            // Datagrams have no connection that could close, so both look the same.
+            ProcessChange::Kill | ProcessChange::PowerOff => {
                 self.nodes[index] = SwarmNode::default();
                 self.recorder.set_process(node, Process::Stopped);
                 self.recorder.update(node, EventKind::Forget, true);

@@ -25,7 +25,7 @@ pub(crate) fn sweep(setup: &Setup, nodes: usize) -> Result<SweepRow, String> {
     let rounds =
         rounds(&setup).ok_or(format!("{nodes} nodes do not all know after {SPREAD_TIME_MAX:?}"))?;
     let [bytes, bytes_full] =
-        [Exchange::Incremental, Exchange::Full].map(|it| exchange_bytes(&setup, it));
+        [Exchange::Incremental, Exchange::Full].map(|it| exchange_bytes(&setup, nodes, it));
     Ok(SweepRow { nodes, rounds, bytes, bytes_full })
 }
 
@@ -47,7 +47,7 @@ fn rounds(setup: &Setup) -> Option<u32> {
 }
 
 /// Size of the exchange between the first node, and the second one, which has news.
-fn exchange_bytes(setup: &Setup, exchange: Exchange) -> usize {
+pub(crate) fn exchange_bytes(setup: &Setup, nodes: usize, exchange: Exchange) -> usize {
     let (mut rng, start) = (sim::seeded(setup.seed), Instant::START);
     // The exchange comes before any probe can fail.
     let soon = Duration::from_millis(10);
@@ -57,7 +57,7 @@ fn exchange_bytes(setup: &Setup, exchange: Exchange) -> usize {
             Settings { exchange, exchange_interval: soon, exchange_again: soon, ..usual };
         new_core(settings, start, Vec::new(), rng.fork())
     };
-    let mut cores: Vec<Gossip> = (0..setup.machines).map(core).collect();
+    let mut cores: Vec<Gossip> = (0..nodes).map(core).collect();
     let members: Vec<Member> = cores.iter().map(|core| core.own().clone()).collect();
     cores[..2].iter_mut().for_each(|core| introduce(core, &members));
     cores[1].step(clocks(start), Input::SetLocal(description(1, 1)));

@@ -5,7 +5,7 @@ use super::words::{self, Words};
 use crate::trace::{Client, Node, Protocol};
 use base::{Duration, Engine};
 use shards::{Acks, Policy};
-use sim::CacheLayout;
+use sim::{CacheLayout, FirstSlots};
 use std::{collections::BTreeSet, ops::RangeInclusive};
 use store::Persist;
 
@@ -33,6 +33,10 @@ pub(crate) enum Detail {
     Normal,
     /// Adds Raft's previous entry, Distro's hashes, or SWIM's member lists.
     High,
+    /// A cache beside the registry of the same machines, with the keys and instances that each machine holds.
+    Keys,
+    /// The slot map of each store.
+    Maps,
 }
 
 /// The server's setting `--cache-consistency`.
@@ -82,8 +86,7 @@ pub(crate) struct Setup {
     pub(crate) fanout: Option<usize>,
     /// Share of the gossip messages that get lost.
     pub(crate) loss_percent: u64,
-    /// See [`sim::WorldSettings::refusals`]. Off by default, because stories show the election timers of the papers.
-    pub(crate) refusals: bool,
+    pub(crate) first_slots: FirstSlots,
     pub(crate) detail: Detail,
     /// Number of replicas of each shard in the mode `auto`.
     replicas: u8,
@@ -111,7 +114,7 @@ impl Default for Setup {
             key: None,
             fanout: None,
             loss_percent: 0,
-            refusals: false,
+            first_slots: FirstSlots::Even,
             detail: Detail::Normal,
             replicas: 1,
             consistency: CacheConsistency::Eventual,
@@ -186,13 +189,17 @@ impl Setup {
         }
         let name = words.one_of(
             "a setting",
-            &["seed", "latency", "key", "detail", "fanout", "loss", "refusals", "consistency"],
+            &["seed", "latency", "key", "detail", "fanout", "loss", "slots", "consistency"],
         )?;
         match (name, self.protocol == Protocol::Gossip) {
             ("seed", _) => self.seed = words.number("a seed", 0..=u64::MAX)?,
             ("latency", _) => self.latency = words.duration(LATENCY)?,
             ("detail", _) => self.detail = self.read_detail(words)?,
-            ("refusals", _) => self.refusals = words.one_of("a switch", &["on", "off"])? == "on",
+            ("slots", _) if self.protocol == Protocol::Slots => {
+                words.one_of("a state of the slots", &["unassigned"])?;
+                self.first_slots = FirstSlots::Unassigned;
+            }
+            ("slots", _) => return Err("`set slots` needs `cluster slots`".to_owned()),
             ("consistency", _) if self.protocol == Protocol::Auto => {
                 self.consistency = CacheConsistency::read(words)?;
             }
@@ -215,9 +222,12 @@ impl Setup {
         if self.nodes.is_empty() {
             return Err(NO_CLUSTER.to_owned());
         }
-        match (words.one_of("a level of detail", &["low", "high"])?, self.protocol) {
+        match (words.one_of("a level of detail", &["low", "high", "keys", "maps"])?, self.protocol)
+        {
             ("low", Protocol::Consensus(_)) => Ok(Detail::Low),
             ("high", Protocol::RAFT | Protocol::Distro | Protocol::Gossip) => Ok(Detail::High),
+            ("keys", Protocol::Slots) if self.nodes.len() == self.machines => Ok(Detail::Keys),
+            ("maps", Protocol::Slots) => Ok(Detail::Maps),
             (level, _) => Err(format!("this cluster has no `detail {level}`: remove this line")),
         }
     }
@@ -258,6 +268,16 @@ impl Setup {
         self.clients.iter().cloned().chain(at_nodes)
     }
 
+    /// Names of the instances and keys that steps write.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &String> {
+        self.names.iter()
+    }
+
+    /// Whether the story leaves out the nodes beside the stores.
+    pub(crate) fn shows_only_stores(&self) -> bool {
+        self.protocol == Protocol::Slots && self.detail != Detail::Keys
+    }
+
     pub(crate) fn key(&self) -> &str {
         self.key.as_deref().unwrap_or(match self.protocol {
             Protocol::Consensus(_) | Protocol::Gossip => "value",
@@ -286,6 +306,7 @@ impl Setup {
             clients: 0,
             auto: (self.protocol == Protocol::Auto).then(|| self.cache_policy(self.consistency)),
             persist: self.consistency.persist(),
+            first_slots: self.first_slots,
             ..CacheLayout::default()
         }
     }

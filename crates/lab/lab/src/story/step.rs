@@ -1,7 +1,7 @@
 //! The steps of a story, and their grammar.
 
 use super::{
-    CacheConsistency, Setup,
+    CacheConsistency, Detail, Setup,
     setup::{LATENCY, NO_CLUSTER},
     words::{self, ANY_TIME, Words},
 };
@@ -19,13 +19,27 @@ const WRITES_MAX: usize = 4;
 const SWEEP_NODES_MAX: u64 = 1500;
 const SWEEP_SIZE_MAX: u64 = 1000;
 
-const COMMON: [&str; 14] = [
-    "cluster", "set", "until", "show", "measure", "split", "cut", "heal", "slow", "stop", "kill",
-    "start", "pause", "drop",
+const COMMON: [&str; 15] = [
+    "cluster",
+    "set",
+    "until",
+    "show",
+    "measure",
+    "split",
+    "cut",
+    "heal",
+    "slow",
+    "stop",
+    "kill",
+    "power-off",
+    "start",
+    "pause",
+    "drop",
 ];
 const OF_CLIENTS: [&str; 6] = ["client", "write", "read", "every", "count", "slow-disk"];
 const OF_REGISTRY: [&str; 5] = ["register", "deregister", "list", "call", "crash"];
 const OF_CONSENSUS: [&str; 1] = ["timeout"];
+const OF_SLOTS: [&str; 1] = ["assign"];
 const OF_AUTO: [&str; 3] = ["move", "load", "configure"];
 const OF_GOSSIP: [&str; 2] = ["announce", "sweep"];
 
@@ -85,7 +99,10 @@ pub(crate) enum Fault {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ProcessChange {
     Stop,
+    /// The process dies. Its machine closes its connections and refuses new ones, so peers notice at once.
     Kill,
+    /// The machine dies, and loses what it has not fsynced. Peers notice only its silence.
+    PowerOff,
     Start,
     Pause(Duration),
 }
@@ -116,6 +133,8 @@ pub(crate) enum Operation {
     Call(Resilience),
     /// A node changes its own record, which gossip then spreads.
     Announce,
+    /// An operator gives these slots, first and last, to the store of the client.
+    Assign((u16, u16)),
     /// An operator moves these slots, first and last, to the shard of a store.
     Move {
         slots: (u16, u16),
@@ -126,6 +145,20 @@ pub(crate) enum Operation {
         key: String,
         percent: u64,
     },
+}
+
+impl Operation {
+    /// Whether it goes to the registry in every cluster.
+    pub(crate) fn is_for_registry(&self) -> bool {
+        matches!(
+            self,
+            Self::Register { .. }
+                | Self::Deregister(_)
+                | Self::Crash(_)
+                | Self::List
+                | Self::Call(_)
+        )
+    }
 }
 
 /// What a caller does about failures.
@@ -196,12 +229,14 @@ impl Step {
             "every" if words.skip("off") => Self::EveryOff,
             "every" => {
                 let interval = words.duration(INTERVAL_MIN..=TIME_MAX)?;
-                let mut verbs = verbs(setup.protocol);
+                let mut verbs = verbs(setup);
                 verbs.retain(|verb| ["write", "read", "list", "call"].contains(verb));
                 let verb = words.one_of("a request", &verbs)?;
                 Self::Every(interval, Request::read(verb, words, setup)?)
             }
-            "write" | "read" | "announce" => Self::Request(Request::read(verb, words, setup)?),
+            "write" | "read" | "announce" | "assign" => {
+                Self::Request(Request::read(verb, words, setup)?)
+            }
             _ if OF_REGISTRY.contains(&verb) || OF_AUTO.contains(&verb) => {
                 Self::Request(Request::read(verb, words, setup)?)
             }
@@ -235,7 +270,7 @@ impl Step {
     /// Whether a line without `>` begins like a step. No output does, unless a client has such a name.
     pub(super) fn is_forgotten(line: &str, setup: &Setup) -> bool {
         let word = line.split(' ').next().unwrap_or_default();
-        (word.starts_with('+') || verbs(setup.protocol).contains(&word))
+        (word.starts_with('+') || verbs(setup).contains(&word))
             && setup.callers().all(|it| it.id != word)
     }
 
@@ -244,18 +279,21 @@ impl Step {
     }
 }
 
-fn verbs(protocol: Protocol) -> Vec<&'static str> {
-    match protocol {
+fn verbs(setup: &Setup) -> Vec<&'static str> {
+    match setup.protocol {
         Protocol::Consensus(_) => [&COMMON[..], &OF_CLIENTS, &OF_REGISTRY, &OF_CONSENSUS].concat(),
         Protocol::Distro => [&COMMON[..], &OF_CLIENTS, &OF_REGISTRY].concat(),
-        Protocol::Slots => [&COMMON[..], &OF_CLIENTS].concat(),
+        Protocol::Slots if setup.detail == Detail::Keys => {
+            [&COMMON[..], &OF_CLIENTS, &OF_SLOTS, &OF_REGISTRY].concat()
+        }
+        Protocol::Slots => [&COMMON[..], &OF_CLIENTS, &OF_SLOTS].concat(),
         Protocol::Auto => [&COMMON[..], &OF_CLIENTS, &OF_AUTO].concat(),
         Protocol::Gossip => [&COMMON[..], &OF_GOSSIP].concat(),
     }
 }
 
 fn read_verb(words: &mut Words<'_>, setup: &Setup) -> Result<&'static str, String> {
-    words.one_of("a step of this cluster", &verbs(setup.protocol))
+    words.one_of("a step of this cluster", &verbs(setup))
 }
 
 impl Fault {
@@ -278,6 +316,7 @@ impl Fault {
             "slow-disk" => Self::SlowDisk(words.node(nodes)?, words.duration(ANY_TIME)?),
             "stop" => Self::Process(words.nodes(nodes)?, ProcessChange::Stop),
             "kill" => Self::Process(words.nodes(nodes)?, ProcessChange::Kill),
+            "power-off" => Self::Process(words.nodes(nodes)?, ProcessChange::PowerOff),
             "start" => Self::Process(words.nodes(nodes)?, ProcessChange::Start),
             "timeout" => Self::Timeout(words.nodes(nodes)?),
             "drop" => {
@@ -340,6 +379,7 @@ impl Request {
                 Operation::Call(Resilience { cache, retry, breaker })
             }
             "announce" => Operation::Announce,
+            "assign" => Operation::Assign(read_slots(words)?),
             "move" => Operation::Move { slots: read_slots(words)?, to: words.node(&setup.nodes)? },
             _ => unreachable!("`{verb}` is in no list of verbs"),
         };

@@ -20,7 +20,7 @@ fn duration(text: &str, seed: u64) -> f64 {
 fn raft_fails_over_as_fast_as_in_theory() {
     for (nodes, expected) in [(3, 1.28), (5, 1.15)] {
         let text = format!(
-            "> cluster raft {nodes}\n> set latency 0.5ms\n> +1s\n> kill n1\n> until leader\n"
+            "> cluster raft {nodes}\n> set latency 0.5ms\n> +1s\n> power-off n1\n> until leader\n"
         );
         let times = (1..=40).map(|seed| duration(&text, seed) - 1.0);
         let (first_rounds, splits): (Vec<f64>, Vec<f64>) = times.partition(|time| *time <= 2.0);
@@ -41,7 +41,7 @@ fn pauses_are_as_long_as_with_real_processes() {
         ("slots 3", "kill n1", 2.5..3.5),
     ] {
         let text = format!(
-            "> cluster {cluster}\n> set latency 0.5ms\n> set refusals on\n> set key hello\n> every 50ms write n2\n> +1s\n> {fault}\n> +6s\n"
+            "> cluster {cluster}\n> set latency 0.5ms\n> set key hello\n> every 50ms write n2\n> +1s\n> {fault}\n> +6s\n"
         );
         let mut pauses: Vec<f64> = (1..=5).map(|seed| longest_pause(&text, seed)).collect();
         pauses.sort_by(f64::total_cmp);
@@ -90,9 +90,8 @@ fn each_engine_writes_with_three_of_five_nodes_but_not_with_two() {
 #[test]
 fn time_without_a_leader() {
     for (engine, fault) in Engine::ALL.into_iter().flat_map(|it| [(it, "kill"), (it, "split")]) {
-        let text = format!(
-            "> cluster {engine} 5\n> set latency 0.5ms\n> set refusals on\n> {fault} n1\n> until leader\n"
-        );
+        let text =
+            format!("> cluster {engine} 5\n> set latency 0.5ms\n> {fault} n1\n> until leader\n");
         let mut times: Vec<f64> = (1..=9).map(|seed| duration(&text, seed)).collect();
         times.sort_by(f64::total_cmp);
         println!("{engine}, {fault}: {:.2} s ({:.2} to {:.2})", times[4], times[0], times[8]);
@@ -103,11 +102,11 @@ fn time_without_a_leader() {
 
 #[test]
 fn hub_of_a_star_leads_if_its_log_is_current() {
-    let star = "> cluster raft 5\n> kill n1\n> cut n2 n3\n> cut n2 n4\n> cut n3 n4\n> +1ms\n> until leader\nn5 leader term=3\n";
+    let star = "> cluster raft 5\n> power-off n1\n> cut n2 n3\n> cut n2 n4\n> cut n3 n4\n> +1ms\n> until leader\nn5 leader term=3\n";
     assert!(duration(star, 1) < 2.1);
 }
 
-fn recorded() -> Comparison {
+pub(super) fn recorded() -> Comparison {
     Comparison::recorded(5, Network::Lan).expect("the default is recorded")
 }
 
@@ -145,7 +144,7 @@ fn tables(comparison: &Comparison, language: fn(&Text) -> &String, words: [&str;
 }
 
 /// Compares the measured part of a page. `UPDATE_GOLDENFILES=1` writes it.
-fn check_page(path: &str, measured: &str) {
+pub(super) fn check_page(path: &str, measured: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").join(path);
     let page = fs::read_to_string(&path).expect("the page exists");
     let (before, rest) = page.split_once("<!-- measured -->").expect("a mark");
@@ -209,12 +208,51 @@ fn isolated_node_is_stale_even_if_it_accepts_writes() {
 #[test]
 fn short_election_counts_as_a_pause() {
     for engine in Engine::ALL {
-        let pause = effects("dies", engine.name()).sides[0].pause;
+        let pause = effects("killed", engine.name()).sides[0].pause;
         assert!(pause.min > 0.05 && pause.max < 0.3, "{engine}: {pause:?}");
     }
     for column in recorded().protocols {
         assert!(effects("none", column.id).sides.iter().all(|side| side.write.is_empty()));
     }
+}
+
+#[test]
+fn dead_host_costs_an_election_timeout() {
+    for engine in Engine::ALL {
+        let pause = effects("dead-host", engine.name()).sides[0].pause;
+        assert!(pause.min > 0.8 && pause.max < 2.5, "{engine}: {pause:?}");
+    }
+}
+
+#[test]
+fn cell_names_the_loss_of_its_worst_run() {
+    for cell in recorded().faults.iter().flat_map(|row| row.runs.values()) {
+        let lost = cell.effects.lost.max;
+        assert_eq!(cell.say.en.contains(&format!(" {lost} write")), lost > 0.0, "{}", cell.story);
+    }
+}
+
+#[test]
+fn auto_caches_differ_only_in_their_consistency() {
+    let runs = &recorded().faults[0].runs;
+    let steps = |id: &str| -> Vec<&str> {
+        let steps = runs[id].text.lines().filter(|line| line.starts_with('>'));
+        steps.filter(|line| *line != "> set consistency linearizable").collect()
+    };
+    assert_eq!(steps("auto"), steps("linearizable"));
+}
+
+#[test]
+fn write_latency_shows_who_waits_for_a_disk() {
+    let latency = |fault, protocol, side: usize| {
+        effects(fault, protocol).sides[side].latency.expect("writes succeed").median
+    };
+    let [others, n1] = [0, 1];
+    assert!(latency("none", "raft", n1) > 5.0 * latency("none", "auto", n1));
+    assert!(latency("slow-disk", "raft", others) < 10.0);
+    assert!(latency("slow-disk", "raft", n1) > 400.0);
+    assert!(latency("slow-disk", "linearizable", others) > 400.0);
+    assert_eq!(effects("split", "raft").sides[n1].latency, None);
 }
 
 /// Checks what the notes of the comparison and the manual claim.
@@ -227,9 +265,9 @@ fn comparison_of_five_nodes_has_the_known_outcomes() {
         ("none", "raft", [&always, &always].as_slice(), false),
         ("none", "distro", &[&always, &always], false),
         ("none", "gossip", &[&always, &always], false),
-        ("dies", "raft", &[&recovers], false),
-        ("dies", "distro", &[&always], false),
-        ("dies", "gossip", &[&late], false),
+        ("killed", "raft", &[&recovers], false),
+        ("killed", "distro", &[&always], false),
+        ("killed", "gossip", &[&late], false),
         ("split", "raft", &[&late, &never], false),
         ("split", "distro", &[&soon, &always], true),
         ("split", "gossip", &[&late, &never], true),
@@ -237,8 +275,8 @@ fn comparison_of_five_nodes_has_the_known_outcomes() {
         ("link", "gossip", &[&always, &never], false),
         ("star", "raft", &[&late, &late], false),
         ("old-hub", "raft", &[&never, &never], false),
-        ("dies", "paxos", &[&recovers], false),
-        ("dies", "zab", &[&soon], false),
+        ("killed", "paxos", &[&recovers], false),
+        ("killed", "zab", &[&soon], false),
         ("split", "paxos", &[&late, &never], false),
         ("split", "zab", &[&late, &never], false),
         ("star", "paxos", &[&late, &late], false),
@@ -247,13 +285,12 @@ fn comparison_of_five_nodes_has_the_known_outcomes() {
         ("old-hub", "zab", &[&never, &never], false),
         ("slow-disk", "distro", &[&always, &always], false),
         ("none", "auto", &[&always, &always], false),
-        ("dies", "auto", &[&late], false),
+        ("killed", "auto", &[&late], false),
         ("split", "auto", &[&late, &leased], true),
         ("link", "auto", &[&always, &never], false),
-        // Only some seeds lose writes here, so the median in the manual shows none.
-        ("star", "auto", &[&leased, &never], true),
+        ("star", "auto", &[&soon, &late], false),
         ("none", "linearizable", &[&always, &always], false),
-        ("dies", "linearizable", &[&late], false),
+        ("killed", "linearizable", &[&late], false),
         ("split", "linearizable", &[&late, &never], false),
     ] {
         let effects = effects(fault, protocol);

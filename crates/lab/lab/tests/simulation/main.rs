@@ -4,3 +4,4 @@ mod comparison;
 mod playing;
 mod sessions;
 mod stories;
+mod traffic;

@@ -37,6 +37,9 @@ fn mistake_has_its_line_and_the_nearest_word() {
         ("cluster raft 3; cluster raft 3", 2, "only one cluster"),
         ("cluster raft 8", 1, "from 1 to 7"),
         ("cluster slots 3; set detail low", 2, "has no `detail low`"),
+        ("cluster slots 3; set detail keys", 2, "has no `detail keys`"),
+        ("cluster slots 3+3; register n1", 2, "is not a step of this cluster"),
+        ("cluster auto 3; set slots unassigned", 2, "needs `cluster slots`"),
         ("cluster slots 3; set consistency linearizable", 2, "needs `cluster auto` or `shard`"),
         ("cluster gossip 3; configure consistency eventual", 2, "is not a step of this cluster"),
         ("cluster shard 3; configure consistency linearisable", 2, "did you mean `linearizable`?"),
@@ -120,7 +123,8 @@ fn each_cluster_recovers_from_each_fault_twice() {
             "stop n1; start n1; {write} n2; until agreed; kill n2; pause n3 1s; cut n1 -> n3; {write} n1; +1s; \
              heal; start n2; {write} n3; until agreed"
         );
-        let trace = play(&format!("cluster {cluster}; {faults}; {faults}"));
+        let again = faults.replace("kill", "power-off");
+        let trace = play(&format!("cluster {cluster}; {faults}; {again}"));
         assert_eq!(trace.failures, [""; 0], "{cluster}");
     }
 }
@@ -136,7 +140,7 @@ fn clean_stop_of_the_leader_needs_no_election_timeout() {
             .0
     };
     assert!(time("stop") < Duration::from_millis(1200));
-    assert!(time("kill") > Duration::from_millis(1900));
+    assert!(time("power-off") > Duration::from_millis(1900));
 }
 
 #[test]
@@ -167,7 +171,7 @@ fn fault_must_fit_the_state_of_the_process() {
 #[test]
 fn checkers_accept_concurrent_writes_and_spare_nodes() {
     for steps in [
-        "cluster raft 3; kill n1; every 50ms write n2; every 50ms write n3; +800ms; every off; +4s; read n2; until answer",
+        "cluster raft 3; power-off n1; every 50ms write n2; every 50ms write n3; +800ms; every off; +4s; read n2; until answer",
         "cluster raft 3+2; split n4 n5; start n4 n5; split n3; +100ms; write n1 a; until answer",
     ] {
         assert_eq!(play(steps).failures, [""; 0]);

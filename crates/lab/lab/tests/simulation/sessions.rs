@@ -185,3 +185,15 @@ fn hostile_session_is_rejected_before_it_runs() {
         assert!(error.contains(why), "{error}");
     }
 }
+
+#[test]
+fn killed_leader_is_replaced_sooner_than_a_dead_host() {
+    let has_successor = |fault, until| {
+        let trace = play("raft", &[(0, fault)], until);
+        let mut events = events_of(&trace, "n2").chain(events_of(&trace, "n3"));
+        events.any(|event| matches!(&event.kind, EventKind::Role(it) if it.role == "leader"))
+    };
+    assert!(has_successor("kill n1", 800));
+    assert!(!has_successor("power-off n1", 800));
+    assert!(has_successor("power-off n1", 4000));
+}

@@ -129,7 +129,7 @@ stories! {
     paxos_two_phases paxos_duel paxos_recovery paxos_star
     zab_broadcast zab_recovery zab_star
     responsible_node new_node verify_and_repair node_dies two_plus_one
-    rumour join_and_fail moved failover three_plus_three
+    rumour join_and_fail slot_map moved failover three_plus_three
     auto_failover linearizable_cache slot_move hot_shard
-    strong_or_eventual stale_list adaptive_reads
+    strong_or_eventual copies_or_shards stale_list adaptive_reads
 }

@@ -1,7 +1,7 @@
 //! The mode `auto`: the mail between a node and its stores, and the checks of leases and promotions.
 
 use super::{
-    LogDamage, SimDirectory,
+    CacheLayout, LogDamage, SimDirectory,
     clients::KEYS,
     laws::{Content, is_same_shard, key_slot},
     links::{End, Port},
@@ -16,8 +16,35 @@ use store::{Input, Persist, ToNode};
 
 /// Longest time that a node may take to prepare its stop.
 const LEAVE_TIME_MAX: Duration = Duration::from_secs(9);
+/// Time in which the founders form a cluster.
+const FOUNDING_TIME: Duration = Duration::from_secs(4);
 
 impl World {
+    /// Like [`Self::with_cache`], but machines beyond [`membership::VOTERS_MAX`] join as learners. The cache is created
+    /// after they have joined, so no slots need to move.
+    #[must_use]
+    pub fn with_learners(seed: u64, layout: CacheLayout) -> Self {
+        let founders = layout.machines.min(membership::VOTERS_MAX);
+        let mut world = Self::with_founders(seed, layout, founders, false);
+        if let Some(policy) = layout.auto.filter(|_| founders < layout.machines) {
+            for machine in &mut world.machines {
+                machine.cluster_settings().shards = None;
+            }
+            world.run(FOUNDING_TIME);
+            for machine in 0..founders {
+                world.stop_machine(machine, Fault::Stop);
+                // Without an expected size, the planner waits until no more nodes join.
+                world.machines[machine].cluster_settings().expect = None;
+                world.power_on(machine);
+            }
+            world.set_cache_policy(policy);
+        }
+        for machine in founders..layout.machines {
+            world.power_on(machine);
+        }
+        world
+    }
+
     /// Changes the settings of all machines, from their next start on.
     pub fn set_cache_policy(&mut self, policy: Policy) {
         self.cache.layout.auto = Some(policy);

@@ -1,8 +1,7 @@
 //! Life of a store: its start, its events, and its end.
 
 use super::{
-    BUS_PORT_OFFSET, CacheEvent, CacheLayout, LogDamage, NODE_TIMEOUT, SimDirectory, Suspension,
-    links::Packet,
+    BUS_PORT_OFFSET, CacheEvent, CacheLayout, LogDamage, SimDirectory, Suspension, links::Packet,
 };
 use crate::world::{QueuedEvent, World};
 use base::{Duration, Instant, Now, Rng};
@@ -169,7 +168,7 @@ impl World {
         let address =
             NodeAddress { ip: Some(ip), port, plain_port: 0, bus_port: port + BUS_PORT_OFFSET };
         let settings =
-            slots::Settings { node_timeout: NODE_TIMEOUT, ..slots::Settings::new(address) };
+            slots::Settings { node_timeout: layout.node_timeout, ..slots::Settings::new(address) };
         let text = Some(state.nodes_cached.as_bytes()).filter(|text| !text.is_empty());
         let file = text.map(|text| NodesFile::parse(text).expect("own nodes file"));
         let bus = Bus::new(settings, file.as_ref(), now, self.rng.fork());

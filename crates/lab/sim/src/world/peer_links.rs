@@ -333,7 +333,7 @@ impl World {
         let running =
             self.machines[machine].host().filter(|host| host.lifecycle.halted().is_none()).cloned();
         let Some(host) = running else {
-            if self.settings.refusals && self.machines[machine].kernel_runs {
+            if self.machines[machine].kernel_runs {
                 return self.reply_to_dialer(link, PeerLinkEvent::PortClosed { link });
             }
             return self.report_closed(link, "no route to host");

@@ -24,8 +24,6 @@ pub struct WorldSettings {
     pub restart: (Duration, Duration),
     /// Number of items of background work, such as notifications, that a plane processes for each wake-up.
     pub work_per_wake: usize,
-    /// Whether a machine whose process has ended refuses connections of peers. If not, followers wait for their election timeout.
-    pub refusals: bool,
     pub planted: Option<PlantedBug>,
     /// Whether `World::request` and its variants need a login. Simulated clients and `World::scan` never need a login.
     pub login: bool,
@@ -44,7 +42,6 @@ impl Default for WorldSettings {
             work: (micros(10_000), micros(60_000)),
             restart: (micros(200_000), micros(3_000_000)),
             work_per_wake: naming::Settings::default().work_per_wake,
-            refusals: true,
             planted: None,
             login: false,
             webhooks: webhook::Subscriptions::new(),

@@ -1,8 +1,8 @@
-//! The comparison as two tables.
+//! The comparison as three tables.
 
 use super::Language;
 use crate::output::{self, Rows};
-use lab::{Column, Comparison, Spread};
+use lab::{Column, Comparison, Rate, Spread, Traffic};
 use std::io::{self, IsTerminal};
 
 /// The median, and the range of the seeds unless it vanishes in the rounding.
@@ -32,7 +32,7 @@ pub(super) fn print(comparison: &Comparison, stale_reads: bool, lang: Language) 
     }
     let terminal = io::stdout().is_terminal();
     output::line(&format!(
-        "{nodes} nodes, in virtual time. Medians of {} seeds, with their ranges.",
+        "{nodes} nodes, in virtual time. Medians of {} seeds, with their ranges. Lost writes are those of the worst seed.",
         seeds.len()
     ));
     output::line(&format!(
@@ -41,6 +41,17 @@ pub(super) fn print(comparison: &Comparison, stale_reads: bool, lang: Language) 
     ));
     output::line(&format!("During a fault of {} s:", until - from));
     output::text(&faults(comparison, &columns, lang).text(terminal));
+    output::line("\nTraffic per second in idle clusters with two stores per node:");
+    output::text(&traffic(&comparison.traffic).text(terminal));
+}
+
+fn traffic(sizes: &[Traffic]) -> Rows {
+    let cell = |rate: Rate| format!("{} B in {} messages", rate.bytes, rate.messages);
+    let mut rows = Rows::new(&["NODES", "SWIM", "REDIS BUS", "AUTO"]);
+    for size in sizes {
+        rows.push([size.nodes.to_string(), cell(size.swim), cell(size.bus), cell(size.auto)]);
+    }
+    rows
 }
 
 fn faults(comparison: &Comparison, columns: &[&Column], lang: Language) -> Rows {
@@ -50,10 +61,11 @@ fn faults(comparison: &Comparison, columns: &[&Column], lang: Language) -> Rows 
         "SIDE",
         "WRITES",
         "PAUSE",
+        "LATENCY",
         "READS",
         "STALE",
         "STALENESS",
-        "LOST",
+        "MOST LOST",
         "ALL AGREE",
     ]);
     for fault in &comparison.faults {
@@ -73,10 +85,11 @@ fn faults(comparison: &Comparison, columns: &[&Column], lang: Language) -> Rows 
                     name,
                     writes,
                     figure(side.pause, 1.0, 1, " s"),
+                    side.latency.map_or_else(|| "-".to_owned(), |it| figure(it, 1.0, 1, " ms")),
                     reads,
                     stale,
                     figure(side.staleness, 1.0, 1, " s"),
-                    figure(cell.lost, 1.0, 0, ""),
+                    cell.lost.max.to_string(),
                     agree.clone(),
                 ]);
             }

@@ -160,7 +160,9 @@ class DefaultCluster(Commands):
         command = [*TRINE, "lock", "run", "lost", "--ttl=15s", "--", "cmd" if IS_WINDOWS else "sh"]
         pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
         with subprocess.Popen(command, cwd=self.folder, env=self.environment, **pipes) as job:
-            self.dev.wait_for("the lock", lambda: "lost" in self.trine("lock list"))
+            self.dev.wait_for("the lock", lambda: job.poll() is not None or "lost" in self.trine("lock list"))
+            if job.returncode is not None:
+                self.fail(job.stderr.read())
             self.trine("lock release lost --force")
             self.assertEqual(job.wait(WAIT_SECONDS_MAX), 5)
 

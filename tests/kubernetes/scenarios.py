@@ -9,6 +9,7 @@ import time
 from asyncio.subprocess import PIPE
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "launcher"))
 from load import Load, Problem
 
 NAMESPACE = "trine-test"
@@ -190,7 +191,7 @@ async def show_pods():
 async def play_all(names):
     password = secrets.token_hex(12)
     async with asyncio.timeout(SCENARIO_S_MAX):
-        load = Load(await install(password), password)
+        load = Load([await install(password)], password)
         await load.start()
         cluster = await cluster_id(3)
     failed = 0

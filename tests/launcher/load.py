@@ -1,15 +1,16 @@
-"""Clients that use the Service all the time, and record everything that an application would notice."""
+"""Clients that use a cluster all the time, and record everything that an application would notice."""
 
 import asyncio
 import itertools
 import logging
+import random
 import tempfile
 import time
 from collections import defaultdict
 from enum import Enum
 
 import aiohttp
-from redis.asyncio.cluster import RedisCluster
+from redis.asyncio.cluster import ClusterNode, RedisCluster
 from v2.nacos import (
     ClientConfigBuilder,
     ConfigParam,
@@ -22,17 +23,18 @@ from v2.nacos import (
 USER = "nacos"
 GROUP = "DEFAULT_GROUP"
 SERVICE = "orders"
-# Each instance has a connection of its own, so they are spread over the pods.
+# Each instance has a connection of its own, so they are spread over the nodes.
 INSTANCES = 6
 PORTS = (8848, 9848, 6379)
 INTERVAL_S = 0.2
+WRITE_INTERVAL_S = 0.05
 TIMEOUT_S = 3
 # Longer than an election or one retry of a client, and shorter than a wait for the DNS cache.
 PAUSE_S_MAX = 10
 
 
 class Problem(Enum):
-    REFUSED = "failed connection or request at the Service"
+    REFUSED = "failed connection or request"
     INCOMPLETE = "incomplete instance list"
     PAUSE = "pause of writes"
     LOST = "lost write"
@@ -53,7 +55,7 @@ class Writer:
     async def run(self):
         last_success = time.monotonic()
         for number in itertools.count():
-            await asyncio.sleep(INTERVAL_S)
+            await asyncio.sleep(WRITE_INTERVAL_S)
             key = f"{self.name}-{number}"
             try:
                 if not await self.write(key):
@@ -81,22 +83,23 @@ class Writer:
 
 
 class Load:
-    def __init__(self, host, password):
-        self.host = host
+    """`hosts` serve the default ports. The caller keeps that list up to date, as a load balancer would."""
+
+    def __init__(self, hosts, password):
+        self.hosts = hosts
         self.password = password
         self.problems = defaultdict(list)
         self.complete_lists = 0
         self.pushes = 0
 
     async def start(self):
-        # A new connection for each request reaches every pod that the Service offers.
+        # A new connection for each request reaches every node behind a load balancer.
         self.http = aiohttp.ClientSession(
-            f"http://{self.host}:8848",
             connector=aiohttp.TCPConnector(force_close=True),
             timeout=aiohttp.ClientTimeout(TIMEOUT_S),
             raise_for_status=True,
         )
-        async with self.http.post("/v1/login", json={"username": USER, "password": self.password}) as response:
+        async with self.http.post(self.url("/v1/login"), json={"username": USER, "password": self.password}) as response:
             self.http.headers["Authorization"] = "Bearer " + (await response.json())["token"]
         self.providers = [await self.register(8000 + number) for number in range(INSTANCES)]
         self.writers = [await self.config_writer(), self.cache_writer()]
@@ -124,9 +127,13 @@ class Load:
     def report(self, problem, detail):
         self.problems[problem].append(f"{time.strftime('%T')} {detail}")
 
+    def url(self, path):
+        return f"http://{random.choice(self.hosts)}:8848{path}"
+
     def sdk_settings(self):
         folder = tempfile.mkdtemp()
-        builder = ClientConfigBuilder().server_address(f"{self.host}:8848").username(USER).password(self.password)
+        servers = ",".join(f"{host}:8848" for host in self.hosts)
+        builder = ClientConfigBuilder().server_address(servers).username(USER).password(self.password)
         settings = builder.log_dir(folder).log_level(logging.WARNING).cache_dir(folder).build()
         settings.update_cache_when_empty = True
         return settings
@@ -145,7 +152,7 @@ class Load:
         # The SDK could answer from its own cache.
         async def read(key):
             path = f"/nacos/v1/cs/configs?group={GROUP}&dataId={key}&consistency=linearizable"
-            async with self.http.get(path, raise_for_status=False) as response:
+            async with self.http.get(self.url(path), raise_for_status=False) as response:
                 assert response.status in (200, 404), await response.text()
                 return await response.text()
 
@@ -153,14 +160,13 @@ class Load:
 
     def cache_writer(self):
         client = RedisCluster(
-            self.host,
-            6379,
+            startup_nodes=[ClusterNode(host, 6379) for host in self.hosts],
             username=USER,
             password=self.password,
             decode_responses=True,
             socket_timeout=TIMEOUT_S,
             socket_connect_timeout=1,
-            # Only the address of the Service outlives the pods.
+            # In Kubernetes, only the address of the Service outlives the pods.
             dynamic_startup_nodes=False,
         )
         return Writer("cache", lambda key: client.set(key, key), client.get, self.report)
@@ -179,13 +185,15 @@ class Load:
     async def probe(self):
         while True:
             await asyncio.sleep(INTERVAL_S)
+            host = random.choice(self.hosts)
             try:
                 for port in PORTS:
-                    _, connection = await asyncio.wait_for(asyncio.open_connection(self.host, port), TIMEOUT_S)
+                    _, connection = await asyncio.wait_for(asyncio.open_connection(host, port), TIMEOUT_S)
                     connection.close()
-                async with self.http.get(f"/nacos/v1/ns/instance/list?serviceName={SERVICE}") as response:
+                async with self.http.get(f"http://{host}:8848/nacos/v1/ns/instance/list?serviceName={SERVICE}") as response:
                     hosts = (await response.json())["hosts"]
                 self.check_list("queried", {host["port"] for host in hosts if host["healthy"]})
             except (OSError, aiohttp.ClientError) as error:
-                self.complete_lists = 0
-                self.report(Problem.REFUSED, f"{type(error).__name__}: {error}")
+                if host in self.hosts:
+                    self.complete_lists = 0
+                    self.report(Problem.REFUSED, f"{type(error).__name__}: {error}")

@@ -1,0 +1,134 @@
+"""Upgrades three nodes by the manual while applications use them, rolls back, writes, and upgrades again: `rolling.py [LAYOUT…]`."""
+
+import asyncio
+import contextlib
+import logging
+import secrets
+import sys
+import tempfile
+
+from data import CONFIG_PATH, Data
+from launcher import PASSWORD, cluster_options
+from load import Load
+from nodes import NEW, OLD, Node, host_of
+
+# The options of the cache, and how a node fails. By default, a killed primary may lose acknowledged writes.
+LAYOUTS = {
+    "default": ("--cache-cluster auto", Node.stop),
+    "linearizable": ("--cache-cluster auto --cache-consistency linearizable --cache-replicas 2", Node.kill),
+}
+# More than `log_size`, so that an absent node needs a snapshot.
+MISSED_MIB = 80
+STEP_SECONDS_MAX = 600
+
+
+class Operator:
+    def __init__(self, scratch, layout):
+        options, self.fail = LAYOUTS[layout]
+        peers = [f"{host_of(number)}:7848" for number in (1, 2, 3)]
+        self.nodes = [
+            Node(scratch, number, OLD, [*cluster_options(peer, peers), *options.split()]) for number, peer in enumerate(peers, 1)
+        ]
+        self.hosts = [node.host for node in self.nodes]
+        self.data = Data(self.nodes)
+
+    def install(self):
+        for action in (Node.spawn, Node.await_ready, Node.log_in):
+            for node in self.nodes:
+                action(node)
+        self.nodes[0].trine("cluster ok-to-stop n1 --wait")
+        self.data.write("before", self.nodes[0])
+
+    @contextlib.contextmanager
+    def out_of_service(self, node):
+        node.trine(f"cluster ok-to-stop {node.name} --wait")
+        self.hosts.remove(node.host)
+        yield
+        self.hosts.append(node.host)
+
+    def change(self, program, nodes):
+        for node in nodes:
+            with self.out_of_service(node):
+                # Until the restart, the command line and the server differ.
+                node.install(program)
+                node.trine("cluster members")
+                node.trine("status")
+                node.restart_with(program)
+
+    def fail_over(self, node):
+        """The only node of its release leads and fails. The other release takes over, and later sends it a snapshot."""
+        other = next(each for each in self.nodes if each is not node)
+        snapshots = node.log().count("snapshot received")
+        with self.out_of_service(node):
+            node.trine(f"cluster transfer-leader {node.name}")
+            self.fail(node)
+            for number in range(MISSED_MIB):
+                fields = {"group": "large", "dataId": f"{node.name}-{number}", "content": secrets.token_hex(1 << 19)}
+                other.wait_for("a publish", lambda: other.request("POST", CONFIG_PATH, **fields))
+            node.start()
+        node.wait_for("a snapshot", lambda: node.log().count("snapshot received") > snapshots)
+        self.data.write(f"mixed-{node.name}", node)
+
+    def try_new_features(self, node):
+        """While one node is old, nothing may end the way back. The rollback shows that."""
+        node.trine("ns protect before", error="outdated-member")
+        node.trine("token create deployer --role before")
+        node.trine("logout")
+        node.log_in()
+
+    def roll_back_too_late(self, node):
+        """The old release serves nothing from a state that it cannot read, and the new one finds the data intact."""
+        node.trine("ns protect before")
+        with self.out_of_service(node):
+            node.stop()
+            node.install(OLD)
+            node.spawn()
+            assert node.process.wait(STEP_SECONDS_MAX) != 0
+            node.install(NEW)
+            node.start()
+
+    def steps(self):
+        """The title of each step, and its action."""
+        n1, n2, n3 = self.nodes
+        yield "upgrade n1", lambda: self.change(NEW, [n1])
+        yield "the new n1 fails", lambda: self.fail_over(n1)
+        yield "upgrade n2", lambda: self.change(NEW, [n2])
+        yield "the old n3 fails", lambda: self.fail_over(n3)
+        yield "try new features", lambda: self.try_new_features(n1)
+        yield "upgrade n3", lambda: self.change(NEW, [n3])
+        yield "write", lambda: self.data.write("upgraded", n2)
+        yield "roll back", lambda: self.change(OLD, self.nodes)
+        yield "write", lambda: self.data.write("rolled-back", n2)
+        yield "upgrade again", lambda: self.change(NEW, reversed(self.nodes))
+        yield "roll back too late", lambda: self.roll_back_too_late(n1)
+
+
+async def play(operator):
+    operator.install()
+    load = Load(operator.hosts, PASSWORD)
+    await load.start()
+    async with contextlib.aclosing(load):
+        for title, action in operator.steps():
+            print(title)
+            async with asyncio.timeout(STEP_SECONDS_MAX):
+                await asyncio.to_thread(action)
+                await asyncio.to_thread(operator.data.verify)
+                problems = await load.verify()
+            assert not problems, problems
+
+
+# The SDK abandons tasks whenever it reconnects.
+logging.getLogger("asyncio").disabled = True
+for layout in sys.argv[1:] or LAYOUTS:
+    print(f"== {layout}")
+    with tempfile.TemporaryDirectory() as scratch:
+        operator = Operator(scratch, layout)
+        try:
+            asyncio.run(play(operator))
+        except BaseException:
+            for node in operator.nodes:
+                print(f"-- {node.name}", *node.log().splitlines()[-40:], sep="\n")
+            raise
+        finally:
+            for node in operator.nodes:
+                node.kill()

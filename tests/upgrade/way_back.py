@@ -10,6 +10,7 @@ from data import Data
 from launcher import START_SECONDS_MAX
 from nodes import NEW, OLD, Node
 
+OLD_PROTOCOL = 3
 KEEPS = [
     "config put app.yaml --content a --note why",
     "config put app.yaml --content b --bypass why",
@@ -49,6 +50,10 @@ def old_node():
             node.kill()
 
 
+def protocol_in_use(node):
+    return json.loads(node.trine("status -o json"))["cluster"]["protocol"]
+
+
 def both_releases_read_the_files_of_the_other(node):
     data = Data([node])
     for phase, next_program in enumerate([NEW, OLD, NEW]):
@@ -60,6 +65,7 @@ def both_releases_read_the_files_of_the_other(node):
         if node.program == NEW:
             for line in KEEPS:
                 node.trine(line)
+                assert protocol_in_use(node) <= OLD_PROTOCOL, line
         node.restart_with(next_program)
         data.verify()
     node.install(OLD)
@@ -71,11 +77,12 @@ def expect_no_way_back(node):
     node.install(OLD)
     node.spawn()
     assert node.process.wait(START_SECONDS_MAX) == 1, node.log()
-    print(node.log()[-400:])
+    assert f"reads only up to {OLD_PROTOCOL}" in node.log(), node.log()
     node.install(NEW)
     node.start()
     node.log_in()
     assert node.trine("config get kept") == "intact"
+    assert protocol_in_use(node) > OLD_PROTOCOL
 
 
 def use_a_webhook(node):

@@ -19,6 +19,9 @@ pub struct Cluster {
     pub formation: String,
     /// Consensus engine: `raft`, `paxos` or `zab`. Absent until the node has read its disk.
     pub consensus: Option<String>,
+    /// Newest protocol version that the cluster's data needs. A release that cannot read it can no longer run in this cluster.
+    /// Absent until the node has read its disk, and in 0.1.0-rc.1.
+    pub protocol: Option<u16>,
     /// Members, by node.
     pub members: Vec<Member>,
     /// Valid join tokens, by id.
@@ -151,6 +154,7 @@ impl Cluster {
                 id,
                 formation,
                 consensus: None,
+                protocol: None,
                 members: Vec::new(),
                 tokens: Vec::new(),
             };
@@ -175,6 +179,7 @@ impl Cluster {
             id: view.formation.cluster().map(|id| id.to_string()),
             formation: formation.to_owned(),
             consensus: Some(view.me.engine.to_string()),
+            protocol: Some(view.protocol),
             members: view.members.iter().map(member).collect(),
             tokens: view.tokens.iter().map(token).collect(),
         }

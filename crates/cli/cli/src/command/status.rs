@@ -58,6 +58,9 @@ fn rows(status: &Status, fields: &[(&str, String)]) -> Rows {
     row("state", state.clone());
     row("health", status.health.clone());
     row("version", version.clone());
+    if let Some(protocol) = cluster.protocol {
+        row("protocol", protocol.to_string());
+    }
     row("uptime", output::duration(*uptime_s));
     row("consensus", cluster.consensus.clone().unwrap_or_else(|| "unknown".to_owned()));
     row("leader", raft.leader.clone().unwrap_or_else(|| "unknown".to_owned()));

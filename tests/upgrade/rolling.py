@@ -127,7 +127,8 @@ for layout in sys.argv[1:] or LAYOUTS:
             asyncio.run(play(operator))
         except BaseException:
             for node in operator.nodes:
-                print(f"-- {node.name}", *node.log().splitlines()[-40:], sep="\n")
+                lines = [line for line in node.log().splitlines() if '"msg":"audit"' not in line]
+                print(f"-- {node.name}", *lines[-40:], sep="\n")
             raise
         finally:
             for node in operator.nodes:

@@ -30,7 +30,7 @@ ENDS = [
     "ns protect public",
     "config gray put app.yaml password --ips 127.0.0.1 --note why",
     "config rollout start app.yaml password --no-wait --note why",
-    "config delete app.yaml --note why",
+    "config apply --remove app.yaml --note why",
 ]
 WEBHOOK = '[webhooks.chat]\nurl = "http://127.0.0.1:1"\nsecret_file = "webhook.secret"\n'
 

@@ -126,7 +126,7 @@ impl Scripts {
         for owner in trusted {
             self.prepare(libraries, [owner])?;
             if let Some(function) = self.runtimes.get(owner).and_then(|it| it.find(name)) {
-                return Ok(function.clone());
+                return function.clone();
             }
         }
         let mut hint = String::new();
@@ -151,7 +151,9 @@ impl Scripts {
     ) -> bool {
         libraries.iter().all(|library| {
             let runtime = self.runtimes.get(library.owner()).filter(|it| it.is_current(libraries));
-            runtime.is_some_and(|it| it.find(name).is_none_or(|found| flag(found.flags)))
+            runtime.is_some_and(|it| {
+                it.find(name).into_iter().flatten().all(|found| flag(found.flags))
+            })
         })
     }
 }

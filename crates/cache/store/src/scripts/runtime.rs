@@ -52,8 +52,8 @@ pub(super) struct Runtime {
     entries: BTreeMap<Arc<str>, Entry>,
     /// Memory of the libraries when they were loaded.
     bytes: usize,
-    /// The functions by name in lower case.
-    index: BTreeMap<Vec<u8>, Rc<Function>>,
+    /// The functions by name in lower case, or an error if several libraries define the name.
+    index: BTreeMap<Vec<u8>, Result<Rc<Function>, CommandError>>,
     /// The version of the store's libraries that `index` reflects.
     version: Option<u64>,
     /// Whether the interpreter has crashed. The runtime must then be dropped.
@@ -81,7 +81,7 @@ impl Runtime {
     }
 
     /// Finds a function by its name in any letter case.
-    pub fn find(&self, name: &[u8]) -> Option<&Rc<Function>> {
+    pub fn find(&self, name: &[u8]) -> Option<&Result<Rc<Function>, CommandError>> {
         self.index.get(&name.to_ascii_lowercase())
     }
 
@@ -111,10 +111,22 @@ impl Runtime {
 
     /// Makes the functions callable, once all libraries of the owner are added.
     pub fn build_index(&mut self, libraries: &Libraries) {
-        let compiled = self.entries.values().flat_map(|entry| &entry.compiled);
-        let functions = compiled.flat_map(|compiled| &compiled.functions);
-        self.index =
-            functions.map(|it| (it.name.as_bytes().to_ascii_lowercase(), it.clone())).collect();
+        self.index.clear();
+        let mut defined_by = BTreeMap::new();
+        for (library, entry) in &self.entries {
+            for function in entry.compiled.iter().flat_map(|compiled| &compiled.functions) {
+                let name = function.name.as_bytes().to_ascii_lowercase();
+                // `FUNCTION LOAD` rejects a name that is taken, but the restore of a backup does not run its libraries.
+                let found = match defined_by.insert(name.clone(), library) {
+                    None => Ok(function.clone()),
+                    Some(other) => Err(format!(
+                        "ERR the libraries '{other}' and '{library}' both define this function: remove one with FUNCTION DELETE"
+                    )
+                    .into()),
+                };
+                self.index.insert(name, found);
+            }
+        }
         self.version = Some(libraries.version());
     }
 

@@ -302,3 +302,15 @@ fn existing_library_may_use_all_globals_while_it_loads() {
     assert_eq!(copy.send(ADMIN, &[b"function", b"restore", &store.dump()]), "+OK");
     assert_eq!(copy.ask(ADMIN, "fcall f 0"), ":1");
 }
+
+#[test]
+fn function_that_two_libraries_define_is_not_called() {
+    let mut store = TestStore::new();
+    store.load(ADMIN, &library("f", "return 1"));
+    // Like a log, the restore of a backup stores libraries without running them.
+    let restored = library("F", "return 2").replace("name=F", "name=restored");
+    store.replay(&[b"function", b"load", restored.as_bytes()]);
+    assert_has(&store.ask(ADMIN, "fcall f 0"), "libraries 'f' and 'restored' both define");
+    assert_eq!(store.ask(ADMIN, "function delete restored"), "+OK");
+    assert_eq!(store.ask(ADMIN, "fcall f 0"), ":1");
+}

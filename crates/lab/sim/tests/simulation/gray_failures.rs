@@ -185,8 +185,8 @@ fn rolling_restart_with_stale_dns_keeps_the_quorum() {
     assert_sound(&world, "stale names");
 }
 
-/// A node needs a snapshot of this many MB, over links of this many bytes per second.
-fn transfer_snapshot(engine: Engine, megabytes: u64, bytes_per_s: u64) {
+/// A node needs a snapshot of this many MB, over links of this many bytes per second. Halfway, its disk stalls for a time.
+fn transfer_snapshot(engine: Engine, megabytes: u64, bytes_per_s: u64, stall: Duration) {
     let (mut world, [leader, away, other]) = three(engine);
     stop(&mut world, away);
     let content = "x".repeat(50_000);
@@ -201,7 +201,10 @@ fn transfer_snapshot(engine: Engine, megabytes: u64, bytes_per_s: u64) {
     let leader = world.leader().expect("a leader");
     let term = world.term_of(leader);
     world.power_on(away);
-    world.run(secs(megabytes * 1_000_000 / bytes_per_s + 25));
+    let half = secs(megabytes * 1_000_000 / bytes_per_s) / 2;
+    world.run(half);
+    world.plan_on(away, world.now(), Fault::HangDisk(stall));
+    world.run(half + stall + secs(25));
     assert_eq!(world.term_of(leader), term, "{engine}: no election");
     assert!(all_ready(&world), "{engine}");
     let links = world.host(leader).expect("it runs").counters.links.counts();
@@ -211,13 +214,18 @@ fn transfer_snapshot(engine: Engine, megabytes: u64, bytes_per_s: u64) {
 #[test]
 fn snapshot_over_slow_link_is_sent_once() {
     for engine in Engine::ALL {
-        transfer_snapshot(engine, 3, 150_000);
+        transfer_snapshot(engine, 3, 150_000, Duration::ZERO);
     }
 }
 
 #[test]
 fn large_snapshot_over_slow_link_is_sent_once() {
-    transfer_snapshot(Engine::Raft, 60, 1_250_000);
+    transfer_snapshot(Engine::Raft, 60, 1_250_000, Duration::ZERO);
+}
+
+#[test]
+fn snapshot_to_a_stalling_disk_keeps_its_leader() {
+    transfer_snapshot(Engine::Raft, 8, 1_000_000, secs(7));
 }
 
 /// The leader finds the damage while it sends a snapshot to a replacement. Without its vote, no other leader could send one.

@@ -70,6 +70,17 @@ impl LinkTable {
             .is_some_and(|snapshot| snapshot.inbound == inbound && snapshot.waiting >= WAITING_MAX)
     }
 
+    /// Counts the bulk lane of a live node as active while its snapshot waits for this node's disk. The leader would take the
+    /// silence for a broken link and hand over, and each new leader would begin the snapshot again.
+    pub(super) fn note_paused_sender(&mut self, from: NodeId) {
+        if let Some(snapshot) = &self.incoming
+            && snapshot.from == from
+            && self.is_disk_behind(snapshot.inbound)
+        {
+            self.note_activity(snapshot.inbound);
+        }
+    }
+
     pub(super) fn receive_piece(
         &mut self,
         now: Now,

@@ -27,6 +27,7 @@ impl LinkTable {
 
     pub(super) fn receive_status(&mut self, from: NodeId, status: &PeerStatus) {
         self.effects.push_back(Effect::Input(Input::PeerHealth { from, report: status.report }));
+        self.note_paused_sender(from);
     }
 }
 

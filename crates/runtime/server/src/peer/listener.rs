@@ -14,7 +14,7 @@ use crate::{
     waker,
 };
 use base::Lane;
-use host::{AcceptError, FRAME_BYTES_MAX, Flow, InboundId, KeyName, Reading};
+use host::{AcceptError, BadFrame, FRAME_BYTES_MAX, Flow, InboundId, KeyName, Reading};
 use membership::{Introduction, LinkRefusal};
 use std::{
     collections::BTreeMap,
@@ -345,6 +345,7 @@ async fn receive_frames(peers: &PeerContext, id: InboundId, source: ReadHalf<Str
             }) {
                 Ok(Flow::Go) => {}
                 Ok(Flow::Pause) => must_check = true,
+                Err(BadFrame::Closed) => return PeerError::ClosedHere,
                 Err(error) => return PeerError::InvalidFrame(error.to_string()),
             },
         }

@@ -8,7 +8,8 @@
 //!         In a cluster, a listener is not checked if its own machine had a recent fault or network cut,
 //!         unless that machine belongs to a working quorum.
 //! read    After a notification, the listener does not read the content that it already had. Replies marked as stale
-//!         are exempt, because the client may have newer content from another machine.
+//!         are exempt, because the client may have newer content from another machine. So is the newest write, if the
+//!         client may have fetched it after the notification of an earlier one.
 //! ```
 
 use super::{
@@ -44,6 +45,39 @@ struct Listener {
     first_md5: String,
 }
 
+/// A read after a notification that has returned the content that the client already had.
+struct UnchangedRead {
+    client: usize,
+    key: String,
+    md5: String,
+    at: Instant,
+    notified: Instant,
+    /// Time of the notification before that one.
+    notified_before: Option<Instant>,
+}
+
+impl UnchangedRead {
+    /// Whether the client may have fetched the newest write while the notification of that write was still queued.
+    fn was_fetched_early(&self, epochs: &[Epoch<'_>]) -> bool {
+        let requests = epochs.iter().flat_map(|epoch| &epoch.requests);
+        let writes = requests.filter(|it| it.effect().is_some() && it.requested <= self.notified);
+        let newest = writes.max_by_key(|write| write.requested);
+        newest.zip(self.notified_before).is_some_and(|(write, before)| {
+            write.effect().flatten().is_some_and(|content| md5_of(content) == self.md5)
+                && write.acknowledged().is_none_or(|done| done > before)
+        })
+    }
+
+    fn violation(&self) -> String {
+        let Self { client, key, at, notified, .. } = self;
+        format!(
+            "{}: client {client} was notified at {} of a change of {key}, and read the old content",
+            seconds(*at),
+            seconds(*notified)
+        )
+    }
+}
+
 /// Keys, and the md5 of the client's copy of each.
 type Copies = Vec<(String, String)>;
 
@@ -59,7 +93,9 @@ struct Listeners {
     /// The md5 of a copy that a listen reply has reported as changed. The node keeps that listener, and may notify it later.
     differing: BTreeMap<(usize, String), String>,
     pauses: Vec<(Instant, Duration)>,
-    violations: Vec<String>,
+    /// Times of all notifications.
+    notifications: BTreeMap<(usize, String), Vec<Instant>>,
+    unchanged_reads: Vec<UnchangedRead>,
     faults: FaultPeriods,
 }
 
@@ -67,15 +103,20 @@ pub(crate) fn check(history: &History) -> Findings {
     let mut findings = Findings::of("listen");
     let listeners = Listeners::read(history);
     let keys = epochs(history);
+    let epochs_of = |key: &str| keys.get(key).map_or(&[] as &[_], Vec::as_slice);
     for listener in &listeners.closed {
-        let epochs = keys.get(listener.key.as_str()).map_or(&[] as &[_], Vec::as_slice);
+        let epochs = epochs_of(&listener.key);
         listeners.count(listener, epochs, &mut findings.counts);
         findings.violations.extend(listeners.missed_change(listener, epochs));
     }
     for (key, epochs) in &keys {
         findings.violations.extend(epochs.iter().flat_map(|epoch| older_reads(key, epoch)));
     }
-    findings.violations.extend(listeners.violations);
+    for read in &listeners.unchanged_reads {
+        if !read.was_fetched_early(epochs_of(&read.key)) {
+            findings.violations.push(read.violation());
+        }
+    }
     findings
 }
 
@@ -174,6 +215,7 @@ impl Listeners {
                 }
             }
             ClientEvent::Notified { key } => {
+                self.notifications.entry((client, key.clone())).or_default().push(at);
                 if let Some(listener) = self.open.get(&(client, key.clone())) {
                     self.notified.insert((client, key.clone()), (at, listener.first_md5.clone()));
                 }
@@ -210,12 +252,18 @@ impl Listeners {
             return;
         }
         if copy == md5 && !md5.is_empty() {
-            let (client, key) = &reader;
-            self.violations.push(format!(
-                "{}: client {client} was notified at {} of a change of {key}, and read the old content",
-                seconds(at),
-                seconds(*notified)
-            ));
+            let (client, key) = reader.clone();
+            let mut times = self.notifications.get(&reader).into_iter().flatten().copied();
+            let notified_before = times.rfind(|time| time < notified);
+            let (md5, notified) = (md5.to_owned(), *notified);
+            self.unchanged_reads.push(UnchangedRead {
+                client,
+                key,
+                md5,
+                at,
+                notified,
+                notified_before,
+            });
         }
         self.notified.remove(&reader);
     }
@@ -385,6 +433,14 @@ mod tests {
         assert_eq!(found("1-2 set a; 9-10 set b; 13-14 get a", &early), 1);
         let again = [early.concat(), listens(15, "b"), notified(16)];
         assert_eq!(found("1-2 set a; 9-10 set b; 13-14 get b; 17-18 get b", &again), 1);
+    }
+
+    #[test]
+    fn two_changes_fetched_at_once_excuse_no_third() {
+        let twice = [listens(5, "a"), notified(11), listens(15, "c"), notified(16)];
+        let script = "1-2 set a; 9-10 set b; 10-12 set c; 13-14 get c; 17-18 get c";
+        assert_eq!(found(script, &twice), 0);
+        assert_eq!(found(&format!("{script}; 15-19 set d"), &twice), 1);
     }
 
     #[test]

@@ -73,19 +73,13 @@ class Operator:
         """While one node is old, nothing may end the way back. The rollback shows that."""
         node.trine("ns protect before", error="outdated-member")
         node.trine("token create deployer --role before")
-        node.trine("logout")
+        node.trine("logout", error="outdated-member")
         node.log_in()
 
     def roll_back_too_late(self, node):
-        """The old release serves nothing from a state that it cannot read, and the new one finds the data intact."""
         node.trine("ns protect before")
         with self.out_of_service(node):
-            node.stop()
-            node.install(OLD)
-            node.spawn()
-            assert node.process.wait(STEP_SECONDS_MAX) != 0
-            node.install(NEW)
-            node.start()
+            node.fail_to_roll_back()
 
     def steps(self):
         """The title of each step, and its action."""

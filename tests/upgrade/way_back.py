@@ -7,7 +7,6 @@ import secrets
 import tempfile
 
 from data import Data
-from launcher import START_SECONDS_MAX
 from nodes import NEW, OLD, Node
 
 OLD_PROTOCOL = 3
@@ -73,13 +72,7 @@ def both_releases_read_the_files_of_the_other(node):
 
 
 def expect_no_way_back(node):
-    node.stop()
-    node.install(OLD)
-    node.spawn()
-    assert node.process.wait(START_SECONDS_MAX) == 1, node.log()
-    assert f"reads only up to {OLD_PROTOCOL}" in node.log(), node.log()
-    node.install(NEW)
-    node.start()
+    node.fail_to_roll_back()
     node.log_in()
     assert node.trine("config get kept") == "intact"
     assert protocol_in_use(node) > OLD_PROTOCOL

@@ -167,9 +167,10 @@ impl Problem {
 
     fn outdated_member(node: base::NodeId, reads: u16, needs: u16) -> Self {
         let why = format!(
-            "{node} runs an older version of Trine, which cannot read this change (it reads protocol version {reads}, the change needs {needs})"
+            "the node with the id {node} runs an older version of Trine, which cannot read this change (it reads protocol version {reads}, the change needs {needs})"
         );
-        let next = format!("upgrade {node} first; `trine cluster members` shows its address");
+        let next =
+            "upgrade all nodes first; `trine cluster members` shows their names and versions";
         Self::new(503, "outdated-member", "nothing was written", why, next)
     }
 

@@ -14,7 +14,7 @@ pub(crate) const RECONCILE_INTERVAL: Duration = Duration::from_secs(1);
 const JOIN_TTL: Duration = Duration::from_secs(3);
 /// A learner may lack at most this many entries when it becomes a voter.
 const LAG_MAX: u64 = 256;
-/// Maximum number of voters. More voters make commits slower; further nodes stay learners.
+/// Number of voters from which joining nodes stay learners, because more voters make commits slower. Founders always vote.
 pub const VOTERS_MAX: usize = 9;
 /// An unfinished membership change is repeated after this time.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -133,11 +133,15 @@ impl Cluster {
             && !self.membership.voters.contains(&self.me.node)
     }
 
-    /// Sends `Join` to all linked nodes, because the leader may be unknown.
+    /// Sends `Join` to all linked nodes, because the leader may be unknown. If all votes are taken, a learner asks only its
+    /// leader: it may wait forever, and the traffic would grow with the square of the cluster.
     pub(crate) fn request_join(&mut self) {
         if self.wants_vote() {
             let applied = self.membership.applied;
-            let linked: Vec<NodeId> = self.links.up.keys().copied().collect();
+            let only =
+                self.membership.leader.filter(|_| self.membership.voters.len() >= VOTERS_MAX);
+            let mut linked: Vec<NodeId> = self.links.up.keys().copied().collect();
+            linked.retain(|node| only.is_none_or(|leader| *node == leader));
             for node in linked {
                 self.send(node, Body::Join { applied });
             }

@@ -3,7 +3,7 @@
 use super::Stop;
 use std::{
     io,
-    process::{Child, ExitStatus},
+    process::{Child, Command, ExitStatus},
     time::Duration,
 };
 use tokio::signal::windows::{CtrlBreak, CtrlC, CtrlClose, ctrl_break, ctrl_c, ctrl_close};
@@ -56,6 +56,9 @@ impl Job {
             // The console sends Ctrl-C to all its processes.
             Stop::Interrupt => {}
             Stop::Terminate | Stop::Kill => {
+                // `kill` alone would end only the interpreter of a batch file, whose program would go on without the lock.
+                let id = self.0.id().to_string();
+                let _ = Command::new("taskkill").args(["/T", "/F", "/PID", &id]).output();
                 // Fails only if the process has already exited.
                 let _ = self.0.kill();
             }

@@ -273,6 +273,7 @@ export interface components {
             formation: "fresh" | "adopted" | "formed" | "joining";
             id: string | null;
             members: components["schemas"]["Member"][];
+            protocol: number | null;
             tokens: components["schemas"]["JoinToken"][];
         };
         ComparedBy: "keys" | "lines" | "nothing";

@@ -60,7 +60,10 @@ class Writer:
             try:
                 if not await self.write(key):
                     continue
-            except Exception as error:  # The outcome is unknown, so nothing is expected of this key.
+            # The outcome is unknown, so nothing is expected of this key. The SDK cancels its calls when it reconnects.
+            except (Exception, asyncio.CancelledError) as error:
+                if asyncio.current_task().cancelling():
+                    raise
                 self.last_error = error
                 continue
             self.acknowledged.append(key)

@@ -108,7 +108,7 @@ impl<'a> Key<'a> {
             .iter()
             .map(|content| content.map(|content| self.contents[content]))
             .collect();
-        if starts.into_iter().any(|start| search.linearize(OpSet::default(), start)) {
+        if starts.into_iter().any(|start| search.linearize(start)) {
             return None;
         }
         if search.exhausted {
@@ -223,10 +223,31 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// Whether the operations that have a reply and are not in `done` have a valid order that starts from `state`.
-    fn linearize(&mut self, mut done: OpSet, state: State) -> bool {
-        // Reads and conflicts that match the current state can always be ordered first, because they do not change the
-        // state.
+    /// Whether the operations that have a reply have a valid order that begins in this state.
+    fn linearize(&mut self, start: State) -> bool {
+        // Depth first, without recursion: the history of a real cluster has more writes than the stack has room for.
+        let mut pending = vec![(OpSet::default(), start)];
+        while let Some((done, state)) = pending.pop() {
+            let done = self.with_matching_reads(done, state);
+            if done.len() > self.longest.len() {
+                self.longest = done.clone();
+            }
+            if self.with_reply().all(|n| done.has(n)) {
+                return true;
+            }
+            if self.visited.len() >= STATES_MAX {
+                self.exhausted = true;
+                return false;
+            }
+            if self.visited.insert((done.clone(), state)) {
+                pending.extend(self.next_writes(&done, state).into_iter().rev());
+            }
+        }
+        false
+    }
+
+    /// Adds the reads and conflicts that match the state. They can always be ordered first, because they do not change it.
+    fn with_matching_reads(&self, mut done: OpSet, state: State) -> OpSet {
         while let Some(n) = self.enabled(&done).into_iter().find(|n| match &self.ops[*n].effect {
             Effect::Read(read) => *read == state,
             Effect::Conflict { expected } => state.is_some() && *expected != state,
@@ -234,38 +255,24 @@ impl Search<'_> {
         }) {
             done = done.with(n);
         }
-        if done.len() > self.longest.len() {
-            self.longest = done.clone();
-        }
-        if self.with_reply().all(|n| done.has(n)) {
-            return true;
-        }
-        if self.visited.len() >= STATES_MAX {
-            self.exhausted = true;
-            return false;
-        }
-        if !self.visited.insert((done.clone(), state)) {
-            return false;
-        }
-        let candidates = self.enabled(&done);
+        done
+    }
+
+    /// The result of each write that can be next.
+    fn next_writes(&self, done: &OpSet, state: State) -> Vec<(OpSet, State)> {
         let overwritten = self.with_unread(done.clone());
-        candidates.into_iter().any(|n| {
-            let next = match &self.ops[n].effect {
-                Effect::Publish { content, only_over: None } => Some(*content),
-                // A key that does not exist is inserted regardless of the condition.
-                Effect::Publish { content, only_over: Some(expected) } => {
-                    if state.is_some() && state != *expected {
-                        return false;
-                    }
-                    Some(*content)
-                }
-                Effect::Remove => None,
-                Effect::Read(_) | Effect::Conflict { .. } => return false,
-            };
-            let is_conditional =
-                matches!(self.ops[n].effect, Effect::Publish { only_over: Some(_), .. });
-            self.linearize(if is_conditional { &done } else { &overwritten }.clone().with(n), next)
-        })
+        let write = |n: usize| match self.ops[n].effect {
+            Effect::Publish { content, only_over: None } => {
+                Some((overwritten.clone().with(n), Some(content)))
+            }
+            // A key that does not exist is inserted regardless of the condition.
+            Effect::Publish { content, only_over: Some(expected) } => (state.is_none()
+                || state == expected)
+                .then(|| (done.clone().with(n), Some(content))),
+            Effect::Remove => Some((overwritten.clone().with(n), None)),
+            Effect::Read(_) | Effect::Conflict { .. } => None,
+        };
+        self.enabled(done).into_iter().filter_map(write).collect()
     }
 
     /// Adds the publishes of unread contents that can be next. They can always be ordered right before a write without a

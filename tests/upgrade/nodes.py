@@ -57,7 +57,8 @@ class Node(Process):
         self.stop()
         self.install(OLD)
         self.spawn()
-        assert self.process.wait(START_SECONDS_MAX) == 1 and "start the build that wrote" in self.log(), self.log()
+        assert self.process.wait(START_SECONDS_MAX) == 1, self.log()
+        assert "start the build that wrote" in self.log() or "a newer build wrote" in self.log(), self.log()
         self.install(NEW)
         self.start()
 

@@ -106,7 +106,9 @@ test('promotion into a protected namespace becomes a change request', async () =
 test('invalid text shows its position, and needs an explicit override', async () => {
   const { page } = tab
   await openPlace(tab, [`${CONFIG}test`])
-  await page.getByRole('textbox', { name: 'catalog.yaml' }).fill('a: 1\na: 2')
+  // `fill` selects the text by script, and its input can arrive before the editor has noticed that selection.
+  await page.getByRole('textbox', { name: 'catalog.yaml' }).press('Control+a')
+  await page.keyboard.insertText('a: 1\na: 2')
   await see('Line 2, column 1: duplicate key')
   await page.getByLabel('Note').fill('On purpose')
   await click('Publish')

@@ -44,8 +44,6 @@ struct Scenario {
     lost: &'static [&'static str],
     /// Number of messages that may arrive twice.
     duplicates: u32,
-    /// Part of the reason for which a node may refuse a message. Any other refusal fails the search.
-    refusal: Option<&'static str>,
     /// Situations of `laws.rs` and names of messages that the search must come across. Otherwise it proves too little.
     reaches: &'static [&'static str],
 }
@@ -339,9 +337,7 @@ impl<'a, E: Engine> Search<'a, E> {
         let loses_write = matches!(event, Event::Crash) && node.is_writing();
         let effects = catch_unwind(AssertUnwindSafe(|| node.handle(&event)))
             .unwrap_or_else(|_| panic!("{}", self.report("the node panics", at, step)))?;
-        if let (Some(complaint), None) = (effects.complaint, &self.complaint)
-            && self.scenario.refusal.is_none_or(|reason| !complaint.contains(reason))
-        {
+        if let (Some(complaint), None) = (effects.complaint, &self.complaint) {
             self.complaint = Some(self.report(&complaint, at, step));
         }
         let sent = effects.sent.into_iter();

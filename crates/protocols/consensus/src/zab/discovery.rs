@@ -81,8 +81,15 @@ impl Zab {
     pub(super) fn on_ack_epoch(&mut self, from: NodeId, ack: AckEpoch) -> Result<(), MessageFault> {
         let is_voter = self.electorate().is_voter(from);
         let State::Leading(leader) = &mut self.state else { return Err(UNEXPECTED) };
-        let peer = leader.peers.get_mut(&from).filter(|peer| peer.phase == PeerPhase::LeaderInfo);
-        let peer = peer.filter(|_| ack.epoch == self.accepted_epoch).ok_or(UNEXPECTED)?;
+        let peer = leader.peers.get_mut(&from).ok_or(UNEXPECTED)?;
+        // A repeated `FOLLOWERINFO` can open an ended session again, which then receives the `ACKEPOCH` of the first.
+        if peer.phase < PeerPhase::LeaderInfo || ack.epoch < self.accepted_epoch {
+            self.end_session(from);
+            return Ok(());
+        }
+        if peer.phase != PeerPhase::LeaderInfo || ack.epoch != self.accepted_epoch {
+            return Err(UNEXPECTED);
+        }
         peer.phase = PeerPhase::AckEpoch(ack.last);
         if leader.phase != LeaderPhase::Discovery || !is_voter {
             return Ok(());

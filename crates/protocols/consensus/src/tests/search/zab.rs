@@ -226,8 +226,6 @@ fn duplicates() {
         ],
         lost: ELECTION,
         duplicates: 1,
-        // A second `FOLLOWERINFO` can open an ended session again, which then receives the `ACKEPOCH` of the first.
-        refusal: Some("does not fit the phase"),
         reaches: &["second leader", "both values acknowledged"],
         ..Scenario::default()
     }

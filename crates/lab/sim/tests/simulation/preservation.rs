@@ -167,7 +167,10 @@ fn deploy_during_a_partition_brings_no_instance_back() {
             apps.connect(machine);
             apps.world.deregister(client);
         }
-        for port in std::mem::take(&mut apps.beating).into_keys() {
+        let stopped = std::mem::take(&mut apps.beating);
+        // Only the clocks order a heartbeat and a deregistration on different sides, so they must not be simultaneous.
+        apps.pass(1);
+        for port in stopped.into_keys() {
             apps.http(usize::from(port % 2) * 2, Method::DELETE, "instance", port);
         }
         apps.pass(1);

@@ -179,9 +179,15 @@ impl Ephemeral {
             Some(RecordState::Orphan | RecordState::Hidden) => Kind::Adopted,
             Some(RecordState::Living) | None => Kind::Registered,
         };
-        if former.is_some_and(|entry| is_owned && !is_covered && *entry.value.instance == instance)
-        {
-            self.step(context, Input::Activity { key: key.clone() });
+        let unchanged =
+            former.filter(|entry| is_owned && !is_covered && *entry.value.instance == instance);
+        if let Some(entry) = unchanged {
+            let input = match *key.client {
+                ClientId::Connection(_) => Input::Activity { key: key.clone() },
+                // The client may have changed or deregistered the instance on another node meanwhile.
+                ClientId::Address { .. } => self.requested(key.clone(), Some(entry.value.clone())),
+            };
+            self.step(context, input);
         } else {
             context.instance_event(kind, &key.service, &key.address);
             let is_slow = self.is_slow(&key.client);

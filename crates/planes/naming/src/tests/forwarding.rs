@@ -247,6 +247,21 @@ fn change_at_former_owner_wins_against_earlier_beat() {
 }
 
 #[test]
+fn unchanged_registration_wins_against_earlier_requests() {
+    let change = |one: &Instance| register(&Instance { weight: 2.0, ..one.clone() });
+    for earlier in [deregister, change] {
+        for (mut net, one) in [beat_with_lost_reply(), beat_on_other_side()] {
+            assert_eq!(net.request(2, earlier(&one)), Reply::Done);
+            net.wait(Duration::from_secs(1));
+            let view = net.views[0][&service()].clone();
+            assert_eq!(net.request(0, register(&one)), Reply::Done);
+            assert_eq!(net.views[0][&service()], view, "subscribers are not disturbed");
+            assert_eq!(weights_after_healing(&mut net), [[1.0]; 3]);
+        }
+    }
+}
+
+#[test]
 fn beats_after_lost_reply_win_against_remote_expiry() {
     let (mut net, one) = beat_with_lost_reply();
     for _ in 0..7 {

@@ -97,6 +97,8 @@ pub enum Event {
         to: usize,
         /// The engine decides what a reset may disturb.
         engine: base::Engine,
+        /// Highest one-way latency of the link.
+        latency: Duration,
     },
     LatencyChanged {
         from: usize,

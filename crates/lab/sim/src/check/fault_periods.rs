@@ -23,6 +23,12 @@ const RESYNCHRONIZATION_TIME: Duration = Duration::from_secs(3);
 /// to four messages in sequence: to the leader, to a quorum, and both replies.
 const SLOW: Duration = Duration::from_millis(125);
 
+/// Messages in sequence until a reset link delivers again: those of the handshake, and the first one after it.
+const RECONNECT_MESSAGES: u32 = 6;
+
+/// One-way latency from which reconnecting and then confirming a read can take more than 500 ms.
+const SLOW_TO_RECONNECT: Duration = Duration::from_millis(50);
+
 /// A span of time; `to` is `None` if it has not ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Span {
@@ -48,7 +54,7 @@ pub(crate) struct FaultPeriods {
     /// Times at which a machine lost its power, so that it closed no connection.
     power_losses: Vec<Instant>,
     cuts: BTreeMap<(usize, usize), Vec<Span>>,
-    /// Times after a reset of a machine's link, with ZAB only. The other engines have no session that a reset could end.
+    /// Times after a reset of a machine's link, if that ends a ZAB session or the link is slow to reconnect.
     resynchronizations: BTreeMap<usize, Vec<Span>>,
     /// Times with a latency of `SLOW` or more.
     slow: BTreeMap<(usize, usize), Vec<Span>>,
@@ -112,7 +118,9 @@ impl FaultPeriods {
                     faults.leader_known(*at, *machine, status.leader.is_some());
                 }
                 Event::LinkChanged { from, to, cut } => faults.cut(*at, *from, *to, *cut),
-                Event::LinkReset { from, to, engine } => faults.reset(*at, [*from, *to], *engine),
+                Event::LinkReset { from, to, engine, latency } => {
+                    faults.reset(*at, [*from, *to], *engine, *latency)
+                }
                 Event::LatencyChanged { from, to, max } => {
                     faults.set_latency(*at, *from, *to, *max)
                 }
@@ -134,11 +142,15 @@ impl FaultPeriods {
         faults
     }
 
-    fn reset(&mut self, at: Instant, ends: [usize; 2], engine: Engine) {
-        if engine != Engine::Zab {
-            return;
-        }
-        let span = Span { from: at, to: Some(at.after(RESYNCHRONIZATION_TIME)) };
+    fn reset(&mut self, at: Instant, ends: [usize; 2], engine: Engine, latency: Duration) {
+        let time = match engine {
+            Engine::Zab => RESYNCHRONIZATION_TIME,
+            Engine::Raft | Engine::Paxos if latency >= SLOW_TO_RECONNECT => {
+                latency * RECONNECT_MESSAGES
+            }
+            Engine::Raft | Engine::Paxos => return,
+        };
+        let span = Span { from: at, to: Some(at.after(time)) };
         for machine in ends {
             self.resynchronizations.entry(machine).or_default().push(span);
         }
@@ -300,7 +312,7 @@ impl FaultPeriods {
         spans.flatten().copied().chain(self.unwritable_disk(machine)).collect()
     }
 
-    /// Times in which this machine may have been opening a new ZAB session.
+    /// Times in which this machine may have been opening a new ZAB session, or reconnecting slowly.
     pub(crate) fn resynchronizations(&self, machine: usize) -> &[Span] {
         self.resynchronizations.get(&machine).map_or(&[], Vec::as_slice)
     }

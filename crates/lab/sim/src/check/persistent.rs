@@ -6,7 +6,10 @@ use super::{
     fault_periods::{CONVERGE_TIME, FaultPeriods, instant_before, none_during},
     seconds,
 };
-use crate::history::{ClientEvent, Event, Instance, PersistentStep, ServiceList};
+use crate::{
+    Endpoint,
+    history::{ClientEvent, Event, Instance, PersistentStep, ServiceList},
+};
 use base::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -81,15 +84,19 @@ impl<'a> PersistentHistory<'a> {
         let mut instances = Self::default();
         for (at, event) in history {
             if let Event::Client {
-                machine, event: ClientEvent::Persistent(instance, step), ..
+                client,
+                machine,
+                event: ClientEvent::Persistent(instance, step),
             } = event
             {
                 instances.services.insert(&instance.service);
-                // A paused node executes a request when it resumes, even if the client has given up and gone on elsewhere.
+                // A request runs when a cut or a pause ends, even if the client has given up and gone on elsewhere.
                 let is_request =
                     matches!(step, PersistentStep::RegisterSent | PersistentStep::DeregisterSent);
-                let resumed = faults.pause_end(*machine, (*at, *at)).filter(|_| is_request);
-                let changes = [*at].into_iter().chain(resumed).map(|at| (at, Change::Step(*step)));
+                let arrived = end_of_cut(history, *client, *machine, *at).unwrap_or(*at);
+                let executed = faults.pause_end(*machine, (arrived, arrived)).unwrap_or(arrived);
+                let late = (is_request && executed > *at).then_some(executed);
+                let changes = [*at].into_iter().chain(late).map(|at| (at, Change::Step(*step)));
                 instances.instances.entry(instance).or_default().extend(changes);
             } else if let Event::DiskRestored { as_of, .. } = event {
                 for events in instances.instances.values_mut() {
@@ -129,6 +136,17 @@ impl<'a> PersistentHistory<'a> {
         }
         found
     }
+}
+
+/// Time at which the link from a client to a machine is mended, if it is cut at `at`.
+fn end_of_cut(history: &History, client: usize, machine: usize, at: Instant) -> Option<Instant> {
+    let link = (Endpoint::Client(client), Endpoint::Machine(machine));
+    let mut later = history.iter().filter(|(time, _)| *time > at);
+    let (time, cut) = later.find_map(|(time, event)| match event {
+        Event::LinkChanged { from, to, cut } if (*from, *to) == link => Some((*time, *cut)),
+        _ => None,
+    })?;
+    (!cut).then_some(time)
 }
 
 /// Expected state of an instance in a list that was read between `from` and `to`. `Either` if the state is uncertain at
@@ -201,6 +219,24 @@ mod tests {
         let steps = [pause, step(2, RegisterSent), step(3, DeregisterSent), step(4, Deregistered)];
         assert_eq!(found(&[steps.concat(), vec![listed(5, &["a:1"])]]), 1);
         assert_eq!(found(&[steps.concat(), vec![listed(11, &["a:1"])]]), 0);
+    }
+
+    #[test]
+    fn request_over_a_cut_link_can_take_effect_when_it_is_mended() {
+        use PersistentStep::{DeregisterSent, Deregistered, RegisterSent};
+        let found_with = |client, cut_at, listed_at| {
+            let (from, to) = (Endpoint::Client(client), Endpoint::Machine(0));
+            let link = |s, cut| (at(s), Event::LinkChanged { from, to, cut });
+            let mut history =
+                [step(2, RegisterSent), step(3, DeregisterSent), step(4, Deregistered)].concat();
+            history.extend([link(cut_at, true), link(10, false), listed(listed_at, &["a:1"])]);
+            history.sort_by_key(|(at, _)| *at);
+            found(&[history])
+        };
+        assert_eq!(found_with(0, 1, 11), 0);
+        assert_eq!(found_with(0, 1, 5), 1, "still cut");
+        assert_eq!(found_with(0, 5, 11), 1, "cut after the requests");
+        assert_eq!(found_with(1, 1, 11), 1, "another client's link");
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Checks that a read is marked as stale only with a reason: a recent fault in the cluster, a full disk of the machine
 //! that replies, a transfer of the leadership because of a full disk, or a network too slow to confirm a read in time.
-//! With ZAB, a reset of one of the machine's own links is a reason, too. A member of a working quorum has no reason.
+//! With ZAB or a high latency, a reset of one of the machine's own links is a reason, too.
+//! A member of a working quorum has no reason.
 
 use super::{
     Findings, History,
@@ -122,9 +123,10 @@ mod tests {
     }
 
     #[test]
-    fn reset_explains_a_stale_read_only_with_zab() {
+    fn reset_of_a_fast_link_explains_a_stale_read_only_with_zab() {
+        let latency = Duration::from_millis(2);
         let reset = |second, (from, to), engine| {
-            found_after("a", vec![(at(second), Event::LinkReset { from, to, engine })])
+            found_after("a", vec![(at(second), Event::LinkReset { from, to, engine, latency })])
         };
         assert_eq!(reset(29, (0, 1), Engine::Zab), 0);
         assert_eq!(reset(29, (1, 0), Engine::Zab), 0);
@@ -132,6 +134,20 @@ mod tests {
         assert_eq!(reset(25, (0, 1), Engine::Zab), 1, "long ago");
         assert_eq!(reset(29, (0, 1), Engine::Raft), 1);
         assert_eq!(reset(29, (0, 1), Engine::Paxos), 1);
+    }
+
+    #[test]
+    fn slow_reconnect_explains_a_stale_read() {
+        let reset = |second, ms| {
+            let (engine, latency) = (Engine::Raft, Duration::from_millis(ms));
+            found_after(
+                "a",
+                vec![(at(second), Event::LinkReset { from: 1, to: 0, engine, latency })],
+            )
+        };
+        assert_eq!(reset(30, 80), 0);
+        assert_eq!(reset(29, 80), 1, "connected again");
+        assert_eq!(reset(30, 40), 1, "fast enough");
     }
 
     #[test]

@@ -90,7 +90,8 @@ impl World {
     }
 
     fn inject_reset(&mut self, from: usize, to: usize) {
-        self.record(Event::LinkReset { from, to, engine: self.settings.engine });
+        let (_, latency) = self.latency_range(Endpoint::Machine(from), Endpoint::Machine(to));
+        self.record(Event::LinkReset { from, to, engine: self.settings.engine, latency });
         self.reset_links(from, to);
     }
 

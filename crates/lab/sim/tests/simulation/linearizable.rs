@@ -7,7 +7,7 @@ use crate::{
     last_copy::roles,
 };
 use base::Duration;
-use shards::{Acks, Policy, Request, Shard};
+use shards::{Acks, Loss, LossState, Policy, Request, Shard};
 use sim::{CacheLayout, Disk, Endpoint, Gate, Operator, ProcedureResult, World};
 use std::sync::Arc;
 use store::Persist;
@@ -33,16 +33,23 @@ fn anomaly(world: &World) -> Option<&String> {
     world.violations().iter().find(|it| it.contains("not linearizable"))
 }
 
-/// Ends a run without any loss. The history goes first, although the laws of the stores notice most bugs sooner.
+/// Ends a run that has neither lost a write nor reported a loss.
 #[track_caller]
-fn finish_intact(mut world: World) {
+fn finish_intact(world: World) {
+    assert_eq!(finish_with_all_writes(world), []);
+}
+
+/// Returns the reported losses. The history goes first, although the laws of the stores notice most bugs sooner.
+#[track_caller]
+fn finish_with_all_writes(mut world: World) -> Vec<Loss> {
     world.heal_cache();
     if !world.violations().is_empty() {
         world.run(seconds(20));
     }
     assert_eq!(anomaly(&world), None);
-    assert_eq!(world.shards().expect("a node runs").map.losses, []);
+    let losses = world.shards().expect("a node runs").map.losses.clone();
     assert_eq!(finish(world).lost, 0);
+    losses
 }
 
 fn cut_all_power(world: &mut World) {
@@ -249,7 +256,11 @@ fn history_is_linearizable_under_random_faults() {
         for store in (seed as usize % 3..layout.stores()).step_by(layout.machines) {
             world.wipe_store(store);
         }
-        finish_intact(world);
+        // If a restarted replica replaces a silent primary, that one can return with unacknowledged writes. The cluster
+        // cannot tell them from acknowledged ones, and reports them.
+        for loss in finish_with_all_writes(world) {
+            assert!(matches!(loss.state, LossState::Confirmed(_)), "{loss:?}");
+        }
     }
 }
 

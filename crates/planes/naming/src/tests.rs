@@ -13,3 +13,4 @@ mod quotas;
 mod replicated_state;
 mod scripts;
 mod two_nodes;
+mod warm_start;

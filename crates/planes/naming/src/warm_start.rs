@@ -2,13 +2,15 @@
 //!
 //! ```text
 //! snapshot = piece, piece, …           each is written once and never changed; the first ones list everything
-//! piece    = TRH2 | checksum of the rest, 8 bytes | high water of the clock | section, section, …      (postcard)
+//! piece    = TRH3 | checksum of the rest, 8 bytes | high water of the clock | section, section, … | [+]      (postcard)
 //! section  = service key | whether it is the first one of the service | length of the rest, 4 bytes | registration, …
 //! ```
 //!
 //! A newer piece replaces everything that older pieces contain about a service. So the cost of a change depends on the
 //! size of the service, not of the registry. When the pieces with changes exceed the size of the full list, a new
 //! snapshot is started. The old one stays on disk until the new one is complete.
+//!
+//! A piece ends with `+` if its last service goes on in the next one. If a crash has lost that one, the older pieces apply.
 //!
 //! While a peer is absent, each piece is followed by an *annex*: a piece that begins with `TRP1`, has the absences and recent
 //! deletions before its sections, and contains the fallbacks of the same services. Release 0.1.0-rc.1 skips it as unreadable.

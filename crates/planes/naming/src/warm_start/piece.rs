@@ -18,6 +18,8 @@ const MAGIC_2: &[u8; 4] = b"TRH2";
 const MAGIC_ANNEX: &[u8; 4] = b"TRP1";
 const HEADER_BYTES: usize = MAGIC.len() + 8;
 const LENGTH_BYTES: usize = 4;
+/// Ends a piece whose last service goes on in the next piece. It is shorter than any section.
+const CONTINUED: &[u8] = b"+";
 
 #[derive(Debug, Serialize, Deserialize)]
 struct StoredRegistration<C, I> {
@@ -156,6 +158,9 @@ impl PieceBuilder {
         if !(only_listed && is_empty) {
             self.piece.put_section(service, begins, &records);
         }
+        if last.is_some() {
+            self.piece.0.extend(CONTINUED);
+        }
         if let Some(annex) = &mut self.annex
             && !fallbacks.is_empty()
         {
@@ -175,6 +180,11 @@ impl Section {
     /// Whether all registrations were read.
     pub(super) fn is_empty(&self) -> bool {
         self.from >= self.until
+    }
+
+    /// Whether the next piece has more of this service.
+    pub(super) fn is_continued(&self, pieces: &[Vec<u8>]) -> bool {
+        pieces[self.piece][self.until..] == *CONTINUED
     }
 
     pub(super) fn has_fallbacks(&self, pieces: &[Vec<u8>]) -> bool {

@@ -31,25 +31,36 @@ pub(super) struct Restore {
 }
 
 impl Restore {
-    /// Finds the newest sections of each service. Unreadable pieces are skipped.
     fn new(pieces: Vec<Vec<u8>>) -> Self {
-        let mut services: BTreeMap<ServiceKey, Vec<Section>> = BTreeMap::new();
-        for (piece, bytes) in pieces.iter().enumerate() {
-            for (service, begins, section) in sections(piece, bytes) {
-                let sections = services.entry(service).or_default();
-                if begins {
-                    sections.clear();
-                }
-                if !section.is_empty() {
-                    sections.push(section);
-                }
-            }
-        }
-        services.retain(|_, sections| !sections.is_empty());
+        let services = newest_sections(&pieces);
         let annexes = pieces.iter().filter_map(|piece| open_annex(piece));
         let deletions = annexes.flat_map(|(stored, _)| stored.deletions).collect();
         Self { pieces, deletions, services, service: None }
     }
+}
+
+/// Finds the newest complete list of each service. Unreadable pieces are skipped.
+fn newest_sections(pieces: &[Vec<u8>]) -> BTreeMap<ServiceKey, Vec<Section>> {
+    let mut services: BTreeMap<ServiceKey, Vec<Section>> = BTreeMap::new();
+    // The former lists of services whose new ones are not complete yet.
+    let mut former = BTreeMap::new();
+    for (piece, bytes) in pieces.iter().enumerate() {
+        for (service, begins, section) in sections(piece, bytes) {
+            let list = services.entry(service.clone()).or_default();
+            if begins && !list.is_empty() {
+                former.insert(service.clone(), std::mem::take(list));
+            }
+            if !section.is_continued(pieces) && !section.has_fallbacks(pieces) {
+                former.remove(&service);
+            }
+            if !section.is_empty() {
+                list.push(section);
+            }
+        }
+    }
+    services.append(&mut former);
+    services.retain(|_, list| !list.is_empty());
+    services
 }
 
 impl WarmStart {

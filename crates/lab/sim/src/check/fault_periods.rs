@@ -399,10 +399,12 @@ impl FaultPeriods {
     /// Whether `a` and `b` could not complete any exchange between `from` and `to`, because one direction was cut or
     /// `b` was off for all of this time.
     pub(crate) fn were_disconnected(&self, a: usize, b: usize, from: Instant, to: Instant) -> bool {
-        let cuts = [(a, b), (b, a)].into_iter().filter_map(|pair| self.cuts.get(&pair)).flatten();
-        let off = self.off.get(&b).into_iter().flatten();
-        let covers = |span: &Span| span.from < from && span.to.is_none_or(|end| end > to);
-        cuts.chain(off).any(covers)
+        self.was_unreachable(a, b, from, to) || one_covers(self.cuts.get(&(b, a)), from, to)
+    }
+
+    /// Whether no message of `a` could reach `b` between `from` and `to`.
+    pub(crate) fn was_unreachable(&self, a: usize, b: usize, from: Instant, to: Instant) -> bool {
+        one_covers(self.cuts.get(&(a, b)), from, to) || one_covers(self.off.get(&b), from, to)
     }
 
     pub(crate) fn client_cuts(&self) -> impl Iterator<Item = Span> {
@@ -425,6 +427,10 @@ impl FaultPeriods {
     pub(crate) fn any_client_cut(&self, from: Instant, to: Instant) -> bool {
         self.client_cuts.iter().any(|span| span.overlaps(from, to))
     }
+}
+
+fn one_covers(spans: Option<&Vec<Span>>, from: Instant, to: Instant) -> bool {
+    spans.into_iter().flatten().any(|span| span.from < from && span.to.is_none_or(|end| end > to))
 }
 
 /// Whether no span overlaps the time from `from` to `to`.

@@ -18,7 +18,7 @@ pub(crate) fn check(history: &History) -> Findings {
             if matches!(request.op, ConfigOp::Query) {
                 continue;
             }
-            let is_cut = |a, b| faults.were_disconnected(a, b, request.requested, at);
+            let is_cut = |a, b| faults.was_unreachable(a, b, request.requested, at);
             if reachable_count(request.machine, count, is_cut) * 2 > count {
                 continue;
             }
@@ -36,9 +36,18 @@ pub(crate) fn check(history: &History) -> Findings {
     findings
 }
 
-/// Number of machines that `machine` can reach directly or indirectly, including itself. Indirect paths count, because
-/// `machine` can forward a write to a leader that reaches a majority.
+/// Number of machines with a path from `machine` and a path back, including itself. The two can differ: a new leader can
+/// find the write at a follower, commit it, and tell the former leader.
 fn reachable_count(machine: usize, count: usize, is_cut: impl Fn(usize, usize) -> bool) -> usize {
+    let back = reachable(machine, count, |a, b| is_cut(b, a));
+    reachable(machine, count, is_cut).intersection(&back).count()
+}
+
+fn reachable(
+    machine: usize,
+    count: usize,
+    is_cut: impl Fn(usize, usize) -> bool,
+) -> BTreeSet<usize> {
     let mut reached = BTreeSet::from([machine]);
     let mut pending = vec![machine];
     while let Some(here) = pending.pop() {
@@ -48,7 +57,7 @@ fn reachable_count(machine: usize, count: usize, is_cut: impl Fn(usize, usize) -
             }
         }
     }
-    reached.len()
+    reached
 }
 
 #[cfg(test)]
@@ -84,6 +93,15 @@ mod tests {
             reachable_count(4, 5, cut(&[(4, 0), (4, 1), (4, 2), (3, 0), (3, 1), (3, 2)])),
             2
         );
+    }
+
+    #[test]
+    fn one_way_links_count_only_in_a_cycle() {
+        let count =
+            |cuts: [(usize, usize); 2]| reachable_count(0, 3, |a, b| cuts.contains(&(a, b)));
+        assert_eq!(count([(1, 0), (0, 2)]), 3);
+        assert_eq!(count([(0, 1), (0, 2)]), 1, "no way out");
+        assert_eq!(count([(1, 0), (2, 0)]), 1, "no way back");
     }
 
     #[test]

@@ -31,6 +31,7 @@ WRITE_INTERVAL_S = 0.05
 TIMEOUT_S = 3
 # Longer than an election or one retry of a client, and shorter than a wait for the DNS cache.
 PAUSE_S_MAX = 10
+RECOVERY_S_MAX = 180
 
 
 class Problem(Enum):
@@ -38,6 +39,12 @@ class Problem(Enum):
     INCOMPLETE = "incomplete instance list"
     PAUSE = "pause of writes"
     LOST = "lost write"
+
+
+async def is_stuck(config_client):
+    """After an outage, the SDK reconnects twice, and the second attempt can cancel the task that recovers from failures."""
+    rpc = await config_client.grpc_client_proxy.fetch_rpc_client(0)
+    return rpc.reconnection_task.done() and not rpc.is_running()
 
 
 class Writer:
@@ -76,7 +83,9 @@ class Writer:
     async def verify(self):
         """Waits until writes succeed, and reads all acknowledged ones."""
         goal = len(self.acknowledged) + 10
+        deadline = time.monotonic() + RECOVERY_S_MAX
         while len(self.acknowledged) < goal:
+            assert time.monotonic() < deadline, f"{self.name}: writes have not resumed; last error: {self.last_error!r}"
             await asyncio.sleep(INTERVAL_S)
         for key in self.acknowledged[:goal]:
             if await self.read(key) != key:
@@ -150,6 +159,10 @@ class Load:
         client = await NacosConfigService.create_config_service(self.sdk_settings())
 
         async def write(key):
+            nonlocal client
+            if await is_stuck(client):
+                print("  the SDK has cancelled its own reconnection task: creating a new client")
+                client = await NacosConfigService.create_config_service(self.sdk_settings())
             return await client.publish_config(ConfigParam(data_id=key, group=GROUP, content=key))
 
         # The SDK could answer from its own cache.

@@ -22,7 +22,7 @@ def start(command, port, scratch):
     server, client = Process(tempfile.mkdtemp(dir=scratch), command), redis.Redis(port=port)
     server.spawn()
     server.wait_for("its keys", lambda: client.dbsize() is not None, redis.ConnectionError)
-    return server.process, client
+    return server, client
 
 
 def fill_stream(client, key, count):
@@ -131,12 +131,16 @@ def all_content(client):
 def start_ours(data, scratch):
     port = reserve_port()
     command = trine_command("server", "--auth=off", "--cache-cluster=single", f"--data={data}", f"--listen-redis=127.0.0.1:{port}")
-    return start(command, port, scratch)
+    server, client = start(command, port, scratch)
+    # A new node serves keys before it has users. Until then, AUTH returns LOADING.
+    server.await_ready()
+    return server.process, client
 
 
 def start_theirs(binary, directory, scratch, *options, prefix=()):
     port = reserve_port()
-    return start([*prefix, binary, "--save", "", "--dir", directory, *options, "--port", str(port)], port, scratch)
+    server, client = start([*prefix, binary, "--save", "", "--dir", directory, *options, "--port", str(port)], port, scratch)
+    return server.process, client
 
 
 def exchange_files(binary, scratch):

@@ -9,6 +9,7 @@ mod linearizable;
 mod list;
 mod moves;
 mod shards;
+mod tolerances;
 
 use crate::command::{cargo_in, output, target_directory};
 use std::{
@@ -85,6 +86,7 @@ pub fn mutations() -> impl Iterator<Item = &'static Mutation> {
         shards::MUTATIONS,
         moves::MUTATIONS,
         linearizable::MUTATIONS,
+        tolerances::MUTATIONS,
     ]
     .into_iter()
     .flatten()

@@ -1,0 +1,55 @@
+//! Bugs for checks that tolerate a harmless case. Each shows that its check still finds the harmful one.
+
+use super::{
+    Edit, Mutation,
+    Test::{Shards, Sim},
+};
+
+const STATISTICS: &str = "crates/planes/shards/src/statistics.rs";
+
+pub const MUTATIONS: &[Mutation] = &[
+    // Late moves are tolerated if they improve the balance.
+    Mutation {
+        name: "balancer-follows-noise",
+        edits: &[Edit {
+            file: STATISTICS,
+            text: "cpu_ns * 5 > mean_cpu_ns * 6",
+            replacement: "cpu_ns > mean_cpu_ns",
+        }],
+        test: Shards("balance", "skewed_load_is_evened_out_and_then_left_alone"),
+        finding: "moves have gained",
+    },
+    // A former replica may drop its keys if it founds a new shard.
+    Mutation {
+        name: "promoted-replica-drops-keys",
+        edits: &[Edit {
+            file: "crates/cache/store/src/role/change.rs",
+            text: "cluster.record(PromotionEvent::Continued { epoch: leading.epoch, offset });",
+            replacement: "discard_keys(keyspace, replication);",
+        }],
+        test: Sim("cache_auto", "replica_takes_over_within_the_silence"),
+        finding: "lacks Acknowledgement",
+    },
+    // A reported loss is tolerated if no acknowledged write is missing.
+    Mutation {
+        name: "acknowledged-write-lost-under-faults",
+        edits: &[Edit {
+            file: "crates/cache/store/src/cluster/mode.rs",
+            text: "replication.replicated(role).unwrap_or(0)",
+            replacement: "u64::MAX",
+        }],
+        test: Sim("linearizable", "history_is_linearizable_under_random_faults"),
+        finding: "not linearizable",
+    },
+    // A heartbeat may win against a simultaneous deregistration, but not against a later one.
+    Mutation {
+        name: "deregistration-is-not-newer",
+        edits: &[Edit {
+            file: "crates/protocols/distro/src/lib.rs",
+            text: "self.issue(now, self.known_version(&key));\n        self.mark_deleted",
+            replacement: "self.known_version(&key).unwrap();\n        self.mark_deleted",
+        }],
+        test: Sim("preservation", "deploy_during_a_partition_brings_no_instance_back"),
+        finding: "each side sees its own half",
+    },
+];

@@ -85,6 +85,7 @@ struct ChildProcess {
     child: Process,
     command: Command,
     data: tempfile::TempDir,
+    is_killed: bool,
 }
 
 pub(crate) fn data_folder() -> Result<tempfile::TempDir, Problem> {
@@ -153,7 +154,7 @@ pub(crate) fn launch(
     let child = Process::spawn_server(command.stdin(Stdio::null()), data.path(), LOG_NAME)
         .map_err(|source| Problem::Start { path: path.to_owned(), source })?;
     let pid = child.0.id();
-    Ok(Server::at(kind, api, pid, Some(ChildProcess { child, command, data })))
+    Ok(Server::at(kind, api, pid, Some(ChildProcess { child, command, data, is_killed: false })))
 }
 
 impl Server {
@@ -188,9 +189,15 @@ impl Server {
         }
     }
 
-    /// Kills a process started by this program, without an orderly stop.
-    pub(crate) fn kill(&mut self) {
-        self.process = None;
+    /// Kills a process started by this program, without an orderly stop. Returns the time of the signal.
+    ///
+    /// Neither waits for its end nor deletes its files, because that can take longer than the failover that is measured.
+    pub(crate) fn kill(&mut self) -> Result<Instant, Problem> {
+        let process = self.process.as_mut().ok_or(Problem::NoCluster)?;
+        let at = Instant::now();
+        process.child.0.kill().map_err(|source| Problem::System { what: "the kill", source })?;
+        process.is_killed = true;
+        Ok(at)
     }
 
     /// Disk space of the server's data, in bytes. `None` unless this program has started the server.
@@ -200,7 +207,7 @@ impl Server {
     }
 
     pub(crate) fn is_alive(&self) -> bool {
-        self.process.is_some()
+        self.process.as_ref().is_some_and(|process| !process.is_killed)
     }
 
     /// Waits until both ports accept connections.

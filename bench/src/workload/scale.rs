@@ -47,7 +47,7 @@ pub(crate) async fn run(mut cluster: Cluster, batch: u16) -> Result<Vec<Row>, Pr
 
     let leader = cluster.expect_leader().await?;
     let killed = if leader == restarted { (leader + 1) % NODES } else { leader };
-    cluster.nodes[killed].kill();
+    cluster.nodes[killed].kill()?;
     let seconds = wait(async || !clients.are_registered()).await?
         + wait(async || clients.are_registered()).await?;
     rows.push(Row::of("kill: until all clients have registered again", seconds, "s"));

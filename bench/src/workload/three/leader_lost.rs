@@ -87,8 +87,7 @@ async fn kill_leader(cluster: &mut Cluster) -> Result<(Instant, Vec<WriterResult
         }
     }
     tokio::time::sleep(BEFORE).await;
-    cluster.nodes[leader].kill();
-    let at = Instant::now();
+    let at = cluster.nodes[leader].kill()?;
     killed.set(Some(at));
     Ok((at, writers.join_all().await))
 }

@@ -24,8 +24,7 @@ pub(crate) async fn run(mut cluster: Cluster) -> Result<Vec<Row>, Problem> {
         let until = Instant::now() + REPLY_TIMEOUT;
         wait_for_count(node.api, "ghosts", usize::from(HOSTS), until).await?;
     }
-    cluster.nodes[lost].kill();
-    let killed = Instant::now();
+    let killed = cluster.nodes[lost].kill()?;
     drop(owner);
     let counters = Counters::default();
     let left: Vec<_> = cluster.nodes.iter().filter(|node| node.is_alive()).collect();

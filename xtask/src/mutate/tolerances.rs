@@ -5,14 +5,12 @@ use super::{
     Test::{Shards, Sim},
 };
 
-const STATISTICS: &str = "crates/planes/shards/src/statistics.rs";
-
 pub const MUTATIONS: &[Mutation] = &[
     // Late moves are tolerated if they improve the balance.
     Mutation {
         name: "balancer-follows-noise",
         edits: &[Edit {
-            file: STATISTICS,
+            file: "crates/planes/shards/src/statistics.rs",
             text: "cpu_ns * 5 > mean_cpu_ns * 6",
             replacement: "cpu_ns > mean_cpu_ns",
         }],

@@ -33,17 +33,10 @@ impl Connection {
 }
 
 fn server() -> Command {
-    Command::new(std::env::var_os("REDIS_SERVER").unwrap_or_else(|| "redis-server".into()))
-}
-
-/// Whether a test must be skipped, because the programs of Redis are not installed. Prints a notice then.
-pub fn is_missing() -> bool {
-    let runs = |mut program: Command| program.arg("--version").output().is_ok();
-    let is_missing = !(runs(server()) && runs(Command::new("redis-cli")));
-    if is_missing {
-        eprintln!("skipped: redis-server and redis-cli are not installed");
-    }
-    is_missing
+    let program = std::env::var_os("REDIS_SERVER").unwrap_or_else(|| "redis-server".into());
+    let version = Command::new(&program).arg("--version").output();
+    version.expect("this test needs Redis: install redis-server, or set REDIS_SERVER");
+    Command::new(program)
 }
 
 /// Starts a server of Redis on a free port, and waits until it answers.

@@ -1,11 +1,9 @@
 //! Stores of Trine and servers of Redis in one cluster, managed with `redis-cli`.
-//!
-//! Without a server of Redis and `redis-cli`, the tests pass with a notice.
 
 mod several_stores;
 mod store;
 
-use crate::harness::{redis, wait_until};
+use crate::harness::wait_until;
 use store::{Store, run};
 
 /// Number of keys that must survive every change of the cluster.
@@ -58,9 +56,6 @@ fn check_keys(store: &Store) {
 
 #[test]
 fn three_stores_form_cluster_and_restart() {
-    if redis::is_missing() {
-        return;
-    }
     let mut stores = [Store::trine(), Store::trine(), Store::trine()];
     create(&stores.each_ref());
     write_keys(&stores[0]);
@@ -77,9 +72,6 @@ fn three_stores_form_cluster_and_restart() {
 /// back.
 #[test]
 fn slots_move_to_redis_and_back() {
-    if redis::is_missing() {
-        return;
-    }
     let ours = [Store::trine(), Store::trine(), Store::trine()];
     let redis = Store::redis();
     create(&ours.each_ref());
@@ -112,9 +104,6 @@ fn replicate(replica: &Store, primary: &Store, all: &[&Store]) {
 /// replica takes over.
 #[test]
 fn replicas_replace_primaries_of_other_kind() {
-    if redis::is_missing() {
-        return;
-    }
     let (mut ours, other, our_replica) = (Store::trine(), Store::trine(), Store::trine());
     let (mut theirs, their_replica) = (Store::redis(), Store::redis());
     create(&[&ours, &other, &theirs]);
@@ -138,9 +127,6 @@ fn replicas_replace_primaries_of_other_kind() {
 /// A server of Redis joins by itself, and claims all slots with a higher epoch.
 #[test]
 fn stranger_gets_neither_keys_nor_password() {
-    if redis::is_missing() {
-        return;
-    }
     let (ours, stranger) = (Store::trine(), Store::redis());
     for store in [&ours, &stranger] {
         assert_eq!(store.ask(&["cluster", "addslotsrange", "0", "16383"]), "OK");

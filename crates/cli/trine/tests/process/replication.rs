@@ -71,9 +71,6 @@ fn follow_during_writes(primary: SocketAddr, replica: SocketAddr) {
 
 #[test]
 fn live_redis_moves_to_the_cache_and_back() {
-    if redis::is_missing() {
-        return;
-    }
     let home = Home::new();
     let (_redis, redis) = redis::start(&home, "");
     let (mut trine, _) = start(&home, "always");

@@ -4,5 +4,4 @@ mod commands;
 mod messages;
 mod nodes_file;
 mod route;
-mod stock;
 mod votes;

@@ -5,11 +5,7 @@ use super::{
     store::{Store, server_line},
     write_keys,
 };
-use crate::harness::{
-    Home, Server,
-    redis::{self, reserve_ports},
-    wait_until,
-};
+use crate::harness::{Home, Server, redis::reserve_ports, wait_until};
 use std::io::Write;
 
 /// Runs a command of `trine`. Returns its output and its messages.
@@ -36,9 +32,6 @@ fn stores_of(node: &Server) -> Vec<Store> {
 
 #[test]
 fn node_with_three_stores_serves_all_slots() {
-    if redis::is_missing() {
-        return;
-    }
     let (home, port) = (Home::new(), reserve_ports(3));
     let line = server_line(port, "--file trine.toml");
     let configure = |stores, memory| {
@@ -86,9 +79,6 @@ fn node_with_three_stores_serves_all_slots() {
 /// The first node runs two primaries. The second node runs one primary and one replica.
 #[test]
 fn commands_cover_stores_of_all_nodes() {
-    if redis::is_missing() {
-        return;
-    }
     let start = |name: &str, options: &str| {
         let home = Home::new();
         home.write("secret", "a secret of this test, with enough letters");
@@ -151,9 +141,6 @@ fn commands_cover_stores_of_all_nodes() {
 
 #[test]
 fn command_restarts_stuck_store() {
-    if redis::is_missing() {
-        return;
-    }
     let port = reserve_ports(1);
     let node = Server::start(&Home::new(), &server_line(port, "--cache-script-time-limit 0"));
     let store = Store::at(port);

@@ -24,7 +24,8 @@ pub fn server_line(port: u16, options: &str) -> String {
 
 /// Runs `redis-cli`. Returns whether it has succeeded, and its output.
 pub fn run(arguments: &[&str]) -> (bool, String) {
-    let output = Command::new("redis-cli").args(arguments).output().expect("it is installed");
+    let output =
+        Command::new("redis-cli").args(arguments).output().expect("this test needs redis-cli");
     let text = [output.stdout, output.stderr].concat();
     (output.status.success(), String::from_utf8_lossy(&text).trim().to_owned())
 }
@@ -78,7 +79,7 @@ impl Store {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
-            .expect("it is installed");
+            .expect("this test needs redis-cli");
         let mut input = client.stdin.take().expect("piped");
         let commands = commands.to_owned();
         let writer = std::thread::spawn(move || input.write_all(commands.as_bytes()));

@@ -1,5 +1,5 @@
 //! The cluster bus in one cluster with real Redis servers. `REDIS_SERVER=/path/to/valkey-server` selects another
-//! program. Without a server, the tests pass with a notice.
+//! program.
 #![allow(clippy::disallowed_methods)] // real sockets and processes need real time
 
 mod process;
@@ -44,10 +44,7 @@ fn run(process: &mut Process, command: Command) {
 /// server that was just promoted.
 #[test]
 fn failovers_beside_real_servers_need_both_sides() {
-    let servers: Vec<Server> = (0..3).map_while(|_| Server::start()).collect();
-    let Ok([mut a, mut b, mut a2]) = <[Server; 3]>::try_from(servers) else {
-        return eprintln!("skipped: redis-server is not installed");
-    };
+    let [mut a, mut b, mut a2] = std::array::from_fn(|_| Server::start());
     let (mut primary, mut replica) = (Process::start(1), Process::start(2));
     let mut ours = [&mut primary, &mut replica];
     wait(&mut ours, 10, |_| [&a, &b, &a2].iter().all(|server| server.run("PING") == "+PONG"));
@@ -113,7 +110,7 @@ fn failovers_beside_real_servers_need_both_sides() {
     a2.kill();
     let file = a2.nodes_file();
     assert_eq!(NodesFile::parse(file.as_bytes()).unwrap().nodes.len(), 5);
-    let a2 = Server::start_with(&file).unwrap();
+    let a2 = Server::start_with(&file);
     wait(&mut ours, 10, |_| a2.run("CLUSTER NODES").contains(&id2.to_string()));
 }
 
@@ -141,9 +138,7 @@ fn exchange_publications(server: &Server, ours: &mut [&mut Process]) {
 /// `CLUSTER FAILOVER` on our replica: the real primary pauses, sends its offset, votes, and becomes a replica.
 #[test]
 fn planned_failover_replaces_real_primary() {
-    let Some(server) = Server::start() else {
-        return eprintln!("skipped: redis-server is not installed");
-    };
+    let server = Server::start();
     let mut replica = Process::start(3);
     let mut ours = [&mut replica];
     wait(&mut ours, 10, |_| server.run("PING") == "+PONG");
@@ -178,9 +173,7 @@ fn real_server_starts_with_our_nodes_file() {
     );
     let file = NodesFile::parse(text.as_bytes()).unwrap();
     assert_eq!(file.to_string(), text);
-    let Some(server) = Server::start_with(&text) else {
-        return eprintln!("skipped: redis-server is not installed");
-    };
+    let server = Server::start_with(&text);
     wait(&mut [], 10, |_| server.run("PING") == "+PONG");
     assert_eq!(server.run("CLUSTER MYID"), me);
     let nodes = server.run("CLUSTER NODES");

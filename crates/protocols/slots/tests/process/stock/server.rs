@@ -1,6 +1,6 @@
 //! A real Redis server as a child process, and a minimal client for it.
 
-use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
+use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
@@ -15,20 +15,20 @@ pub struct Server {
 }
 
 impl Server {
-    /// Starts a server without a cluster. Returns `None` if no server is installed.
-    pub fn start() -> Option<Self> {
+    /// Starts a server without a cluster.
+    pub fn start() -> Self {
         Self::start_in(tempfile::tempdir().unwrap())
     }
 
     /// Starts a server with a nodes file.
-    pub fn start_with(nodes_file: &str) -> Option<Self> {
+    pub fn start_with(nodes_file: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("nodes.conf"), nodes_file).unwrap();
         Self::start_in(folder)
     }
 
     /// Starts the program in `REDIS_SERVER`, or `redis-server`.
-    fn start_in(folder: TempDir) -> Option<Self> {
+    fn start_in(folder: TempDir) -> Self {
         let program = std::env::var_os("REDIS_SERVER").unwrap_or_else(|| "redis-server".into());
         let port = testkit::reserve_port();
         let bus_port = testkit::reserve_port();
@@ -39,12 +39,9 @@ impl Server {
             .arg("--dir")
             .arg(folder.path())
             .stdout(Stdio::null())
-            .spawn();
-        match process {
-            Ok(process) => Some(Self { process, port, bus_port, folder }),
-            Err(error) if error.kind() == ErrorKind::NotFound => None,
-            Err(error) => panic!("{error}"),
-        }
+            .spawn()
+            .expect("this test needs Redis: install redis-server, or set REDIS_SERVER");
+        Self { process, port, bus_port, folder }
     }
 
     /// Runs a command. Returns an empty text while the server starts.

@@ -1,0 +1,3 @@
+//! Tests of `slots` with real processes: `cargo xtask system stock::`.
+
+mod stock;

@@ -28,6 +28,7 @@ mod views;
 
 pub use coverage::{Counts, Coverage};
 pub(crate) use instances::ORPHAN_TIME;
+pub(crate) use persistent::uncertain_instances;
 pub(crate) use readiness::{NodeSample, ReadinessChecker};
 
 use crate::history::{ClientEvent, Event, History};

@@ -1,7 +1,7 @@
 //! One run: a phase with faults, a calm phase, and the check that everything recovers.
 
 use crate::{
-    check::{Coverage, ORPHAN_TIME, check},
+    check::{Coverage, ORPHAN_TIME, check, uncertain_instances},
     clients::Client,
     faults::{ClusterProfile, Drill, FAULT_PHASE, PlantedBug, Profile},
     history::{Event, Instance},
@@ -257,9 +257,10 @@ fn run_phases(
     };
     let pauses_end = world.history().iter().filter_map(pause_end).max();
     world.run(calm + pauses_end.map_or(Duration::ZERO, |end| end.since(world.now())));
-    if pauses_end.is_some() {
-        world.repeat_persistent_requests();
+    for instance in uncertain_instances(world.history(), world.now()) {
+        world.repeat_persistent_request(&instance);
     }
+    world.delete_fallbacks();
     let recovered = world.run_until(LIVENESS_LIMIT, |world| world.unrecovered().is_none());
     let stuck = if recovered { None } else { world.unrecovered() };
     world.scan_without_orphans();
@@ -298,14 +299,13 @@ impl World {
         }
     }
 
-    /// A paused node executes a request when it resumes, even if its client has given up and sent the opposite one elsewhere.
-    /// The checker `persistent` allows exactly that, and has judged the lists until now. This restores the wanted state.
-    fn repeat_persistent_requests(&mut self) {
+    /// Lets the client of a persistent instance restore the state that it wants.
+    fn repeat_persistent_request(&mut self, instance: &Instance) {
         for index in 0..self.clients.len() {
             if self.clients[index].alive {
                 self.with_client(index, |client, now| {
                     if let Client::Beat(client) = client {
-                        client.repeat_persistent(now);
+                        client.repeat_persistent(now, instance);
                     }
                 });
             }

@@ -79,6 +79,19 @@ pub(crate) fn check(history: &History) -> Findings {
     findings
 }
 
+/// The instances whose state depends on an unanswered request. A node executes such a request when a pause or a cut ends,
+/// even if another node has acknowledged the opposite one meanwhile.
+///
+/// Clients may repeat their requests only for these. Any other repetition could repair a lost write before the last scan.
+pub(crate) fn uncertain_instances(history: &History, now: Instant) -> Vec<Instance> {
+    PersistentHistory::read(history, &FaultPeriods::read(history))
+        .instances
+        .into_iter()
+        .filter(|(_, events)| expected(events, now, now) == Expected::Either)
+        .map(|(instance, _)| instance.clone())
+        .collect()
+}
+
 impl<'a> PersistentHistory<'a> {
     fn read(history: &'a History, faults: &FaultPeriods) -> Self {
         let mut instances = Self::default();
@@ -155,9 +168,8 @@ fn expected(events: &[(Instant, Change)], from: Instant, to: Instant) -> Expecte
     let mut expected = Expected::Absent(Instant::START);
     for (at, change) in events.iter().filter(|(at, _)| *at <= to) {
         expected = match (change, expected) {
-            (Change::Step(PersistentStep::RegisterSent), Expected::Listed(since)) => {
-                Expected::Listed(since)
-            }
+            (Change::Step(PersistentStep::RegisterSent), Expected::Listed(_))
+            | (Change::Step(PersistentStep::DeregisterSent), Expected::Absent(_)) => expected,
             (Change::Step(PersistentStep::RegisterSent | PersistentStep::DeregisterSent), _) => {
                 Expected::Either
             }
@@ -219,6 +231,35 @@ mod tests {
         let steps = [pause, step(2, RegisterSent), step(3, DeregisterSent), step(4, Deregistered)];
         assert_eq!(found(&[steps.concat(), vec![listed(5, &["a:1"])]]), 1);
         assert_eq!(found(&[steps.concat(), vec![listed(11, &["a:1"])]]), 0);
+    }
+
+    #[test]
+    fn only_an_unanswered_opposite_request_leaves_an_instance_uncertain() {
+        use PersistentStep::{DeregisterSent, Deregistered, RegisterSent, Registered};
+        // Machine 0 is paused from 5 s to 10 s. Each step has its time and its machine.
+        let is_uncertain = |steps: &[(u64, usize, PersistentStep)]| {
+            let mut history =
+                vec![(at(5), Event::Paused { machine: 0, duration: Duration::from_secs(5) })];
+            for &(second, machine, step) in steps {
+                let event = ClientEvent::Persistent(instance(), step);
+                history.push((at(second), Event::Client { client: 0, machine, event }));
+            }
+            history.sort_by_key(|(at, _)| *at);
+            uncertain_instances(&history, at(60)) == [instance()]
+        };
+        for (sent, done, opposite) in [
+            (RegisterSent, Registered, DeregisterSent),
+            (DeregisterSent, Deregistered, RegisterSent),
+        ] {
+            assert!(is_uncertain(&[(6, 0, opposite), (8, 1, sent), (9, 1, done)]));
+            assert!(!is_uncertain(&[(1, 0, sent), (2, 0, done)]), "answered before the pause");
+            assert!(!is_uncertain(&[(9, 0, sent), (11, 0, done)]), "answered after the pause");
+            assert!(!is_uncertain(&[(6, 0, sent), (8, 1, sent), (9, 1, done)]), "the same request");
+            assert!(
+                !is_uncertain(&[(6, 0, opposite), (12, 1, sent), (13, 1, done)]),
+                "overwritten"
+            );
+        }
     }
 
     #[test]

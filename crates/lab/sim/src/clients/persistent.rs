@@ -92,13 +92,15 @@ impl BeatClient {
     /// because they refer to the lost state.
     pub(crate) fn disk_restored(&mut self, now: Instant) {
         self.in_flight.retain(|_, (_, op)| !matches!(op, Op::Persistent { .. }));
-        self.repeat_persistent(now);
-    }
-
-    /// Sends the last request for each persistent instance again.
-    pub(crate) fn repeat_persistent(&mut self, now: Instant) {
         for desired in self.persistent_states.values_mut() {
             desired.next_request = Some(now);
+        }
+    }
+
+    /// Sends the last request for a persistent instance again, if it belongs to this client.
+    pub(crate) fn repeat_persistent(&mut self, now: Instant, instance: &Instance) {
+        if let Some(desired) = self.persistent_states.get_mut(instance) {
+            desired.next_request.get_or_insert(now);
         }
     }
 

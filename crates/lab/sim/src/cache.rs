@@ -7,6 +7,7 @@
 //! Clients append unique numbers to lists. The reply to `RPUSH` tells the position of the number, so every copy of a list can
 //! be checked by itself. The module `laws` has the guarantees. `cargo xtask mutate` plants bugs in the stores' code to test them.
 
+mod alarms;
 mod auto;
 mod bus;
 mod clients;
@@ -25,6 +26,7 @@ pub use directory::{DirectoryFault, SimDirectory};
 pub use laws::{key_slot, load_keys};
 
 use crate::world::{Endpoint, World, WorldSettings, machine_address, seeded};
+use alarms::IdleStores;
 use base::{Duration, Instant};
 use clients::CacheClient;
 use laws::Laws;
@@ -120,6 +122,7 @@ pub(crate) struct Cache {
     links: BTreeMap<u64, Link>,
     links_opened: u64,
     laws: Laws,
+    idle_stores: IdleStores,
     /// `Some` while the clients' history must be linearizable.
     history: Option<History>,
     /// Number of the last operation of a client.

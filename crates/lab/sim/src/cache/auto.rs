@@ -335,13 +335,16 @@ impl World {
     /// Number of acknowledged writes that no running primary has.
     #[must_use]
     pub fn lost_cache_writes(&self) -> usize {
-        let contents: Vec<Content> = (0..self.cache.stores.len())
+        let (_, lost) = self.cache.laws.count(&self.keys_of_primaries());
+        lost
+    }
+
+    pub(super) fn keys_of_primaries(&self) -> Vec<Content> {
+        (0..self.cache.stores.len())
             .filter(|store| self.shard_primary(*store) == Some(*store))
             .filter_map(|store| self.cache.stores[store].process.as_ref())
             .map(|process| Content::of(&process.host))
-            .collect();
-        let (_, lost) = self.cache.laws.count(&contents);
-        lost
+            .collect()
     }
 
     /// Number of error replies and lost connections of all clients so far.

@@ -65,6 +65,11 @@ impl Content {
         Self((0..KEYS).map(list).collect())
     }
 
+    /// The numbers in all lists.
+    pub fn writes(&self) -> impl Iterator<Item = u64> {
+        self.0.iter().flatten().copied()
+    }
+
     fn has(&self, it: &Acknowledgement) -> bool {
         self.0[it.write.key].get(it.length - 1) == Some(&it.write.number)
     }

@@ -11,7 +11,7 @@ use base::{Duration, Instant, Now};
 use host::Arrival;
 use keyspace::ClientId;
 use std::{mem, net::SocketAddr};
-use store::{Input, LinkRequest, Notice, Output, ReplicationEvent, Source};
+use store::{Input, LinkRequest, Notice, Output, ReplicationEvent, Source, ToNode};
 
 /// Maximum time until a woken thread runs, and between the two halves of a turn.
 const STEP_TIME_MAX: Duration = Duration::from_micros(100);
@@ -173,6 +173,9 @@ impl World {
             Output::Audit(audited) => self.audit_store(store, audited),
             Output::Node(_) if !is_announced => {}
             Output::Node(mail) => {
+                if let ToNode::Report(report) = &mail {
+                    self.note_idle_store(store, report);
+                }
                 self.process(store).to_node.push_back(mail);
                 let delay = self.random_up_to(STEP_TIME_MAX);
                 self.run_in(store, Thread::Bus, delay);

@@ -39,7 +39,8 @@ fn finish_intact(world: World) {
     assert_eq!(finish_with_all_writes(world), []);
 }
 
-/// Returns the reported losses. The history goes first, although the laws of the stores notice most bugs sooner.
+/// Returns the reported losses, each of which must be about unacknowledged writes.
+/// The history goes first, although the laws of the stores notice most bugs sooner.
 #[track_caller]
 fn finish_with_all_writes(mut world: World) -> Vec<Loss> {
     world.heal_cache();
@@ -48,7 +49,9 @@ fn finish_with_all_writes(mut world: World) -> Vec<Loss> {
     }
     assert_eq!(anomaly(&world), None);
     let losses = world.shards().expect("a node runs").map.losses.clone();
+    let verdicts: Vec<_> = losses.iter().map(|loss| world.check_loss_alarm(loss)).collect();
     assert_eq!(finish(world).lost, 0);
+    assert!(verdicts.iter().all(Result::is_ok), "false alarm: {verdicts:?} for {losses:?}");
     losses
 }
 
@@ -112,6 +115,41 @@ fn power_loss_with_a_lost_disk_loses_nothing() {
     world.power_on(third);
     let since = world.now();
     world.await_cache("two nodes serve", |world| !world.writers_since(since).is_empty());
+    finish_intact(world);
+}
+
+/// Restarts all machines, the primary's only after it is replaced. Returns the alarm that its further writes would raise.
+fn restart_with_late_primary(world: &mut World) -> Loss {
+    let [_, replica, spare] = roles(world);
+    let late = shard(world).primary.expect("it leads").store;
+    cut_all_power(world);
+    world.power_on(replica);
+    world.power_on(spare);
+    world.await_cache("a promotion", |world| world.shard_primary(replica) == Some(replica));
+    let unverified = world.shards().expect("a node runs").map.losses[0].clone();
+    world.heal_cache();
+    Loss { state: LossState::Confirmed(late), ..unverified }
+}
+
+#[test]
+fn late_primary_with_unacknowledged_writes_raises_an_alarm() {
+    let mut world = start(10, one_shard(policy(1)));
+    let [_, replica, _] = roles(&world);
+    world.hang_store(replica, seconds(2));
+    world.run(seconds(1));
+    let alarm = restart_with_late_primary(&mut world);
+    assert_eq!(finish_with_all_writes(world), [alarm]);
+}
+
+/// The control: the same alarm is not tolerated without such writes.
+#[test]
+fn alarm_without_discarded_writes_fails_the_check() {
+    let mut world = start(10, one_shard(policy(1)));
+    let [primary, ..] = roles(&world);
+    world.command_store(primary, "CLIENT PAUSE 60000 WRITE");
+    world.run(seconds(1));
+    let alarm = restart_with_late_primary(&mut world);
+    assert_eq!(world.check_loss_alarm(&alarm), Err("the cache has kept all writes of the store"));
     finish_intact(world);
 }
 
@@ -256,11 +294,7 @@ fn history_is_linearizable_under_random_faults() {
         for store in (seed as usize % 3..layout.stores()).step_by(layout.machines) {
             world.wipe_store(store);
         }
-        // If a restarted replica replaces a silent primary, that one can return with unacknowledged writes. The cluster
-        // cannot tell them from acknowledged ones, and reports them.
-        for loss in finish_with_all_writes(world) {
-            assert!(matches!(loss.state, LossState::Confirmed(_)), "{loss:?}");
-        }
+        println!("seed {seed}: {} alarms", finish_with_all_writes(world).len());
     }
 }
 

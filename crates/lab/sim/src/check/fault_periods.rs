@@ -66,8 +66,6 @@ pub(crate) struct FaultPeriods {
     client_cuts: Vec<Span>,
     open_client_cuts: usize,
     leaderships: Leaderships,
-    /// Times in which a machine with a new disk joins. On slow disks, the changes of the members can delay a read.
-    joins: Vec<Span>,
 }
 
 impl FaultPeriods {
@@ -173,8 +171,6 @@ impl FaultPeriods {
             let span = |duration: &Duration| Span { from: *at, to: Some(at.after(*duration)) };
             if let Event::DiskStalled { machine, duration } = event {
                 self.unwritable.entry(*machine).or_default().push(span(duration));
-            } else if let Event::DiskReplaced { .. } = event {
-                self.joins.push(span(&CONVERGE_TIME));
             } else if let Event::PeerPortBlocked { machine, duration } = event {
                 for other in self.outages.keys().filter(|other| *other != machine) {
                     self.cuts.entry((*other, *machine)).or_default().push(span(duration));
@@ -242,7 +238,6 @@ impl FaultPeriods {
         let since = instant_before(from, CATCH_UP_TIME);
         self.leaderships.has_quorum(machine, (since, to), |follower, leader| {
             let mut faults = self.between(follower, leader);
-            faults.extend(&self.joins);
             for end in [follower, leader] {
                 faults.extend(self.unwritable_disk(end));
                 faults.extend(self.resynchronizations(end));

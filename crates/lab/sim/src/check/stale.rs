@@ -72,6 +72,7 @@ mod tests {
     use crate::{
         check::test_history::{at, configs, status},
         history::{ClientEvent, Event},
+        world::NodeStatus,
     };
     use base::Engine;
 
@@ -109,6 +110,30 @@ mod tests {
         assert_eq!(found("a", None), 1);
         assert_eq!(found("a", Some((5, 9))), 1, "long ago");
         assert_eq!(found("b", Some((25, 29))), 1, "never published");
+    }
+
+    #[test]
+    fn replaced_disk_does_not_excuse_a_working_quorum() {
+        let follows = |second, machine, voters: &[u64]| {
+            let status = NodeStatus {
+                node: machine as u64,
+                term: 1,
+                leader: Some(0),
+                cluster: None,
+                voters: voters.to_vec(),
+                links: vec![0, 1],
+            };
+            (at(second), Event::StatusChanged { machine, status })
+        };
+        let mut faults = vec![
+            follows(1, 0, &[0, 1, 2]),
+            follows(1, 1, &[0, 1, 2]),
+            (at(25), Event::Down { machine: 2, data_kept: true }),
+            (at(25), Event::DiskReplaced { machine: 2 }),
+        ];
+        assert_eq!(found_after("a", faults.clone()), 1);
+        faults.push(follows(30, 0, &[0, 1, 3]));
+        assert_eq!(found_after("a", faults), 0, "the voters change during the read");
     }
 
     #[test]

@@ -1,22 +1,19 @@
 //! One disk of a cluster loses fsyncs or is damaged. No acknowledged write is lost. The host with the bad disk stops,
 //! and starts again with an empty disk.
 
-use crate::common::{assert_sweep_passes, drill};
+use crate::{
+    common::{assert_sound, assert_sweep_passes, drill, publisher},
+    three_nodes::{cluster, leader_first, secs},
+};
 use base::Duration;
-use sim::{Drill, Event, Fault, World, WorldSettings, seeded};
+use sim::{ConfigWorkload, Drill, Event, Fault, World, WorldSettings};
 use storage::Survivors;
 
 const FIVE: Duration = Duration::from_secs(5);
-
-fn secs(seconds: u64) -> Duration {
-    Duration::from_secs(seconds)
-}
-
-fn cluster(seed: u64) -> World {
-    let mut world = World::cluster(seeded(seed), 3, WorldSettings::default(), false);
-    assert!(world.run_until(secs(20), World::is_ready), "{:?}", world.unrecovered());
-    world
-}
+/// A leader keeps its term if it lacks a quorum for this long.
+const SHORT_CUT: Duration = Duration::from_millis(200);
+/// A leader steps down if it lacks a quorum for this long.
+const LONG_CUT: Duration = Duration::from_millis(2_300);
 
 /// Makes a machine lose its fsyncs for `millis` milliseconds. Then its power fails.
 fn lose_fsyncs(world: &mut World, machine: usize, millis: u64) {
@@ -47,25 +44,37 @@ fn halted(world: &World, machine: usize) -> Option<&str> {
     })
 }
 
+/// Lets a follower lose an entry that only it and the leader have. The third machine does not hear the leader for `cut`.
+/// Returns the follower.
+fn lose_entry_of_follower(world: &mut World, cut: Duration) -> usize {
+    let [leader, bad, third] = leader_first(world);
+    lose_fsyncs(world, bad, 200);
+    world.cut(leader, third);
+    write(world, leader, "kept");
+    world.run(cut);
+    world.heal_network();
+    world.run(secs(10));
+    bad
+}
+
 #[test]
 fn follower_without_acknowledged_entries_halts() {
     for seed in testkit::seeds(0..3) {
-        let mut world = cluster(seed);
-        let leader = world.leader().expect("a leader");
-        let bad = (leader + 1) % 3;
-        let term = world.term_of(leader);
-        lose_fsyncs(&mut world, bad, 400);
-        // Only the leader and the machine that loses fsyncs have the entry.
-        world.cut(leader, (leader + 2) % 3);
-        write(&mut world, leader, "kept");
-        world.run(secs(1));
-        world.heal_network();
-        world.run(secs(10));
-        match halted(&world, bad) {
-            Some(reason) => assert!(reason.contains("had acknowledged the log"), "{reason}"),
-            // A leader knows only the acknowledgements of its own term.
-            None => assert!(world.term_of(leader) > term, "the leader detects the missing entries"),
-        }
+        let mut world = cluster(seed, WorldSettings::default());
+        let bad = lose_entry_of_follower(&mut world, SHORT_CUT);
+        let reason = halted(&world, bad).expect("the leader detects the missing entries");
+        assert!(reason.contains("had acknowledged the log"), "{reason}");
+        assert_all_have(&mut world, "kept", &format!("seed {seed}"));
+    }
+}
+
+/// A leader knows only the acknowledgements of its own term, so it sends the entry again.
+#[test]
+fn follower_without_entries_of_an_earlier_term_catches_up() {
+    for seed in testkit::seeds(0..3) {
+        let mut world = cluster(seed, WorldSettings::default());
+        let bad = lose_entry_of_follower(&mut world, LONG_CUT);
+        assert_eq!(halted(&world, bad), None);
         assert_all_have(&mut world, "kept", &format!("seed {seed}"));
     }
 }
@@ -73,7 +82,7 @@ fn follower_without_acknowledged_entries_halts() {
 #[test]
 fn leader_without_acknowledged_entries_is_replaced() {
     for seed in testkit::seeds(0..3) {
-        let mut world = cluster(seed);
+        let mut world = cluster(seed, WorldSettings::default());
         let bad = world.leader().expect("a leader");
         lose_fsyncs(&mut world, bad, 400);
         // Only the machine that loses fsyncs and one other have the entry.
@@ -83,6 +92,27 @@ fn leader_without_acknowledged_entries_is_replaced() {
         world.heal_network();
         world.run(secs(10));
         assert_all_have(&mut world, "kept", &format!("seed {seed}"));
+    }
+}
+
+#[test]
+fn quorum_with_slow_disks_confirms_reads_while_a_node_is_replaced() {
+    for seed in testkit::seeds(0..4) {
+        let up_to = |millis| (Duration::from_micros(50), Duration::from_millis(millis));
+        let latency = up_to([5, 80][seed as usize % 2]);
+        let settings = WorldSettings { disk: up_to(200), latency, ..WorldSettings::default() };
+        let mut world = cluster(seed, settings);
+        let [leader, follower, replaced] = leader_first(&world);
+        for machine in [leader, follower] {
+            let workload = ConfigWorkload { only_publishes: false, ..publisher(u64::MAX, 100) };
+            world.add_config_client_of(vec![machine], workload);
+        }
+        world.run(FIVE);
+        world.replace_disk(replaced);
+        world.power_on(replaced);
+        world.run(secs(20));
+        assert!(world.is_ready(), "{:?}", world.unrecovered());
+        assert_sound(&world, &sim::timeline(world.history(), false).join("\n"));
     }
 }
 

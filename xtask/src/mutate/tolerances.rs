@@ -28,7 +28,7 @@ pub const MUTATIONS: &[Mutation] = &[
         test: Sim("cache_auto", "replica_takes_over_within_the_silence"),
         finding: "lacks Acknowledgement",
     },
-    // A reported loss is tolerated if no acknowledged write is missing.
+    // A reported loss is tolerated if only unacknowledged writes are missing.
     Mutation {
         name: "acknowledged-write-lost-under-faults",
         edits: &[Edit {
@@ -45,9 +45,21 @@ pub const MUTATIONS: &[Mutation] = &[
         edits: &[Edit {
             file: "crates/protocols/distro/src/lib.rs",
             text: "self.issue(now, self.known_version(&key));\n        self.mark_deleted",
-            replacement: "self.known_version(&key).unwrap();\n        self.mark_deleted",
+            replacement: "self.known_version(&key).unwrap().next();\n        self.mark_deleted",
         }],
         test: Sim("preservation", "deploy_during_a_partition_brings_no_instance_back"),
-        finding: "each side sees its own half",
+        finding: "an instance is back after healing",
+    },
+    // A follower may lack entries that it acknowledged in an earlier term, but not in the current one.
+    Mutation {
+        name: "lost-entries-ignored",
+        edits: &[Edit {
+            file: "crates/protocols/consensus/src/raft/gate.rs",
+            text: "MessageKind::Snapshot => Decision::Take,",
+            replacement: "MessageKind::Snapshot => Decision::Take,
+                MessageKind::Heartbeat if message.commit > last => Decision::Ignore,",
+        }],
+        test: Sim("bad_disk_in_cluster", "follower_without_acknowledged_entries_halts"),
+        finding: "the leader detects the missing entries",
     },
 ];

@@ -4,6 +4,7 @@ mod apps;
 
 use crate::three_nodes::{call, secs};
 use apps::Apps;
+use base::Duration;
 use http::Method;
 use sim::{Fault, PlantedBug};
 use storage::Survivors;
@@ -11,6 +12,8 @@ use storage::Survivors;
 const POWER_LOSS: Fault = Fault::PowerLoss(Survivors::None);
 const TWO_PLUS_ONE: &[&[usize]] = &[&[0, 1], &[2]];
 const PARTITIONS: [&[&[usize]]; 3] = [TWO_PLUS_ONE, &[&[0, 1, 3], &[2, 4]], &[&[0], &[1], &[2]]];
+/// Only the clocks order two requests on different sides of a partition. Without skew, this gap is enough.
+const ORDERED_GAP: Duration = Duration::from_millis(250);
 
 /// Runs a scenario with each partition. It must fail without self-preservation.
 fn assert_needs_preservation(scenario: fn(&mut Apps, &[&[usize]]) -> bool) {
@@ -154,35 +157,49 @@ fn fallback_is_listed_only_without_another_instance() {
     assert_ne!(apps.healthy(1), apps.healthy(2));
 }
 
+/// Replaces all instances during a partition, which then lasts for `seconds`. The clock of the minority is `skew_ms` ahead.
+/// Returns whether the old instances stay away once the partition heals.
+fn deploy_survives_healing(seed: u64, seconds: u64, skew_ms: i64) -> bool {
+    let mut apps = Apps::new(seed, 3, None);
+    let old_clients = [0, 2].map(|machine| (machine, apps.connect(machine)));
+    apps.start_beating(8, &[0, 1, 2]);
+    let old = apps.healthy(0);
+    apps.world.split(TWO_PLUS_ONE);
+    apps.world.plan_on(2, apps.world.now(), Fault::ClockJump(skew_ms));
+    // Half of the providers reach the far side only with their last heartbeat, which takes the instance over.
+    let near_side = |port: u16| usize::from(port % 2) * 2;
+    apps.beating.extend((1..=4).map(|port| (port, vec![near_side(port)])));
+    for (machine, client) in old_clients {
+        apps.connect(machine);
+        apps.world.deregister(client);
+    }
+    for port in std::mem::take(&mut apps.beating).into_keys() {
+        apps.http(2 - near_side(port), Method::PUT, "instance/beat", port);
+        apps.world.run(ORDERED_GAP);
+        apps.http(near_side(port), Method::DELETE, "instance", port);
+    }
+    apps.pass(1);
+    assert_eq!(apps.counts(), [6; 3], "each side sees its own half of the changes at once");
+    apps.pass(seconds);
+    let before = [0, 1, 2].map(|machine| apps.healthy(machine));
+    apps.world.heal_network();
+    apps.holds_for(40, |apps| (0..3).all(|it| (&apps.healthy(it) & &old).is_subset(&before[it])))
+        && apps.counts() == [2; 3]
+}
+
 /// The partitions end during the hold time, after it, and after the tombstones have expired.
 #[test]
 fn deploy_during_a_partition_brings_no_instance_back() {
-    for (seed, seconds) in testkit::seeds(0..3).map(|it| (it, [30, 200, 700][it as usize % 3])) {
-        let mut apps = Apps::new(seed, 3, None);
-        let old_clients = [0, 2].map(|machine| (machine, apps.connect(machine)));
-        apps.start_beating(4, &[0, 1, 2]);
-        let old = apps.healthy(0);
-        apps.world.split(TWO_PLUS_ONE);
-        for (machine, client) in old_clients {
-            apps.connect(machine);
-            apps.world.deregister(client);
-        }
-        let stopped = std::mem::take(&mut apps.beating);
-        // Only the clocks order a heartbeat and a deregistration on different sides, so they must not be simultaneous.
-        apps.pass(1);
-        for port in stopped.into_keys() {
-            apps.http(usize::from(port % 2) * 2, Method::DELETE, "instance", port);
-        }
-        apps.pass(1);
-        assert_eq!(apps.counts(), [4; 3], "each side sees its own half of the changes at once");
-        apps.pass(seconds);
-        let before = [0, 1, 2].map(|machine| apps.healthy(machine));
-        apps.world.heal_network();
-        assert!(apps.holds_for(40, |apps| {
-            (0..3).all(|it| (&apps.healthy(it) & &old).is_subset(&before[it]))
-        }));
-        assert_eq!(apps.counts(), [2; 3]);
+    for seed in testkit::seeds(0..3) {
+        let seconds = [30, 200, 700][seed as usize % 3];
+        assert!(deploy_survives_healing(seed, seconds, 0), "an instance is back after healing");
     }
+}
+
+/// The control, and the documented limit of the guarantee.
+#[test]
+fn heartbeat_within_the_clock_skew_brings_an_instance_back() {
+    assert!(!deploy_survives_healing(0, 30, 2 * ORDERED_GAP.as_millis() as i64));
 }
 
 #[test]

@@ -54,15 +54,6 @@ impl Access {
 }
 
 impl View {
-    /// The outcome of a command that would change nothing. `None` if it would have an effect.
-    #[must_use]
-    pub fn outcome_without_effect(&self, command: &Command) -> Option<Outcome> {
-        match decide(self, self.revision, command) {
-            Ok(edits) => edits.is_empty().then_some(Outcome::Unchanged),
-            Err(outcome) => Some(outcome),
-        }
-    }
-
     /// The view that a change would lead to, to show its consequences first. A change that would be refused has none.
     #[must_use]
     pub fn preview(&self, change: Change) -> Self {

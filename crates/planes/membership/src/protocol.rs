@@ -25,7 +25,7 @@ use base::{NodeId, Row};
 
 /// Protocol versions that this build reads. `max` increases with the first new command or message after a release,
 /// `min` when the support for an old release ends.
-pub const PROTOCOLS: Protocols = Protocols { min: 1, max: 4 };
+pub const PROTOCOLS: Protocols = Protocols { min: 4, max: 4 };
 
 impl Cluster {
     /// Finds a Raft member that cannot read `protocol`. Returns its id and the newest version that it reads.

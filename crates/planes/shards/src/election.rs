@@ -115,7 +115,7 @@ impl Election {
         let answers = Answers {
             shard,
             acks,
-            may_skip: !members.has_outdated && now.instant.since(self.began) >= SKIP_AFTER,
+            may_skip: now.instant.since(self.began) >= SKIP_AFTER,
             members,
             candidates: candidates(shard, &round.answers),
             awaited: &self.awaited,

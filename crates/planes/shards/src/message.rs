@@ -94,12 +94,6 @@ impl Message {
         }
     }
 
-    /// Whether it contains [`KeyState::Durable`], which protocol version 3 lacks.
-    #[must_use]
-    pub fn reports_durable_keys(&self) -> bool {
-        matches!(self.body, Body::Answer { key_state: KeyState::Durable(_), .. })
-    }
-
     /// Whether it contains shards of the map, which compress well.
     #[must_use]
     pub fn is_map(&self) -> bool {

@@ -130,13 +130,7 @@ impl Shards {
         let is_waiting =
             self.is_caught_up && answered.is_some_and(|order| order.role == AssignedRole::Wait);
         let finding = self.map.next_finding(name, &report).filter(|_| is_waiting);
-        let Report { run, order: obeyed, .. } = report;
-        let key_state = match report.key_state {
-            KeyState::Durable(position) if self.members.has_outdated => {
-                KeyState::Restarted(position)
-            }
-            key_state => key_state,
-        };
+        let Report { run, order: obeyed, key_state, .. } = report;
         store.report = report;
         store.reported = now;
         store.silence = Duration::ZERO;

@@ -73,8 +73,6 @@ pub struct Members {
     pub removed: BTreeSet<NodeId>,
     /// For nodes that have returned with a new id: that id, by the former one.
     pub successors: BTreeMap<NodeId, NodeId>,
-    /// Whether a member may run a release that cannot read [`crate::ShardChange::PromoteSkipping`].
-    pub has_outdated: bool,
     /// Whether a member owns a `single` cache without replicas. No other cache is created beside it.
     pub has_standalone_cache: bool,
 }

@@ -69,16 +69,6 @@ impl Node {
             return Some(Reply::Unavailable(Unavailable::Revoked));
         }
         let Command::Config(command) = &entry.command else { return None };
-        self.denial_by_review(command, login)
-    }
-
-    /// The reply to a command that the rules of protected namespaces forbid.
-    pub(crate) fn denial_by_review(
-        &self,
-        command: &config::Command,
-        login: Option<&Authorization>,
-    ) -> Option<Reply> {
-        let access = self.planes.access.view();
         let user = login.map(|login| &*login.user);
         let why = self.planes.config.admit(command, user, &ReviewAuthority(access)).err()?;
         Some(Reply::Config(config::Reply::Outcome(why.into())))

@@ -84,7 +84,6 @@ mod computation;
 mod disk_job;
 mod disk_latency;
 mod disk_space;
-mod downgrade;
 mod explain;
 mod health;
 mod inspect;

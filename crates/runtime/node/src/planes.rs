@@ -13,7 +13,6 @@ mod naming;
 mod shards;
 mod webhook;
 
-pub(crate) use self::shards::{PROTOCOL as SHARDS_PROTOCOL, SKIPPING_PROTOCOL};
 pub(crate) use list::{Command, Planes, each_plane};
 pub use list::{RestoredPiece, ViewUpdate};
 

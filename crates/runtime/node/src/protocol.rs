@@ -3,26 +3,20 @@
 //! A new variant gets the newest version, `PROTOCOLS.max`. If that version is already part of a release, increase it
 //! first. The versions of commands are in the files of the planes (`Plane::command_protocol`).
 
-use crate::{
-    Node, NodeQuery, PeerPayload, QueryMessage,
-    planes::{Command, SHARDS_PROTOCOL, SKIPPING_PROTOCOL},
-};
+use crate::{Node, PeerPayload, planes::Command};
 use edge::Unavailable;
-
-/// Protocol version that introduced `NodeQuery::Write`.
-pub(crate) const FORWARDED_WRITES_PROTOCOL: u16 = 4;
+use membership::PROTOCOLS;
 
 impl PeerPayload {
-    /// Protocol version that introduced the message.
+    /// Protocol version that a node must read to receive the message. Every linked node reads `PROTOCOLS.min`.
     pub(crate) fn protocol(&self) -> u16 {
         match self {
-            Self::Query(QueryMessage::Query { query: NodeQuery::Write(_), .. }) => {
-                FORWARDED_WRITES_PROTOCOL
-            }
-            Self::Consensus(_) | Self::Cluster(_) | Self::Query(_) | Self::Proposal(_) => 1,
+            Self::Consensus(_)
+            | Self::Cluster(_)
+            | Self::Query(_)
+            | Self::Proposal(_)
+            | Self::Shards(_) => PROTOCOLS.min,
             Self::Naming(message) => message.protocol(),
-            Self::Shards(message) if message.reports_durable_keys() => SKIPPING_PROTOCOL,
-            Self::Shards(_) => SHARDS_PROTOCOL,
         }
     }
 }

@@ -4,9 +4,7 @@
 //! itself, and merges the replies. The merged reply names the nodes that did not reply in time, because their part is
 //! missing.
 
-use crate::{
-    Node, Output, PeerPayload, protocol::FORWARDED_WRITES_PROTOCOL, rollouts::Observation,
-};
+use crate::{Node, Output, PeerPayload, rollouts::Observation};
 use base::{ConnectionId, Duration, Instant, NodeId, RequestId};
 use config::ConfigKey;
 use edge::{NodeRead, NodeResponse, NodeWrite, QuotaOwner, Reply, Unavailable};
@@ -193,16 +191,11 @@ impl Node {
     /// Forwards a client's write of a cache key.
     pub(crate) fn query_write(
         &mut self,
-        (to, id, by): ClientRequest,
+        request: ClientRequest,
         node: NodeId,
         write: Box<NodeWrite>,
     ) {
-        let reads = self.planes.membership.protocol_of(node);
-        if reads < FORWARDED_WRITES_PROTOCOL {
-            let why = Unavailable::OutdatedMember { node, reads, needs: FORWARDED_WRITES_PROTOCOL };
-            return self.reply(to, id, Reply::Unavailable(why));
-        }
-        self.send_queries((to, id, by), QueryKind::Read, [(node, NodeQuery::Write(write))].into());
+        self.send_queries(request, QueryKind::Read, [(node, NodeQuery::Write(write))].into());
     }
 
     /// Requests the number of clients from all nodes.

@@ -115,10 +115,6 @@ impl Node {
             return self.reply(to, id, Reply::Unavailable(Unavailable::TooLarge));
         }
         let authorization = self.authorizations.take(waiter);
-        if let Some(reply) = self.reply_without_proposal(&command, authorization.as_ref()) {
-            return self.reply(to, id, reply);
-        }
-        let command = self.without_needless_override(command);
         let requester = Requester { authorization, audit: self.take_audited(waiter, &command) };
         self.step_proposals(proposals::Input::Write(waiter, command, requester));
     }

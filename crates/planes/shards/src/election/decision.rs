@@ -163,7 +163,7 @@ impl Answers<'_> {
 
     fn skip(&self, best: Candidate, is_reported: bool) -> Decision {
         let stores = self.skipped();
-        if stores.is_empty() || self.members.has_outdated || !self.is_eligible(&best) {
+        if stores.is_empty() || !self.is_eligible(&best) {
             self.promote(best)
         } else if self.accepts_loss {
             Decision::Promote(best, Cause::Loss)

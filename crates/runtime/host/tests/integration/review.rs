@@ -1,6 +1,5 @@
 //! Protected namespaces and change requests, from the routes down to the planes.
 
-mod downgrade;
 mod evasion;
 mod people;
 mod requests;

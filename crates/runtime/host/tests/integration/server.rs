@@ -245,11 +245,6 @@ impl Server {
         }
     }
 
-    /// The newest protocol version that the log has used.
-    pub fn protocol(&self) -> u16 {
-        self.host.views.cluster().expect("the node is ready").protocol
-    }
-
     /// Takes a job, as a worker thread of this lane does.
     pub fn take_work(&self, lane: host::WorkLane) -> host::Work {
         self.host.work.take_from(lane).expect("a job waits")

@@ -15,7 +15,6 @@ impl Plane for Audit {
 
     fn command_protocol(command: &Command) -> u16 {
         match command {
-            // Every release reads it, so a login never prevents a downgrade.
             Command::Append { .. } | Command::Announce => 1,
         }
     }

@@ -13,11 +13,6 @@ use std::{collections::BTreeMap, mem};
 
 const _: () = assert!(shards::ANNOUNCEMENT_BYTES_MAX <= membership::ANNOUNCEMENT_BYTES_MAX);
 
-/// Protocol version that introduced the commands and messages of this plane.
-pub(crate) const PROTOCOL: u16 = 3;
-/// Protocol version that introduced promotions without the silent stores.
-pub(crate) const SKIPPING_PROTOCOL: u16 = 4;
-
 impl Plane for Shards {
     type Effect = Effect;
 
@@ -31,7 +26,7 @@ impl Plane for Shards {
     fn command_protocol(command: &Command) -> u16 {
         match command {
             Command::VerifyLoss { .. }
-            | Command::Change { change: ShardChange::PromoteSkipping(..), .. } => SKIPPING_PROTOCOL,
+            | Command::Change { change: ShardChange::PromoteSkipping(..), .. } => 4,
             Command::Create { .. }
             | Command::SetPolicy { .. }
             | Command::SetVoters { .. }
@@ -45,7 +40,7 @@ impl Plane for Shards {
             | Command::BeginSwitch { .. }
             | Command::EndSwitch { .. }
             | Command::Recover(_)
-            | Command::AcknowledgeLoss { .. } => PROTOCOL,
+            | Command::AcknowledgeLoss { .. } => 3,
         }
     }
 
@@ -104,7 +99,6 @@ impl Node {
         let mut members = Members {
             removed: view.removed.clone(),
             successors: successors(view),
-            has_outdated: self.planes.membership.outdated_member(SKIPPING_PROTOCOL).is_some(),
             has_standalone_cache: view.cache.is_some(),
             ..Members::default()
         };

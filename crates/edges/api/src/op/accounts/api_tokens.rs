@@ -8,10 +8,7 @@ use crate::{
 };
 use access::{Action, Change, Outcome, Principal, Resource};
 use api_types::{ApiToken, ApiTokenOptions, List, NewApiToken, rfc3339};
-use edge::{
-    Right, Unavailable,
-    ask::{self, Failure},
-};
+use edge::{Right, ask};
 use std::sync::Arc;
 
 /// Longest lifetime of a token that expires: ten years.
@@ -48,18 +45,15 @@ fn store(cx: &Context<'_>, options: ApiTokenOptions, secret: &str) -> Next {
     let ApiTokenOptions { name, role, ttl_s } = options;
     let expires_ms = ttl_s.map(|ttl_s| cx.now.unix_ms + ttl_s * 1000);
     let (text, token) = access::ApiToken::generate(&name, secret, cx.now.unix_ms, expires_ms);
-    let plain = Change::CreateApiToken {
-        name: Arc::clone(&name),
-        role: Arc::clone(&role),
-        token: token.clone(),
-    };
     let change = match cx.principal.clone() {
         Principal::User(creator) => {
             Change::CreateApiTokenBy { name: Arc::clone(&name), role, token, creator }
         }
-        Principal::Anonymous | Principal::Open | Principal::Guest => plain.clone(),
+        Principal::Anonymous | Principal::Open | Principal::Guest => {
+            Change::CreateApiToken { name: Arc::clone(&name), role, token }
+        }
     };
-    let respond = move |outcome| match outcome {
+    Step::ask(ask::access::Change { change }, move |_, outcome| match outcome {
         Outcome::Changed => {
             json(&NewApiToken { name, token: text, expires_at: expires_ms.map(rfc3339) })
         }
@@ -69,14 +63,6 @@ fn store(cx: &Context<'_>, options: ApiTokenOptions, secret: &str) -> Next {
             "choose another name, or revoke that token first",
         )),
         outcome => account_change::respond(&outcome),
-    };
-    Step::try_ask(ask::access::Change { change }, |cx, outcome| match outcome {
-        Ok(outcome) => respond(outcome),
-        // During an upgrade, the token has no known creator. It can do everything except submit change requests.
-        Err(Failure::Unavailable(Unavailable::OutdatedMember { .. })) => {
-            Step::ask(ask::access::Change { change: plain }, |_, outcome| respond(outcome))
-        }
-        Err(failure) => Err(crate::op::problem(cx, failure)),
     })
 }
 

@@ -174,14 +174,6 @@ fn row_6_linearizable_shard_trusts_eligible_files() {
 }
 
 #[test]
-fn row_6_records_nothing_that_an_older_node_cannot_read() {
-    let mut round = Round::new(&[(IN_SYNC, Restarted(at(20)))]);
-    round.shard.is_linearizable = true;
-    round.members.has_outdated = true;
-    round.assert_promotes(IN_SYNC, Cause::Failover);
-}
-
-#[test]
 fn row_7_restarted_shard_takes_the_newest_files() {
     let mut round = Round::new(&[(PRIMARY, Restarted(at(20))), (IN_SYNC, Restarted(at(30)))]);
     round.assert_promotes(IN_SYNC, Cause::Failover);

@@ -79,7 +79,7 @@ test('a device gets no token without approval', async () => {
   const poll = (device_code) => trine.send('POST', '/v1/login/oidc/device/token', undefined, { device_code })
   const { device_code } = await trine.send('POST', '/v1/login/oidc/device')
   assert.deepEqual(await poll(device_code), { status: 200, slow_down: false })
-  assertRefused(await poll('guessed'), /rejected the code/)
+  assertRefused(await poll(`guessed${device_code}`), /rejected the code/)
 })
 
 for (const place of ['header', 'form']) {

@@ -58,7 +58,10 @@ class Node(Process):
         self.install(OLD)
         self.spawn()
         assert self.process.wait(START_SECONDS_MAX) == 1, self.log()
-        assert "start the build that wrote" in self.log() or "a newer build wrote" in self.log(), self.log()
+        log = self.log()
+        reasons = [line for line in log.splitlines() if "start the build that wrote" in line or "a newer build wrote" in line]
+        assert reasons, log
+        print(f"  the old release stops: {reasons[-1]}")
         self.install(NEW)
         self.start()
 
@@ -76,7 +79,11 @@ class Node(Process):
         options = {"cwd": self.directory, "env": environment, "timeout": COMMAND_SECONDS_MAX}
         done = subprocess.run([self.program, *line.split()], capture_output=True, text=True, **options)
         assert error in done.stderr if error else done.returncode == 0, f"{self.name}: trine {line}: {done.stdout}{done.stderr}"
-        return done.stdout
+        return done.stderr if error else done.stdout
+
+    def is_pending(self):
+        """Whether the node warns that the upgrade is not finalized."""
+        return any(warning["kind"] == "upgrade-pending" for warning in json.loads(self.trine("status -o json"))["warnings"])
 
     def request(self, method, path, token=None, **fields):
         """Calls the Nacos API, and returns the body of its successful reply."""

@@ -1,16 +1,18 @@
-"""Upgrades three nodes by the manual while applications use them, rolls back, writes, and upgrades again: `rolling.py [LAYOUT…]`."""
+"""Upgrades three nodes by the manual while applications use them, rolls back, upgrades again, and finalizes: `rolling.py [LAYOUT…]`."""
 
 import asyncio
 import contextlib
+import json
 import logging
 import secrets
 import sys
 import tempfile
+import textwrap
 
 from data import CONFIG_PATH, Data
 from launcher import PASSWORD, cluster_options
 from load import Load
-from nodes import NEW, OLD, Node, host_of
+from nodes import NEW, OLD, USER, Node, host_of
 
 # The options of the cache, and how a node fails. By default, a killed primary may lose acknowledged writes.
 LAYOUTS = {
@@ -69,15 +71,32 @@ class Operator:
         node.wait_for("a snapshot", lambda: node.log().count("snapshot received") > snapshots)
         self.data.write(f"mixed-{node.name}", node)
 
-    def try_new_features(self, node):
-        """While one node is old, nothing may end the way back. The rollback shows that."""
-        node.trine("ns protect before", error="outdated-member")
+    def use_features(self, node):
+        """These need the newest formats of the old release."""
+        node.trine("ns protect before")
         node.trine("token create deployer --role before")
-        node.trine("logout", error="outdated-member")
+        node.trine("logout")
         node.log_in()
 
+    def fail_to_finalize(self, node, error):
+        print(textwrap.indent(node.trine("cluster finalize-upgrade", error=error), "  "), end="")
+        assert node.is_pending()
+
+    def fail_to_finalize_without(self, absent, node):
+        with self.out_of_service(absent):
+            absent.stop()
+            self.fail_to_finalize(node, f"{absent.name} did not answer")
+            absent.start()
+
+    def finalize(self, node):
+        assert all(each.is_pending() for each in self.nodes)
+        assert json.loads(node.trine("cluster finalize-upgrade -o json"))["changed"]
+        for each in self.nodes:
+            each.wait_for("the finalization", lambda: not each.is_pending())
+        records = json.loads(node.request("GET", "/v1/audit", event="cluster.finalize_upgrade"))["items"]
+        assert [record["actor"] for record in records if record["result"] == "ok"] == [USER], records
+
     def roll_back_too_late(self, node):
-        node.trine("ns protect before")
         with self.out_of_service(node):
             node.fail_to_roll_back()
 
@@ -88,12 +107,15 @@ class Operator:
         yield "the new n1 fails", lambda: self.fail_over(n1)
         yield "upgrade n2", lambda: self.change(NEW, [n2])
         yield "the old n3 fails", lambda: self.fail_over(n3)
-        yield "try new features", lambda: self.try_new_features(n1)
+        yield "try to finalize beside the old n3", lambda: self.fail_to_finalize(n1, "outdated-member")
         yield "upgrade n3", lambda: self.change(NEW, [n3])
         yield "write", lambda: self.data.write("upgraded", n2)
+        yield "protect a namespace, create a token, log out", lambda: self.use_features(n1)
+        yield "try to finalize while n3 is down", lambda: self.fail_to_finalize_without(n3, n1)
         yield "roll back", lambda: self.change(OLD, self.nodes)
         yield "write", lambda: self.data.write("rolled-back", n2)
         yield "upgrade again", lambda: self.change(NEW, reversed(self.nodes))
+        yield "finalize", lambda: self.finalize(n2)
         yield "roll back too late", lambda: self.roll_back_too_late(n1)
 
 

@@ -1,35 +1,37 @@
-"""Checks the lists in docs/operate/upgrade.md of what ends the way back, on one node, which has only its own files."""
+"""Checks that only a finalization rules out a rollback, on one node, which has only its own files."""
 
 import base64
 import contextlib
 import json
 import secrets
+import shutil
 import tempfile
 
 from data import Data
-from nodes import NEW, OLD, Node
+from launcher import cluster_options
+from nodes import NEW, OLD, Node, host_of
 
-OLD_PROTOCOL = 3
-KEEPS = [
+OLD_PROTOCOL = 4
+COMMANDS = [
     "config put app.yaml --content a --note why",
     "config put app.yaml --content b --bypass why",
     "config rollback app.yaml",
     "config gray put app.yaml password --ips 127.0.0.1",
     "config put 订单.yaml --content a",
     "config delete app.yaml",
+    "config put noted.yaml --content a",
+    "config gray put noted.yaml password --ips 127.0.0.1 --note why",
+    "config put rolled.yaml --content a",
+    "config rollout start rolled.yaml password --no-wait --note why",
+    "config apply --remove 订单.yaml --note why",
+    "token create deployer --role ROLE_ADMIN",
+    "ns protect public",
     "cache set greeting hello",
     "user put guest --password-file password",
     "user delete guest",
     "cluster rotate-token-key",
     "backup create backup",
-]
-ENDS = [
     "logout",
-    "token create deployer --role ROLE_ADMIN",
-    "ns protect public",
-    "config gray put app.yaml password --ips 127.0.0.1 --note why",
-    "config rollout start app.yaml password --no-wait --note why",
-    "config apply --remove app.yaml --note why",
 ]
 WEBHOOK = '[webhooks.chat]\nurl = "http://127.0.0.1:1"\nsecret_file = "webhook.secret"\n'
 
@@ -62,20 +64,72 @@ def both_releases_read_the_files_of_the_other(node):
             node.wait_for("the rewrite", lambda: not cache.info("persistence")["aof_rewrite_in_progress"])
         data.write(f"appended-{phase}", node)
         if node.program == NEW:
-            for line in KEEPS:
+            use_a_webhook(node)
+            data.verify()
+            for line in COMMANDS:
                 node.trine(line)
-                assert protocol_in_use(node) <= OLD_PROTOCOL, line
+            node.log_in()
+            assert protocol_in_use(node) == OLD_PROTOCOL
         node.restart_with(next_program)
         data.verify()
-    node.install(OLD)
-    node.trine("backup verify backup")
+    restore(node, OLD)
 
 
-def expect_no_way_back(node):
-    node.fail_to_roll_back()
+def restore(node, program):
+    node.stop()
+    shutil.rmtree(node.directory / "data")
+    node.install(program)
+    node.trine("backup restore backup --data data")
+    node.start()
+    expect_data(node)
+
+
+def expect_data(node):
     node.log_in()
     assert node.trine("config get kept") == "intact"
+
+
+def roll_back(node):
+    assert node.is_pending()
+    node.restart_with(OLD)
+    expect_data(node)
+
+
+def a_restore_allows_a_rollback(node):
+    node.trine("backup create backup")
+    restore(node, NEW)
+    roll_back(node)
+
+
+def a_recovery_allows_a_rollback():
+    peers = [f"{host_of(number)}:7848" for number in (1, 2, 3)]
+    with tempfile.TemporaryDirectory() as scratch, contextlib.ExitStack() as running:
+        nodes = [Node(scratch, number, OLD, [*cluster_options(it, peers), "--cache-cluster=auto"]) for number, it in enumerate(peers, 1)]
+        for node in nodes:
+            node.spawn()
+            running.callback(node.kill)
+        survivor = nodes[0]
+        survivor.await_ready()
+        survivor.log_in()
+        survivor.trine("config put kept --content intact")
+        for node in nodes:
+            node.kill()
+        survivor.install(NEW)
+        survivor.trine("cluster recover --data data --yes")
+        survivor.start()
+        roll_back(survivor)
+
+
+def a_finalization_rules_out_a_rollback(node):
+    node.restart_with(NEW)
+    assert protocol_in_use(node) < OLD_PROTOCOL, "the cluster skips a version that it has never needed"
+    node.trine("cluster finalize-upgrade")
+    node.fail_to_roll_back()
+    expect_data(node)
     assert protocol_in_use(node) > OLD_PROTOCOL
+    node.trine("backup create backup")
+    node.install(OLD)
+    node.trine("backup verify backup", error="cannot be used")
 
 
 def use_a_webhook(node):
@@ -88,16 +142,13 @@ def use_a_webhook(node):
     (node.directory / "trine.toml").write_text("")
 
 
-for line in ENDS:
-    print(f"ends the way back: trine {line}")
+for check in (
+    both_releases_read_the_files_of_the_other,
+    a_restore_allows_a_rollback,
+    a_finalization_rules_out_a_rollback,
+):
+    print(check.__name__.replace("_", " "))
     with old_node() as node:
-        node.restart_with(NEW)
-        node.trine(line)
-        expect_no_way_back(node)
-print("ends the way back: a webhook")
-with old_node() as node:
-    use_a_webhook(node)
-    expect_no_way_back(node)
-print(f"keeps the way back: ordinary writes, and {len(KEEPS)} commands")
-with old_node() as node:
-    both_releases_read_the_files_of_the_other(node)
+        check(node)
+print("a recovery allows a rollback")
+a_recovery_allows_a_rollback()

@@ -126,6 +126,7 @@ export const texts = {
   'warning.disk_filling': ['The disk of {nodes} is filling up', '{nodes} 的磁盘空间不足'],
   'warning.history_full': ['The config history is at its size limit, so old versions are dropped early', '配置历史已达到大小上限，旧版本会被提前删除'],
   'warning.no_answer': ['{nodes} did not answer, so conditions there are unknown', '{nodes} 没有应答，其状态未知'],
+  'warning.upgrade_pending': ['The upgrade is not finalized: a rollback is still possible, and some new features are off', '升级尚未确认完成：仍可回滚，部分新功能未启用'],
   'warning.two_voters': ['The loss of one of {nodes} stops changes of configs and locks: add a third node', '{nodes} 中任一节点故障，配置和锁都将无法修改：请添加第三个节点'],
   'warning.other_cluster': ['{nodes} and {addresses} belong to different clusters', '{nodes} 与 {addresses} 属于不同的集群'],
   'warning.key_refused': ['{addresses} does not know the secret or join token of {nodes}', '{addresses} 不认可 {nodes} 的集群密钥或加入令牌'],

@@ -46,7 +46,7 @@ pub struct CacheStatus {
 pub struct CacheKeys {
     /// Keys that match the pattern. A page can be empty although further pages follow.
     pub keys: Vec<String>,
-    /// Type, size and expiry of each key, in the same order. Empty if the store's node runs 0.1.0-rc.1.
+    /// Type, size and expiry of each key, in the same order.
     #[serde(default)]
     pub details: Vec<CacheKeyDetails>,
     /// Value of `cursor` for the next page. Absent when all stores have been scanned.

@@ -20,7 +20,7 @@ pub struct Cluster {
     /// Consensus engine: `raft`, `paxos` or `zab`. Absent until the node has read its disk.
     pub consensus: Option<String>,
     /// Newest protocol version that the cluster's data needs. A release that cannot read it can no longer run in this cluster.
-    /// Absent until the node has read its disk, and in 0.1.0-rc.1.
+    /// Absent until the node has read its disk.
     pub protocol: Option<u16>,
     /// Members, by node.
     pub members: Vec<Member>,

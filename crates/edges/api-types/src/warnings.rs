@@ -32,7 +32,7 @@ pub struct Warning {
     /// Kind of the warning: `no-leader`, `node-isolated`, `node-starting`, `node-lagging`, `node-down`,
     /// `self-preservation`, `link-down`, `other-cluster`, `key-refused`,
     /// `member-expected`, `other-engine`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `disk-filling`, `history-full`, `two-voters`, `store-damaged`,
-    /// `webhook-inactive`, `webhook-failing`, `webhook-dropped`,
+    /// `webhook-inactive`, `webhook-failing`, `webhook-dropped`, `upgrade-pending`,
     /// `service-unhealthy` or `service-disabled`. Without the parameter `node` also `no-answer`, and for the cache
     /// `cache-silent`, `cache-down`, `cache-loading`, `cache-memory-low`, `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
     /// `lease-missing`, `replica-link-down`, `cache-on-one-node`, `primaries-on-one-node` and `replica-missing`. For the
@@ -182,7 +182,16 @@ impl Warning {
             let voters = names.of_all(&status.voters);
             found.push(Self::new("two-voters", voters, text.into(), "trine cluster join-token"));
         }
+        found.extend(Self::of_upgrade(status));
         found
+    }
+
+    /// A node that is not ready may not have applied the finalization yet.
+    fn of_upgrade(status: &edge::Status) -> Option<Self> {
+        let text = "the upgrade is not finalized: a rollback is still possible, and some new features are off";
+        let command = "trine cluster finalize-upgrade";
+        let is_pending = status.ready && !status.cluster.is_finalized();
+        is_pending.then(|| Self::new("upgrade-pending", Vec::new(), text.into(), command))
     }
 
     /// Warning about a node that starts or lags. `of_status` covers the lack of a leader.

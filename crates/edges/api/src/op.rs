@@ -280,6 +280,8 @@ fn cluster_refusal(why: &membership::Refusal, names: &membership::Names) -> Prob
             ),
             "start them first, or use `--force` (`force=true`) if the other voters are a majority",
         ),
+        Refusal::Outdated(nodes) => cluster::finalize_upgrade::outdated(&names.of_all(nodes)),
+        Refusal::Absent(nodes) => cluster::finalize_upgrade::absent(&names.of_all(nodes)),
         Refusal::CannotLead(node) => Problem::conflict(
             "the leader has not changed",
             format!("{} has no vote, or is not alive", names.of(*node)),

@@ -144,9 +144,7 @@ impl Problem {
                 "too many requests of this user or address wait for other nodes",
                 "try again in a moment, or add `node=` and the name of this node",
             ),
-            Unavailable::OutdatedMember { node, reads, needs } => {
-                return Self::outdated_member(node, reads, needs);
-            }
+            Unavailable::NotFinalized => return Self::not_finalized(),
             Unavailable::TooLarge => {
                 let why = "the change is too large for one log entry";
                 return Self::invalid("nothing was written", why, "split or shorten it");
@@ -165,13 +163,10 @@ impl Problem {
         Self::new(status, code, what, why, next)
     }
 
-    fn outdated_member(node: base::NodeId, reads: u16, needs: u16) -> Self {
-        let why = format!(
-            "the node with the id {node} runs an older version of Trine, which cannot read this change (it reads protocol version {reads}, the change needs {needs})"
-        );
-        let next =
-            "upgrade all nodes first; `trine cluster members` shows their names and versions";
-        Self::new(503, "outdated-member", "nothing was written", why, next)
+    fn not_finalized() -> Self {
+        let why = "the previous release cannot read this change, so it waits for the upgrade to be finalized";
+        let next = "upgrade all nodes, then run `trine cluster finalize-upgrade`";
+        Self::new(503, "not-finalized", "nothing was written", why, next)
     }
 
     /// Status 503: the node cannot prove the level that the reader has named.

@@ -198,6 +198,9 @@ pub(crate) static ROUTES: &[Route] = &[
         .summary("Transfer the leadership to another node")
         .body::<Leadership>(r#"{"node": "n2"}"#)
         .returns::<Leadership>(),
+    route(Method::POST, "/v1/cluster/finalize-upgrade", op::cluster::finalize_upgrade::parse)
+        .summary("Enable the features of this release, which rules out a rollback")
+        .returns::<WriteResult>(),
     route(Method::POST, "/v1/cluster/rebalance", op::cluster::rebalance::parse)
         .summary("Ask clients to move to nodes with fewer clients")
         .body::<Rebalance>(r#"{"dry_run": true}"#)

@@ -82,6 +82,8 @@ fn of_cluster(request: &membership::Request) -> Option<Event> {
             event("member.remove", node).with(format_args!("force={forced}"))
         }
         R::TransferLeader(node) => event("cluster.transfer_leader", node),
+        R::FinalizeUpgrade => event("cluster.finalize_upgrade", &"cluster")
+            .with(format_args!("protocol={}", membership::PROTOCOLS.max)),
         R::Members => return None,
     })
 }

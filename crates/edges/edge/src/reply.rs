@@ -152,19 +152,12 @@ pub enum Unavailable {
     /// A queue is full; nothing happened.
     #[error("overloaded: nothing was done; try again in a moment")]
     Overloaded,
-    /// An older member cannot read this change; nothing was written.
+    /// The previous release cannot read this change, and the cluster may still return to it; nothing was written.
     #[error(
-        "{node} runs an older version of Trine, which cannot read this change (it reads protocol version {reads}, the \
-         change needs {needs}): nothing was written; upgrade {node} first"
+        "this change waits for the upgrade to be finalized: nothing was written; upgrade all nodes, then run \
+         `trine cluster finalize-upgrade`"
     )]
-    OutdatedMember {
-        /// The older member.
-        node: NodeId,
-        /// Newest protocol version that it reads.
-        reads: u16,
-        /// Protocol version that the change needs.
-        needs: u16,
-    },
+    NotFinalized,
     /// The request was admitted with outdated users or permissions; nothing was written.
     #[error("the login or the permission has been revoked: nothing was written")]
     Revoked,
@@ -194,7 +187,7 @@ impl Reply {
                 | Unavailable::NoLeader
                 | Unavailable::OutcomeUnknown
                 | Unavailable::DiskFull
-                | Unavailable::OutdatedMember { .. }
+                | Unavailable::NotFinalized
                 | Unavailable::Revoked
                 | Unavailable::Stopping,
             )

@@ -60,6 +60,7 @@ impl Change {
             | Self::EndSession { name, .. } => Resource::Password(Arc::clone(name)),
             Self::RecordBackup => Resource::Backup,
             Self::Initialize { .. }
+            | Self::InitializeV5 { .. }
             | Self::RotateTokenKey { .. }
             | Self::CreateAdministrator { .. }
             | Self::CreateUser { .. }

@@ -35,6 +35,11 @@ impl fmt::Debug for Change {
                 .field("token_key", &Hidden)
                 .field("password_hash", &password_hash.as_ref().map(|_| Hidden))
                 .finish(),
+            Self::InitializeV5 { token_key: _, password_hash } => f
+                .debug_struct("InitializeV5")
+                .field("token_key", &Hidden)
+                .field("password_hash", &password_hash.as_ref().map(|_| Hidden))
+                .finish(),
             Self::CreateAdministrator { password_hash: _ } => {
                 f.debug_struct("CreateAdministrator").field("password_hash", &Hidden).finish()
             }
@@ -134,7 +139,9 @@ impl Change {
     /// Subject for the journal: the affected user, role or namespace.
     pub(crate) fn subject(&self) -> &str {
         match self {
-            Self::Initialize { .. } | Self::CreateAdministrator { .. } => crate::ADMINISTRATOR,
+            Self::Initialize { .. }
+            | Self::InitializeV5 { .. }
+            | Self::CreateAdministrator { .. } => crate::ADMINISTRATOR,
             Self::RotateTokenKey { .. } => "token key",
             Self::RecordBackup => "last backup",
             Self::CreateUser { name, .. }

@@ -22,7 +22,8 @@ const PATTERN_CHARS_MAX: usize = 1024;
 /// A message that describes the problem and how to fix it.
 pub fn change(change: &Change) -> Result<(), String> {
     match change {
-        Change::Initialize { token_key, password_hash } => {
+        Change::Initialize { token_key, password_hash }
+        | Change::InitializeV5 { token_key, password_hash } => {
             check_key(token_key)?;
             password_hash.as_deref().map_or(Ok(()), bcrypt_hash)
         }
@@ -42,10 +43,7 @@ pub fn change(change: &Change) -> Result<(), String> {
             api_token::check_name(name).and(role(of))
         }
         Change::RevokeApiToken { name } => api_token::check_name(name),
-        Change::Grant { user: name, role: given } => {
-            user(name)?;
-            role(given)
-        }
+        Change::Grant { user: name, role: given } => user(name).and(role(given)),
         Change::Revoke { user: name, role: taken } => {
             name.as_deref().map_or(Ok(()), user)?;
             role(taken)

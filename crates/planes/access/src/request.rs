@@ -164,6 +164,11 @@ pub enum Change {
         token: ApiToken,
         creator: Arc<str>,
     },
+    /// Like `Initialize`, for a cluster that uses protocol version 5 from the start.
+    InitializeV5 {
+        token_key: Secret,
+        password_hash: Option<Arc<str>>,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

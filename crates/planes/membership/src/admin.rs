@@ -41,6 +41,7 @@ impl Cluster {
             Request::EndToken(token) => Ok(Command::EndTokens(vec![token])),
             Request::Remove { node, forced } => return self.remove(to, id, node, forced),
             Request::TransferLeader(next) => return self.transfer(to, id, next),
+            Request::FinalizeUpgrade => return self.finalize_upgrade(to, id),
         };
         match command {
             Ok(command) => self.outputs.push_back(Output::Propose { to, id, command }),

@@ -10,8 +10,8 @@ use crate::{
     introduction::describe_outdated,
     links::Links,
     membership::{Membership, RECONCILE_INTERVAL},
-    removal::Removal,
     replicated_state::ReplicatedState,
+    roll_call::RollCall,
     strangers::{Stranger, Strangers},
 };
 use base::{Duration, HybridTime, Instant, LogIndex, NodeId, Now, Rng};
@@ -76,7 +76,7 @@ pub struct Cluster {
     pub(crate) replicated: ReplicatedState,
     pub(crate) membership: Membership,
     pub(crate) transfers: Vec<Transfer>,
-    pub(crate) removals: Vec<Removal>,
+    pub(crate) roll_calls: Vec<RollCall>,
     pub(crate) tokens_ended_at: Option<Instant>,
     reconcile_at: Instant,
     pub(crate) leaving: Option<Leaving>,
@@ -140,7 +140,7 @@ impl Cluster {
             replicated: ReplicatedState::default(),
             membership: Membership::default(),
             transfers: Vec::new(),
-            removals: Vec::new(),
+            roll_calls: Vec::new(),
             tokens_ended_at: None,
             reconcile_at: now.instant,
             leaving: None,
@@ -174,7 +174,7 @@ impl Cluster {
             Input::Peer { from, message } => self.peer_message(from, message),
             Input::Activity { node, lane } => {
                 self.record_activity(node, lane);
-                self.continue_removals();
+                self.continue_roll_calls();
             }
             Input::SecretReceived(secret) => self.secret_received(secret),
             Input::TokenUsed { token, node } => self.token_used(token, node),
@@ -187,7 +187,7 @@ impl Cluster {
             Input::Applied(index) => self.membership.applied = index,
             Input::Request { from, id, request } => self.request(from, id, request),
             Input::Restore(rows) => self.restore(&rows),
-            Input::Reset => self.replicated = ReplicatedState::default(),
+            Input::Reset => self.replicated.reset(),
             Input::ServingPeers(peers) => self.membership.serving = peers,
             Input::YieldCache => self.yield_cache(),
             Input::CacheSettingsAccepted => self.accept_cache_settings(),
@@ -222,7 +222,7 @@ impl Cluster {
             self.needs_reconcile().then_some(self.reconcile_at),
             self.strangers.deadline(),
             self.transfers_deadline(),
-            self.removals_deadline(),
+            self.roll_calls_deadline(),
             hand_over,
         ]
         .into_iter()
@@ -273,7 +273,7 @@ impl Cluster {
         self.gossip_step(gossip::Input::Wake);
         self.update_reachability();
         self.end_transfers();
-        self.continue_removals();
+        self.continue_roll_calls();
         self.continue_leaving();
         self.expire_strangers();
         if self.reconcile_at <= self.now.instant {

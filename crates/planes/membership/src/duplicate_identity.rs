@@ -23,7 +23,7 @@ pub(crate) struct LastSeen {
     /// Last message on the bulk lane.
     pub(crate) bulk_at: Option<Instant>,
     /// Newest generation seen.
-    generation: HybridTime,
+    pub(crate) generation: HybridTime,
     /// Arrival times of the first and the last message of the newest generation.
     first: Instant,
     last: Instant,

@@ -18,7 +18,7 @@
 //! | `membership` | add and remove Raft members, choose the leader | the leader makes one membership change at a time |
 //! | `reach` | detect broken links between voters and leader | the leader hands over to a voter with fewer broken links |
 //! | `replacement` | replace a node that lost its disk | the new id takes over the vote of the old id |
-//! | `removal` | remove a voter without losing the majority | waits for a message from every remaining voter |
+//! | `roll_call` | remove a voter or finalize an upgrade, although a node may have just stopped | waits for a message from each of the others |
 //! | `cache_owner` | choose the one node that runs the cache | the first claim in the Raft log wins |
 //! | `replicated_state` | store join tokens, removed ids, protocol version and cache owner | applied from the Raft log |
 //! | `protocol` | keep members of different versions compatible | protocol versions; has its own essay |
@@ -105,10 +105,10 @@ mod message;
 mod names;
 mod protocol;
 mod reach;
-mod removal;
 mod replacement;
 mod replicated_state;
 mod request;
+mod roll_call;
 mod secret;
 mod settings;
 mod strangers;
@@ -133,7 +133,7 @@ pub use membership::VOTERS_MAX;
 pub use message::{Body, Forming, MESSAGE_BYTES_MAX, Message};
 pub use names::{NAME_CHARS_MAX, Names, check_name};
 pub use protocol::PROTOCOLS;
-pub use replicated_state::{REMOVED_MAX, TOKENS_MAX};
+pub use replicated_state::{REMOVED_MAX, TOKENS_MAX, is_finalization_row};
 pub use request::{Command, Outcome, Refusal, Reply, Request};
 pub use secret::{JoinToken, SECRET_BYTES_MAX, SECRET_BYTES_MIN, Secret, TokenId};
 pub use settings::{SEEDS_MAX, Settings};

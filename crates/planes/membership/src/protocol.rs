@@ -10,49 +10,53 @@
 //! * Every build reads a range of protocol versions ([`PROTOCOLS`]), and announces it in its introduction and in its
 //!   gossip record.
 //! * Every command and every message has the protocol version that introduced it. A node sends a message only if the
-//!   receiver reads its version. The first command of a version enters the log only if all Raft members read the
-//!   version.
-//! * From then on the version is *in use*. This is part of the replicated state, so a majority can use the version even
-//!   if nothing is known about the other members. A node that does not read the version is refused.
-//! * Data that older versions can express keeps its old encoding. So new formats appear only after a new command, and
-//!   until then the members can return to the old version.
-//!
-//! A member that is down counts with its last known version, which survives a restart. A member whose version is unknown counts with the oldest
-//! supported version.
+//!   receiver reads its version.
+//! * The previous release reads all commands up to `PROTOCOLS.min`, so these are always allowed. Newer commands, rows and
+//!   files wait until the operator *finalizes* the upgrade. Until then, any node can return to the previous release.
+//! * Finalizing needs fresh evidence that every member runs the new release, see `roll_call.rs`.
+//! * A new cluster has nothing to return to. It starts finalized, unless a founder is known to run the previous release.
+//! * The newest version of an applied command is *in use*. This is part of the replicated state, so a majority can use the
+//!   version even if nothing is known about the other members. A node that does not read the version is refused.
 
 use crate::{Cluster, Introduction, LinkRefusal, Protocols, View};
 use base::{NodeId, Row};
+use std::collections::BTreeSet;
 
-/// Protocol versions that this build reads. `max` increases with the first new command or message after a release,
-/// `min` when the support for an old release ends.
-pub const PROTOCOLS: Protocols = Protocols { min: 4, max: 4 };
+/// Protocol versions that this build can use with other nodes: that of the previous release, and its own. It reads the
+/// stored data of all earlier versions, too.
+pub const PROTOCOLS: Protocols = Protocols { min: 4, max: 5 };
 
 impl Cluster {
-    /// Finds a Raft member that cannot read `protocol`. Returns its id and the newest version that it reads.
+    /// Whether the formats of a protocol version may be written. This depends only on the applied entries.
     #[must_use]
-    pub fn outdated_member(&self, protocol: u16) -> Option<(NodeId, u16)> {
-        if protocol <= self.replicated.protocol {
-            return None;
-        }
+    pub fn may_write(&self, protocol: u16) -> bool {
+        protocol <= self.replicated.protocol.max(PROTOCOLS.min)
+    }
+
+    /// Members and joining nodes that ran an older release when they were last heard of.
+    #[must_use]
+    pub fn outdated_nodes(&self) -> Vec<NodeId> {
         let members = self.membership.voters.iter().chain(&self.membership.learners);
-        let mut members = members.map(|node| (*node, self.protocol_of(*node)));
-        members.find(|(_, reads)| *reads < protocol)
+        let nodes: BTreeSet<NodeId> = members.chain(self.links.up.keys()).copied().collect();
+        let is_outdated =
+            |node| self.known_protocol(node).is_some_and(|reads| reads < PROTOCOLS.max);
+        nodes.into_iter().filter(|node| !self.is_banned(*node) && is_outdated(*node)).collect()
     }
 
     /// Newest protocol version that a node reads, as far as this node knows.
     #[must_use]
     pub fn protocol_of(&self, node: NodeId) -> u16 {
+        self.known_protocol(node).unwrap_or(self.me.protocols.min)
+    }
+
+    fn known_protocol(&self, node: NodeId) -> Option<u16> {
         if node == self.me.node {
-            return self.me.protocols.max;
+            return Some(self.me.protocols.max);
         }
         let linked = self.links.up.get(&node).map(|linked| linked.peer.protocols);
         let published = || Some(self.gossip.as_ref()?.member(node)?.record.description.protocols);
         let stored = || self.identity.protocols.get(&node).copied();
-        linked
-            .or_else(published)
-            .map(|protocols| protocols.max)
-            .or_else(stored)
-            .unwrap_or(self.me.protocols.min)
+        linked.or_else(published).map(|protocols| protocols.max).or_else(stored)
     }
 
     /// Notes the versions of the other members for the next start, when some of them may stay down.
@@ -75,6 +79,12 @@ impl Cluster {
 }
 
 impl View {
+    /// Whether the cluster uses the newest formats of this build.
+    #[must_use]
+    pub fn is_finalized(&self) -> bool {
+        self.protocol >= self.me.protocols.max
+    }
+
     /// Checks that this node and `other` can read each other's messages, and that `other` can read the log.
     pub(crate) fn check_protocols(&self, other: &Introduction) -> Result<(), LinkRefusal> {
         let (mine, its) = (self.me.protocols, other.protocols);

@@ -26,6 +26,8 @@ const STORES: u8 = 5;
 const ADDRESSES: u8 = 6;
 /// Format version, the first byte of a row's value.
 const VERSION: u8 = 2;
+/// Earlier protocol versions came into use without a finalization.
+const FIRST_FINALIZED_PROTOCOL: u64 = 5;
 
 /// State applied from the Raft log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -104,7 +106,14 @@ impl ReplicatedState {
                 let rows = vec![self.grant_name(*node, name), node_row(ADDRESSES, *node, address)];
                 Applied { outcome: Outcome::Done, rows }
             }
+            // The node calls `use_protocol` for every command.
+            Command::FinalizeV5 => Applied { outcome: Outcome::Done, rows: Vec::new() },
         }
+    }
+
+    /// Forgets the state before a snapshot is read. The protocol version never decreases, so it stays in use meanwhile.
+    pub(crate) fn reset(&mut self) {
+        *self = Self { protocol: self.protocol, ..Self::default() };
     }
 
     fn grant_name(&mut self, node: NodeId, name: &Arc<str>) -> Row {
@@ -202,6 +211,13 @@ impl ReplicatedState {
         }
         Ok(())
     }
+}
+
+/// Whether a row of this plane records a finalization.
+#[must_use]
+pub fn is_finalization_row(table: u8, key: &[u8]) -> bool {
+    let protocol = key.try_into().map(u64::from_be_bytes);
+    table == PROTOCOLS_USED && protocol.is_ok_and(|protocol| protocol >= FIRST_FINALIZED_PROTOCOL)
 }
 
 /// Row without data besides its key.

@@ -26,6 +26,8 @@ pub enum Request {
     },
     /// Transfer the leadership to this voter.
     TransferLeader(NodeId),
+    /// Start to use the newest formats of this build. No node can return to the previous release afterwards.
+    FinalizeUpgrade,
 }
 
 /// Answer to a [`Request`].
@@ -36,6 +38,8 @@ pub enum Reply {
     Outcome(Outcome),
     /// The requested node is the leader.
     Leads(NodeId),
+    /// There is no upgrade to finalize.
+    AlreadyFinalized,
     /// The request was refused and changed nothing.
     Refused(Refusal),
 }
@@ -53,6 +57,10 @@ pub enum Refusal {
     NoMajority,
     /// These remaining voters have sent nothing since the request. They may have crashed a moment ago.
     Silent(Vec<NodeId>),
+    /// These nodes run an older release, so the upgrade cannot be finalized.
+    Outdated(Vec<NodeId>),
+    /// These members have not shown which release they run, so the upgrade cannot be finalized.
+    Absent(Vec<NodeId>),
     /// The node has no vote or is not alive.
     CannotLead(NodeId),
     /// The leadership was not transferred in time. The transfer may still complete.
@@ -96,6 +104,8 @@ pub enum Command {
     RunStores { node: NodeId, runs: bool },
     /// Give a node a name, like `Name`, and record its peer address.
     Introduce { node: NodeId, name: Arc<str>, address: Address },
+    /// Put protocol version 5 in use, by being its first command.
+    FinalizeV5,
 }
 
 /// Result of a command, the same on every node.

@@ -54,7 +54,7 @@ impl BackupJob {
     pub(crate) fn open(self, rows: Result<SnapshotReader, Error>) -> OpenedBackup {
         let Self { to, id, header, sealer, running } = self;
         let backup = rows.map(|rows| {
-            let rows = rows.with_tables(node::is_backed_up);
+            let rows = rows.with_rows(node::is_backed_up);
             let rows = rows.map_values(move |table, key, value| sealer.seal(table, key, value));
             let writer = Mutex::new(BackupWriter::new(header, rows));
             Backup(Arc::new(RunningBackup { writer, _running: running }))

@@ -76,8 +76,11 @@ impl Node {
 }
 
 fn starts_procedure(request: &Request) -> bool {
-    use membership::Request::{Remove, TransferLeader};
-    matches!(request, Request::Shards(_) | Request::Cluster(Remove { .. } | TransferLeader(_)))
+    use membership::Request::{FinalizeUpgrade, Remove, TransferLeader};
+    matches!(
+        request,
+        Request::Shards(_) | Request::Cluster(Remove { .. } | TransferLeader(_) | FinalizeUpgrade)
+    )
 }
 
 /// The resources that a command writes. `Resource::Server` stands for everything that only administrators and the nodes

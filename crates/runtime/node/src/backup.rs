@@ -6,16 +6,21 @@ use crate::{
 };
 use base::Row;
 
-/// Whether a state table belongs to a backup. Unknown tables, which a newer version wrote, belong to it.
+/// Whether a row belongs to a backup. Unknown tables, which a newer version wrote, belong to it.
 ///
 /// Four kinds of tables are excluded. The tables of the cluster plane contain removed node ids and the secret keys of
 /// join tokens. The map of the cache names the old nodes. The table of lock waiters contains requests that end with their connections.
 /// The backlogs of webhooks would make a restored cluster announce old changes again.
+///
+/// The record of a finalization is included, because other rows may have the new formats. A backup without it restores to
+/// a cluster that can still return to the previous release.
 #[must_use]
-pub fn is_backed_up(table: u8) -> bool {
+pub fn is_backed_up(table: u8, key: &[u8]) -> bool {
     let (plane, table) = table_of(table);
-    ![membership::Cluster::NUMBER, shards::Shards::NUMBER, webhook::Webhooks::NUMBER]
-        .contains(&plane)
+    if plane == membership::Cluster::NUMBER {
+        return membership::is_finalization_row(table, key);
+    }
+    ![shards::Shards::NUMBER, webhook::Webhooks::NUMBER].contains(&plane)
         && (plane, table) != (lock::Lock::NUMBER, lock::WAITERS_TABLE)
 }
 
@@ -58,7 +63,7 @@ impl BackupCheck {
     /// # Errors
     /// If a row is unreadable, or a newer version wrote it.
     pub fn restore(&mut self, rows: Vec<Row>) -> Result<(), String> {
-        if let Some(row) = rows.iter().find(|row| !is_backed_up(row.table)) {
+        if let Some(row) = rows.iter().find(|row| !is_backed_up(row.table, &row.key)) {
             return Err(format!("state table {} does not belong to a backup", row.table));
         }
         let count = |table: u8| {

@@ -282,11 +282,15 @@ impl Node {
 }
 
 /// After a crash, a node may not know that its last entries are committed, and applies them only when a leader says so. A node that
-/// is cut off would then forget that a right was revoked, that a namespace has a floor, or that a secret was purged.
-/// These rare commands get a checkpoint.
+/// is cut off would then forget that a right was revoked, that a namespace has a floor, that a secret was purged, or that an
+/// upgrade was finalized. These rare commands get a checkpoint.
 fn must_survive_restart(command: &Command) -> bool {
     match command {
-        Command::Access(command) => !matches!(command.change, access::Change::Initialize { .. }),
+        Command::Access(command) => !matches!(
+            command.change,
+            access::Change::Initialize { .. } | access::Change::InitializeV5 { .. }
+        ),
+        Command::Cluster(membership::Command::FinalizeV5) => true,
         Command::Config(command) => matches!(
             command.without_bypass(),
             config::Command::History(config::HistoryCommand::Purge(_))

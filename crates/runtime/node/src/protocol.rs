@@ -21,11 +21,25 @@ impl PeerPayload {
     }
 }
 
+const _: () = assert!(PROTOCOLS.max == 5, "add successors of `FinalizeV5` and `InitializeV5`");
+
+impl Command {
+    /// Whether the command puts its protocol version in use, instead of waiting for that.
+    fn finalizes(&self) -> bool {
+        match self {
+            Self::Cluster(command) => matches!(command, membership::Command::FinalizeV5),
+            Self::Access(command) => matches!(command.change, access::Change::InitializeV5 { .. }),
+            _ => false,
+        }
+    }
+}
+
 impl Node {
-    /// Returns the reason for refusing a command if some member runs a build too old to read it.
+    /// Returns the reason for refusing a command that the previous release cannot read, while the cluster may return to it.
     pub(crate) fn refusal_of(&self, command: &Command) -> Option<Unavailable> {
-        let needs = command.protocol();
-        let (node, reads) = self.planes.membership.outdated_member(needs)?;
-        Some(Unavailable::OutdatedMember { node, reads, needs })
+        let cluster = &self.planes.membership;
+        let is_allowed = cluster.may_write(command.protocol())
+            || command.finalizes() && cluster.outdated_nodes().is_empty();
+        (!is_allowed).then_some(Unavailable::NotFinalized)
     }
 }

@@ -92,8 +92,8 @@ impl Node {
     }
 
     /// Proposes a command, or replies with the reason for refusing it. A command is refused while the disk is full,
-    /// because the append would wait until there is space. It is also refused if an older member cannot read it,
-    /// because that member would halt.
+    /// because the append would wait until there is space. It is also refused if its format has to wait until
+    /// the upgrade is finalized.
     pub(crate) fn propose(&mut self, to: ConnectionId, id: RequestId, command: Command) {
         // The shards learn results from other nodes, too. So a follower can hand over its primaries without its own disk.
         let needs_disk = self.leader == Some(self.id) || !matches!(command, Command::Shards(_));

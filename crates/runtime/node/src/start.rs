@@ -217,14 +217,19 @@ impl Node {
         }
     }
 
-    /// Proposes the initial secrets of a new cluster.
+    /// Proposes the initial secrets of a new cluster. Unless a founder runs the previous release, the same entry finalizes
+    /// the cluster, so no crash can leave a new cluster looking like an upgraded one.
     pub(crate) fn secrets(&mut self, initial: InitialSecrets) {
         if self.disk_full {
             self.secrets = SecretsRequest::NotSent; // requested again when there is room
             return;
         }
         let InitialSecrets { token_key, password_hash } = initial;
-        let change = access::Change::Initialize { token_key, password_hash };
+        let change = if self.planes.membership.outdated_nodes().is_empty() {
+            access::Change::InitializeV5 { token_key, password_hash }
+        } else {
+            access::Change::Initialize { token_key, password_hash }
+        };
         let at_ms = self.now.unix_ms;
         let command = Command::Access(access::Command { change, at_ms });
         self.propose(NO_CLIENT, RequestId(0), command);

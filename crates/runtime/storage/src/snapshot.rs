@@ -27,8 +27,8 @@ type MapValue = Box<dyn Fn(u8, &[u8], Vec<u8>) -> Vec<u8> + Send + Sync>;
 pub struct SnapshotReader {
     view: View,
     applied: u64,
-    /// Whether a table belongs to the snapshot.
-    includes: fn(u8) -> bool,
+    /// Whether the row with this table and key belongs to the snapshot.
+    includes: fn(u8, &[u8]) -> bool,
     map_value: MapValue,
     /// Digest that the rows of the view must have.
     written: Digest,
@@ -44,7 +44,7 @@ impl SnapshotReader {
         Self {
             view,
             applied,
-            includes: |_| true,
+            includes: |_, _| true,
             map_value,
             written,
             scan: Scan::default(),
@@ -54,9 +54,9 @@ impl SnapshotReader {
         }
     }
 
-    /// Limits the snapshot to the tables for which `includes` returns `true`.
+    /// Limits the snapshot to the rows whose table and key `includes` accepts.
     #[must_use]
-    pub fn with_tables(self, includes: fn(u8) -> bool) -> Self {
+    pub fn with_rows(self, includes: fn(u8, &[u8]) -> bool) -> Self {
         Self { includes, ..self }
     }
 
@@ -98,7 +98,7 @@ impl SnapshotReader {
             }
             let (key, value) = row?;
             self.scan.count(&key, checksum(&key, &value))?;
-            if (self.includes)(key[0]) {
+            if (self.includes)(key[0], &key[1..]) {
                 put_bytes(&mut piece, &key);
                 put_bytes(&mut piece, &(self.map_value)(key[0], &key[1..], value));
             }

@@ -100,6 +100,8 @@ pub(crate) enum Verb {
         /// Name or id of the node, as shown by `trine cluster members`
         node: String,
     },
+    /// Enable the features of this release, once all nodes run it. You cannot roll back afterwards
+    FinalizeUpgrade,
     /// Form a new cluster from one remaining node, after a majority is lost permanently. The node must be stopped, and
     /// the command runs on its data directory
     Recover(recover::Args),
@@ -169,6 +171,11 @@ pub(crate) async fn run(client: &Client, format: Format, verb: Verb) -> Result<(
         Verb::ScaleIn(args) => return scale_in::run(client, &args).await,
         Verb::Recover(args) => return recover::run(format, &args),
         Verb::DeclareDead { node } => return declare_dead(client, format, node).await,
+        Verb::FinalizeUpgrade => {
+            let call = Call::new(Method::POST, &["v1", "cluster", "finalize-upgrade"]);
+            let written: WriteResult = client.call(call).await?;
+            service::print_write_result(format, &written, "finalized", "already finalized");
+        }
         Verb::TransferLeader { node } => {
             let call = Call::new(Method::PUT, &["v1", "cluster", "leader"]);
             let leader: Leadership = client.call(call.json(&Leadership { node })).await?;

@@ -3,6 +3,7 @@
 pub(crate) mod agreement;
 pub(crate) mod backup;
 pub(crate) mod declare_dead;
+pub(crate) mod finalize_upgrade;
 pub(crate) mod join_token;
 pub(crate) mod leader_put;
 pub(crate) mod load;

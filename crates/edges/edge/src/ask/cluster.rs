@@ -18,6 +18,11 @@ requests! {
         Reply::Outcome(Outcome::TooManyRemoved) => false,
     }
     TransferLeader { node: NodeId } [Request::TransferLeader(node)] -> NodeId { Reply::Leads(node) => node }
+    /// The answer is `false` if there was no upgrade to finalize.
+    FinalizeUpgrade {} [Request::FinalizeUpgrade] -> bool {
+        Reply::Outcome(Outcome::Done) => true,
+        Reply::AlreadyFinalized => false,
+    }
 }
 
 type Answer<T> = T;

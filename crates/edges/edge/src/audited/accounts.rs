@@ -16,7 +16,7 @@ fn of_change(change: &Change, actor: &str) -> Event {
     let event = |action: &str, name: &str| Event::new(Category::Access, action, name);
     let text = |it: &Permission| format!("{} {}", it.action, it.resource);
     match change {
-        C::Initialize { .. } | C::CreateAdministrator { .. } => {
+        C::Initialize { .. } | C::InitializeV5 { .. } | C::CreateAdministrator { .. } => {
             event("user.create", access::ADMINISTRATOR)
         }
         C::CreateUser { name, .. } => event("user.create", name),

@@ -14,7 +14,9 @@ impl Reply {
             Self::Cluster(membership::Reply::Outcome(outcome)) => of_cluster(outcome),
             Self::Host(reply) => of_host(reply),
             Self::Naming(naming::Reply::Done | naming::Reply::Beat { known: true, .. })
-            | Self::Cluster(membership::Reply::Leads(_)) => Outcome::Ok,
+            | Self::Cluster(membership::Reply::Leads(_) | membership::Reply::AlreadyFinalized) => {
+                Outcome::Ok
+            }
             // Searches are not audited, so `Audit` answers the announcement of a procedure.
             Self::Audit(_) | Self::Shards(shards::Reply::Begun(_)) | Self::Moved { .. } => {
                 Outcome::Begun

@@ -232,7 +232,7 @@ impl From<Unavailable> for ApiError {
             Unavailable::NoLeader
             | Unavailable::OutcomeUnknown
             | Unavailable::DiskFull
-            | Unavailable::OutdatedMember { .. }
+            | Unavailable::NotFinalized
             | Unavailable::Stopping => 500,
         };
         let status = match why {
@@ -244,7 +244,7 @@ impl From<Unavailable> for ApiError {
             | Unavailable::OutcomeUnknown
             | Unavailable::Overloaded
             | Unavailable::TooManyQueries
-            | Unavailable::OutdatedMember { .. }
+            | Unavailable::NotFinalized
             | Unavailable::Stopping => StatusCode::SERVICE_UNAVAILABLE,
         };
         Self::new(ErrorFormat::Plain, status, code, why.to_string())

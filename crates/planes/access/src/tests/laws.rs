@@ -105,7 +105,8 @@ impl Model {
     fn change(&mut self, change: &Change) -> Result<(), Outcome> {
         let unless = |wrong: bool, outcome| if wrong { Err(outcome) } else { Ok(()) };
         match change.clone() {
-            Change::Initialize { token_key, password_hash } => {
+            Change::Initialize { token_key, password_hash }
+            | Change::InitializeV5 { token_key, password_hash } => {
                 self.key.get_or_insert(token_key);
                 if let Some(hash) = password_hash
                     && !self.has_administrator()

@@ -1,7 +1,7 @@
 //! Members that read different protocol versions.
 
 use super::world::{World, address};
-use crate::{Cluster, Identity, Input, LinkRefusal, Output, Settings};
+use crate::{Cluster, Identity, Input, LinkRefusal, Output, PROTOCOLS, Settings};
 use base::{HybridTime, NodeId, Now, Rng};
 use testkit::run;
 
@@ -13,34 +13,34 @@ fn restart(world: &mut World, reads: u16) {
     run(world, "+1s");
 }
 
+fn start() -> Cluster {
+    let settings = Settings::alone(Identity::fresh(NodeId(1)), address("a"));
+    Cluster::new(settings, Now::START, HybridTime(1), Rng::from_seed([1; 32])).expect("settings")
+}
+
 fn plane<'a>(world: &'a World, name: &str) -> &'a Cluster {
     world.machines[name].cluster.as_ref().expect("it runs")
 }
 
 #[test]
-fn new_protocol_waits_for_oldest_member() {
+fn version_of_an_absent_member_survives_a_restart() {
     let mut world = World::new();
     run(&mut world, "cluster a,b,c");
-    let c = world.node("c");
-    let prevents = |world: &World| plane(world, "a").outdated_member(2);
-    assert_eq!(prevents(&world), None);
-    restart(&mut world, 1);
-    assert_eq!(prevents(&world), Some((c, 1)));
-    run(&mut world, "kill c");
-    run(&mut world, "+60s");
-    assert_eq!(prevents(&world), Some((c, 1)), "a member that is down may return");
-    restart(&mut world, 2);
-    assert_eq!(prevents(&world), None);
+    assert_eq!(plane(&world, "a").outdated_nodes(), []);
+    restart(&mut world, PROTOCOLS.min);
+    for step in ["kill a", "kill b", "kill c", "start a", "start b", "+5s", "members a,b,c"] {
+        run(&mut world, step);
+    }
+    assert_eq!(plane(&world, "a").outdated_nodes(), [world.node("c")]);
 }
 
 #[test]
-fn version_of_an_absent_member_survives_a_restart() {
-    let mut world = World::new();
-    for step in ["cluster a,b,c", "+1s", "kill a", "kill b", "kill c", "start a", "start b", "+5s"]
-    {
-        run(&mut world, step);
-    }
-    assert_eq!(plane(&world, "a").outdated_member(2), None);
+fn protocol_stays_in_use_while_a_snapshot_is_read() {
+    let mut cluster = start();
+    assert!(cluster.may_write(PROTOCOLS.min) && !cluster.may_write(PROTOCOLS.max));
+    cluster.use_protocol(PROTOCOLS.max);
+    cluster.step(Now::START, Input::Reset);
+    assert!(cluster.may_write(PROTOCOLS.max));
 }
 
 #[test]
@@ -55,17 +55,11 @@ fn node_without_protocol_in_use_is_refused() {
     let (node, reads, needs) = (world.node("c"), 1, 2);
     let answer = plane(&world, "a").view().admits(plane(&world, "c").introduction());
     assert_eq!(answer, Err(LinkRefusal::Outdated { node, reads, needs }));
-    assert_eq!(plane(&world, "a").outdated_member(2), None, "the other members go on");
 }
 
 #[test]
 fn build_without_protocol_in_use_halts_at_its_data() {
-    let start = || {
-        let settings = Settings::alone(Identity::fresh(NodeId(1)), address("a"));
-        Cluster::new(settings, Now::START, HybridTime(1), Rng::from_seed([1; 32]))
-            .expect("settings")
-    };
-    let newer = crate::PROTOCOLS.max + 1;
+    let newer = PROTOCOLS.max + 1;
     let rows = start().use_protocol(newer);
     let mut older = start();
     older.step(Now::START, Input::Restore(rows));

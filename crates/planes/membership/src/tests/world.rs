@@ -88,7 +88,7 @@ impl World {
             writes: Vec::new(),
             started: None,
             ahead: Duration::ZERO,
-            reads: 2,
+            reads: crate::PROTOCOLS.max,
             alive: BTreeMap::new(),
         };
         self.machines.insert(name.to_owned(), machine);
@@ -225,9 +225,12 @@ impl World {
                 crate::Command::Name { .. } | crate::Command::Introduce { .. } => {
                     self.print(&format!("{name}: requests its name"))
                 }
-                crate::Command::MakeToken { .. }
+                crate::Command::FinalizeV5
+                | crate::Command::MakeToken { .. }
                 | crate::Command::MakeSingleToken { .. }
-                | crate::Command::UseToken { .. } => panic!("tokens are created only on request"),
+                | crate::Command::UseToken { .. } => {
+                    panic!("{command:?} is proposed only on request")
+                }
             },
             Output::Effect(Effect::Left) => self.print(&format!("{name}: left")),
             Output::Halt(why) | Output::Effect(Effect::Restart(why) | Effect::Removed(why)) => {

@@ -22,12 +22,6 @@ struct Team {
 
 impl Team {
     fn new() -> Self {
-        let mut team = Self::unprotected();
-        team.ok(ADMIN, "PUT /v1/namespaces/public/protection");
-        team
-    }
-
-    fn unprotected() -> Self {
         let mut team = Self { server: Server::start(), tokens: BTreeMap::new() };
         team.log_in(ADMIN, "simulated");
         for user in ["ann", "bob"] {
@@ -35,6 +29,7 @@ impl Team {
         }
         team.ok("ann", "PUT /v1/configs/app old");
         team.ok("ann", "PUT /v1/configs/db old");
+        team.ok(ADMIN, "PUT /v1/namespaces/public/protection");
         team
     }
 

@@ -36,6 +36,7 @@ impl Plane for Access {
             | C::RotateTokenKey { .. }
             | C::RecordBackup => 3,
             C::EndSession { .. } | C::SetProtection { .. } | C::CreateApiTokenBy { .. } => 4,
+            C::InitializeV5 { .. } => 5,
         }
     }
 

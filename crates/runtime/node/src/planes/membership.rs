@@ -27,6 +27,7 @@ impl Plane for Cluster {
             | Command::Name { .. }
             | Command::RunStores { .. } => 2,
             Command::Introduce { .. } => 3,
+            Command::FinalizeV5 => 5,
         }
     }
 

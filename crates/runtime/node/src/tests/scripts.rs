@@ -46,7 +46,8 @@ testkit::scripts! {
         delayed_write_does_not_replace_newer_one
         delayed_release_does_not_free_next_holder
         write_during_short_partition_is_applied
-        older_member_delays_new_commands
+        finalization_waits_for_every_member
+        new_cluster_starts_finalized
         one_node_runs_the_cache
     }
 }

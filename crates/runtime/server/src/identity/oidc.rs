@@ -138,13 +138,12 @@ impl OidcClient {
 
     pub(super) async fn poll_device(&self, device_code: &str) -> Result<DeviceState, Failure> {
         let metadata = self.discover().await?;
-        // A node of an earlier release begins logins without a secret.
-        let (code, verifier) = match device_code.rsplit_once(SECRET_MARK) {
-            Some((code, secret)) => (code, Some(derive("verifier", secret))),
-            None => (device_code, None),
+        let Some((code, secret)) = device_code.rsplit_once(SECRET_MARK) else {
+            return Err(Failure::invalid("the device code belongs to no login"));
         };
-        let mut form = vec![("grant_type", DEVICE_GRANT), ("device_code", code)];
-        form.extend(verifier.as_deref().map(|verifier| ("code_verifier", verifier)));
+        let verifier = derive("verifier", secret);
+        let form =
+            [("grant_type", DEVICE_GRANT), ("device_code", code), ("code_verifier", &verifier)];
         match self.request(&metadata.token_endpoint, &form).send::<Tokens>(SecretIn::Header).await?
         {
             Ok(tokens) => self.user(&metadata, &tokens, None).await.map(DeviceState::Approved),

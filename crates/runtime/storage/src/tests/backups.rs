@@ -24,7 +24,7 @@ fn backup(rows: usize) -> Vec<u8> {
 fn backup_of(header: BackupHeader, rows: &[Row]) -> Vec<u8> {
     let (mut disk, _) = Disk::open(in_memory()).unwrap();
     disk.tables.apply_rows(header.index, rows).unwrap();
-    let reader = disk.tables.snapshot_reader().unwrap().with_tables(|table| table == 1);
+    let reader = disk.tables.snapshot_reader().unwrap().with_rows(|table, _| table == 1);
     let mut writer = BackupWriter::new(BackupHeader { index: 0, ..header }, reader);
     std::iter::from_fn(|| writer.next_part()).flatten().collect()
 }

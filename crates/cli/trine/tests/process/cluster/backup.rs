@@ -162,17 +162,60 @@ fn backup_under_load_contains_all_earlier_writes() {
     wait_until("two of three accept writes", || publish(new.api(1), "count0", "again"));
 }
 
-/// The backup has a row in every table, and must restore with every later build. Never make it again.
 #[test]
 fn backup_with_all_tables_restores() {
-    let file = concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/../../../tests/upgrade/backups/0.1.0-rc.1-all-tables.backup"
-    );
+    restore_recorded("0.1.0-rc.1-all-tables");
+}
+
+/// Release 0.1.0 has restored the backup of its candidate, and added the kinds of data that it introduced.
+#[test]
+fn backup_with_reviews_and_notes_restores() {
+    let cluster = restore_recorded("0.1.0");
+    for (path, expected) in [
+        ("/v1/namespaces/prod", r#""protected":true"#),
+        ("/v1/change-requests/1", "longer-timeout"),
+        ("/v1/configs/noted/history", "first-draft"),
+    ] {
+        let body = exchange(cluster.api(0), "GET", path, "").expect("the node runs").body;
+        assert!(body.contains(expected), "{path}: {body}");
+    }
+}
+
+#[test]
+fn restored_cluster_is_finalized_only_if_the_original_was() {
+    let run = |cluster: &Cluster, line: &str| {
+        succeed(cluster, &format!("{line} --server {}", server(cluster, 0)))
+    };
+    let is_pending =
+        |cluster: &Cluster| run(cluster, "status").to_string().contains("upgrade-pending");
+    let copy = |cluster: &Cluster| {
+        run(cluster, "backup create backup");
+        restore_alone(&cluster.home.path("backup"))
+    };
+    let original = restore_recorded("0.1.0");
+    assert!(is_pending(&original));
+    assert!(is_pending(&copy(&original)));
+
+    assert_eq!(run(&original, "cluster finalize-upgrade")["changed"], true);
+    assert_eq!(run(&original, "cluster finalize-upgrade")["changed"], false);
+    assert!(!is_pending(&original));
+    assert!(!is_pending(&copy(&original)));
+}
+
+fn restore_alone(file: &Path) -> Cluster {
     let mut cluster = Cluster::on_loopback(1);
-    succeed(&cluster, &format!("backup restore {file} --data {}", cluster.nodes[0].data.display()));
+    let data = cluster.nodes[0].data.display();
+    succeed(&cluster, &format!("backup restore {} --data {data}", file.display()));
     cluster.start_bare(0);
     cluster.wait_ready(0);
+    cluster
+}
+
+/// Restores the backup of a release, and checks a row of every table. These files must never be made again.
+fn restore_recorded(name: &str) -> Cluster {
+    let file =
+        format!("{}/../../../tests/upgrade/backups/{name}.backup", env!("CARGO_MANIFEST_DIR"));
+    let cluster = restore_alone(file.as_ref());
     for (path, expected) in [
         ("/v1/namespaces/team", r#""description":"of the backup""#),
         ("/v1/configs/app?namespace=team", r#""content":"a: 2""#),
@@ -193,6 +236,7 @@ fn backup_with_all_tables_restores() {
     let login = "username=dev&password=password-of-dev";
     let answer = exchange(cluster.api(0), "POST", "/nacos/v1/auth/login", login).expect("a reply");
     assert_eq!(answer.status, 200, "{}", answer.body);
+    cluster
 }
 
 /// Publishes so much data that a backup cannot end while nobody reads its output.

@@ -10,7 +10,7 @@ use crate::{
 };
 use base::{ConnectionId, Consistency, Demand, Duration, HybridTime, NodeId};
 use edge::Request;
-use membership::{ClientMove, Protocols};
+use membership::{ClientMove, PROTOCOLS, Protocols};
 use std::{collections::BTreeSet, fmt::Write as _};
 use testkit::{Subject, duration};
 
@@ -20,12 +20,9 @@ impl Subject for Cluster {
             ["nodes", count] => *self = Self::new(count.parse().expect("a number"), false),
             // Nodes that have no cluster yet.
             ["nodes", count, "fresh"] => *self = Self::new(count.parse().expect("a number"), true),
-            // The last node runs an older build, which cannot read protocol version 1.
+            // The last node runs the previous release.
             ["nodes", count, "mixed"] => {
                 *self = Self::stopped(count.parse().expect("a number"), false);
-                for disk in self.disks.values_mut() {
-                    disk.protocols = Some(Protocols { min: 0, max: 1 });
-                }
                 self.set_build("older");
                 self.start_all();
             }
@@ -189,6 +186,10 @@ impl Subject for Cluster {
                 let (receiver, node) = (self.named(receiver), self.named(name));
                 self.ask(receiver, Request::Cluster(membership::Request::TransferLeader(node)));
             }
+            ["finalize", receiver] => {
+                let receiver = self.named(receiver);
+                self.ask(receiver, Request::Cluster(membership::Request::FinalizeUpgrade));
+            }
             ["token", receiver] => {
                 let (receiver, ttl) = (self.named(receiver), Duration::from_secs(60));
                 self.ask(
@@ -233,7 +234,7 @@ impl Cluster {
     /// Sets the build of the last node: `older` or `newer`.
     fn set_build(&mut self, age: &str) {
         let disk = self.disks.values_mut().next_back().expect("a node");
-        disk.protocols = Some(Protocols { min: 0, max: u16::from(age == "newer") });
+        disk.protocols = (age == "older").then_some(Protocols { min: 1, max: PROTOCOLS.min });
     }
 
     /// Node that a name in a script refers to.

@@ -128,6 +128,15 @@ tests:
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineListsDiffer"}', value: 1 }]
 
+  - name: applications keep lost configs
+    interval: 30s
+    input_series:
+      - { series: 'trine_config_unknown{job="trine", instance="n1"}', values: "3x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineConfigsUnknown"}', value: 1 }]
+
   - name: a clock is wrong
     interval: 30s
     input_series:

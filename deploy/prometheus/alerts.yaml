@@ -129,6 +129,17 @@ groups:
           command: trine cluster verify
           runbook: docs/operate/runbooks/wrong-lists.md
 
+      - alert: TrineConfigsUnknown
+        expr: max by (job) (trine_config_unknown{job="trine"}) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Applications use configs that the cluster has never seen
+          description: The cluster may have lost data. Publish these configs before the applications restart.
+          command: trine cluster warnings
+          runbook: docs/operate/runbooks/configs-unknown.md
+
       - alert: TrineClockWrong
         expr: increase(trine_clock_skew_rejected_total{job="trine"}[5m]) > 0
         labels:

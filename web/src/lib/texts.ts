@@ -129,6 +129,7 @@ export const texts = {
   'warning.upgrade_pending': ['The upgrade is not finalized: a rollback is still possible, and some new features are off', '升级尚未确认完成：仍可回滚，部分新功能未启用'],
   'warning.two_voters': ['The loss of one of {nodes} stops changes of configs and locks: add a third node', '{nodes} 中任一节点故障，配置和锁都将无法修改：请添加第三个节点'],
   'warning.other_cluster': ['{nodes} and {addresses} belong to different clusters', '{nodes} 与 {addresses} 属于不同的集群'],
+  'warning.configs_unknown': ['Applications at {nodes} use configs that this cluster has never seen: {configs}', '{nodes} 上的应用正在使用本集群从未见过的配置：{configs}'],
   'warning.key_refused': ['{addresses} does not know the secret or join token of {nodes}', '{addresses} 不认可 {nodes} 的集群密钥或加入令牌'],
   'warning.member_expected': ['{addresses} expects a member of its cluster, but {nodes} has formed a new one', '{addresses} 认为此处应是其集群的成员，但 {nodes} 已组建新集群'],
   'warning.other_engine': ['{nodes} and {addresses} run different consensus engines', '{nodes} 与 {addresses} 使用不同的共识引擎'],

@@ -206,6 +206,31 @@ impl Warning {
         Some(Self::new(kind, vec![node], text, "trine health").with("reason", reason))
     }
 
+    /// Warning about configs that only applications have. It names those that the caller may read.
+    pub fn of_kept_configs(
+        status: &edge::Status,
+        may_read: impl Fn(&config::ConfigKey) -> bool,
+    ) -> Option<Self> {
+        let kept = &status.counters.kept_configs;
+        if kept.count == 0 {
+            return None;
+        }
+        let readable = kept.first.iter().filter(|key| may_read(key));
+        let mut names: Vec<String> = readable.map(ToString::to_string).collect();
+        if names.len() < kept.count {
+            names.push(format!("+{}", kept.count - names.len()));
+        }
+        let names = names.join(", ");
+        let this = status.cluster.names.of(status.node);
+        let text = format!(
+            "applications at {this} use configs that this cluster has never seen ({names}): publish or delete them"
+        );
+        Some(
+            Self::new("configs-unknown", vec![this], text, "trine config listeners DATA_ID")
+                .with("configs", names),
+        )
+    }
+
     /// A node that reaches no majority cannot tell whether the others have a leader, so it reports only what it sees.
     fn without_leader(status: &edge::Status) -> Self {
         let names = &status.cluster.names;

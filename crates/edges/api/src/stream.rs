@@ -162,7 +162,8 @@ impl Watch {
                 }
                 let is_caught_up = views.is_caught_up();
                 let entry = views.config(key);
-                if !is_caught_up && (*is_resumed || entry.is_none()) {
+                let may_be_outdated = !is_caught_up && (*is_resumed || entry.is_none());
+                if may_be_outdated || *is_resumed && views.is_config_unknown(key) {
                     *changed = true;
                     return None;
                 }

@@ -78,6 +78,8 @@ pub struct Counters {
     pub clock_skew_rejected: u64,
     /// Number of listened config keys, counted once per listener.
     pub config_listeners: usize,
+    /// Configs that listeners have, and that the cluster has never seen.
+    pub kept_configs: config::KeptConfigs,
     /// Size of the past versions of all configs, in bytes.
     pub history_bytes: u64,
     /// Limit on `history_bytes`.

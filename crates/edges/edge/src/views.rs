@@ -102,6 +102,13 @@ pub trait Views {
 
     /// A config, if it exists.
     fn config(&self, key: &ConfigKey) -> Option<Arc<config::Entry>>;
+    /// Whether a version of this config may ever have been deleted.
+    fn was_config_deleted(&self, key: &ConfigKey) -> bool;
+    /// Whether the cluster has never seen this config. A client that has it must not be told that it was deleted.
+    fn is_config_unknown(&self, key: &ConfigKey) -> bool {
+        // A deletion is published before the removal, so it must be read last.
+        self.config(key).is_none() && self.grays(key).is_none() && !self.was_config_deleted(key)
+    }
     /// The gray versions of a config, if there are any.
     fn grays(&self, key: &ConfigKey) -> Option<Arc<config::Grays>>;
     /// One page of the matching configs in a namespace (`None`: in all namespaces), ordered by namespace, group and

@@ -16,7 +16,7 @@
 //! * `drain`: the node begins to shut down.
 //!
 //! Further commands set the content of the views: `service …`, `config …`, `gray RULE …`, `state …`, `user …`,
-//! `namespace ID`, `floor LEVEL`. `RULE` is `beta:ADDRESSES`, `tag:TAG` or `labels:NAME/PRIORITY/EXPRESSION`; the arguments after it are the
+//! `namespace ID`, `floor LEVEL`, `restored yes|no`. `RULE` is `beta:ADDRESSES`, `tag:TAG` or `labels:NAME/PRIORITY/EXPRESSION`; the arguments after it are the
 //! same as for `config`.
 //!
 //! `members STATE[*][-] …` sets the members, starting with this node as n1. `*` marks the leader,
@@ -235,6 +235,7 @@ impl TestSession {
                 let floor = access::ConfigConsistency::of(rest.parse().unwrap()).unwrap();
                 self.views.access.config_consistency.insert("public".into(), floor);
             }
+            "restored" => self.views.is_restored = rest == "yes",
             "fresh" => self.views.fresh = rest == "yes",
             other => panic!("unknown command {other}"),
         }

@@ -180,8 +180,10 @@ impl Config {
         at_ms: u64,
     ) -> Applied {
         let Some(entry) = self.entry(key).cloned() else {
-            return Applied { outcome: Outcome::Removed { existed: false }, rows: Vec::new() };
+            let rows = self.delete_missing(key);
+            return Applied { outcome: Outcome::Removed { existed: false }, rows };
         };
+        self.record_deletion(key);
         let mut rows = vec![rows::no_entry(key)];
         let content = self.store_content(&entry, revision, &mut rows);
         self.retire(key);

@@ -13,6 +13,7 @@ use crate::{
     retention::{HISTORY_DELETED_ROWS_MAX, HistoryCommand, Retention},
     review::RequestStore,
     rollout::Driver,
+    unknown::{Deletions, has_content},
 };
 use base::{ConnectionId, Instant, Now, RequestId, Revision};
 use md5::{Digest, Md5};
@@ -63,6 +64,7 @@ pub struct Config {
     /// Size of all entries and gray versions.
     pub(crate) contents_bytes: Usage,
     pub(crate) history: History,
+    pub(crate) deletions: Deletions,
     /// Time at which this node proposed a command for `Input::MaintainHistory` that is not applied yet.
     pub(crate) maintenance_proposed: Option<Instant>,
     /// During a restore, the versions whose content has not arrived yet, by the key of its row.
@@ -127,6 +129,7 @@ impl Config {
             grays: BTreeMap::new(),
             contents_bytes: Usage::default(),
             history: History::default(),
+            deletions: Deletions::default(),
             maintenance_proposed: None,
             awaiting_content: BTreeMap::new(),
             before_reset: BTreeMap::new(),
@@ -377,15 +380,24 @@ impl Config {
     ) -> Result<Reply, Refusal> {
         let mut current = BTreeMap::new();
         let mut differing = Vec::new();
+        let mut kept = Vec::new();
         for (key, held) in items {
             check::key(&key)?;
-            let md5 = self.reportable_md5(&key, &held, &audience);
+            let md5 = if has_content(&held) && self.is_unknown(&key) {
+                kept.push(key.clone());
+                Arc::clone(&held)
+            } else {
+                self.reportable_md5(&key, &held, &audience)
+            };
             let differs = md5 != held;
             if current.insert(key.clone(), (held, md5)).is_none() && differs {
                 differing.push(key);
             }
         }
         self.listeners.listen(listener, current, audience, self.settings.listeners_max)?;
+        for key in kept {
+            self.listeners.keep(listener, key);
+        }
         Ok(Reply::Listening(differing))
     }
 

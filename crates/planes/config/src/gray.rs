@@ -95,6 +95,7 @@ impl Config {
         };
         let mut rows = vec![rows::no_gray(key, name)];
         let content = self.store_content(&gray.entry, revision, &mut rows);
+        self.record_deletion(key);
         self.take_gray(key, name);
         // No `GrayRemoved` event is emitted for a rollout, because the end of a rollout has its own event.
         if *name != GrayName::Rollout {

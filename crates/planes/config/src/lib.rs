@@ -35,6 +35,7 @@
 //! | 5 | empty | version byte, postcard of `Retention` |
 //! | 6 | id in 8 bytes, big-endian | version byte, postcard of a `ChangeRequest` (`review/rows.rs`) |
 //! | 7 | key of table 6, then 0 or 1 | version byte, postcard of the old or the new versions of that request |
+//! | 8 | page number in one byte | version byte, postcard of that page of `DeletedNames` |
 //!
 //! Current contents are held in memory. The history is on disk. Memory holds only an index of the history (revision, time,
 //! size), which suffices to decide which rows to drop. A `Request::History` causes one `Effect::Load`, which reads exactly
@@ -85,7 +86,8 @@
 //! * Only `HistoryCommand::Trim` drops rows by age (`history/versions.rs`). The leader proposes it by the time that the
 //!   members agree on, so one wrong clock deletes nothing.
 //! * Unless a restore is in progress, `published_grays = grays`, and every listener has been notified of the md5 of the
-//!   version that its client sees, or waits in the outbox (`notify.rs`), or waits for the node to catch up.
+//!   version that its client sees, or waits in the outbox (`notify.rs`), or waits for the node to catch up, or keeps
+//!   the content of a config that this cluster has never seen (`unknown.rs`).
 //!
 //! # Restore
 //!
@@ -112,6 +114,7 @@ mod apply;
 mod check;
 mod config;
 mod content;
+mod deleted_names;
 mod gray;
 mod history;
 mod labels;
@@ -133,6 +136,7 @@ mod rows;
 mod surface;
 #[cfg(test)]
 mod tests;
+mod unknown;
 
 pub use check::{
     BETA_ADDRESSES_CHARS_MAX, CONTENT_BYTES_MAX, CONTENT_TYPES, GRAY_TAG_CHARS_MAX, type_by_ending,
@@ -140,6 +144,7 @@ pub use check::{
 };
 pub use config::{CONTENTS_BYTES_MAX, Config, LOADS_MAX, Settings, md5_hex};
 pub use content::Content;
+pub use deleted_names::DeletedNames;
 pub use gray::GRAY_VERSIONS_MAX;
 pub use history::{Deletion, HISTORY_REPLY_BYTES_MAX, HISTORY_REPLY_ROWS_MAX, HistoryRead};
 pub use labels::{LabelRule, LabelRuleError, Labels};
@@ -171,3 +176,4 @@ pub use rollout::{
 };
 pub use rows::{DecodedRows, GRAYS as GRAYS_TABLE, HISTORY as HISTORY_TABLE};
 pub use surface::{Applied, Effect, Input, LoadedRows, Output, ViewUpdate};
+pub use unknown::{KeptConfigs, has_content};

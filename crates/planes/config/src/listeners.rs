@@ -39,6 +39,8 @@ pub(crate) struct ListenedKey {
 pub(crate) struct Listeners {
     by_listener: BTreeMap<Listener, BTreeMap<Arc<ConfigKey>, ListenedKey>>,
     by_key: BTreeMap<Arc<ConfigKey>, BTreeSet<Listener>>,
+    /// The part of `by_key` that keeps the content of unknown configs, and is not notified.
+    keeping: BTreeMap<Arc<ConfigKey>, BTreeSet<Listener>>,
     /// Number of (listener, config key) pairs.
     len: usize,
 }
@@ -74,10 +76,32 @@ impl Listeners {
             let held = ListenedKey { held_md5, md5, audience: Arc::clone(&audience) };
             let known = self.by_key.get_key_value(&key).map(|(key, _)| key.clone());
             let key = known.unwrap_or_else(|| Arc::new(key));
+            self.stop_keeping(listener, &key);
             self.by_key.entry(key.clone()).or_default().insert(listener);
             self.by_listener.entry(listener).or_default().insert(key, held);
         }
         Ok(())
+    }
+
+    /// Exempts a listener of `key` from notifications, until `release` or its next `listen`.
+    pub fn keep(&mut self, listener: Listener, key: ConfigKey) {
+        self.keeping.entry(Arc::new(key)).or_default().insert(listener);
+    }
+
+    pub fn release(&mut self, key: &ConfigKey) {
+        self.keeping.remove(key);
+    }
+
+    pub fn kept_keys(&self) -> impl ExactSizeIterator<Item = &Arc<ConfigKey>> {
+        self.keeping.keys()
+    }
+
+    fn stop_keeping(&mut self, listener: Listener, key: &ConfigKey) {
+        let Some(listeners) = self.keeping.get_mut(key) else { return };
+        listeners.remove(&listener);
+        if listeners.is_empty() {
+            self.keeping.remove(key);
+        }
     }
 
     /// Sets the md5 of the content that a listener holds, if it still listens to the key.
@@ -101,6 +125,7 @@ impl Listeners {
         }
         self.len -= ended.len();
         for key in ended {
+            self.stop_keeping(listener, &key);
             let listeners = self.by_key.get_mut(&key).expect("the inverse of by_listener");
             listeners.remove(&listener);
             if listeners.is_empty() {
@@ -128,7 +153,11 @@ impl Listeners {
         seen_by: impl Fn(&Audience) -> Arc<str>,
     ) -> BTreeSet<Listener> {
         let mut changed = Vec::new();
+        let keeping = self.keeping.get(key);
         for listener in self.by_key.get(key).into_iter().flatten() {
+            if keeping.is_some_and(|keeping| keeping.contains(listener)) {
+                continue;
+            }
             let listened = self.by_listener.get_mut(listener).and_then(|own| own.get_mut(key));
             let listened = listened.expect("the inverse of by_key");
             let md5 = seen_by(&listened.audience);

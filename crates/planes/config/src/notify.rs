@@ -81,6 +81,9 @@ impl Config {
         if !self.is_caught_up {
             return;
         }
+        if !self.is_unknown(key) {
+            self.listeners.release(key);
+        }
         let formal = self.formal_md5(key);
         let gray_of = self.published_grays.get(key).map(|grays| grays.selector());
         let changed = self.listeners.update_md5s(key, move |audience| {

@@ -25,6 +25,7 @@ impl Config {
         self.contents_bytes = Usage::default();
         self.history = History::default();
         self.retention = Retention::default();
+        self.deletions.reset();
         self.rollouts.clear();
         self.change_requests = RequestStore::default();
         self.driver.reset();
@@ -57,6 +58,7 @@ impl Config {
                 self.rollouts.insert(rollout.key.clone(), rollout);
             }
             DecodedRow::Retention(retention) => self.retention = retention,
+            DecodedRow::DeletedNames(page) => self.deletions.restore(*page),
             DecodedRow::ChangeRequest(row) => {
                 if let Err(why) = self.change_requests.restore(row) {
                     self.outputs.push_back(Output::Halt(why));
@@ -87,6 +89,9 @@ impl Config {
         let summary = RowSummary::new(row, content, current.is_some());
         // The key of the current version is equal, and its texts are in memory anyway.
         let key = current.map_or(key, |entry| &entry.key).clone();
+        if summary.is_removal {
+            self.deletions.learn(&key);
+        }
         self.history.insert(&key, summary);
     }
 
@@ -105,6 +110,7 @@ impl Config {
         }
         self.publish_retention();
         self.publish_restored_grays();
+        self.publish_restored_deletions();
         for key in std::mem::take(&mut self.before_reset).into_keys() {
             self.outputs.push_back(Output::Publish(ViewUpdate::Removed(key.clone())));
             self.notify(&key);

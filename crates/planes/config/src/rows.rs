@@ -5,8 +5,8 @@
 //! contents of any size in the rows of older data directories and backups.
 
 use crate::{
-    ConfigKey, Entry, Gray, GrayName, HistoryRow, Retention, Rollout, restore::CurrentVersion,
-    review::rows::RequestRow,
+    ConfigKey, Entry, Gray, GrayName, HistoryRow, Retention, Rollout, deleted_names::Page,
+    restore::CurrentVersion, review::rows::RequestRow,
 };
 use base::{Deferred, Revision, Row, push_part};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
@@ -23,6 +23,7 @@ pub(crate) const CONTENTS: u8 = 4;
 pub(crate) const RETENTION: u8 = 5;
 pub(crate) const REQUESTS: u8 = 6;
 pub(crate) const REQUEST_VERSIONS: u8 = 7;
+pub(crate) const DELETED_NAMES: u8 = 8;
 
 /// Up to this size, a second copy of a content costs less than another row.
 /// All builds that share a log must agree on it, because the size of the history decides which rows are dropped.
@@ -59,6 +60,7 @@ pub(crate) enum DecodedRow {
     Content { key: Vec<u8>, content: Arc<str> },
     Retention(Retention),
     ChangeRequest(RequestRow),
+    DeletedNames(Box<Page>),
 }
 
 impl From<Vec<Row>> for DecodedRows {
@@ -101,6 +103,7 @@ fn read(Row { table, key, value }: Row) -> Result<DecodedRow, String> {
         CONTENTS => Ok(DecodedRow::Content { content: read_content(&key, &value)?, key }),
         RETENTION => Ok(DecodedRow::Retention(read_retention(&key, &value)?)),
         ROLLOUTS => Ok(DecodedRow::Rollout(read_rollout(&key, &value)?.into())),
+        DELETED_NAMES => Ok(DecodedRow::DeletedNames(read_deleted_names(&key, &value)?.into())),
         REQUESTS | REQUEST_VERSIONS => {
             RequestRow::decode(table, &key, &value).map(DecodedRow::ChangeRequest)
         }
@@ -140,6 +143,15 @@ pub(crate) fn no_content(key: &ConfigKey, revision: Revision) -> Deferred<Row> {
 
 pub(crate) fn retention(retention: &Retention) -> Deferred<Row> {
     Row { table: RETENTION, key: Vec::new(), value: Some(encoded(retention)) }.into()
+}
+
+pub(crate) fn deleted_names(page: &Page) -> Deferred<Row> {
+    Row {
+        table: DELETED_NAMES,
+        key: vec![page.number],
+        value: Some(encoded(&page.bits.as_slice())),
+    }
+    .into()
 }
 
 pub(crate) fn entry(entry: &Arc<Entry>, content: Option<ContentRow>) -> Deferred<Row> {
@@ -261,6 +273,14 @@ pub(crate) fn read_content(key: &[u8], value: &[u8]) -> Result<Arc<str>, String>
 
 pub(crate) fn read_retention(key: &[u8], value: &[u8]) -> Result<Retention, String> {
     decoded(value).map_err(|why| unreadable(RETENTION, key, &why))
+}
+
+pub(crate) fn read_deleted_names(key: &[u8], value: &[u8]) -> Result<Page, String> {
+    let bits = decoded::<&[u8]>(value).map_err(|why| unreadable(DELETED_NAMES, key, &why))?;
+    match (key, bits.try_into()) {
+        (&[number], Ok(bits)) => Ok(Page { number, bits }),
+        _ => Err(unreadable(DELETED_NAMES, key, "its key or its value has the wrong length")),
+    }
 }
 
 fn without_content(entry: &Entry) -> Entry {

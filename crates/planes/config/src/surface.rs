@@ -1,8 +1,8 @@
 //! Inputs and outputs of the plane.
 
 use crate::{
-    Command, ConfigKey, DecodedRows, Entry, Grays, GuardedInstances, GuardedService, HistoryRead,
-    Outcome, Reply, Request, Retention, RolloutDecision, VoterDisks,
+    Command, ConfigKey, DecodedRows, DeletedNames, Entry, Grays, GuardedInstances, GuardedService,
+    HistoryRead, Outcome, Reply, Request, Retention, RolloutDecision, VoterDisks,
 };
 use base::{ConnectionId, Deferred, RequestId, Revision, Row};
 use std::sync::Arc;
@@ -83,6 +83,8 @@ pub enum ViewUpdate {
     Grays(Arc<Grays>),
     /// Replace the limits of the history.
     Retention(Retention),
+    /// Replace the names of the deleted configs.
+    DeletedNames(DeletedNames),
 }
 
 /// Output that only this plane has.

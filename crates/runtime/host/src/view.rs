@@ -67,6 +67,7 @@ struct PlaneViews {
     config_counts: RwLock<BTreeMap<Arc<str>, usize>>,
     grays: RwLock<BTreeMap<ConfigKey, Arc<Grays>>>,
     retention: RwLock<config::Retention>,
+    deleted_names: RwLock<config::DeletedNames>,
     access: RwLock<Arc<AccessView>>,
     cluster: RwLock<Option<Arc<membership::View>>>,
     shards: RwLock<Arc<shards::View>>,
@@ -229,6 +230,7 @@ impl ViewStore {
                     }
                 }
             }
+            config::ViewUpdate::DeletedNames(names) => *write(&self.planes.deleted_names) = names,
             config::ViewUpdate::Retention(retention) => *write(&self.planes.retention) = retention,
             config::ViewUpdate::Grays(grays) if grays.versions.is_empty() => {
                 write(&self.planes.grays).remove(&grays.key);
@@ -369,6 +371,10 @@ impl Views for ViewStore {
 
     fn http_registrations(&self, service: Option<&ServiceKey>) -> Vec<edge::HttpRegistration> {
         self.http_users.list(self, service)
+    }
+
+    fn was_config_deleted(&self, key: &ConfigKey) -> bool {
+        read(&self.planes.deleted_names).may_contain(key)
     }
 
     fn is_caught_up(&self) -> bool {

@@ -198,6 +198,9 @@ impl Node {
     pub(crate) fn apply_entry(&mut self, index: LogIndex, entry: Entry) -> Option<Reply> {
         let rows = self.planes.membership.use_protocol(entry.command.protocol());
         self.add_rows::<::membership::Cluster>(rows);
+        if self.planes.membership.may_write(config::DELETED_NAMES_PROTOCOL) {
+            self.planes.config.store_deleted_names();
+        }
         let rollout = crate::announcements::steered_rollout(&entry.command);
         let reply = match self.denial_of(&entry) {
             None => entry.command.apply(self, index),

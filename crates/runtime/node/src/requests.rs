@@ -192,6 +192,7 @@ impl Node {
             is_history_evicting: retention.is_evicting(self.now.unix_ms),
             webhooks: self.webhook_status(),
             config_listeners: self.planes.config.listeners_len(),
+            kept_configs: self.planes.config.kept_configs(),
             journal_bytes: self.journal.bytes(),
             journal_events: self.journal.len(),
             journal_dropped: self.journal.dropped(),

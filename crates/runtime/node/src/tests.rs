@@ -46,6 +46,7 @@ fn published(update: &ViewUpdate) -> Option<String> {
             Some(format!("view {} = {}", entry.key.data_id, entry.content))
         }
         ViewUpdate::Config(config::ViewUpdate::Removed(key)) => Some(format!("gone {key}")),
+        ViewUpdate::Config(config::ViewUpdate::DeletedNames(_)) => None,
         ViewUpdate::Config(config::ViewUpdate::Retention(retention)) => {
             Some(format!("{retention:?}"))
         }

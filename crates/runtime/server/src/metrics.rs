@@ -283,6 +283,11 @@ fn write_config(page: &mut Page, gauges: &Gauges) {
     }
     page.gauge("trine_config_listeners", "Pairs of a config and a client that listens to it")
         .set(gauges.counters.config_listeners);
+    page.gauge(
+        "trine_config_unknown",
+        "Configs that listeners have, and that the cluster has never seen",
+    )
+    .set(gauges.counters.kept_configs.count);
     page.gauge("trine_config_history_bytes", "Size of the past versions of all configs")
         .set(gauges.counters.history_bytes);
     page.gauge("trine_config_history_limit_bytes", "Size limit of the config history")

@@ -350,6 +350,10 @@ impl Views for Fake {
         Vec::new()
     }
 
+    fn was_config_deleted(&self, _: &ConfigKey) -> bool {
+        true
+    }
+
     fn is_caught_up(&self) -> bool {
         self.caught_up
     }

@@ -103,7 +103,10 @@ fn start(text: Arc<str>, pattern: Pattern, known: ClientState) -> Next {
         let matches = |entry: &config::Entry| pattern.takes(&entry.key);
         let found =
             context.views.configs(Some(&pattern.namespace), &matches, 0, WATCHED_NAMES_MAX + 1);
-        let found: Vec<ConfigKey> = found.items.iter().map(|entry| entry.key.clone()).collect();
+        let mut found: Vec<ConfigKey> = found.items.iter().map(|entry| entry.key.clone()).collect();
+        // The client keeps the names that this cluster has never seen.
+        found
+            .extend(known.names.iter().filter(|key| context.views.is_config_unknown(key)).cloned());
         let watched = &mut context.client.watched_configs;
         if watched.watch(text, pattern, &found, known.names, known.is_initial) {
             return refuse(TOO_MANY_NAMES);

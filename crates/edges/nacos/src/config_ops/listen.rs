@@ -95,6 +95,8 @@ fn listen(context: &mut Context<'_>, items: Vec<Item>) -> Next {
     }
     for item in &items {
         listening.add(item.key.clone(), tenant_spelling(&item.tenant));
+        let is_kept = config::has_content(&item.md5) && context.views.is_config_unknown(&item.key);
+        listening.set_kept(&item.key, is_kept);
     }
     let md5s = items.iter().map(|item| (item.key.clone(), item.md5.clone())).collect();
     let request = ask::config::Listen {

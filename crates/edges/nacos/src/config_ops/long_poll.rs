@@ -149,7 +149,9 @@ impl LongPoll {
         let audience = context.audience();
         let is_current = context.is_current();
         let is_changed = |item: &&Item| {
-            if !config::may_report_change(is_current, &item.md5) {
+            let is_kept =
+                config::has_content(&item.md5) && context.views.is_config_unknown(&item.key);
+            if is_kept || !config::may_report_change(is_current, &item.md5) {
                 return false;
             }
             let current = Version::visible(context.views, &item.key, &audience);

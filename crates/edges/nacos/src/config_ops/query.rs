@@ -135,6 +135,13 @@ impl QueryConfig {
         if self.key.is_some() && !context.views.is_caught_up() && !self.exists(context) {
             return Err(ApiError::starting());
         }
+        // Spring reads all its configs again when one of them changes.
+        if let Some(key) = &self.key
+            && context.client.listening.is_kept(key)
+            && context.views.is_config_unknown(key)
+        {
+            return Err(ApiError::unknown_config());
+        }
         if self.part == ConfigPart::Beta {
             return respond(self.beta(context));
         }

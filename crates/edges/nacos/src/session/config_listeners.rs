@@ -36,6 +36,8 @@ pub(crate) struct ConfigListeners {
     keys: BTreeSet<ClientKey>,
     /// Number of different configs in `keys`.
     len: usize,
+    /// The configs in `keys` that were unknown to the cluster when the client arrived with their content.
+    kept: BTreeSet<ConfigKey>,
     /// The listeners that have a notification to deliver. All others are in the default state, which takes no memory.
     busy: BTreeMap<ClientKey, Listener>,
     ready: BTreeSet<ClientKey>,
@@ -72,6 +74,18 @@ impl ConfigListeners {
         self.spellings(key).next().is_some()
     }
 
+    pub(crate) fn is_kept(&self, key: &ConfigKey) -> bool {
+        self.kept.contains(key)
+    }
+
+    pub(crate) fn set_kept(&mut self, key: &ConfigKey, is_kept: bool) {
+        if is_kept {
+            self.kept.insert(key.clone());
+        } else {
+            self.kept.remove(key);
+        }
+    }
+
     fn spellings(&self, key: &ConfigKey) -> impl Iterator<Item = &ClientKey> {
         self.keys.range((key.clone(), Arc::default())..).take_while(move |(other, _)| other == key)
     }
@@ -94,7 +108,10 @@ impl ConfigListeners {
         let Some(removed) = self.keys.take(&(key.clone(), tenant.into())) else { return false };
         self.update(&removed, |listener| *listener = Listener::default());
         let was_last = !self.contains(key);
-        self.len -= usize::from(was_last);
+        if was_last {
+            self.len -= 1;
+            self.kept.remove(key);
+        }
         was_last
     }
 

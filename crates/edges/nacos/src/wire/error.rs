@@ -262,6 +262,12 @@ impl ApiError {
         Self::new(ErrorFormat::Plain, StatusCode::SERVICE_UNAVAILABLE, 503, text)
     }
 
+    /// Replaces "not found" for a client that has the config, so that its SDK uses the local copy instead of deleting it.
+    pub(crate) fn unknown_config() -> Self {
+        let text = "this cluster has never seen the config: keep your copy until an operator publishes or deletes it";
+        Self::new(ErrorFormat::Plain, StatusCode::SERVICE_UNAVAILABLE, 503, text)
+    }
+
     /// The response does not fit into the output budget.
     pub(crate) fn no_room() -> Self {
         let text = "too many large responses are not read yet: try again in a moment";

@@ -21,7 +21,7 @@ pub(crate) struct RowSummary {
     /// Revision in the key of the content's row. `None` if the content is inline.
     pub content_revision: Option<Revision>,
     pub is_current: bool,
-    is_removal: bool,
+    pub is_removal: bool,
     gray: Option<Box<GrayName>>,
     content_bytes: u32,
     other_bytes: u32,

@@ -2,6 +2,7 @@
 
 use crate::{
     Entry, Gray, HistoryRow, Retention, Rollout,
+    deleted_names::Page,
     review::rows::RequestRow,
     rows::{self, ContentRow, Stored},
 };
@@ -109,4 +110,15 @@ fn rows_of_change_requests_keep_their_encoding() {
         decode: |bytes| read(bytes, |key, value| RequestRow::decode(rows::REQUESTS, key, value)),
     };
     format.check(env!("CARGO_MANIFEST_DIR"), &samples());
+}
+
+#[test]
+fn deleted_names_keep_their_hash_and_encoding() {
+    let format: Format<Page> = Format {
+        name: "deleted-names",
+        version_at: 0,
+        encode: |page| encode_row(rows::deleted_names(page).into_value()),
+        decode: |bytes| read(bytes, rows::read_deleted_names),
+    };
+    format.check(env!("CARGO_MANIFEST_DIR"), &[Page::of(&super::scripts::key("app"))]);
 }

@@ -120,13 +120,14 @@ fn batch_publishes_views_before_notifications() {
         .map(|output| match output {
             Output::Publish(ViewUpdate::Entry(_)) => 'p',
             Output::Publish(ViewUpdate::Removed(_)) => 'r',
+            Output::Publish(ViewUpdate::DeletedNames(_)) => 'd',
             Output::Effect(Effect::Notify { .. }) => 'n',
             Output::Event(..) => 'e',
             other => panic!("{other:?}"),
         })
         .filter(|kind| *kind != 'e')
         .collect();
-    assert_eq!(kinds, "prpnnn");
+    assert_eq!(kinds, "pdrpnnn");
     let created = |id: &str| config.entry(&key(id)).expect("published").created;
     assert_ne!(created("a"), created("b"));
     assert_eq!(created("a"), Revision(7));

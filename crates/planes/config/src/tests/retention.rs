@@ -305,3 +305,47 @@ fn history_is_not_reported_empty_while_a_snapshot_loads() {
         assert!(matches!(reply, Reply::Refused(Refusal::HistoryBusy(_))), "{reply:?}");
     }
 }
+
+#[test]
+fn deletion_outlasts_its_history() {
+    let endings: [fn(&mut Node); 3] = [
+        |_| {},
+        |node| drop(node.run(Request::Purge { key: key("app") })),
+        |node| node.maintain(31 * DAY_MS, None),
+    ];
+    let remove_beta =
+        Request::RemoveGray { key: key("app"), name: GrayName::Beta, author: Author::default() };
+    let lives = [
+        vec![publish("app", "a", None), remove("app")],
+        vec![beta("b"), remove_beta],
+        vec![remove("app")],
+    ];
+    for end in endings {
+        for life in &lives {
+            let mut node = Node::new();
+            node.config.store_deleted_names();
+            for request in life {
+                node.run(request.clone());
+            }
+            end(&mut node);
+            assert!(!node.config.is_unknown(&key("app")));
+            assert_eq!(node.restart(), None);
+            assert!(!node.config.is_unknown(&key("app")));
+            assert!(node.config.is_unknown(&key("other")));
+        }
+    }
+}
+
+#[test]
+fn deleted_names_are_not_stored_before_finalization() {
+    let mut node = Node::new();
+    for request in [
+        publish("app", "a", None),
+        remove("app"),
+        Request::Purge { key: key("app") },
+        remove("other"),
+    ] {
+        node.run(request);
+    }
+    assert!(node.tables.rows().iter().all(|row| row.table != rows::DELETED_NAMES));
+}

@@ -476,7 +476,7 @@ impl Conversation {
                 String::new()
             }
             Output::Halt(why) => format!("HALT {why}"),
-            Output::Event(..) => String::new(),
+            Output::Event(..) | Output::Publish(ViewUpdate::DeletedNames(_)) => String::new(),
         }
     }
 

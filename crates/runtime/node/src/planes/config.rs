@@ -6,6 +6,9 @@ use base::{LogIndex, Now};
 use config::{Command, Config, Effect, Input, Reply, VoterDisks};
 use edge::Notification;
 
+/// Protocol version that introduced the rows of [`config::DeletedNames`].
+pub(super) const DELETED_NAMES_PROTOCOL: u16 = 5;
+
 impl Plane for Config {
     type Effect = Effect;
 

@@ -2,7 +2,7 @@
 
 use crate::{
     all_nodes::{self, Merge},
-    op::{cache, service_resource},
+    op::{cache, config_resource, service_resource},
     operation::{Context, HttpRequest, Next, Plan, Step, json},
     problem::Problem,
 };
@@ -40,6 +40,9 @@ fn of_node(cx: &Context<'_>, status: &edge::Status) -> Next {
     let mut warnings = Warnings { items: Warning::of_status(status), silent: Vec::new() };
     warnings.items.extend(Warning::of_health(cx.names().of(status.node), &cx.views.health()));
     warnings.items.extend(Warning::of_webhooks(&status.counters.webhooks));
+    warnings.items.extend(Warning::of_kept_configs(status, |key| {
+        cx.views.access().allows(cx.principal, Action::Read, &config_resource(key)).is_ok()
+    }));
     for silence in &status.silences {
         warnings.items.push(Warning::of_silence(
             cx.names().of(silence.node),

@@ -17,6 +17,8 @@ use std::sync::Arc;
 
 /// Differs from the md5 of every config, and from the empty md5 of a missing one.
 const UNKNOWN_MD5: &str = "unknown";
+/// Stands for the content of a client that resumes a watch, and so sends no md5.
+const RESUMED_MD5: &str = "00000000000000000000000000000000";
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let data_id = request.segment(0).to_owned();
@@ -55,7 +57,9 @@ fn get(cx: &Context<'_>, key: &ConfigKey) -> Next {
 }
 
 fn listen(cx: &Context<'_>, key: ConfigKey, call: CallId, is_resumed: bool) -> Next {
-    let md5 = if cx.views.is_caught_up() {
+    let md5 = if is_resumed && cx.views.is_config_unknown(&key) {
+        RESUMED_MD5.into()
+    } else if cx.views.is_caught_up() {
         // Listens with the current md5, so that only later changes cause a notification.
         cx.views.config(&key).map_or_else(|| "".into(), |entry| Arc::clone(&entry.md5))
     } else {

@@ -5,6 +5,8 @@ use crate::tests::*;
 pub(in crate::tests) struct TestViews {
     pub(in crate::tests) state: NodePhase,
     pub(in crate::tests) caught_up: bool,
+    /// Whether missing configs and instances were lost in a restore.
+    pub(in crate::tests) is_restored: bool,
     pub(in crate::tests) services: BTreeMap<ServiceKey, Arc<ServiceView>>,
     pub(in crate::tests) configs: BTreeMap<ConfigKey, Arc<Entry>>,
     pub(in crate::tests) grays: BTreeMap<ConfigKey, Arc<config::Grays>>,
@@ -28,6 +30,7 @@ impl TestViews {
         Self {
             state: NodePhase::Ready,
             caught_up: true,
+            is_restored: false,
             services: BTreeMap::new(),
             configs: BTreeMap::new(),
             grays: BTreeMap::new(),
@@ -83,6 +86,9 @@ impl Views for TestViews {
         Vec::new()
     }
 
+    fn was_config_deleted(&self, _: &ConfigKey) -> bool {
+        !self.is_restored
+    }
     fn is_caught_up(&self) -> bool {
         self.caught_up
     }

@@ -211,13 +211,7 @@ impl NodeBug {
     fn output(&mut self, mut output: Output) {
         match (self.bug, &mut output) {
             (PlantedBug::CasCheckedEarly, Output::Publish(ViewUpdate::Config(update))) => {
-                match update {
-                    config::ViewUpdate::Entry(entry) => {
-                        self.md5s.insert(entry.key.clone(), entry.md5.clone());
-                    }
-                    config::ViewUpdate::Removed(key) => drop(self.md5s.remove(key)),
-                    config::ViewUpdate::Grays(_) | config::ViewUpdate::Retention(_) => {}
-                }
+                self.note_md5(update);
             }
             (
                 PlantedBug::ConfigViewLate,
@@ -276,6 +270,18 @@ impl NodeBug {
             _ => {}
         }
         self.outputs.push_back(output);
+    }
+
+    fn note_md5(&mut self, update: &config::ViewUpdate) {
+        match update {
+            config::ViewUpdate::Entry(entry) => {
+                self.md5s.insert(entry.key.clone(), entry.md5.clone());
+            }
+            config::ViewUpdate::Removed(key) => drop(self.md5s.remove(key)),
+            config::ViewUpdate::Grays(_)
+            | config::ViewUpdate::Retention(_)
+            | config::ViewUpdate::DeletedNames(_) => {}
+        }
     }
 
     fn change_reply(&mut self, reply: &mut Reply, altered: bool) {

@@ -145,6 +145,7 @@ impl Watch {
         let output = views.output();
         match self {
             Self::Service { .. } | Self::Namespaces { .. } if output.budget().is_full() => None,
+            Self::Service { key, clusters, .. } if views.withholds_list(key, clusters) => None,
             Self::Service { clusters, newest, sent, key: _ } => {
                 let view = newest.take()?;
                 // Skips a version that was already sent. The first view is read after subscribing,

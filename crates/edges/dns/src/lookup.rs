@@ -13,6 +13,8 @@ pub trait Registry {
     /// Whether the service lists are complete. While this is false, a service that is not found may
     /// still exist.
     fn is_ready(&self) -> bool;
+    /// Whether the cluster has just been restored, so that a service without instances may still have providers.
+    fn awaits_providers(&self) -> bool;
     /// Returns the first service whose key is greater than or equal to `key`.
     fn first_service_from(&self, key: &ServiceKey) -> Option<Arc<ServiceView>>;
 }

@@ -89,6 +89,13 @@ impl Zone {
         let labels: Vec<&str> = labels.iter().map(AsRef::as_ref).collect();
         Ok(match self.find(registry, &labels) {
             Target::Foreign => return Err(RCODE::Refused),
+            // Resolvers would cache a negative answer. After a failure, they may use their last one (RFC 8767).
+            Target::Missing if registry.awaits_providers() => return Err(RCODE::ServerFailure),
+            Target::Service(service)
+                if service.instances.is_empty() && registry.awaits_providers() =>
+            {
+                return Err(RCODE::ServerFailure);
+            }
             Target::Missing => return Err(RCODE::NameError),
             Target::Service(service) => self.instances(&name, kind, &service, rng),
             Target::Address(ip) if kind == address_type(ip) => vec![self.address(&name, ip)],

@@ -24,12 +24,17 @@ use testkit::Subject;
 #[derive(Default)]
 struct Services {
     is_starting: bool,
+    is_restored: bool,
     views: BTreeMap<ServiceKey, Arc<ServiceView>>,
 }
 
 impl Registry for Services {
     fn is_ready(&self) -> bool {
         !self.is_starting
+    }
+
+    fn awaits_providers(&self) -> bool {
+        self.is_restored
     }
 
     fn first_service_from(&self, key: &ServiceKey) -> Option<Arc<ServiceView>> {
@@ -128,6 +133,7 @@ impl Subject for Services {
                 let instances = numbers.map(|number: u16| instance(&format!("fd00::{number},80")));
                 self.add(&format!("DEFAULT_GROUP/{name}"), instances);
             }
+            ["restored"] => self.is_restored = true,
             ["starting"] => self.is_starting = true,
             ["count", transport, kind, name] => {
                 let bytes = self.ask(transport, kind, name);

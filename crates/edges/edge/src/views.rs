@@ -66,6 +66,16 @@ pub trait Views {
 
     /// A service, if it exists.
     fn service(&self, key: &ServiceKey) -> Option<Arc<ServiceView>>;
+    /// Whether the cluster has just been restored, so that providers may not have registered again yet.
+    fn awaits_providers(&self) -> bool;
+    /// Whether a caller must keep its list of these cluster names, because ours is empty and providers are still expected.
+    fn withholds_list(&self, key: &ServiceKey, clusters: &ClusterNames) -> bool {
+        if !self.awaits_providers() {
+            return false;
+        }
+        let Some(view) = self.service(key) else { return true };
+        !view.instances.iter().any(|it| clusters.is_empty() || clusters.contains(&it.cluster_name))
+    }
     /// A service as this node listed it at a past time, in Unix milliseconds. Fails with the oldest known time if the
     /// requested one is older.
     fn service_at(&self, key: &ServiceKey, at_ms: u64) -> Result<Option<Arc<ServiceView>>, u64>;

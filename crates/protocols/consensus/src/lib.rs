@@ -162,7 +162,7 @@ pub use fields::{Field, FieldValue, Variables};
 pub use inspect::{InspectedEntry, InspectedMessage, Inspection, Purpose, Role};
 pub use members::{MEMBERS_MAX, Members};
 pub use message::{MESSAGE_BYTES_MAX, Message};
-pub use offline::{LogSummary, log_summary, start_after, surviving_entries};
+pub use offline::{LogSummary, is_newly_restored, log_summary, start_after, surviving_entries};
 pub use proposals::PROPOSALS_MAX;
 pub use reads::READS_WAITING_MAX;
 pub use settings::{

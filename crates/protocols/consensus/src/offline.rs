@@ -79,6 +79,17 @@ pub fn start_after(engine: Engine, index: LogIndex, me: NodeId) -> LogWrite {
     }
 }
 
+/// Whether a log is still as [`start_after`] has written it, so that no node has run on it.
+#[must_use]
+pub fn is_newly_restored(engine: Engine, recovered: &RecoveredLog, me: NodeId) -> bool {
+    if recovered.applied.0 <= FIRST_SNAPSHOT_INDEX || !recovered.entries.is_empty() {
+        return false;
+    }
+    let first = start_after(engine, recovered.applied, me);
+    recovered.hard_state == first.hard_state
+        && recovered.snapshot == first.compact.map(|(_, snapshot)| snapshot)
+}
+
 /// Whether a log was never written.
 pub(crate) fn is_blank(recovered: &RecoveredLog) -> Result<bool, Error> {
     let RecoveredLog { hard_state, snapshot, entries, applied } = recovered;

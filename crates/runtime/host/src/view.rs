@@ -373,6 +373,10 @@ impl Views for ViewStore {
         self.http_users.list(self, service)
     }
 
+    fn awaits_providers(&self) -> bool {
+        self.read_status().awaits_providers
+    }
+
     fn was_config_deleted(&self, key: &ConfigKey) -> bool {
         read(&self.planes.deleted_names).may_contain(key)
     }

@@ -15,6 +15,7 @@
 
 mod assess;
 mod monitor;
+mod provider_wait;
 mod rejections;
 mod startup;
 #[cfg(test)]
@@ -46,13 +47,20 @@ pub struct HealthReport {
     pub(crate) disk_capacity: Option<u64>,
     /// Whether the sender's disk is low on free space.
     pub(crate) is_disk_low: bool,
+    /// Whether the sender has just been restored. If so, one more byte follows the report, where older releases ignore it.
+    #[serde(skip)]
+    pub(crate) awaits_providers: bool,
 }
 
 impl HealthReport {
     /// Appends the encoded report to `bytes`.
     #[must_use]
     pub fn encode_onto(&self, bytes: Vec<u8>) -> Vec<u8> {
-        postcard::to_extend(self, bytes).expect("a report is plain data")
+        let mut bytes = postcard::to_extend(self, bytes).expect("a report is plain data");
+        if self.awaits_providers {
+            bytes.push(1);
+        }
+        bytes
     }
 
     /// Decodes a report. Ignores bytes behind it, so that later releases can add fields.
@@ -60,7 +68,9 @@ impl HealthReport {
     /// # Errors
     /// If the bytes are malformed.
     pub fn decode(bytes: &[u8]) -> Result<Self, String> {
-        postcard::from_bytes(bytes).map_err(|error| format!("a health report: {error}"))
+        let (report, rest) = postcard::take_from_bytes(bytes)
+            .map_err(|error| format!("a health report: {error}"))?;
+        Ok(Self { awaits_providers: rest.first() == Some(&1), ..report })
     }
 }
 

@@ -210,6 +210,7 @@ impl Node {
             sole_voter: self.is_sole_voter(),
             applied: self.published_index(),
             confirmed: self.reads.confirmed(),
+            awaits_providers: self.health.awaits_providers(),
         };
         let has_just_caught_up = read_status.caught_up && !self.read_status.caught_up;
         let is_confirmed = read_status.confirmed != self.read_status.confirmed

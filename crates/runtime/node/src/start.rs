@@ -189,6 +189,9 @@ impl Node {
         let ConsensusStart { settings, log } =
             self.unstarted.take().expect("the plane says so once, after `Restored`");
         let settings = consensus::Settings { voters, ..settings };
+        if consensus::is_newly_restored(settings.engine, &log, self.id) {
+            self.health.set_restored();
+        }
         match consensus::Consensus::recover(settings, self.now, log) {
             Ok(consensus) => {
                 self.consensus = Some(consensus);

@@ -215,6 +215,8 @@ pub struct ReadStatus {
     pub applied: LogIndex,
     /// The views contain at least everything that was committed before this time.
     pub confirmed: Option<Instant>,
+    /// See [`edge::Views::awaits_providers`].
+    pub awaits_providers: bool,
 }
 
 /// Output of a node. The `host` crate starts to carry out outputs in order, and does not wait for their completion.

@@ -350,6 +350,10 @@ impl Views for Fake {
         Vec::new()
     }
 
+    fn awaits_providers(&self) -> bool {
+        false
+    }
+
     fn was_config_deleted(&self, _: &ConfigKey) -> bool {
         true
     }
@@ -614,6 +618,7 @@ pub(super) fn provided(node: u64, owner: &str) -> String {
         cluster: "DEFAULT".into(),
         weight: 1.0,
         healthy: true,
+        fallback: false,
         enabled: true,
         ephemeral: true,
         metadata: BTreeMap::new(),

@@ -74,6 +74,10 @@ pub(crate) fn from_grpc(json: &mut RequestJson<'_>) -> Result<Operation, ApiErro
     let Pattern { namespace, group, .. } = pattern.clone();
     let names = Resource::Service { namespace, group, name: "*".into() };
     Ok(Operation::new(Guard::read(names, Consistency::Stale), move |context| match watch {
+        // Services whose providers have not returned would be reported as removed.
+        Some(known) if !known.names.is_empty() && context.views.awaits_providers() => {
+            Err(ApiError::awaiting_providers())
+        }
         Some(known) => start(text.into(), pattern, known),
         None => cancel(context, &text),
     }))

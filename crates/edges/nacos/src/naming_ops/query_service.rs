@@ -69,6 +69,9 @@ impl QueryService {
     }
 
     fn run(&self, context: &mut Context<'_>) -> Next {
+        if context.views.withholds_list(&self.service, &self.selection.clusters) {
+            return Err(ApiError::awaiting_providers());
+        }
         let list = |format| {
             service_info::encode_current(context.views, &self.service, format, &self.selection)
         };

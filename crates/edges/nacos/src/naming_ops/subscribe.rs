@@ -48,6 +48,10 @@ fn subscribe(context: &mut Context<'_>, service: ServiceKey, selection: Selectio
             context.client.subscriptions.remove(&service);
         }
         subscribed?;
+        if context.views.withholds_list(&service, &selection.clusters) {
+            // The subscription stays, because the Go SDK does not try again.
+            return Err(ApiError::awaiting_providers());
+        }
         let info = service_info::encode_current(context.views, &service, Format::Grpc, &selection);
         respond(context.transport.service_info(Some("success"), &info))
     })

@@ -138,7 +138,7 @@ impl Subscriptions {
         }
     }
 
-    /// Returns the pushes to send now. A push that does not fit into the output budget waits.
+    /// Returns the pushes to send now. A push waits if its list is withheld, or does not fit into the output budget.
     pub(crate) fn send(
         &mut self,
         now: Now,
@@ -155,7 +155,8 @@ impl Subscriptions {
             let view = service_info::newest(views, view);
             let info =
                 service_info::encode_cached(views, &view, Format::Grpc, &Selection::of(&clusters));
-            let Some(_room) = views.output().reserve(info.len()) else {
+            let is_withheld = views.withholds_list(&service, &clusters);
+            let Some(_room) = views.output().reserve(info.len()).filter(|_| !is_withheld) else {
                 let retry_at = now.instant.after(RESEND_DELAY);
                 (subscription.unsent, subscription.not_before) =
                     (Some((clusters, view)), Some(retry_at));

@@ -41,6 +41,8 @@ testkit::scripts! {
         client_reads_its_gray_version
         config_read_waits_for_fresh_views
         starting_node_never_returns_not_found
+        client_keeps_unknown_config
+        empty_list_waits_for_providers
         node_behind_never_reports_config_as_missing
         config_parameters_can_all_be_in_the_query
         v2_exceptions_respond_without_envelope

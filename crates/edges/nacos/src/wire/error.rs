@@ -262,6 +262,12 @@ impl ApiError {
         Self::new(ErrorFormat::Plain, StatusCode::SERVICE_UNAVAILABLE, 503, text)
     }
 
+    /// Replaces an empty service list after a restore. Unlike [`Self::starting`], it does not make SDKs reconnect.
+    pub(crate) fn awaiting_providers() -> Self {
+        let text = "the cluster was just restored, and providers are still registering: keep your list, and try again";
+        Self::new(ErrorFormat::Plain, StatusCode::SERVICE_UNAVAILABLE, 503, text)
+    }
+
     /// Replaces "not found" for a client that has the config, so that its SDK uses the local copy instead of deleting it.
     pub(crate) fn unknown_config() -> Self {
         let text = "this cluster has never seen the config: keep your copy until an operator publishes or deletes it";

@@ -167,19 +167,7 @@ impl Operator {
         self.ledger.configs.truncate(saved);
         // The node starts with the next event, when the restore is complete.
         self.start(first, Disk::Empty);
-        let world = &mut self.world;
-        let place = Location::Simulated(world.machines[first].disk.clone());
-        let now = world.machines[first].now(world.now);
-        let secret = world.machines[first].cluster_settings().secret.clone();
-        host::restore_backup(
-            &backup[..],
-            secret.as_ref(),
-            place,
-            world.settings.engine,
-            now,
-            &mut world.rng,
-        )
-        .map_err(|error| error.to_string())?;
+        self.world.restore_backup(first, &backup).map_err(|error| error.to_string())?;
         self.await_ready(first)?;
         for &machine in members.iter().skip(1) {
             self.start(machine, Disk::Empty);

@@ -8,7 +8,7 @@ use crate::{
 };
 use base::Duration;
 use bytes::Bytes;
-use edge::{CallId, Login};
+use edge::{CallId, Login, Views};
 use host::{Arrival, Chunk, Host, Sending, StreamId, TransportId};
 use http::{Method, StatusCode};
 use std::{
@@ -85,6 +85,29 @@ impl World {
         }
         host.close(now, connection, "the scan is complete");
         self.record(Event::Scanned { machine, configs, lists });
+    }
+
+    /// Deletes the fallbacks of dead providers as the runbook says, instead of waiting for an hour.
+    /// A scan comes first, so that the checker `gone` judges whether each of them was allowed.
+    pub(crate) fn delete_fallbacks(&mut self) {
+        for machine in 0..self.machines.len() {
+            let Some(host) = self.machines[machine].host().cloned() else { continue };
+            let mut paths = Vec::new();
+            for view in host.views.services(None, &|_| true, 0, self.services.len()).items {
+                let fallbacks = view.instances.iter().filter(|it| view.instances.is_fallback(it));
+                paths.extend(fallbacks.map(|it| {
+                    format!("/v1/services/{}/instances/{}:{}", view.key.name, it.ip, it.port)
+                }));
+            }
+            if paths.is_empty() {
+                continue;
+            }
+            self.scan(machine, &host);
+            for path in paths {
+                self.request(machine, Method::DELETE, &path, Duration::from_secs(5));
+            }
+            self.run(Duration::from_secs(1));
+        }
     }
 
     /// Sends an HTTP request to a host and runs the world until the reply. Returns `None` if there
@@ -170,12 +193,7 @@ impl World {
     }
 
     /// Receives a response that comes in parts, such as a backup. Returns `None` if it has not ended within `limit`.
-    pub(crate) fn download(
-        &mut self,
-        machine: usize,
-        path: &str,
-        limit: Duration,
-    ) -> Option<Vec<u8>> {
+    pub fn download(&mut self, machine: usize, path: &str, limit: Duration) -> Option<Vec<u8>> {
         let host = self.machines[machine].host().cloned()?;
         let now = self.machines[machine].now(self.now);
         let connection =

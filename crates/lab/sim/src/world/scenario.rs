@@ -11,7 +11,7 @@ use crate::{
 use base::Duration;
 use http::{Method, StatusCode};
 use std::collections::BTreeSet;
-use storage::SimDisk;
+use storage::{Location, SimDisk};
 
 const REPLY_TIMEOUT: Duration = Duration::from_secs(6);
 
@@ -182,6 +182,30 @@ impl World {
     /// Gives a machine another cluster secret. Takes effect at its next start.
     pub fn set_cluster_secret(&mut self, machine: usize, secret: membership::Secret) {
         self.machines[machine].cluster_settings().secret = Some(secret);
+    }
+
+    /// Restores a backup onto the empty disk of a machine that is down.
+    ///
+    /// # Errors
+    /// As [`host::restore_backup`].
+    pub fn restore_backup(
+        &mut self,
+        machine: usize,
+        backup: &[u8],
+    ) -> Result<(), host::RestoreError> {
+        let state = &mut self.machines[machine];
+        let place = Location::Simulated(state.disk.clone());
+        let now = state.now(self.now);
+        let secret = state.cluster_settings().secret.clone();
+        host::restore_backup(
+            backup,
+            secret.as_ref(),
+            place,
+            self.settings.engine,
+            now,
+            &mut self.rng,
+        )?;
+        Ok(())
     }
 
     /// Kills the process of a machine and gives the machine an empty disk.

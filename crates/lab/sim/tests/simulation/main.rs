@@ -26,6 +26,7 @@ mod full_restart;
 mod gray_failures;
 mod last_copy;
 mod linearizable;
+mod lost_cluster;
 mod node_loss;
 mod operations;
 mod outdated_permissions;

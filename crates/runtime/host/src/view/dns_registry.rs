@@ -10,6 +10,10 @@ impl dns::Registry for Host {
         self.lifecycle.is_ready()
     }
 
+    fn awaits_providers(&self) -> bool {
+        self.views.read_status().awaits_providers
+    }
+
     fn first_service_from(&self, key: &ServiceKey) -> Option<Arc<ServiceView>> {
         read(&self.views.planes.services).range(key..).next().map(|(_, view)| Arc::clone(view))
     }

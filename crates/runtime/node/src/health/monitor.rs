@@ -3,6 +3,7 @@
 use super::{
     HealthReport,
     assess::{Evidence, Lag, assess},
+    provider_wait::ProviderWait,
     startup::Startup,
 };
 use base::{Duration, HybridTime, Instant, LogIndex, NodeId};
@@ -95,6 +96,7 @@ pub(crate) struct Monitor {
     is_disk_low: bool,
     is_disk_filling: bool,
     conditions: Conditions,
+    provider_wait: ProviderWait,
     /// The last lag and its time, until the node has recovered.
     last_lag: Option<(Lag, Instant)>,
 }
@@ -119,6 +121,7 @@ impl Monitor {
             is_disk_low: false,
             is_disk_filling: false,
             conditions: Conditions::default(),
+            provider_wait: ProviderWait::Over,
             last_lag: None,
         }
     }
@@ -137,6 +140,16 @@ impl Monitor {
     /// Makes a review and a report due at once, for example for a new peer.
     pub(crate) fn report_now(&mut self) {
         self.next_report = Instant::START;
+    }
+
+    pub(crate) fn set_restored(&mut self) {
+        self.provider_wait = ProviderWait::Pending;
+    }
+
+    /// Whether this node, or a peer with a recent report, has just been restored.
+    pub(crate) fn awaits_providers(&self) -> bool {
+        self.provider_wait.is_active()
+            || self.reports.values().any(|(report, _)| report.awaits_providers)
     }
 
     pub(crate) fn set_stopping(&mut self) {
@@ -204,13 +217,14 @@ impl Monitor {
     pub(super) fn deadline(&self, is_alone: bool) -> Option<Instant> {
         let Conditions { tables_damaged, disk_full, .. } = &self.conditions;
         let watches_disk = self.disk_pending_since.or(disk_full.0).or(tables_damaged.0).is_some();
-        let has_trouble = watches_disk || self.last_lag.is_some();
+        let has_trouble = watches_disk || self.last_lag.is_some() || self.provider_wait.is_active();
         (has_trouble || !is_alone || !self.reports.is_empty()).then_some(self.next_report)
     }
 
     /// Brings the health up to date. Returns a report for the peers, if one is due.
     pub(super) fn review(&mut self, now: Instant, node: &Observation) -> Option<HealthReport> {
         self.has_news = false;
+        self.provider_wait.update(now, node.startup.serves_registry);
         self.reports.retain(|_, (_, arrived)| now.since(*arrived) < REPORT_AGE_MAX);
         // A learner, or a voter that waits for its disk, never campaigns. So its engine remembers a lost leader for ever.
         let leader = node.leader.filter(|leader| self.is_leading(*leader));
@@ -231,6 +245,7 @@ impl Monitor {
             commit: node.commit,
             disk_capacity: self.disk_capacity,
             is_disk_low: self.is_disk_low,
+            awaits_providers: self.provider_wait.is_active(),
         })
     }
 

@@ -43,6 +43,7 @@ fn changes(change: impl Fn(u64, &mut Scene)) -> String {
             let sequence = (HybridTime(1), second);
             let commit = LogIndex(second);
             let report = HealthReport {
+                awaits_providers: false,
                 sequence,
                 state,
                 serves_registry: true,

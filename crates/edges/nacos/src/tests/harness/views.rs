@@ -86,6 +86,9 @@ impl Views for TestViews {
         Vec::new()
     }
 
+    fn awaits_providers(&self) -> bool {
+        self.is_restored
+    }
     fn was_config_deleted(&self, _: &ConfigKey) -> bool {
         !self.is_restored
     }

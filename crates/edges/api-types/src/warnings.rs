@@ -206,6 +206,23 @@ impl Warning {
         Some(Self::new(kind, vec![node], text, "trine health").with("reason", reason))
     }
 
+    /// Warning about the first certificate to expire among those that a node should have replaced.
+    pub fn of_certificates(status: &edge::Status, now_ms: u64) -> Option<Self> {
+        let due = status.certificates.iter().filter(|it| it.renewal_ms <= now_ms);
+        let certificate = due.min_by_key(|it| it.end_ms)?;
+        let (kind, verb) = if certificate.end_ms <= now_ms {
+            ("certificate-expired", "expired")
+        } else {
+            ("certificate-expiring", "expires")
+        };
+        let this = status.cluster.names.of(status.node);
+        let used_by = certificate.used_by.name();
+        let end = crate::rfc3339(certificate.end_ms);
+        let text =
+            format!("the TLS certificate of {this} for {used_by} {verb} at {end}: replace it");
+        Some(Self::new(kind, vec![this], text, "trine reload").with("expires", end))
+    }
+
     /// Warning about configs that only applications have. It names those that the caller may read.
     pub fn of_kept_configs(
         status: &edge::Status,
@@ -256,6 +273,7 @@ impl Warning {
             let kind = match stranger {
                 Stranger::OtherCluster => "other-cluster",
                 Stranger::RefusesKey => "key-refused",
+                Stranger::CertificateExpired => "peer-certificate-expired",
                 Stranger::ExpectsMember => "member-expected",
                 Stranger::OtherEngine { .. } => "other-engine",
             };

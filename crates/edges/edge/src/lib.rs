@@ -107,5 +107,7 @@ pub use reply::{HostReply, Reloaded, Reply, Unavailable};
 pub use request::{HostRequest, Request, RequestKind};
 pub use review::ReviewAuthority;
 pub use session::{Notification, Session, SessionEvent};
-pub use status::{Counters, ListenAddress, ListenerKind, ServerInfo, Status};
+pub use status::{
+    Certificate, CertificateUse, Counters, ListenAddress, ListenerKind, ServerInfo, Status,
+};
 pub use views::{Format, NodePhase, Page, Views};

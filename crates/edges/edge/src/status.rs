@@ -27,6 +27,8 @@ pub struct Status {
     pub disk_full: bool,
     /// Whether so little disk space is left that an operator should act.
     pub disk_filling: bool,
+    /// The TLS certificates of this node.
+    pub certificates: Vec<Certificate>,
     /// Time since the node started.
     pub uptime: Duration,
     /// Nodes to which there is a link.
@@ -47,6 +49,37 @@ pub struct Status {
     pub proposals_pending: usize,
     /// Counters of events since the start.
     pub counters: Box<Counters>,
+}
+
+/// The end of a TLS certificate's validity. Times are in milliseconds since 1970.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Certificate {
+    /// The connections that it secures.
+    pub used_by: CertificateUse,
+    /// Time by which it should have been replaced.
+    pub renewal_ms: u64,
+    /// Time at which it expires.
+    pub end_ms: u64,
+}
+
+/// The connections that a certificate secures.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CertificateUse {
+    /// Those of clients.
+    Clients,
+    /// Those between nodes.
+    Nodes,
+}
+
+impl CertificateUse {
+    /// Name in logs, metrics and warnings.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Clients => "clients",
+            Self::Nodes => "nodes",
+        }
+    }
 }
 
 /// Events since a node started, and the size of its journal.

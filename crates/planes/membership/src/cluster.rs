@@ -168,6 +168,7 @@ impl Cluster {
             Input::PeerUp { address, peer } => self.peer_up(address, peer),
             Input::PeerDown(node) => self.peer_down(node),
             Input::PeerRefused { address, why } => self.peer_refused(address, why),
+            Input::PeerCertificateExpired(at) => self.record_expired_certificate(&at),
             Input::MemberExpected { by } => {
                 self.record_stranger(&by.to_string(), Stranger::ExpectsMember);
             }

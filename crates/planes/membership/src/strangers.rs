@@ -4,7 +4,8 @@
 //! Both happen when a node has formed a cluster of its own by mistake: it lost its disk and started without `join`, or
 //! it started once before it had the settings of the cluster. Such a node is ready and serves clients, but has no data.
 //!
-//! A node with another consensus engine is a stranger too, even if it has no cluster yet.
+//! A node with another consensus engine is a stranger too, even if it has no cluster yet. So is a node whose certificate has
+//! expired, because it cannot prove who it is.
 
 use crate::{Address, Cluster};
 use base::{Duration, Engine, Instant};
@@ -27,6 +28,8 @@ pub enum Stranger {
     ExpectsMember,
     /// The other node runs another consensus engine.
     OtherEngine { own: Engine, other: Engine },
+    /// The dialed node has presented an expired certificate.
+    CertificateExpired,
 }
 
 /// Last contact with each stranger, by its address.
@@ -89,6 +92,10 @@ impl Stranger {
                  cause this message. Only if {this} has lost its disk: stop it, empty its data directory, and start \
                  it with `join` and a new join token"
             ),
+            Self::CertificateExpired => format!(
+                "the peer certificate of {addresses} has expired, so {this} cannot connect: replace it. If it is \
+                 still valid, correct the clock of {this}"
+            ),
             Self::OtherEngine { own, other } => format!(
                 "{this} runs the consensus engine {own}, but {addresses} runs {other}: start the new node with the \
                  --consensus of the cluster. If it has formed a cluster of its own, empty its data directory first"
@@ -102,6 +109,13 @@ impl Cluster {
         if self.strangers.record(self.now.instant, address, stranger) {
             self.view_is_old = true;
             self.log_warning(stranger.explain(&self.replicated.names.of(self.me.node), address));
+        }
+    }
+
+    pub(crate) fn record_expired_certificate(&mut self, address: &Address) {
+        // No link to the own address would ever end the warning.
+        if !self.is_own_address(address) {
+            self.record_stranger(address.as_str(), Stranger::CertificateExpired);
         }
     }
 

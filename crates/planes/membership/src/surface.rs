@@ -11,6 +11,8 @@ use std::{collections::BTreeSet, net::IpAddr, sync::Arc};
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Input {
+    /// The node at a dialed address has presented an expired certificate.
+    PeerCertificateExpired(Address),
     /// The state tables are restored, so consensus may start.
     Restored,
     /// A link to `peer` is up.

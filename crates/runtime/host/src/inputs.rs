@@ -318,6 +318,16 @@ impl Host {
         self.driver.run(now);
     }
 
+    /// Sets the TLS certificates of this node. The first call must precede the disk jobs.
+    pub fn set_certificates(&self, now: Now, all: Vec<edge::Certificate>) {
+        self.driver.step(now, Input::Certificates(all));
+    }
+
+    /// Reports that the node at a dialed address has presented an expired certificate.
+    pub fn peer_certificate_expired(&self, now: Now, address: membership::Address) {
+        self.driver.step(now, Input::PeerCertificateExpired(address));
+    }
+
     /// Sets the size of the disk in bytes, from which the leader derives the size limit of the config history.
     pub fn set_disk_capacity(&self, now: Now, bytes: u64) {
         self.driver.step(now, Input::DiskCapacity(bytes));

@@ -202,6 +202,7 @@ fn lane(input: &Input) -> Lane {
         | Input::DiskFull(_)
         | Input::TablesDamaged
         | Input::DiskCapacity(_)
+        | Input::Certificates(_)
         | Input::DiskAvailable(_)
         | Input::DiskPending(_)
         | Input::Stopping
@@ -220,6 +221,7 @@ fn lane(input: &Input) -> Lane {
         | Input::PeerActivity { .. }
         | Input::PeerRefused { .. }
         | Input::MemberExpected { .. }
+        | Input::PeerCertificateExpired(_)
         | Input::Welcome(_)
         | Input::Invited { .. }
         | Input::SnapshotOpened { .. }

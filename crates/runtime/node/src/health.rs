@@ -14,6 +14,7 @@
 //! 3. A node never returns to `Starting`.
 
 mod assess;
+mod certificates;
 mod monitor;
 mod provider_wait;
 mod rejections;
@@ -21,6 +22,7 @@ mod startup;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use certificates::Certificates;
 pub(crate) use monitor::Monitor;
 pub(crate) use rejections::Rejections;
 

@@ -173,6 +173,7 @@ pub struct Node {
     disk_latency: disk_latency::DiskLatency,
     health: health::Monitor,
     rejections: health::Rejections,
+    certificates: health::Certificates,
     now: Now,
     cause: Cause,
     planes: Planes,
@@ -268,9 +269,9 @@ impl Node {
             Input::PeerHealth { from, report } => self.peer_health(from, report),
             Input::PeerActivity { from, lane } => self.peer_activity(from, lane),
             Input::PeerRefused { address, why } => self.peer_refused(address, why),
-            Input::MemberExpected { by } => {
-                self.step_membership(membership::Input::MemberExpected { by });
-            }
+            Input::PeerCertificateExpired(address) => self.peer_certificate_expired(address),
+            Input::MemberExpected { by } => self.member_expected(by),
+            Input::Certificates(all) => self.certificates.set(self.now, all),
             Input::Welcome(it) => self.step_membership(membership::Input::SecretReceived(it)),
             Input::Invited { token, node } => {
                 self.step_membership(membership::Input::TokenUsed { token, node });

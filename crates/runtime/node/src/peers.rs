@@ -173,6 +173,14 @@ impl Node {
         self.step_membership(membership::Input::PeerRefused { address, why });
     }
 
+    pub(crate) fn peer_certificate_expired(&mut self, address: Address) {
+        self.step_membership(membership::Input::PeerCertificateExpired(address));
+    }
+
+    pub(crate) fn member_expected(&mut self, by: std::net::IpAddr) {
+        self.step_membership(membership::Input::MemberExpected { by });
+    }
+
     pub(crate) fn peer_down(&mut self, peer: NodeId) {
         if self.peers.remove(&peer) {
             self.step_membership(membership::Input::PeerDown(peer));
@@ -252,6 +260,7 @@ impl Node {
                     self.notice(notice);
                 }
                 self.step_membership(membership::Input::Peer { from, message });
+                self.follow_cluster_time();
             }
             PeerPayload::Consensus(message) => {
                 self.step_consensus(consensus::Input::Message { from, message });

@@ -141,6 +141,7 @@ impl Node {
             voters: self.consensus.as_ref().map_or_else(Vec::new, |e| e.members().voters.to_vec()),
             disk_full: self.disk_full || self.needs_disk_space(),
             disk_filling: self.health.is_disk_filling(),
+            certificates: self.certificates.all().to_vec(),
             peers: self.peers.iter().copied().collect(),
             unreachable: self.unreachable_voters(),
             lags: self
@@ -249,6 +250,7 @@ impl Node {
         }
         let known = caught_up || self.phase == Phase::Joining;
         known
+            && self.certificates.allow_serving(self.now)
             && self.reloading.is_none()
             && self.planes.access.view().token_key.is_some()
             && !self.planes.naming.is_restoring()

@@ -174,6 +174,10 @@ pub enum Input {
     TablesDamaged,
     /// Size of the file system that holds the data directory, in bytes.
     DiskCapacity(u64),
+    /// The TLS certificates of this node, before `Restored` and after each change.
+    Certificates(Vec<edge::Certificate>),
+    /// The node at a dialed address has presented an expired certificate.
+    PeerCertificateExpired(Address),
     /// Free space of the disk in bytes. It has no effect before the first `DiskCapacity`.
     DiskAvailable(u64),
     /// Time since which the disk has had jobs without completing any; `None` if it is idle.

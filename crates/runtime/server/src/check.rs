@@ -39,7 +39,10 @@ pub async fn check(settings: &Settings) -> Result<Vec<String>, StartError> {
     warnings.extend(open_files::shortage(&settings.limits));
     warnings.extend(disk_space::shortage(settings));
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    for expired in certificates.iter().filter(|files| files.certificate_end() <= now) {
+    for expired in certificates
+        .iter()
+        .filter(|files| u128::from(files.certificate().end_ms) <= now.as_millis())
+    {
         warnings.push(format!("the certificate in {} has expired: replace it", expired.setting()));
     }
     Ok(warnings)

@@ -199,7 +199,7 @@ fn write_tls(page: &mut Page, shared: &SharedState) {
     );
     for certificate in &*shared.certificates {
         let labels = [("used_by", certificate.used_by())];
-        ends.add(&labels, certificate.certificate_end().as_secs());
+        ends.add(&labels, certificate.certificate().end_ms / 1000);
     }
 }
 

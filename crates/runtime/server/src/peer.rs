@@ -229,6 +229,14 @@ impl PeerError {
         }
     }
 
+    /// Whether the certificate of the other node has expired, by the clock of this one.
+    fn is_expired_certificate(&self) -> bool {
+        use rustls::{CertificateError::ExpiredContext, Error::InvalidCertificate};
+        let Self::Tls(error) = self else { return false };
+        let cause = error.get_ref().and_then(|cause| cause.downcast_ref::<rustls::Error>());
+        matches!(cause, Some(InvalidCertificate(ExpiredContext { .. })))
+    }
+
     /// Whether this node dialed itself, because its own address is among the seeds.
     fn is_own_address(&self) -> bool {
         matches!(self, Self::Refused(Refusal { kind: Some(LinkRefusal::Itself), .. }))

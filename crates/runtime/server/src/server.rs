@@ -25,7 +25,7 @@ use crate::{
     phase::Phase,
     spawn::spawn,
     threads::Threads,
-    tls::{acceptor::ClientTls, reload::run as follow_certificates},
+    tls::{acceptor::ClientTls, reload as tls_files},
     udp::Udp,
     waker,
     webhooks::Receivers,
@@ -163,13 +163,13 @@ impl BoundServer {
         let (clock, mut rng) = (Clock::start(), Rng::from_seed(random_seed()?));
         let (shutdown_rng, data) = (rng.fork(), settings.data.as_deref());
         let mode_before = data.and_then(log::accessible_to_others);
-        let host_settings = host_settings(&settings, listen_addresses, cluster);
-        let StartedHost { host, workers } =
-            Host::begin(host_settings, clock.now(), rng, self.disk)?;
-        let threads = Threads::start(&host, clock, workers).map_err(StartError::no_thread)?;
-        let (phase_sender, phase) = watch::channel(Phase::Serving);
+        let for_host = host_settings(&settings, listen_addresses, cluster);
+        let StartedHost { host, workers } = Host::begin(for_host, clock.now(), rng, self.disk)?;
         let certificates: Arc<[_]> =
             client_tls.iter().map(|tls| tls.files()).chain(tls.files()).collect();
+        tls_files::report(&host, clock, &certificates);
+        let threads = Threads::start(&host, clock, workers).map_err(StartError::no_thread)?;
+        let (phase_sender, phase) = watch::channel(Phase::Serving);
         let mut server = RunningServer {
             api: api.as_ref().map(|listener| listener.address),
             grpc: grpc.as_ref().map(|listener| listener.address),
@@ -195,7 +195,7 @@ impl BoundServer {
         let span = server.span.clone();
         span.in_scope(|| log::log_environment(&settings, mode_before));
         server.spawn_tasks(self.udp, providers, receivers, &settings, &phase);
-        let follow = follow_certificates(certificates.clone(), phase.clone());
+        let follow = tls_files::run(host.clone(), clock, certificates.clone(), phase.clone());
         server.tasks.push(spawn(follow.instrument(span.clone())));
         let peer_log = Arc::new(PeerLog::default());
         let peers =

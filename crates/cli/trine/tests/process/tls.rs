@@ -1,6 +1,6 @@
 //! TLS for clients: a real server, and the command line over https.
 
-use crate::harness::{Home, Server, wait_until};
+use crate::harness::{Home, Server, http, wait_until};
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
 use std::{fs, os::unix::fs::symlink, path::Path, process::Command};
 
@@ -20,8 +20,13 @@ impl Authority {
 
     /// Writes a certificate and its key to `tls.crt` and `tls.key` in a new directory, as Kubernetes names them.
     fn sign(&self, name: &str, directory: &Path) {
+        self.sign_until(4000, name, directory);
+    }
+
+    fn sign_until(&self, year: i32, name: &str, directory: &Path) {
         let key = KeyPair::generate().expect("randomness");
-        let params = CertificateParams::new(vec![name.to_owned()]).expect("a name");
+        let mut params = CertificateParams::new(vec![name.to_owned()]).expect("a name");
+        params.not_after = rcgen::date_time_ymd(year, 1, 1);
         let signed = params.signed_by(&key, &self.0).expect("a certificate");
         fs::create_dir(directory).expect("a new directory");
         fs::write(directory.join("tls.crt"), signed.pem()).expect("a file");
@@ -143,4 +148,44 @@ fn client_certificate_is_required_and_remembered() {
     // Clients on this machine need no TLS.
     let plain = server.url().replace("https", "http");
     server.run(&format!("--server {plain} health"));
+}
+
+#[test]
+fn expired_peer_certificate_is_named_on_both_sides() {
+    let home = Home::new();
+    let authority = Authority::new(&home.path("ca.pem"));
+    authority.sign("127.0.0.1", &home.path("valid"));
+    authority.sign_until(2020, "127.0.0.1", &home.path("expired"));
+    home.write("secret", "a-cluster-secret-of-this-test-only-0123456789");
+    let address = |_| format!("127.0.0.1:{}", testkit::reserve_port());
+    let peers = [0, 1].map(address);
+    let apis = [0, 1].map(address);
+    let spawn = |node: usize, files: &str| {
+        let line = format!(
+            "server --data data{node} --auth off --listen-api {} --listen-grpc= --listen-peer {peer} --advertise {peer} \
+             --join {} --expect 2 --cluster-secret-file secret \
+             --peer-tls-ca ca.pem --peer-tls-cert {files}/tls.crt --peer-tls-key {files}/tls.key",
+            apis[node],
+            peers.join(","),
+            peer = peers[node]
+        );
+        Server::spawn(&home, &format!("n{node}"), home.command(&line))
+    };
+    let get = |node: usize, path| {
+        http::exchange(apis[node].parse().expect("an address"), "GET", path, "")
+    };
+    let says = |node, path, text| get(node, path).is_some_and(|it| it.body.contains(text));
+    let is_ready = |node| get(node, "/readyz").is_some_and(|it| it.status == 200);
+    let [_first, second] = [0, 1].map(|node| spawn(node, "valid"));
+    wait_until("the cluster is ready", || is_ready(0) && is_ready(1));
+    second.stop();
+
+    link(&home, "expired");
+    let second = spawn(1, "current");
+    wait_until("the node names the cause", || says(1, "/readyz", "peer certificate has expired"));
+    wait_until("its peer names the cause", || says(0, "/v1/warnings", "peer-certificate-expired"));
+    link(&home, "valid");
+    second.wait_logged("TLS certificate replaced");
+    wait_until("the node is ready", || is_ready(1));
+    assert!(!says(0, "/v1/warnings", "certificate"));
 }

@@ -608,6 +608,7 @@ fn refused(why: membership::Refusal) -> edge::Reply {
 
 fn status() -> edge::Status {
     edge::Status {
+        certificates: Vec::new(),
         node: NodeId(1),
         ready: true,
         cluster: fake::three_nodes().into(),

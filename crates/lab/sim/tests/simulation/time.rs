@@ -1,6 +1,10 @@
 //! Things that expire do so in time, and never because of one wrong clock.
 
-use crate::three_nodes::{call, cluster, leader_first, secs};
+use crate::{
+    outdated_permissions::{User, with_login},
+    three_nodes::{call, cluster, leader_first, secs},
+};
+use edge::{Certificate, CertificateUse};
 use http::{Method, StatusCode};
 use sim::{Fault, World, WorldSettings};
 
@@ -99,4 +103,47 @@ fn lease_ends_on_time_although_leader_changes() {
     assert_eq!(status(&mut world, follower), StatusCode::OK);
     world.run(secs(2));
     assert_eq!(status(&mut world, follower), StatusCode::NOT_FOUND);
+}
+fn install_peer_certificate(world: &mut World, machine: usize, days_left: i64) {
+    let now = world.clocks(machine);
+    let in_days = |days| now.unix_ms.saturating_add_signed(days * DAY_MS);
+    let certificate = Certificate {
+        used_by: CertificateUse::Nodes,
+        renewal_ms: in_days(days_left - 14),
+        end_ms: in_days(days_left),
+    };
+    world.host(machine).expect("it runs").set_certificates(now, vec![certificate]);
+}
+
+#[test]
+fn node_that_starts_with_expired_certificate_takes_no_provider() {
+    let mut world = cluster(6, WorldSettings::default());
+    for (days_left, kinds) in
+        [(15, &[][..]), (13, &["certificate-expiring"]), (-1, &["certificate-expired"])]
+    {
+        install_peer_certificate(&mut world, 2, days_left);
+        world.run(secs(2));
+        let warnings = call(&mut world, 0, Method::GET, "/v1/warnings", "");
+        let items = warnings["items"].as_array().expect("a list");
+        assert!(
+            items.iter().map(|it| it["kind"].as_str().expect("text")).eq(kinds.iter().copied()),
+            "{warnings}"
+        );
+        assert!(world.reports_ready(2), "its links stay up");
+    }
+    world.plan_on(2, world.now(), Fault::Kill);
+    assert!(world.run_until(secs(1), |world| world.host(2).is_none()));
+    world.split(&[&[0, 1], &[2]]);
+    assert!(world.run_until(secs(30), |world| world.host(2).is_some()));
+    install_peer_certificate(&mut world, 2, -1);
+    assert!(!world.run_until(secs(120), |world| world.serves(2) || world.reports_ready(2)));
+    let provider = world.add_manual_client(vec![2, 1], &["web"]);
+    world.register(provider, "web");
+    world.run(secs(20));
+    assert_eq!(world.listed(0, "web").expect("a list").len(), 1);
+
+    install_peer_certificate(&mut world, 2, 365);
+    world.heal_network();
+    assert!(world.run_until(secs(20), |world| world.serves(2)));
+    assert_eq!(world.listed(2, "web").expect("a list").len(), 1);
 }

@@ -78,6 +78,11 @@ pub(super) fn assess(evidence: Evidence) -> Health {
 fn open_startup_checks(evidence: &Evidence) -> Option<Vec<HealthCheck>> {
     let startup = evidence.startup.as_ref()?;
     let mut checks = startup.checks();
+    if startup.is_certificate_expired {
+        let problem = "its peer certificate has expired: replace the file, or correct the clock";
+        checks.insert(0, check("certificate", "valid", Some(problem)));
+        return Some(checks);
+    }
     if startup.is_secret_rejected {
         let problem =
             "most members reject the cluster secret of this node: restart it with their secret";

@@ -18,6 +18,8 @@ pub(super) struct Startup {
     pub(super) obstacle: Option<&'static str>,
     /// Whether most members reject its cluster secret, and it has authenticated no peer.
     pub(super) is_secret_rejected: bool,
+    /// Whether it turns clients away, because its peer certificate has expired.
+    pub(super) is_certificate_expired: bool,
     /// Whether it has the replicated state of some moment, and has synchronized the registry with the peers that it reaches.
     pub(super) serves_registry: bool,
     /// Whether it still lacks the instances of serving peers. A node that was isolated at first serves without them.
@@ -42,6 +44,8 @@ impl Startup {
             is_member: node.consensus.is_some(),
             obstacle: (node.phase == Phase::Forming).then(|| obstacle(view)),
             is_secret_rejected: node.rejections.is_secret_rejected(node.now.instant, view),
+            is_certificate_expired: !node.serves
+                && node.certificates.is_expired_for_peers(node.now),
             serves_registry: node.serves,
             awaits_registry: awaits_registry(node),
             has_log: node.phase == Phase::Ready,

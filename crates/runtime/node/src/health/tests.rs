@@ -15,6 +15,7 @@ struct Scene {
 impl Scene {
     fn at(second: u64) -> Self {
         let startup = Startup {
+            is_certificate_expired: false,
             is_member: true,
             obstacle: None,
             is_secret_rejected: false,

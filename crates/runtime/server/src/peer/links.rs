@@ -137,6 +137,9 @@ async fn link(peers: PeerContext, dial: Dial, close: oneshot::Receiver<()>) -> L
         _ = close => PeerError::ClosedHere,
         error = serve(&peers, &dial, &mut guard.was_open) => error,
     };
+    if error.is_expired_certificate() {
+        peers.host.peer_certificate_expired(peers.clock.now(), address.clone());
+    }
     guard.error = Some(error);
     drop(guard);
     dial.link

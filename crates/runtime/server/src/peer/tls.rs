@@ -103,7 +103,9 @@ impl Tls {
         let files = files.clone();
         let paths = vec![files.certificate.clone(), files.key.clone(), files.authority.clone()];
         let files =
-            TlsFiles::new(("nodes", "peer_tls_cert"), paths, move || Configs::load(&files))?;
+            TlsFiles::new((edge::CertificateUse::Nodes, "peer_tls_cert"), paths, move || {
+                Configs::load(&files)
+            })?;
         Ok(Self::Certificates(Arc::new(files)))
     }
 

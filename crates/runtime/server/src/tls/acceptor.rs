@@ -64,7 +64,9 @@ impl ClientTls {
     pub(crate) fn new(settings: TlsSettings) -> Result<Self, TlsError> {
         let own = [settings.certificate.clone(), settings.key.clone()];
         let paths = own.into_iter().chain(settings.client_authority.clone()).collect();
-        let files = TlsFiles::new(("clients", "tls.cert"), paths, move || load(&settings))?;
+        let files = TlsFiles::new((edge::CertificateUse::Clients, "tls.cert"), paths, move || {
+            load(&settings)
+        })?;
         let (failures, failure_log) = (AtomicU64::new(0), Mutex::default());
         Ok(Self { files: Arc::new(files), failures, failure_log })
     }

@@ -5,7 +5,9 @@
 //! notifications.
 
 use super::{TlsError, Validity};
-use crate::phase::Phase;
+use crate::{clock::Clock, phase::Phase};
+use edge::{Certificate, CertificateUse};
+use host::Host;
 use sha2::{Digest, Sha256};
 use std::{
     path::PathBuf,
@@ -23,8 +25,7 @@ type FilesDigest = [u8; 32];
 
 /// A TLS configuration of type `T`, loaded from a certificate, its key, and other PEM files.
 pub(crate) struct TlsFiles<T> {
-    /// Users of this configuration, for logs and metrics: `clients` or `nodes`.
-    used_by: &'static str,
+    used_by: CertificateUse,
     setting: &'static str,
     paths: Vec<PathBuf>,
     load: Box<LoadFn<T>>,
@@ -51,8 +52,7 @@ pub(crate) trait Reload: Send + Sync {
     fn used_by(&self) -> &'static str;
     /// Name of the setting that holds the path of the certificate, as written in the settings file.
     fn setting(&self) -> &'static str;
-    /// Expiry time of the certificate, as a duration since the Unix epoch.
-    fn certificate_end(&self) -> Duration;
+    fn certificate(&self) -> Certificate;
     /// Loads the files if they have changed. Returns whether there is a new configuration.
     ///
     /// # Errors
@@ -72,7 +72,7 @@ impl<T: Clone> TlsFiles<T> {
     /// # Errors
     /// If the files are invalid.
     pub(crate) fn new(
-        (used_by, setting): (&'static str, &'static str),
+        (used_by, setting): (CertificateUse, &'static str),
         paths: Vec<PathBuf>,
         load: impl Fn() -> Result<(T, Validity), TlsError> + Send + Sync + 'static,
     ) -> Result<Self, TlsError> {
@@ -107,15 +107,20 @@ impl<T> TlsFiles<T> {
 
 impl<T: Send> Reload for TlsFiles<T> {
     fn used_by(&self) -> &'static str {
-        self.used_by
+        self.used_by.name()
     }
 
     fn setting(&self) -> &'static str {
         self.setting
     }
 
-    fn certificate_end(&self) -> Duration {
-        self.state().validity.end
+    fn certificate(&self) -> Certificate {
+        let validity = self.state().validity;
+        Certificate {
+            used_by: self.used_by,
+            renewal_ms: validity.renewal().as_millis() as u64,
+            end_ms: validity.end.as_millis() as u64,
+        }
     }
 
     fn reload(&self) -> Result<bool, TlsError> {
@@ -146,7 +151,7 @@ impl<T: Send> Reload for TlsFiles<T> {
         if state.logged_days.replace(days) == Some(days) {
             return;
         }
-        let (used_by, certificate) = (self.used_by, self.paths[0].display());
+        let (used_by, certificate) = (self.used_by(), self.paths[0].display());
         if remaining.is_zero() {
             tracing::error!(used_by, %certificate, "TLS certificate expired: replace the file");
         } else {
@@ -166,8 +171,20 @@ fn log_change(files: &dyn Reload) {
     }
 }
 
+/// Tells the node when its certificates expire.
+pub(crate) fn report(host: &Host, clock: Clock, files: &[Arc<dyn Reload>]) {
+    if !files.is_empty() {
+        host.set_certificates(clock.now(), files.iter().map(|it| it.certificate()).collect());
+    }
+}
+
 /// Reloads changed files and logs expiring certificates, until the node has stopped.
-pub(crate) async fn run(files: Arc<[Arc<dyn Reload>]>, mut phase: watch::Receiver<Phase>) {
+pub(crate) async fn run(
+    host: Arc<Host>,
+    clock: Clock,
+    files: Arc<[Arc<dyn Reload>]>,
+    mut phase: watch::Receiver<Phase>,
+) {
     loop {
         let (all, span) = (files.clone(), tracing::Span::current());
         let check = move || {
@@ -180,6 +197,7 @@ pub(crate) async fn run(files: Arc<[Arc<dyn Reload>]>, mut phase: watch::Receive
         };
         // Runs on a blocking thread, because the files may be on a network file system that hangs.
         let _ = tokio::task::spawn_blocking(check).await;
+        report(&host, clock, &files);
         tokio::select! {
             biased;
             () = Phase::Stopped.reached(&mut phase) => return,

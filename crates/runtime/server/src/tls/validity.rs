@@ -12,7 +12,7 @@ use rustls::{
 use std::time::Duration;
 
 const YEAR_9999: Duration = Duration::from_secs(253_402_300_799);
-/// The log starts to warn this long before a certificate expires. The period is shorter for a
+/// Warnings start this long before a certificate expires. The period is shorter for a
 /// short-lived certificate; see `Validity::needs_renewal`.
 const NOTICE: Duration = Duration::from_secs(14 * 86_400);
 
@@ -53,8 +53,11 @@ impl Validity {
     /// Whether the certificate expires so soon that it should have been renewed. The threshold is two weeks, or a fifth of the
     /// validity period if that is shorter.
     pub(crate) fn needs_renewal(&self, now: Duration) -> bool {
-        let notice = NOTICE.min(self.end.saturating_sub(self.start) / 5);
-        now + notice >= self.end
+        now >= self.renewal()
+    }
+
+    pub(crate) fn renewal(&self) -> Duration {
+        self.end - NOTICE.min(self.end.saturating_sub(self.start) / 5)
     }
 }
 

@@ -137,6 +137,15 @@ tests:
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineConfigsUnknown"}', value: 1 }]
 
+  - name: a clock is eight hours behind
+    interval: 30s
+    input_series:
+      - { series: 'trine_clock_skew_seconds{job="trine", instance="n1"}', values: "-28800x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineClockSkewed"}', value: 1 }]
+
   - name: a clock is wrong
     interval: 30s
     input_series:

@@ -140,13 +140,24 @@ groups:
           command: trine cluster warnings
           runbook: docs/operate/runbooks/configs-unknown.md
 
+      - alert: TrineClockSkewed
+        expr: abs(trine_clock_skew_seconds{job="trine"}) > 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off
+          description: Logins keep working only while two other clocks outvote it.
+          command: trine cluster warnings
+          runbook: docs/operate/runbooks/clock-wrong.md
+
       - alert: TrineClockWrong
         expr: increase(trine_clock_skew_rejected_total{job="trine"}[5m]) > 0
         labels:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} receives times that are more than a day ahead"
-          description: The clock of this node or of another one is wrong. Logins fail, and clients may keep old lists.
+          description: The clock of this node or of another one is wrong. Clients may keep old lists.
           command: journalctl -u trine --grep 'clocks differ'
           runbook: docs/operate/runbooks/clock-wrong.md
 

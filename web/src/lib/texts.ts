@@ -129,6 +129,7 @@ export const texts = {
   'warning.upgrade_pending': ['The upgrade is not finalized: a rollback is still possible, and some new features are off', '升级尚未确认完成：仍可回滚，部分新功能未启用'],
   'warning.two_voters': ['The loss of one of {nodes} stops changes of configs and locks: add a third node', '{nodes} 中任一节点故障，配置和锁都将无法修改：请添加第三个节点'],
   'warning.other_cluster': ['{nodes} and {addresses} belong to different clusters', '{nodes} 与 {addresses} 属于不同的集群'],
+  'warning.clock_wrong': ['The clock of {nodes} is off by {skew}', '{nodes} 的时钟偏差为 {skew}'],
   'warning.certificate_expiring': ['A TLS certificate of {nodes} expires at {expires}', '{nodes} 的 TLS 证书将于 {expires} 过期'],
   'warning.certificate_expired': ['A TLS certificate of {nodes} expired at {expires}', '{nodes} 的 TLS 证书已于 {expires} 过期'],
   'warning.peer_certificate_expired': ['The peer certificate of {addresses} has expired, so {nodes} cannot connect', '{addresses} 的节点间证书已过期，{nodes} 无法连接'],

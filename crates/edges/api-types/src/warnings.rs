@@ -32,6 +32,7 @@ pub struct Warning {
     /// Kind of the warning: `no-leader`, `node-isolated`, `node-starting`, `node-lagging`, `node-down`,
     /// `self-preservation`, `link-down`, `other-cluster`, `key-refused`,
     /// `member-expected`, `other-engine`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `disk-filling`, `history-full`, `two-voters`, `store-damaged`,
+    /// `clock-wrong`, `certificate-expiring`, `certificate-expired`, `peer-certificate-expired`, `configs-unknown`,
     /// `webhook-inactive`, `webhook-failing`, `webhook-dropped`, `upgrade-pending`,
     /// `service-unhealthy` or `service-disabled`. Without the parameter `node` also `no-answer`, and for the cache
     /// `cache-silent`, `cache-down`, `cache-loading`, `cache-memory-low`, `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
@@ -51,7 +52,7 @@ pub struct Warning {
     /// Command that shows details, or that repairs the layout of the cluster.
     pub command: String,
     /// Further values of the text, for clients that render it in another language: `stores`, `addresses`, `slots`,
-    /// `primaries`, `of`, `shard`, `replicas`, `cache`, `zone`, `slot`, `key`, `peers`, `reason`, `held_until`, `fallback_until`, `webhooks`.
+    /// `primaries`, `of`, `shard`, `replicas`, `cache`, `zone`, `slot`, `key`, `peers`, `reason`, `held_until`, `fallback_until`, `expires`, `skew`, `configs`, `webhooks`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub values: BTreeMap<String, String>,
 }
@@ -204,6 +205,22 @@ impl Warning {
         let reason = health.reason()?;
         let text = format!("{node} is {}: {reason}", health.state.name());
         Some(Self::new(kind, vec![node], text, "trine health").with("reason", reason))
+    }
+
+    /// Warning about a node whose clock the other clocks contradict.
+    pub fn of_clock(status: &edge::Status) -> Option<Self> {
+        let skew_ms = status.counters.clock_skew_ms;
+        if skew_ms == 0 {
+            return None;
+        }
+        let this = status.cluster.names.of(status.node);
+        let minutes = (skew_ms.unsigned_abs() + 30_000) / 60_000;
+        let skew = humantime::format_duration(Duration::from_secs(60 * minutes));
+        let direction = if skew_ms > 0 { "ahead of" } else { "behind" };
+        let text = format!(
+            "the clock of {this} is {skew} {direction} other nodes: check its time synchronization"
+        );
+        Some(Self::new("clock-wrong", vec![this], text, MEMBERS).with("skew", skew))
     }
 
     /// Warning about the first certificate to expire among those that a node should have replaced.

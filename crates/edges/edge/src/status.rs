@@ -113,6 +113,8 @@ pub struct Counters {
     pub config_listeners: usize,
     /// Configs that listeners have, and that the cluster has never seen.
     pub kept_configs: config::KeptConfigs,
+    /// See [`membership::ClusterTime::skew_ms`].
+    pub clock_skew_ms: i64,
     /// Size of the past versions of all configs, in bytes.
     pub history_bytes: u64,
     /// Limit on `history_bytes`.

@@ -139,5 +139,5 @@ pub use secret::{JoinToken, SECRET_BYTES_MAX, SECRET_BYTES_MIN, Secret, TokenId}
 pub use settings::{SEEDS_MAX, Settings};
 pub use strangers::Stranger;
 pub use surface::{Applied, Effect, Input, Output};
-pub use time::ClusterTime;
+pub use time::{AgreedClock, ClusterTime};
 pub use view::{Admission, Member, Role, Token, View};

@@ -166,7 +166,7 @@ impl ViewStore {
     /// them.
     pub(crate) fn update(&self, now: Now, update: ViewUpdate) {
         match update {
-            ViewUpdate::Naming(update) => self.update_naming(now, update),
+            ViewUpdate::Naming(update) => self.update_naming(self.agreed(now), update),
             ViewUpdate::Config(update) => self.update_config(update),
             ViewUpdate::Access(view) => *write(&self.planes.access) = view,
             ViewUpdate::Cluster(view) => *write(&self.planes.cluster) = Some(view),
@@ -182,7 +182,7 @@ impl ViewStore {
             ViewUpdate::ReadStatus(read_status) => {
                 *write(&self.read_status) = read_status;
                 if read_status.ready {
-                    lock(&self.planes.past_lists).begin(now.unix_ms);
+                    lock(&self.planes.past_lists).begin(read_status.clock.correct(now).unix_ms);
                 }
             }
         }
@@ -301,6 +301,11 @@ impl ViewStore {
 
     pub(crate) fn drain(&self) {
         self.draining.store(true, Ordering::Relaxed);
+    }
+
+    /// The time that sessions use. It follows the other nodes if the clock here is wrong, so that a token is valid on all.
+    pub(crate) fn agreed(&self, now: Now) -> Now {
+        read(&self.read_status).clock.correct(now)
     }
 
     pub(crate) fn read_status(&self) -> ReadStatus {

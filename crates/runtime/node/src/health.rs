@@ -119,6 +119,7 @@ impl Node {
         if self.phase == Phase::Halted || !self.health.is_due(self.now.instant) {
             return false;
         }
+        self.agreed_clock.follow(self.now, self.planes.membership.time(self.now));
         let before = Arc::clone(self.health());
         let observation = Observation {
             startup: Startup::of(self),

@@ -174,6 +174,7 @@ pub struct Node {
     health: health::Monitor,
     rejections: health::Rejections,
     certificates: health::Certificates,
+    agreed_clock: membership::AgreedClock,
     now: Now,
     cause: Cause,
     planes: Planes,

@@ -52,6 +52,7 @@ impl Node {
                 self.step_config(config::Input::Request { from, id, request });
             }
             Request::Access(request) => {
+                let now = self.agreed_clock.correct(now);
                 self.planes.access.step(now, access::Input::Request { from, id, request });
             }
             Request::Cluster(request) => {
@@ -194,6 +195,7 @@ impl Node {
             webhooks: self.webhook_status(),
             config_listeners: self.planes.config.listeners_len(),
             kept_configs: self.planes.config.kept_configs(),
+            clock_skew_ms: self.planes.membership.time(self.now).skew_ms,
             journal_bytes: self.journal.bytes(),
             journal_events: self.journal.len(),
             journal_dropped: self.journal.dropped(),
@@ -212,6 +214,7 @@ impl Node {
             applied: self.published_index(),
             confirmed: self.reads.confirmed(),
             awaits_providers: self.health.awaits_providers(),
+            clock: self.agreed_clock,
         };
         let has_just_caught_up = read_status.caught_up && !self.read_status.caught_up;
         let is_confirmed = read_status.confirmed != self.read_status.confirmed

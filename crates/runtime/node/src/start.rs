@@ -119,6 +119,7 @@ impl Node {
             disk_latency: DiskLatency::default(),
             health: Monitor::new(id, generation, now.instant),
             certificates: Certificates::default(),
+            agreed_clock: membership::AgreedClock::default(),
             rejections: Rejections::default(),
             now,
             cause: Cause::Start,

@@ -221,6 +221,8 @@ pub struct ReadStatus {
     pub confirmed: Option<Instant>,
     /// See [`edge::Views::awaits_providers`].
     pub awaits_providers: bool,
+    /// The time by which sessions issue and check tokens.
+    pub clock: membership::AgreedClock,
 }
 
 /// Output of a node. The `host` crate starts to carry out outputs in order, and does not wait for their completion.

@@ -323,6 +323,11 @@ fn write_raft(page: &mut Page, gauges: &Gauges, host: &Host) {
         "Messages from nodes whose clock is more than a day ahead of the clock of this node",
     )
     .set(gauges.counters.clock_skew_rejected);
+    page.gauge(
+        "trine_clock_skew_seconds",
+        "How far the clock of this node is ahead of the other clocks; 0 within a minute",
+    )
+    .set(gauges.counters.clock_skew_ms as f64 / 1000.0);
     page.histogram("trine_raft_fsync_duration_seconds", "Time to make a batch of entries durable")
         .add_histogram(&[], &host.counters.fsync.counts());
 }

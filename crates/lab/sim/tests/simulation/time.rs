@@ -104,6 +104,40 @@ fn lease_ends_on_time_although_leader_changes() {
     world.run(secs(2));
     assert_eq!(status(&mut world, follower), StatusCode::NOT_FOUND);
 }
+
+#[test]
+fn tokens_stay_valid_beside_one_wrong_clock() {
+    for (hours, restarts) in [(8, true), (8, false), (-8, true), (-8, false)] {
+        let mut world = cluster(5, with_login());
+        let mut early = User::log_in(&mut world, 0, "nacos", "simulated");
+        world.run(secs(3));
+        jump(&mut world, 2, hours * 3_600_000);
+        if restarts {
+            world.plan_on(2, world.now(), Fault::Kill);
+            assert!(world.run_until(secs(1), |world| !world.serves(2)));
+            assert!(world.run_until(secs(30), |world| world.serves(2)));
+            // It serves its own data at once, and needs a few round trips to hear the other clocks.
+            world.run(secs(1) / 10);
+        }
+        early.machine = 2;
+        early.succeed(&mut world, "POST /nacos/v1/ns/instance?serviceName=web&ip=10.9.0.1&port=1");
+        let mut late = User::log_in(&mut world, 2, "nacos", "simulated");
+        late.machine = 0;
+        world.run(secs(3));
+        let list = late.succeed(&mut world, "GET /nacos/v1/ns/instance/list?serviceName=web");
+        assert!(list.contains("10.9.0.1"), "{list}");
+        let warnings = late.succeed(&mut world, "GET /v1/warnings");
+        assert_eq!(warnings.matches("clock-wrong").count(), 1, "{warnings}");
+        assert!(warnings.contains(if hours > 0 { "8h ahead" } else { "8h behind" }), "{warnings}");
+
+        jump(&mut world, 2, -hours * 3_600_000);
+        assert!(!early.succeed(&mut world, "GET /v1/warnings").contains("clock-wrong"));
+        pass_days(&mut world, 1);
+        let reply = early.send(&mut world, "GET /v1/warnings").expect("a reply");
+        assert_eq!(reply.status, StatusCode::UNAUTHORIZED);
+    }
+}
+
 fn install_peer_certificate(world: &mut World, machine: usize, days_left: i64) {
     let now = world.clocks(machine);
     let in_days = |days| now.unix_ms.saturating_add_signed(days * DAY_MS);

@@ -157,8 +157,9 @@ impl<S: HostedSession> AnySlot for Slot<S> {
                 continue;
             }
             let session = &mut state.session;
+            let agreed = sessions.views.agreed(now);
             let stepped =
-                catch_unwind(AssertUnwindSafe(|| session.step(now, &*sessions.views, input)));
+                catch_unwind(AssertUnwindSafe(|| session.step(agreed, &*sessions.views, input)));
             if stepped.is_err() {
                 // The session has panicked. Closing its connection is enough, because a session holds only the state of its
                 // own client.

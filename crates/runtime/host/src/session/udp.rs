@@ -113,7 +113,7 @@ impl Udp {
         let (session, planned) = &mut *cell;
         let mut send = false;
         while let Some(input) = self.take_input() {
-            session.step(now, &*self.views, input);
+            session.step(self.views.agreed(now), &*self.views, input);
             while let Some(output) = session.poll() {
                 send |= matches!(output, UdpOutput::Datagram { .. });
                 self.carry_out(output);

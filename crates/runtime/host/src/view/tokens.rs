@@ -11,7 +11,8 @@ impl ViewStore {
     #[must_use]
     pub fn may_scrape(&self, now: Now, token: &str) -> bool {
         let access = self.access();
-        let principal = access.authenticate(token, now.unix_ms).unwrap_or(Principal::Anonymous);
+        let principal =
+            access.authenticate(token, self.agreed(now).unix_ms).unwrap_or(Principal::Anonymous);
         access.allows(&principal, Action::Read, &Resource::Server).is_ok()
     }
 
@@ -21,7 +22,7 @@ impl ViewStore {
     /// The reason, and the name of the user if the token is valid.
     pub fn check_administrator(&self, now: Now, token: &str) -> Result<(), (Denial, Arc<str>)> {
         let access = self.access();
-        let principal = access.authenticate(token, now.unix_ms);
+        let principal = access.authenticate(token, self.agreed(now).unix_ms);
         let principal = principal.map_err(|error| (error.denial(), Arc::default()))?;
         let allowed = access.allows(&principal, Action::Write, &Resource::Server);
         allowed.map_err(|_| (Denial::NoRight, principal.name().into()))
@@ -30,6 +31,6 @@ impl ViewStore {
     /// Whether a part of a request contains a valid token; see `access::View::finds_token`.
     #[must_use]
     pub fn finds_token(&self, now: Now, bytes: &[u8]) -> bool {
-        self.access().finds_token(bytes, now.unix_ms)
+        self.access().finds_token(bytes, self.agreed(now).unix_ms)
     }
 }

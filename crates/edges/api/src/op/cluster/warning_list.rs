@@ -40,6 +40,7 @@ fn of_node(cx: &Context<'_>, status: &edge::Status) -> Next {
     let mut warnings = Warnings { items: Warning::of_status(status), silent: Vec::new() };
     warnings.items.extend(Warning::of_health(cx.names().of(status.node), &cx.views.health()));
     warnings.items.extend(Warning::of_webhooks(&status.counters.webhooks));
+    warnings.items.extend(Warning::of_clock(status));
     warnings.items.extend(Warning::of_certificates(status, cx.now.unix_ms));
     warnings.items.extend(Warning::of_kept_configs(status, |key| {
         cx.views.access().allows(cx.principal, Action::Read, &config_resource(key)).is_ok()

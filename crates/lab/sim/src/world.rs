@@ -3,6 +3,7 @@
 mod calls;
 mod client_io;
 mod datagrams;
+mod health_checks;
 mod host_io;
 mod machine;
 mod network;
@@ -19,7 +20,7 @@ mod tap;
 mod trace;
 mod watches;
 
-pub use host_io::CLOSED_PORT;
+pub use health_checks::{CLOSED_PORT, CheckFailure};
 pub use network::Endpoint;
 pub use queue::EventQueue;
 pub use scan::HttpReply;

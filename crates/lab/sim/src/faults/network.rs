@@ -2,7 +2,7 @@
 
 use crate::{
     history::Event,
-    world::{Channel, Endpoint, QueuedEvent, WINDOW_BYTES, World},
+    world::{Channel, CheckFailure, Endpoint, QueuedEvent, WINDOW_BYTES, World},
 };
 use base::Duration;
 
@@ -30,6 +30,8 @@ pub enum NetworkFault {
     BlockPeerPort(usize, Duration),
     /// The machine gets a new IP address, like a restarted pod. For this time, its name still resolves to the old one.
     StaleDns(usize, Duration),
+    /// The machine reaches no persistent instance, so all its health checks fail.
+    BlockChecks(usize, CheckFailure),
     /// Ends all network faults and restores the initial latency.
     Heal,
 }
@@ -85,6 +87,9 @@ impl World {
                     self.inject_reset(machine, other);
                 }
             }
+            NetworkFault::BlockChecks(machine, failure) => {
+                self.network.blocked_checks.insert(machine, failure);
+            }
             NetworkFault::Heal => self.reset_network(),
         }
     }
@@ -96,6 +101,7 @@ impl World {
     }
 
     pub(crate) fn reset_network(&mut self) {
+        self.network.blocked_checks.clear();
         self.network.blocked_ports.clear();
         self.network.stale_names.clear();
         for (from, to) in std::mem::take(&mut self.network.bandwidths).into_keys() {

@@ -14,7 +14,6 @@ use edge::Login;
 use host::{
     Arrival, Chunk, DiskDone, DiskLane, Host, QueuedJob, Sending, StartError, StreamId, Work,
 };
-use naming::Check;
 use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr},
     sync::Arc,
@@ -23,11 +22,6 @@ use std::{
 
 /// Delay of timers on a real machine, minimum and maximum.
 const TIMER_LATE: (Duration, Duration) = (Duration::ZERO, Duration::from_micros(1_000));
-
-/// Time for the health check of a persistent instance.
-const CHECK_TIME: Duration = Duration::from_millis(1);
-/// Health checks of instances with this port fail. All others succeed.
-pub const CLOSED_PORT: u16 = 9_001;
 
 impl World {
     pub(crate) fn start(&mut self, machine: usize) {
@@ -241,10 +235,8 @@ impl World {
                 QueuedEvent::Machine(machine, MachineEvent::WorkDone { generation, work }),
             );
         }
-        for Check { id, port, .. } in host.checks.take() {
-            let (generation, healthy) = (self.machines[machine].generation, port != CLOSED_PORT);
-            let checked = MachineEvent::Checked { generation, id, healthy };
-            self.queue.push(self.now.after(CHECK_TIME), QueuedEvent::Machine(machine, checked));
+        for check in host.checks.take() {
+            self.start_check(machine, &check);
         }
         self.schedule_wake(machine, &host);
     }

@@ -6,7 +6,9 @@
 
 use crate::{
     cache::CacheEvent,
-    world::{LinkId, MachineEvent, QueuedEvent, Tapped, World, peer_links::PeerLinkEvent},
+    world::{
+        CheckFailure, LinkId, MachineEvent, QueuedEvent, Tapped, World, peer_links::PeerLinkEvent,
+    },
 };
 use base::{Duration, Instant};
 use std::{
@@ -44,6 +46,10 @@ pub(crate) struct Network {
     pub(crate) blocked_ports: BTreeMap<usize, Instant>,
     /// Times until which the names of machines resolve to unused IP addresses.
     pub(crate) stale_names: BTreeMap<usize, Instant>,
+    /// Machines that reach no persistent instance.
+    pub(crate) blocked_checks: BTreeMap<usize, CheckFailure>,
+    /// Ports of the persistent instances that are dead.
+    pub(crate) dead_instances: BTreeMap<u16, CheckFailure>,
     /// How often each machine has got a new IP address.
     pub(crate) ip_changes: BTreeMap<usize, u8>,
     /// Messages that wait for a cut to be mended, by direction.

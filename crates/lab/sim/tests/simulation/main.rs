@@ -24,6 +24,7 @@ mod disk_workers;
 mod explain;
 mod full_restart;
 mod gray_failures;
+mod health_checks;
 mod last_copy;
 mod linearizable;
 mod lost_cluster;

@@ -205,6 +205,15 @@ tests:
         eval_time: 2m
         exp_samples: [{ labels: '{alertname="TrinePreservesInstances"}', value: 1 }]
 
+  - name: a node has no route to persistent instances
+    interval: 30s
+    input_series:
+      - { series: 'trine_registry_unreachable_instances{job="trine", instance="n1"}', values: "8x20" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 6m
+        exp_samples: [{ labels: '{alertname="TrineCannotReachInstances"}', value: 1 }]
+
   - name: open files run out
     interval: 30s
     input_series:

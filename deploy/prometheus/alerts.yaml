@@ -214,6 +214,17 @@ groups:
           command: trine cluster warnings
           runbook: docs/operate/runbooks/node-silent.md
 
+      - alert: TrineCannotReachInstances
+        expr: trine_registry_unreachable_instances{job="trine"} > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach {{ $value }} of the persistent instances that other nodes reach"
+          description: They stay healthy only as long as another node can check them.
+          command: trine cluster warnings
+          runbook: docs/operate/runbooks/instances-unreachable.md
+
       - alert: TrineFilesRunOut
         expr: process_open_fds{job="trine"} / process_max_fds{job="trine"} > 0.8
         for: 10m

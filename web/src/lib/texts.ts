@@ -127,6 +127,7 @@ export const texts = {
   'warning.history_full': ['The config history is at its size limit, so old versions are dropped early', '配置历史已达到大小上限，旧版本会被提前删除'],
   'warning.no_answer': ['{nodes} did not answer, so conditions there are unknown', '{nodes} 没有应答，其状态未知'],
   'warning.upgrade_pending': ['The upgrade is not finalized: a rollback is still possible, and some new features are off', '升级尚未确认完成：仍可回滚，部分新功能未启用'],
+  'warning.instances_unreachable': ['{nodes} cannot reach {instances} of the persistent instances that other nodes reach. Check its routes and firewall rules', '{nodes} 无法访问 {instances} 个持久化实例，而其他节点可以访问。请检查它的路由和防火墙规则'],
   'warning.two_voters': ['The loss of one of {nodes} stops changes of configs and locks: add a third node', '{nodes} 中任一节点故障，配置和锁都将无法修改：请添加第三个节点'],
   'warning.other_cluster': ['{nodes} and {addresses} belong to different clusters', '{nodes} 与 {addresses} 属于不同的集群'],
   'warning.clock_wrong': ['The clock of {nodes} is off by {skew}', '{nodes} 的时钟偏差为 {skew}'],

@@ -33,7 +33,7 @@ pub struct Warning {
     /// `self-preservation`, `link-down`, `other-cluster`, `key-refused`,
     /// `member-expected`, `other-engine`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `disk-filling`, `history-full`, `two-voters`, `store-damaged`,
     /// `clock-wrong`, `certificate-expiring`, `certificate-expired`, `peer-certificate-expired`, `configs-unknown`,
-    /// `webhook-inactive`, `webhook-failing`, `webhook-dropped`, `upgrade-pending`,
+    /// `webhook-inactive`, `webhook-failing`, `webhook-dropped`, `upgrade-pending`, `instances-unreachable`,
     /// `service-unhealthy` or `service-disabled`. Without the parameter `node` also `no-answer`, and for the cache
     /// `cache-silent`, `cache-down`, `cache-loading`, `cache-memory-low`, `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
     /// `lease-missing`, `replica-link-down`, `cache-on-one-node`, `primaries-on-one-node` and `replica-missing`. For the
@@ -51,7 +51,7 @@ pub struct Warning {
     pub text: String,
     /// Command that shows details, or that repairs the layout of the cluster.
     pub command: String,
-    /// Further values of the text, for clients that render it in another language: `stores`, `addresses`, `slots`,
+    /// Further values of the text, for clients that render it in another language: `stores`, `addresses`, `instances`, `slots`,
     /// `primaries`, `of`, `shard`, `replicas`, `cache`, `zone`, `slot`, `key`, `peers`, `reason`, `held_until`, `fallback_until`, `expires`, `skew`, `configs`, `webhooks`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub values: BTreeMap<String, String>,
@@ -193,6 +193,19 @@ impl Warning {
         let command = "trine cluster finalize-upgrade";
         let is_pending = status.ready && !status.cluster.is_finalized();
         is_pending.then(|| Self::new("upgrade-pending", Vec::new(), text.into(), command))
+    }
+
+    /// Warning about a node that cannot reach persistent instances that other nodes reach.
+    pub fn of_health_checks(status: &edge::Status) -> Option<Self> {
+        let count = status.unreachable_instances;
+        if count == 0 {
+            return None;
+        }
+        let node = status.cluster.names.of(status.node);
+        let text = format!(
+            "{node} cannot reach {count} of the persistent instances that other nodes reach: check its routes and firewall rules"
+        );
+        Some(Self::new("instances-unreachable", vec![node], text, MEMBERS).with("instances", count))
     }
 
     /// Warning about a node that starts or lags. `of_status` covers the lack of a leader.

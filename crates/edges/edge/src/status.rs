@@ -45,6 +45,8 @@ pub struct Status {
     pub behind: Vec<(NodeId, u64)>,
     /// Numbers of services, instances, clients and subscriptions in the registry.
     pub counts: naming::Counts,
+    /// Number of persistent instances that fail the health checks of this node, but pass those of another.
+    pub unreachable_instances: usize,
     /// Proposals that wait for their outcome.
     pub proposals_pending: usize,
     /// Counters of events since the start.

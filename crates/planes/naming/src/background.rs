@@ -9,7 +9,7 @@ const JOBS: &[fn(&mut Naming)] = &[
     Naming::expire_closed,
     Naming::execute_expired_forwards,
     |it| it.ephemeral.check_beats(&mut it.context),
-    |it| it.health_checks.start_due(&mut it.context, it.replicated.state()),
+    |it| it.health_checks.run_due(&mut it.context, it.replicated.state()),
     |it| it.ephemeral.remove_ended_fallbacks(&mut it.context),
     Naming::continue_switch,
     Naming::continue_rebuild,

@@ -73,6 +73,8 @@ impl PeerMessage {
             PeerBody::HandoffBatch(_) => ("Handoff", Vec::new()),
             PeerBody::HandoffAck => ("HandoffAck", Vec::new()),
             PeerBody::HealthStatuses(_)
+            | PeerBody::OpinionRequest(_)
+            | PeerBody::Opinion(..)
             | PeerBody::VerifyRequest(_)
             | PeerBody::VerifyReply(_)
             | PeerBody::ConnectionClosed(_)

@@ -61,6 +61,8 @@ pub const REPLICATED_BYTES_MAX: u64 = 512 << 20;
 
 /// Maximum number of running health checks on a node. At the limit further checks wait.
 pub const CHECKS_AT_ONCE_MAX: usize = 256;
+/// Maximum number of waiting health checks that other nodes have asked for. At the limit this node abstains.
+pub const OPINION_REQUESTS_MAX: usize = 3 * CHECKS_AT_ONCE_MAX;
 /// Maximum number of records that a stopping node examines for the handoff before it pauses for other messages.
 pub const HANDOFF_BURST_MAX: usize = 1_000;
 /// Maximum number of verifications (`trine cluster verify`) that one node runs at once. Further ones are refused.

@@ -1,6 +1,6 @@
 //! The nodes of the cluster, as this node sees them. Selects the responsible node for a client or a health check.
 
-use crate::ClientId;
+use crate::{ClientId, health_check::OPINIONS_PROTOCOL};
 use base::NodeId;
 use std::collections::BTreeSet;
 
@@ -14,11 +14,22 @@ pub(crate) struct Nodes {
     pub(crate) alive: BTreeSet<NodeId>,
     /// Peers with an open link.
     pub(crate) linked: BTreeSet<NodeId>,
+    /// The voters of the cluster, which can include this node. Empty until they are known.
+    pub(crate) voters: BTreeSet<NodeId>,
+    /// Protocol version of the cluster; 0 until it is known.
+    pub(crate) protocol: u16,
 }
 
 impl Nodes {
     pub(crate) fn new(this: NodeId) -> Self {
-        Self { this, is_leaving: false, alive: BTreeSet::new(), linked: BTreeSet::new() }
+        Self {
+            this,
+            is_leaving: false,
+            alive: BTreeSet::new(),
+            linked: BTreeSet::new(),
+            voters: BTreeSet::new(),
+            protocol: 0,
+        }
     }
 
     /// All other nodes that are alive or linked.
@@ -36,9 +47,33 @@ impl Nodes {
         (node != self.this && self.linked.contains(&node)).then_some(node)
     }
 
+    /// Whether more than half of the voters meet a condition.
+    pub(crate) fn is_majority(&self, condition: impl Fn(&NodeId) -> bool) -> bool {
+        2 * self.voters.iter().filter(|voter| condition(voter)).count() > self.voters.len()
+    }
+
+    /// Whether all members give second opinions. Until then, each node decides alone about its share of the instances and
+    /// replicates every result, because older members rely on that.
+    pub(crate) fn has_second_opinions(&self) -> bool {
+        self.protocol >= OPINIONS_PROTOCOL
+    }
+
+    /// The peers that repeat a failed health check of this node.
+    pub(crate) fn second_checkers(&self) -> BTreeSet<NodeId> {
+        if self.has_second_opinions() { &self.voters & &self.linked } else { BTreeSet::new() }
+    }
+
+    /// Whether this node shares the health checks and their results with the others. In a minority, it does not.
+    pub(crate) fn shares_checks(&self) -> bool {
+        !self.has_second_opinions()
+            || self.is_majority(|voter| *voter == self.this || self.alive.contains(voter))
+    }
+
     /// Whether this node checks the health of the persistent instance with this key.
     pub(crate) fn is_checked_here(&self, key: &[u8]) -> bool {
         let alive = self.alive.iter().copied().chain([self.this]);
-        self.alive.is_empty() || distro::responsible(key, alive) == Some(self.this)
+        self.alive.is_empty()
+            || !self.shares_checks()
+            || distro::responsible(key, alive) == Some(self.this)
     }
 }

@@ -11,7 +11,9 @@ pub use handoff::LEAVE_TIMEOUT;
 pub use verify::{Comparison, Difference, VERIFY_TIMEOUT, VerifyReport};
 
 use crate::{
-    Naming, Registration, ephemeral::key::RegistrationKey, health_check::CheckKey,
+    Naming, Registration,
+    ephemeral::key::RegistrationKey,
+    health_check::{CheckKey, OPINIONS_PROTOCOL, Opinion, OpinionRequest},
     preservation::absences::Absence,
 };
 use base::{ConnectionId, HybridTime, Instant, NodeId};
@@ -53,6 +55,10 @@ pub(crate) enum PeerBody {
     RebuildViews,
     /// The members that the sender cannot reach. It is repeated for as long as there are any.
     Absences(Vec<Absence>),
+    /// Asks for a second opinion after a failed health check. If lost, the sender concludes without it.
+    OpinionRequest(OpinionRequest),
+    /// Reply to `OpinionRequest`. If lost, the requesting node concludes without it.
+    Opinion(OpinionRequest, Opinion),
 }
 
 impl PeerMessage {
@@ -66,7 +72,20 @@ impl PeerMessage {
     /// Protocol version that introduced the message.
     #[must_use]
     pub fn protocol(&self) -> u16 {
-        if let PeerBody::Absences(_) = self.0 { 4 } else { 1 }
+        match self.0 {
+            PeerBody::Registrations(_)
+            | PeerBody::HealthStatuses(_)
+            | PeerBody::ForwardRequest(_)
+            | PeerBody::VerifyRequest(_)
+            | PeerBody::VerifyReply(_)
+            | PeerBody::ForwardReply(_)
+            | PeerBody::HandoffBatch(_)
+            | PeerBody::HandoffAck
+            | PeerBody::ConnectionClosed(_)
+            | PeerBody::RebuildViews => 1,
+            PeerBody::Absences(_) => 4,
+            PeerBody::OpinionRequest(_) | PeerBody::Opinion(..) => OPINIONS_PROTOCOL,
+        }
     }
 
     /// Estimated size of a message whose encoding reads whole lists, and so must not happen within a step.
@@ -84,6 +103,8 @@ impl PeerMessage {
             PeerBody::VerifyRequest(_) | PeerBody::VerifyReply(_) => false,
             PeerBody::Registrations(_)
             | PeerBody::HealthStatuses(_)
+            | PeerBody::OpinionRequest(_)
+            | PeerBody::Opinion(..)
             | PeerBody::HandoffBatch(_)
             | PeerBody::HandoffAck
             | PeerBody::ConnectionClosed(_)
@@ -179,6 +200,19 @@ impl Naming {
             }
             PeerBody::HealthStatuses(message) => {
                 self.health_checks.step(&mut self.context, Input::Received { from, message });
+            }
+            PeerBody::OpinionRequest(request) => {
+                self.health_checks.receive_request(&mut self.context, from, request);
+            }
+            PeerBody::Opinion(request, opinion) => {
+                let state = self.replicated.state();
+                self.health_checks.receive_opinion(
+                    &mut self.context,
+                    state,
+                    from,
+                    &request,
+                    opinion,
+                );
             }
             PeerBody::ForwardRequest(request) => self.execute_forwarded(from, *request),
             PeerBody::ForwardReply(reply) => self.receive_forward_reply(from, reply),

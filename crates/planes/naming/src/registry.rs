@@ -86,6 +86,8 @@ impl Naming {
             Input::PeerDown(peer) => self.peer_down(peer),
             Input::PeerEnded(peer) => self.context.absences.ended(peer),
             Input::Members(members) => self.context.absences.set_members(now.instant, &members),
+            Input::Voters(voters) => self.context.nodes.voters = voters,
+            Input::Protocol(protocol) => self.context.nodes.protocol = protocol,
             Input::Peer { from, message } => self.receive(from, message),
             Input::NodeAlive { node, generation } => self.node_alive(node, generation),
             Input::NodeGone { node, last_seen } => self.node_gone(node, last_seen),
@@ -198,6 +200,12 @@ impl Naming {
         let agreed_at = registrations.agreed_at(peer);
         let agreed_at = agreed_at.map(|at| self.context.time.on_real_clock(at));
         (agreed_at, registrations.unsent_count(peer))
+    }
+
+    /// Number of persistent instances that fail the health checks of this node, but pass those of another.
+    #[must_use]
+    pub fn unreachable_instances(&self) -> usize {
+        self.health_checks.overruled_count()
     }
 
     /// Number of forwarded requests that wait for a reply.

@@ -5,7 +5,10 @@ use crate::{
     ServiceView, Switches, WarmStartPiece,
 };
 use base::{ConnectionId, Deferred, HybridTime, Instant, NodeId, RequestId, Row};
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 /// An input of `Naming::step`.
 #[derive(Clone, Debug, PartialEq)]
@@ -59,6 +62,10 @@ pub enum Input {
     PeerEnded(NodeId),
     /// Replaces the other members of the cluster. Instances are preserved while one of them is silent.
     Members(BTreeMap<NodeId, Member>),
+    /// Replaces the voters of the cluster. They confirm failed health checks.
+    Voters(BTreeSet<NodeId>),
+    /// Sets the protocol version that the cluster uses.
+    Protocol(u16),
     /// A peer has reported that it serves the registry. A starting node keeps waiting for the records of such a peer.
     PeerServes(NodeId),
     /// A message arrived on the link to a peer.

@@ -30,6 +30,8 @@ pub struct Gauges {
     pub proposals_pending: usize,
     /// Numbers of services, instances, clients and subscriptions in the registry.
     pub counts: naming::Counts,
+    /// Number of persistent instances that fail the health checks of this node, but pass those of another.
+    pub unreachable_instances: usize,
     /// Number of configs in all namespaces.
     pub configs: usize,
     /// Time of the last recorded backup, in Unix milliseconds.
@@ -107,6 +109,7 @@ impl Host {
             silences: status.silences.clone(),
             proposals_pending: status.proposals_pending,
             counts: status.counts,
+            unreachable_instances: status.unreachable_instances,
             configs: self.views.configs_len(),
             last_backup_ms: self.views.access().last_backup_ms,
             connections_open: self.connections.clients_count(),

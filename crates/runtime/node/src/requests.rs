@@ -154,6 +154,7 @@ impl Node {
             round_trips: self.planes.membership.round_trips().collect(),
             behind: self.consensus.as_ref().map_or_else(Vec::new, consensus::Consensus::behind),
             counts: self.planes.naming.counts(),
+            unreachable_instances: self.planes.naming.unreachable_instances(),
             proposals_pending: self.proposals.len(),
             counters: Box::new(self.counters()),
         }

@@ -233,6 +233,11 @@ fn write_preservation(page: &mut Page, silences: &[naming::Silence]) {
 }
 
 fn write_registry(page: &mut Page, gauges: &Gauges) {
+    page.gauge(
+        "trine_registry_unreachable_instances",
+        "Persistent instances that fail the health checks of this node, but pass those of another",
+    )
+    .set(gauges.unreachable_instances);
     let namespaces = || gauges.namespaces.iter().filter(|(_, counts)| counts.services > 0);
     let services = page.gauge("trine_registry_services", "Services, including empty ones");
     for (namespace, counts) in namespaces() {

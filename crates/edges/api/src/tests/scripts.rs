@@ -627,6 +627,7 @@ fn status() -> edge::Status {
         round_trips: vec![(NodeId(2), Duration::from_micros(420))],
         behind: vec![(NodeId(1), 0), (NodeId(2), 7)],
         counts: naming::Counts { services: 2, instances: 5, ..naming::Counts::default() },
+        unreachable_instances: 0,
         proposals_pending: 0,
         counters: Box::default(),
     }

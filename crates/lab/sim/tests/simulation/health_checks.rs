@@ -10,6 +10,14 @@ use sim::{
 };
 
 #[test]
+#[should_panic(expected = "wrong health")]
+fn checker_finds_live_instances_that_are_listed_as_unhealthy() {
+    let mut fleet = Fleet::new(1, 1);
+    fleet.block_checks(&[0], Refused);
+    fleet.assert_truthful(&[0], secs(10));
+}
+
+#[test]
 fn dead_instance_turns_unhealthy_everywhere() {
     for machines in [1, 3, 5] {
         for (failure, limit) in [(Refused, 4), (TimedOut, 6)] {

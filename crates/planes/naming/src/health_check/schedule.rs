@@ -1,11 +1,11 @@
 //! Times of the health checks that this node executes.
 
-use super::{CHECKS_PER_STATUS_CHANGE, CheckKey};
-use crate::Checker;
-use base::{Duration, Instant};
+use super::{CheckKey, OpinionRequest, verdict::Streak};
+use crate::{Checker, limits::OPINION_REQUESTS_MAX};
+use base::{Duration, Instant, NodeId};
 use siphasher::sip::SipHasher13;
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     hash::Hasher,
 };
 
@@ -16,6 +16,28 @@ const CHECK_LOST_TIME: Duration = Duration::from_secs(5);
 const FIRST_CHECK_MIN: Duration = Duration::from_secs(2);
 const FIRST_CHECK_SPREAD_MS: u64 = 5_000;
 
+/// Requests of peers go first, but one in this many checks is reserved for this node's own instances. That is a fair share
+/// in a cluster with the greatest number of voters.
+const OWN_TURN_PERIOD: u64 = 9;
+
+/// The reason for a check.
+#[derive(Debug)]
+pub(super) enum Task {
+    /// The instance is due.
+    Own(CheckKey),
+    /// A peer wants a second opinion.
+    ForPeer(NodeId, OpinionRequest),
+}
+
+impl Task {
+    pub(super) fn key(&self) -> &CheckKey {
+        match self {
+            Self::Own(key) => key,
+            Self::ForPeer(_, request) => &request.key,
+        }
+    }
+}
+
 /// Schedule of all persistent instances.
 #[derive(Debug, Default)]
 pub(super) struct CheckSchedule {
@@ -23,17 +45,22 @@ pub(super) struct CheckSchedule {
     due: BTreeSet<(Instant, CheckKey)>,
     instances: BTreeMap<CheckKey, InstanceSchedule>,
     /// Running checks by id, so also in the order of their start.
-    running: BTreeMap<u64, (CheckKey, Instant)>,
+    running: BTreeMap<u64, (Task, Instant)>,
+    /// Checks for peers that have not started yet.
+    requested: VecDeque<Task>,
+    /// Number of instances whose streak is overruled.
+    overruled_count: usize,
 }
 
 /// Schedule of one persistent instance.
 #[derive(Debug)]
 struct InstanceSchedule {
-    /// Time of the next check; `None` while a check runs.
+    /// Time of the next check; `None` while a check runs or waits for second opinions.
     next: Option<Instant>,
     interval: Duration,
-    /// Number of consecutive checks that contradicted the health status.
-    contradictions: u8,
+    /// Start of the interval. It includes the wait for second opinions, so that they do not slow down the checks.
+    checked_at: Instant,
+    streak: Streak,
 }
 
 impl CheckSchedule {
@@ -42,17 +69,18 @@ impl CheckSchedule {
         self.instances.is_empty()
     }
 
-    pub(super) fn running_count(&self) -> usize {
-        self.running.len()
+    pub(super) fn overruled_count(&self) -> usize {
+        self.overruled_count
     }
 
-    /// Time when the next check starts or a running one counts as lost.
-    pub(super) fn deadline(&self, running_max: usize) -> Option<Instant> {
-        let has_room = self.running.len() < running_max;
-        let due = self.due.first().filter(|_| has_room).map(|(at, _)| *at);
+    /// Time when [`Self::take_next`] returns a check, or a running one counts as lost.
+    pub(super) fn deadline(&self, limit: usize, inquiries: usize) -> Option<Instant> {
+        let due = self.due.first().filter(|_| inquiries < limit).map(|(at, _)| *at);
+        let next = if self.requested.is_empty() { due } else { Some(Instant::START) };
+        let next = next.filter(|_| self.running.len() < limit);
         let running = self.running.first_key_value();
         let lost = running.map(|(_, (_, began))| began.after(CHECK_LOST_TIME));
-        due.into_iter().chain(lost).min()
+        [next, lost].into_iter().flatten().min()
     }
 
     /// Schedules the first check of an instance, unless it is scheduled already.
@@ -65,19 +93,55 @@ impl CheckSchedule {
         hasher.write(&key.to_bytes());
         let spread = Duration::from_millis(hasher.finish() % FIRST_CHECK_SPREAD_MS);
         let interval = FIRST_CHECK_MIN + spread;
-        let schedule = InstanceSchedule { next: None, interval, contradictions: 0 };
+        let schedule =
+            InstanceSchedule { next: None, interval, checked_at: now, streak: Streak::default() };
         self.instances.insert(key.clone(), schedule);
         self.plan(key, now.after(interval));
     }
 
     pub(super) fn remove(&mut self, key: &CheckKey) {
+        self.set_streak(key, Streak::default());
         if let Some(InstanceSchedule { next: Some(at), .. }) = self.instances.remove(key) {
             self.due.remove(&(at, key.clone()));
         }
     }
 
+    /// Queues a peer's request, or returns it if the queue is full.
+    pub(super) fn queue_request(
+        &mut self,
+        from: NodeId,
+        request: OpinionRequest,
+    ) -> Result<(), OpinionRequest> {
+        if self.requested.len() >= OPINION_REQUESTS_MAX {
+            return Err(request);
+        }
+        self.requested.push_back(Task::ForPeer(from, request));
+        Ok(())
+    }
+
+    /// Removes and returns the next check that can start. None starts while `limit` are running, and none of this node's
+    /// own while as many `inquiries` are open.
+    pub(super) fn take_next(
+        &mut self,
+        now: Instant,
+        limit: usize,
+        inquiries: usize,
+    ) -> Option<Task> {
+        if self.running.len() >= limit {
+            return None;
+        }
+        let is_own_turn = self.requested.is_empty() || self.last_id.is_multiple_of(OWN_TURN_PERIOD);
+        if is_own_turn
+            && inquiries < limit
+            && let Some(key) = self.take_due(now)
+        {
+            return Some(Task::Own(key));
+        }
+        self.requested.pop_front()
+    }
+
     /// Removes and returns the next instance that is due.
-    pub(super) fn take_due(&mut self, now: Instant) -> Option<CheckKey> {
+    fn take_due(&mut self, now: Instant) -> Option<CheckKey> {
         self.due.first().filter(|(at, _)| *at <= now)?;
         let (_, key) = self.due.pop_first()?;
         if let Some(instance) = self.instances.get_mut(&key) {
@@ -88,44 +152,54 @@ impl CheckSchedule {
 
     /// Postpones an instance that this node does not have to check.
     pub(super) fn skip(&mut self, key: CheckKey, until: Instant) {
-        if let Some(instance) = self.instances.get_mut(&key) {
-            instance.contradictions = 0;
-        }
+        self.set_streak(&key, Streak::default());
         self.plan(key, until);
     }
 
     /// Marks the check of an instance as running, and returns its id.
-    pub(super) fn start(&mut self, now: Instant, key: CheckKey) -> u64 {
+    pub(super) fn start(&mut self, now: Instant, task: Task) -> u64 {
         self.last_id += 1;
-        self.running.insert(self.last_id, (key, now));
+        self.running.insert(self.last_id, (task, now));
         self.last_id
     }
 
-    /// Ends a running check. Returns the instance and the start time.
-    pub(super) fn take_running(&mut self, id: u64) -> Option<(CheckKey, Instant)> {
+    /// Ends a running check. Returns its task and its start time.
+    pub(super) fn take_running(&mut self, id: u64) -> Option<(Task, Instant)> {
         self.running.remove(&id)
     }
 
-    /// Schedules the next check after a result. `took` is the response time, or `None` if the check failed.
-    /// Returns whether the health status changes; `None` if the instance is no longer scheduled.
-    pub(super) fn complete(
+    /// Begins the interval until the next check. `took` is the response time, or `None` if the check failed.
+    pub(super) fn begin_interval(
         &mut self,
         now: Instant,
         key: &CheckKey,
         checker: &Checker,
         took: Option<Duration>,
-        is_confirmed: bool,
-    ) -> Option<bool> {
-        let instance = self.instances.get_mut(key)?;
-        instance.interval = next_interval(checker, instance.interval, took);
-        let next = now.after(instance.interval);
-        instance.contradictions = if is_confirmed { 0 } else { instance.contradictions + 1 };
-        let is_changed = instance.contradictions >= CHECKS_PER_STATUS_CHANGE;
-        if is_changed {
-            instance.contradictions = 0;
+    ) {
+        if let Some(instance) = self.instances.get_mut(key) {
+            instance.interval = next_interval(checker, instance.interval, took);
+            instance.checked_at = now;
         }
-        self.plan(key.clone(), next);
-        Some(is_changed)
+    }
+
+    /// `None` if the instance is no longer scheduled.
+    pub(super) fn streak(&self, key: &CheckKey) -> Option<Streak> {
+        self.instances.get(key).map(|instance| instance.streak)
+    }
+
+    /// Stores the streak after a check, and schedules the next one.
+    pub(super) fn complete(&mut self, key: &CheckKey, streak: Streak) {
+        self.set_streak(key, streak);
+        if let Some(instance) = self.instances.get(key) {
+            self.plan(key.clone(), instance.checked_at.after(instance.interval));
+        }
+    }
+
+    fn set_streak(&mut self, key: &CheckKey, streak: Streak) {
+        let Some(instance) = self.instances.get_mut(key) else { return };
+        self.overruled_count -= usize::from(instance.streak.is_overruled());
+        self.overruled_count += usize::from(streak.is_overruled());
+        instance.streak = streak;
     }
 
     /// Reschedules checks that got no result in time.
@@ -133,8 +207,9 @@ impl CheckSchedule {
         while let Some(running) = self.running.first_entry()
             && running.get().1.after(CHECK_LOST_TIME) <= now
         {
-            let (key, _) = running.remove();
-            self.plan(key, next);
+            if let (Task::Own(key), _) = running.remove() {
+                self.plan(key, next);
+            }
         }
     }
 

@@ -228,3 +228,64 @@ fn recovered_instance_gets_new_view() {
     }
     assert!(net.nodes.iter().all(|node| node.caught_up() == CatchUp::Complete));
 }
+
+/// Nodes that give second opinions.
+fn voters(count: usize, settings: &Settings) -> Net {
+    let mut net = Net::new(count, settings);
+    for index in 0..count {
+        net.step(index, Input::Protocol(health_check::OPINIONS_PROTOCOL));
+        net.step(index, Input::Voters((0..count).map(id).collect()));
+    }
+    net
+}
+
+/// Lets time pass, in which each check takes its whole timeout and only those of these nodes succeed.
+fn reach_from(net: &mut Net, nodes: &[usize], seconds: u64) {
+    let end = net.now.instant.after(secs(seconds));
+    while net.now.instant < end {
+        net.wait(CHECK_TIMEOUT);
+        assert!(net.checks.len() <= net.nodes.len() * CHECKS_AT_ONCE_MAX);
+        for (index, check) in std::mem::take(&mut net.checks) {
+            net.step(index, Input::Checked { id: check.id, healthy: nodes.contains(&index) });
+        }
+    }
+}
+
+#[test]
+fn instance_that_one_voter_reaches_stays_healthy() {
+    let mut net = voters(3, &settings());
+    put(&mut net, "10.0.0.1");
+    reach_from(&mut net, &[0, 1, 2], 20);
+    let [checker] = checkers(&mut net)[..] else { panic!("a success needs no second opinion") };
+    reach_from(&mut net, &[(checker + 1) % 3], 60);
+    assert_eq!(shown(&net), ["1"]);
+    for (index, node) in net.nodes.iter().enumerate() {
+        assert_eq!(node.unreachable_instances(), usize::from(index == checker));
+    }
+    drop_it(&mut net, "10.0.0.1");
+    assert_eq!(net.nodes[checker].unreachable_instances(), 0);
+}
+
+#[test]
+fn lost_opinions_confirm_no_failure() {
+    let mut net = voters(3, &settings());
+    put(&mut net, "10.0.0.1");
+    reach_from(&mut net, &[0, 1, 2], 20);
+    let checker = checkers(&mut net)[0];
+    net.lossy_links = vec![((checker + 1) % 3, checker), ((checker + 2) % 3, checker)];
+    reach_from(&mut net, &[], 60);
+    assert_eq!(shown(&net), ["1"]);
+    net.lossy_links.pop();
+    reach_from(&mut net, &[], 15);
+    assert_eq!(shown(&net), ["1!"]);
+}
+
+#[test]
+fn mass_failure_is_confirmed_within_the_limit_of_running_checks() {
+    let mut net = voters(5, &settings());
+    for number in 0..3_000 {
+        put(&mut net, &format!("10.0.{}.{}", number / 250, number % 250));
+    }
+    reach_from(&mut net, &[], 35);
+    assert!(shown(&net).iter().all(|instance| instance.ends_with('!')));
+}

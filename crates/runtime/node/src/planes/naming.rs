@@ -68,6 +68,7 @@ impl Plane for Naming {
 
 impl Node {
     pub(super) fn pass_members_to_registry(&mut self, view: &membership::View) {
+        self.step_naming(Input::Protocol(view.protocol));
         let members = || view.members.iter().filter(|member| member.role != Role::None);
         // Before consensus has started, an empty list does not mean that the members were removed.
         if members().next().is_none() {
@@ -82,5 +83,7 @@ impl Node {
             (member.node, Member { generation: member.generation, presence })
         });
         self.step_naming(Input::Members(others.collect()));
+        let voters = members().filter(|member| member.role == Role::Voter);
+        self.step_naming(Input::Voters(voters.map(|member| member.node).collect()));
     }
 }

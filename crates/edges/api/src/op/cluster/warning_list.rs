@@ -39,6 +39,7 @@ fn of_cluster(cx: &Context<'_>, uri: Arc<str>) -> Next {
 fn of_node(cx: &Context<'_>, status: &edge::Status) -> Next {
     let mut warnings = Warnings { items: Warning::of_status(status), silent: Vec::new() };
     warnings.items.extend(Warning::of_health(cx.names().of(status.node), &cx.views.health()));
+    warnings.items.extend(Warning::of_health_checks(status));
     warnings.items.extend(Warning::of_webhooks(&status.counters.webhooks));
     warnings.items.extend(Warning::of_clock(status));
     warnings.items.extend(Warning::of_certificates(status, cx.now.unix_ms));

@@ -24,10 +24,10 @@ export interface Traffic {
 }
 
 /** How many instances take traffic, and why the others do not. */
-export function trafficOf({ instances, protect_threshold }: Service): Traffic {
+export function trafficOf({ instances, protected: isReached = false }: Service): Traffic {
   const enabled = instances.filter((instance) => instance.enabled)
   const healthy = enabled.filter((instance) => instance.healthy)
-  const isProtected = healthy.length < enabled.length && protect_threshold > 0 && healthy.length / enabled.length <= protect_threshold
+  const isProtected = isReached && healthy.length < enabled.length
   const visible = isProtected ? enabled : healthy
   const serving = visible.filter(({ weight }) => weight > 0).length
   return { serving, disabled: instances.length - enabled.length, unhealthy: enabled.length - healthy.length, weightless: visible.length - serving, isProtected }

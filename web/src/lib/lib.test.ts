@@ -106,11 +106,11 @@ test('instance that only another node lists is shown as missing', () => {
 
 test('disabled, unhealthy and weightless instances take no traffic', () => {
   const instance = (enabled: boolean, healthy: boolean, weight = 1) => ({ enabled, healthy, weight }) as Instance
-  const traffic = (protect_threshold: number, ...instances: Instance[]) => trafficOf({ instances, protect_threshold } as Service)
+  const traffic = (isReached: boolean, ...instances: Instance[]) => trafficOf({ instances, protected: isReached } as Service)
   const some = [instance(true, true), instance(false, true), instance(true, false), instance(true, true, 0)]
-  expect(traffic(0, ...some)).toEqual({ serving: 1, disabled: 1, unhealthy: 1, weightless: 1, isProtected: false })
-  expect(traffic(0.7, ...some)).toEqual({ serving: 2, disabled: 1, unhealthy: 1, weightless: 1, isProtected: true })
-  expect(traffic(0.7, instance(false, true)).serving).toBe(0)
+  expect(traffic(false, ...some)).toEqual({ serving: 1, disabled: 1, unhealthy: 1, weightless: 1, isProtected: false })
+  expect(traffic(true, ...some)).toEqual({ serving: 2, disabled: 1, unhealthy: 1, weightless: 1, isProtected: true })
+  expect(traffic(false, instance(false, true)).serving).toBe(0)
 })
 
 test('rights of roles are joined for each namespace', () => {

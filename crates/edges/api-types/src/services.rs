@@ -81,8 +81,11 @@ pub struct Service {
     /// Name without the group.
     pub name: Arc<str>,
     /// If the share of healthy instances is at or below this value, all instances are shown as
-    /// healthy. 0 turns this off.
+    /// healthy. It applies only to a service with stored settings.
     pub protect_threshold: f64,
+    /// Whether the threshold is reached, so that callers see all enabled instances as healthy. Absent if it is not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub protected: bool,
     /// Metadata of the service. Absent if it is empty.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub metadata: BTreeMap<Arc<str>, Arc<str>>,
@@ -124,7 +127,7 @@ pub struct Instance {
 #[serde(deny_unknown_fields)]
 pub struct ServiceUpdate {
     /// If the share of healthy instances is at or below this value, all instances are shown as
-    /// healthy. From 0 to 1; 0 turns this off.
+    /// healthy. From 0 to 1; 0 is reached when no instance is healthy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub protect_threshold: Option<f64>,
     /// Metadata of the service. Replaces the current metadata.
@@ -216,6 +219,7 @@ impl Service {
             group: Arc::clone(&view.key.group),
             name: Arc::clone(&view.key.name),
             protect_threshold: view.protect_threshold,
+            protected: view.select(clusters).is_protected(),
             metadata: view.metadata.as_ref().map(|all| all.metadata.clone()).unwrap_or_default(),
             version: view.version,
             changed_at: rfc3339(view.version),

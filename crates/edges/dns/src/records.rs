@@ -32,10 +32,11 @@ impl Zone {
         service: &ServiceView,
         rng: &mut Rng,
     ) -> Vec<Answer> {
-        let usable = service.instances.iter().filter(|instance| instance.takes_traffic());
-        let mut usable: Vec<(IpAddr, &Instance)> = usable
+        let selected = service.select(&[]);
+        let mut usable: Vec<(IpAddr, &Instance)> = selected
+            .callable()
             .filter_map(|instance| {
-                Some((instance.ip.trim_matches(['[', ']']).parse().ok()?, &**instance))
+                Some((instance.ip.trim_matches(['[', ']']).parse().ok()?, instance))
             })
             .filter(|(ip, _)| kind == TYPE::SRV || kind == address_type(*ip))
             .collect();

@@ -164,6 +164,31 @@ impl Subject for Services {
     }
 }
 
+#[test]
+fn protect_threshold_adds_unhealthy_instances() {
+    for (threshold, first, expected) in [
+        (None, "127.0.0.1,80,unhealthy", 0),
+        (Some(0.0), "127.0.0.1,80,unhealthy", 2),
+        (Some(0.0), "127.0.0.1,80", 1),
+        (Some(0.4), "127.0.0.1,80", 1),
+        (Some(0.5), "127.0.0.1,80", 2),
+        (Some(0.5), "127.0.0.1,80,0", 1),
+    ] {
+        let mut services = Services::default();
+        let instances = [first, "127.0.0.2,80,unhealthy", "127.0.0.3,80,disabled"];
+        services.add("DEFAULT_GROUP/db", instances.into_iter().map(instance));
+        if let Some(protect_threshold) = threshold {
+            let view = Arc::make_mut(services.views.values_mut().next().expect("it was added"));
+            view.protect_threshold = protect_threshold;
+            view.metadata =
+                Some(Arc::new(naming::ServiceMetadata { protect_threshold, ..Default::default() }));
+        }
+        let response = services.ask("udp", "A", "db.nacos");
+        let answers = Packet::parse(&response).expect("a valid response").answers;
+        assert_eq!(answers.len(), expected, "{threshold:?}, {first}");
+    }
+}
+
 testkit::scripts! {
     Services::default() => {
         only_instances_that_take_traffic_are_listed

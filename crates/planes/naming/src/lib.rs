@@ -157,6 +157,7 @@ mod registry;
 mod replicated;
 mod reply;
 mod request;
+mod selection;
 mod service_ref;
 mod settings;
 mod size;
@@ -199,6 +200,7 @@ pub use replicated::{
 };
 pub use reply::{Counts, Reply};
 pub use request::{PushTransport, Request, Subscriber};
+pub use selection::Selected;
 pub use settings::Settings;
 pub use size::Size;
 pub use subscribers::{SubscribingClient, SubscribingClients};

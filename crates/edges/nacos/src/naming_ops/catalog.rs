@@ -94,9 +94,7 @@ impl<'a> ServiceSummary<'a> {
             view.instances.iter().map(|instance| &*instance.cluster_name).collect();
         let (all, healthy) = (view.instances.len(), view.instances.iter().filter(|i| i.healthy));
         let healthy = healthy.count();
-        let protected = view.protect_threshold > 0.0
-            && all > 0
-            && healthy as f64 / all as f64 <= view.protect_threshold;
+        let protected = view.reaches_threshold(healthy, all);
         Self {
             name: &view.key.name,
             group_name: &view.key.group,

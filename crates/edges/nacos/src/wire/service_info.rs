@@ -139,31 +139,13 @@ pub(crate) fn instance_id<'a>(grouped_name: &str, instance: &'a Instance) -> Cow
 
 /// Selects the instances that a client sees, each with the `healthy` flag to report. Also returns
 /// whether the protect threshold is reached.
-///
-/// The threshold is reached if the share of healthy instances is at most `protect_threshold`. All
-/// instances are then reported as healthy. This spreads the traffic, which would otherwise overload
-/// the few healthy ones. A threshold of zero disables this protection.
 pub(crate) fn select<'a>(
     view: &'a ServiceView,
     selection: &Selection,
 ) -> (Vec<(&'a Instance, bool)>, bool) {
-    let visible: Vec<&Instance> = view
-        .instances
-        .iter()
-        .map(|instance| &**instance)
-        .filter(|i| i.enabled)
-        .filter(|i| selection.includes_cluster_of(i))
-        .collect();
-    let healthy = visible.iter().filter(|instance| instance.healthy).count();
-    let protect = view.protect_threshold > 0.0
-        && !visible.is_empty()
-        && healthy as f64 / visible.len() as f64 <= view.protect_threshold;
-    let selected = visible
-        .into_iter()
-        .filter(|instance| protect || instance.healthy || !selection.healthy_only)
-        .map(|instance| (instance, protect || instance.healthy))
-        .collect();
-    (selected, protect)
+    let selected = view.select(&selection.clusters);
+    let instances = selected.instances().filter(|(_, healthy)| *healthy || !selection.healthy_only);
+    (instances.collect(), selected.is_protected())
 }
 
 fn encode_view(view: &ServiceView, format: Format, selection: &Selection) -> Bytes {

@@ -2,8 +2,9 @@
 
 mod fleet;
 
-use crate::three_nodes::secs;
+use crate::three_nodes::{call, secs};
 use fleet::{DETECTION_TIME, Fleet, PORTS};
+use http::Method;
 use sim::{
     CheckFailure::{Refused, TimedOut},
     seeded,
@@ -118,4 +119,21 @@ fn majority_lists_true_health_under_mixed_faults() {
             assert_eq!(fleet.warned_nodes(0), [""; 0]);
         }
     }
+}
+
+#[test]
+fn service_with_stored_settings_fails_open() {
+    let mut fleet = Fleet::new(1, 1);
+    fleet.kill(PORTS, Refused);
+    fleet.assert_settles("without settings", &[0], DETECTION_TIME);
+    let world = &mut fleet.world;
+    call(world, 0, Method::PUT, "/v1/services/db", r#"{"protect_threshold": 0}"#);
+    let path = "/nacos/v1/ns/instance/list?serviceName=db&healthyOnly=true";
+    let for_callers = call(world, 0, Method::GET, path, "");
+    assert_eq!(for_callers["hosts"].as_array().map(Vec::len), Some(PORTS.len()));
+    let for_operators = call(world, 0, Method::GET, "/v1/services/db", "");
+    assert_eq!(for_operators["protected"], true);
+    assert_eq!(for_operators["instances"][0]["healthy"], false);
+    fleet.revive(1..2);
+    fleet.assert_settles("with one healthy instance", &[0], DETECTION_TIME);
 }

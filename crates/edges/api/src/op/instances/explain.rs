@@ -250,15 +250,16 @@ fn node_state(node: String, listed: Option<&Instance>, explanation: &Explanation
     }
 }
 
-/// Returns `Protected` if the service has reached its protect threshold. Nacos clients then receive
+/// Returns `Protected` if the service has reached its protect threshold. Callers then receive
 /// all instances as healthy.
 fn protection(view: &ServiceView) -> Option<ListedCause> {
-    let enabled = || view.instances.iter().filter(|instance| instance.enabled);
-    let (instances, healthy) =
-        (enabled().count(), enabled().filter(|instance| instance.healthy).count());
+    let selected = view.select(&[]);
+    let instances = selected.instances().count();
+    let healthy = selected.instances().filter(|(instance, _)| instance.healthy).count();
     let protect_threshold = view.protect_threshold;
-    let is_active = protect_threshold > 0.0
-        && instances > 0
-        && healthy as f64 / instances as f64 <= protect_threshold;
-    is_active.then_some(ListedCause::Protected { instances, healthy, protect_threshold })
+    selected.is_protected().then_some(ListedCause::Protected {
+        instances,
+        healthy,
+        protect_threshold,
+    })
 }

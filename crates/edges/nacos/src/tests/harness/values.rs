@@ -44,6 +44,10 @@ pub(in crate::tests) fn service(text: &str) -> ServiceView {
     for word in words {
         if let Some(threshold) = word.strip_prefix("threshold=") {
             protect_threshold = threshold.parse().unwrap();
+            metadata = Some(Arc::new(::naming::ServiceMetadata {
+                protect_threshold,
+                ..Default::default()
+            }));
             continue;
         }
         if let Some((key, value)) = word.split_once('=') {

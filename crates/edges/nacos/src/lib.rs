@@ -96,6 +96,7 @@ pub use routes::{
     BODY_BYTES_MAX, CONFIG_BODY_BYTES_MAX, accepts_configs, has_side_effects, http_api, serves,
 };
 pub use session::lock_waits::LOCK_WAITS_MAX;
+pub use session::moving::{ClientHost, MovableClient};
 pub use session::slow_sdks::is_slow_to_register_again;
 pub use session::{SETUP_WAIT, Session};
 pub use surface::{Input, NacosFacts, Output};

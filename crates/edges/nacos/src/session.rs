@@ -10,6 +10,7 @@ mod instances;
 pub(crate) mod liveness;
 pub(crate) mod lock_waits;
 mod logins;
+pub(crate) mod moving;
 mod revocation;
 pub(crate) mod setup;
 pub(crate) mod slow_sdks;
@@ -19,7 +20,6 @@ use crate::{
     Input, Metric, NacosFacts, Output, Payload, PushKind,
     operation::{Context, End, Next, Start, Step},
     routes::{self, grpc},
-    server_ops::members,
     session::{
         call::{Call, CallState, ReadOptions},
         client::Client,
@@ -39,8 +39,7 @@ use base::{Consistency, Duration, Instant, LogIndex, Now, RequestId};
 use bytes::Bytes;
 use config::ConfigKey;
 use edge::{
-    CallId, ConnectedClient, HostPort, Login, NodePhase, NodeRead, Notification, SessionEvent,
-    Views,
+    CallId, ConnectedClient, Login, NodePhase, NodeRead, Notification, SessionEvent, Views,
 };
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -605,20 +604,7 @@ impl Session {
         for call in held {
             self.end_poll(now, views, call, &[]);
         }
-        if self.client.registered && self.liveness.drain(now.instant) && self.client.is_streaming()
-        {
-            self.reset(views, None);
-        }
-    }
-
-    /// Asks the client to reconnect to `to`. If `to` is `None`, another member is chosen round-robin.
-    fn reset(&mut self, views: &impl Views, to: Option<HostPort>) {
-        let to = to.or_else(|| members::next_alive_member(views, self.facts.connection.counter));
-        // Keeps the client's locks when this connection closes, because the client will renew them through the next node.
-        self.set_ends_locks(false);
-        let request = self.client.next_request();
-        self.outputs.push_back(Output::Stream(setup::reset(request, to.as_ref())));
-        self.outputs.push_back(Output::Moving);
+        self.send_away(now.instant, views);
     }
 
     /// Addresses of the clients that have a long poll running on this connection. If the connection comes from a proxy, there

@@ -41,6 +41,7 @@ mod http_v3;
 mod lists;
 mod locks;
 mod members;
+mod moving;
 mod naming;
 mod prometheus;
 mod random_input;

@@ -16,7 +16,7 @@ pub(crate) enum Timer {
     Udp,
     /// The next batch of clients is moved to other nodes.
     Moves,
-    /// A lagging node asks the next clients to move.
+    /// A node that lags or is in a minority asks the next clients to move.
     Shedding,
     /// The next search for clients that read too slowly.
     SlowClients,

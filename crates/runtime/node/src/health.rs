@@ -104,9 +104,12 @@ impl Node {
         durable.unwrap_or_default().max(self.applied)
     }
 
+    fn known_voters(&self) -> impl Iterator<Item = NodeId> {
+        self.consensus.iter().flat_map(|engine| &engine.members().voters).copied()
+    }
+
     pub(crate) fn unreachable_voters(&self) -> Vec<NodeId> {
-        let voters = self.consensus.iter().flat_map(|engine| &engine.members().voters).copied();
-        voters.filter(|voter| !self.health.hears(*voter)).collect()
+        self.known_voters().filter(|voter| !self.health.hears(*voter)).collect()
     }
 
     pub(crate) fn health_deadline(&self) -> Option<Instant> {
@@ -114,18 +117,23 @@ impl Node {
         self.health.deadline(is_alone)
     }
 
+    pub(crate) fn follow_cluster_time(&mut self) {
+        self.agreed_clock.follow(self.now, self.planes.membership.time(self.now));
+    }
+
     /// Assesses the health if that is due, and acts on the result. Returns whether the planes may have new outputs.
     pub(crate) fn review_health(&mut self) -> bool {
         if self.phase == Phase::Halted || !self.health.is_due(self.now.instant) {
             return false;
         }
-        self.agreed_clock.follow(self.now, self.planes.membership.time(self.now));
+        self.follow_cluster_time();
         let before = Arc::clone(self.health());
         let observation = Observation {
             startup: Startup::of(self),
             is_disk_full: self.disk_full,
             has_damaged_tables: self.has_damaged_tables,
             leader: self.leader,
+            voters: self.known_voters().collect(),
             commit: self.own_commit(),
             applied: self.published_index(),
         };
@@ -151,6 +159,8 @@ impl Node {
 
 /// Whether a change deserves a log line. Elections and the shutdown have lines of their own.
 fn is_noteworthy(before: &Health, after: &Health) -> bool {
-    let summary = |health: &Health| (health.is_ready, health.state == HealthState::Lagging);
+    let summary = |health: &Health| {
+        (health.is_ready, health.is_in_minority, health.state == HealthState::Lagging)
+    };
     summary(before) != summary(after) && after.state != HealthState::Stopping
 }

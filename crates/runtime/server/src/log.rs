@@ -276,6 +276,8 @@ fn log_health(health: &Health) {
     let reason = health.reason();
     if health.sheds_load() {
         tracing::warn!(reason, "node lagging: not ready, clients are moved to other nodes");
+    } else if health.is_in_minority {
+        tracing::warn!(reason, "node reaches no majority: still ready, clients try other nodes");
     } else if health.state == HealthState::Lagging {
         tracing::warn!(reason, "node lagging: still ready, because no other node is serving");
     } else {

@@ -122,7 +122,12 @@ fn state(state: State) -> &'static str {
 /// members in rotation. Members that start, lag or stop are chosen only if none is serving.
 pub(crate) fn next_alive_member(views: &impl Views, turn: u64) -> Option<HostPort> {
     let view = views.cluster()?;
-    let serving = &views.health().serving_peers;
+    let health = views.health();
+    if health.is_in_minority {
+        // The members that seem alive are on the same side.
+        return None;
+    }
+    let serving = &health.serving_peers;
     let alive: Vec<HostPort> = view
         .members
         .iter()

@@ -8,19 +8,18 @@ pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(20);
 pub(crate) const DETECTION_TIMEOUT: Duration = Duration::from_secs(5);
 /// Minimum interval between two reports of activity to the node.
 pub(crate) const REPORT_INTERVAL: Duration = Duration::from_secs(1);
-/// Time within which a client must disconnect after it was asked to use another node.
-pub(crate) const DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
-/// Further time for calls that are still running at `DRAIN_TIMEOUT`. Closing at once would leave their outcome unknown.
+/// Further time for calls that are still running at the drain deadline. Closing at once would leave their outcome unknown.
 const DRAIN_GRACE: Duration = Duration::from_secs(1);
 
-/// Tracks when a client was last active, when it was sent a detection request, and when it was asked to use another node.
+/// Tracks when a client was last active, when it was sent a detection request, and by when it must use another node.
 #[derive(Debug)]
 pub(crate) struct Liveness {
+    opened: Instant,
     last_seen: Instant,
     /// Time at which the session last reported the client's activity to the node.
     last_report: Option<Instant>,
     detection_sent: Option<Instant>,
-    drain_started: Option<Instant>,
+    drain_deadline: Option<Instant>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,7 +33,13 @@ pub(crate) enum LivenessAction {
 
 impl Liveness {
     pub(crate) fn new(now: Instant) -> Self {
-        Self { last_seen: now, last_report: None, detection_sent: None, drain_started: None }
+        Self {
+            opened: now,
+            last_seen: now,
+            last_report: None,
+            detection_sent: None,
+            drain_deadline: None,
+        }
     }
 
     /// Records activity of the client. Returns `true` if the activity should be reported to the node; this happens at most
@@ -49,15 +54,21 @@ impl Liveness {
         report
     }
 
-    /// Records that the client was asked to use another node. Returns whether this is the first time.
-    pub(crate) fn drain(&mut self, now: Instant) -> bool {
-        let first = self.drain_started.is_none();
-        self.drain_started.get_or_insert(now);
-        first
+    pub(crate) fn connected_for(&self, now: Instant) -> Duration {
+        now.since(self.opened)
+    }
+
+    /// Sets the time by which the client must have left. An earlier deadline stands.
+    pub(crate) fn drain_by(&mut self, deadline: Instant) {
+        self.drain_deadline = Some(self.drain_deadline.map_or(deadline, |set| set.min(deadline)));
+    }
+
+    pub(crate) fn is_draining(&self) -> bool {
+        self.drain_deadline.is_some()
     }
 
     fn drain_end(&self, running_calls: usize) -> Option<Instant> {
-        let end = self.drain_started?.after(DRAIN_TIMEOUT);
+        let end = self.drain_deadline?;
         Some(if running_calls == 0 { end } else { end.after(DRAIN_GRACE) })
     }
 

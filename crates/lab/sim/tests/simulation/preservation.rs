@@ -1,6 +1,7 @@
 //! Self-preservation: the lists during and after a partition, with the default hold time and silence limit.
 
 mod apps;
+mod minority;
 
 use crate::three_nodes::{call, secs};
 use apps::Apps;

@@ -138,9 +138,9 @@ impl OutputRouter {
             cache_moved = before.is_none_or(|before| before.cache != view.cache);
             renamed = self.views.names() != view.names;
         }
-        let sheds_load = matches!(&update, ViewUpdate::Health(health) if health.sheds_load());
+        let moves_clients = matches!(&update, ViewUpdate::Health(health) if health.sheds_load() || health.is_in_minority);
         self.views.update(now, update);
-        if sheds_load {
+        if moves_clients {
             self.timers.set(Timer::Shedding, Some(now.instant));
         }
         if of_access {

@@ -158,6 +158,16 @@ impl Connections {
         clients.map(|(transport, _)| *transport).collect()
     }
 
+    /// The gRPC clients that can be asked to move, oldest first. No session may be locked.
+    pub(super) fn movable(&self, now: Now) -> Vec<(TransportId, nacos::MovableClient)> {
+        let movable = |transport| {
+            let slot = self.get(transport)?.sessions.nacos?;
+            let client = slot.state().session.movable(now.instant)?;
+            Some((transport, client))
+        };
+        self.of_clients().into_iter().filter_map(movable).collect()
+    }
+
     pub(super) fn all(&self) -> Vec<Arc<Connection>> {
         lock(&self.by_id).values().map(|open| Arc::clone(&open.connection)).collect()
     }

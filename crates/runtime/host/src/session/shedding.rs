@@ -1,15 +1,24 @@
-//! A lagging node asks its clients to use other nodes, gradually, as in a graceful shutdown.
+//! A node asks its clients to use other nodes, gradually, as in a graceful shutdown. It has two reasons:
 //!
-//! It rejects nobody, because a client may know no other address. Such a client comes back, and is asked again in the next round.
+//! * It lags while a peer serves. Load balancers avoid it, so it asks all its clients, once a minute.
+//! * It is in a minority. It stays ready, because the other nodes may be dead, so new clients keep arriving. It asks its gRPC
+//!   clients as they come, with a [`Backoff`] for those that return.
+//!
+//! It rejects nobody, because a client may know no other address.
+
+mod backoff;
 
 use super::{Connections, TransportId};
 use crate::{Timers, ViewStore, mutex::lock, timers::Timer, wiring::Shared};
+use backoff::Backoff;
 use base::{Duration, Instant, Now};
 use edge::Views;
 use std::sync::{Arc, Mutex};
 
-/// Time from the end of one round to the next, even if the node recovers in between.
-const ROUND_PAUSE: Duration = Duration::from_secs(60);
+/// Time from the end of a lagging node's round to the next, even if the node recovers in between.
+const LAG_PAUSE: Duration = Duration::from_secs(60);
+/// The same for a node in a minority.
+const MINORITY_PAUSE: Duration = Duration::from_secs(1);
 /// Clients move in batches, because each registers all its instances again.
 const BATCH_LEN: usize = 100;
 const BATCH_INTERVAL: Duration = Duration::from_millis(100);
@@ -18,10 +27,12 @@ const BATCH_INTERVAL: Duration = Duration::from_millis(100);
 struct Round {
     /// Connections of the present round that have not been asked yet.
     waiting: Vec<TransportId>,
-    next_round: Instant,
+    /// Time of the last batch.
+    last_batch: Option<Instant>,
+    backoff: Backoff,
 }
 
-/// Chooses the clients that a lagging node asks to move, and when.
+/// Chooses the clients that the node asks to move, and when.
 pub(super) struct Shedding {
     round: Mutex<Round>,
 
@@ -40,24 +51,31 @@ impl Shedding {
         }
     }
 
-    /// The next clients to ask; `None` if the node no longer lags.
+    /// The next clients to ask; `None` if the node has no reason to move them any more. No session may be locked.
     pub(super) fn next_batch(&self, now: Now) -> Option<Vec<TransportId>> {
         let mut round = lock(&self.round);
-        if !self.views.health().sheds_load() {
-            round.waiting.clear();
+        let health = self.views.health();
+        if !health.sheds_load() && !health.is_in_minority {
+            *round = Round { last_batch: round.last_batch, ..Round::default() };
             return None;
         }
-        if round.waiting.is_empty() && round.next_round <= now.instant {
-            round.waiting = self.connections.of_clients();
+        let pause = if health.is_in_minority { MINORITY_PAUSE } else { LAG_PAUSE };
+        if round.waiting.is_empty() {
+            let next_round = round.last_batch.map(|last| last.after(pause));
+            if next_round.is_some_and(|next| now.instant < next) {
+                self.timers.set(Timer::Shedding, next_round);
+                return Some(Vec::new());
+            }
+            round.waiting = if health.is_in_minority {
+                round.backoff.select(now.instant, &self.connections.movable(now))
+            } else {
+                self.connections.of_clients()
+            };
         }
         let rest = round.waiting.len().saturating_sub(BATCH_LEN);
-        let batch = round.waiting.split_off(rest);
-        if !batch.is_empty() || round.next_round <= now.instant {
-            round.next_round = now.instant.after(ROUND_PAUSE);
-        }
-        let next = if rest > 0 { now.instant.after(BATCH_INTERVAL) } else { round.next_round };
-        drop(round);
-        self.timers.set(Timer::Shedding, Some(next));
-        Some(batch)
+        let wait = if rest > 0 { BATCH_INTERVAL } else { pause };
+        self.timers.set(Timer::Shedding, Some(now.instant.after(wait)));
+        round.last_batch = Some(now.instant);
+        Some(round.waiting.split_off(rest))
     }
 }

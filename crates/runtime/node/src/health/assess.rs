@@ -9,6 +9,8 @@ use std::collections::BTreeSet;
 const ELECTION_TIME_MAX: Duration = Duration::from_secs(10);
 /// Wait of a starting node that cannot tell a dead cluster from its own isolation.
 const ISOLATION_TIME: Duration = Duration::from_secs(60);
+/// A shorter partition is not worth a reconnect of all clients.
+const MINORITY_TIME: Duration = Duration::from_secs(10);
 
 /// Reason why a node does not keep up with the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,6 +53,8 @@ pub(super) struct Evidence {
     pub(super) serving_peers: BTreeSet<NodeId>,
     /// Time for which some peer has been reachable; `None` if none has reported recently.
     pub(super) with_peer: Option<Duration>,
+    /// Time since the last report of a majority of the voters; `None` unless that many are unheard.
+    pub(super) without_majority: Option<Duration>,
 }
 
 /// Computes the health of a node.
@@ -71,7 +75,11 @@ pub(super) fn assess(evidence: Evidence) -> Health {
         HealthState::Serving | HealthState::NoQuorum => true,
         HealthState::Lagging => evidence.serving_peers.is_empty(),
     };
-    Health { state, is_ready, checks, serving_peers: evidence.serving_peers }
+    // A starting node may just be the first one after an outage. A stopping one moves its clients anyway.
+    let is_in_minority = is_ready
+        && evidence.without_leader.is_some()
+        && evidence.without_majority.is_some_and(|time| time >= MINORITY_TIME);
+    Health { state, is_ready, is_in_minority, checks, serving_peers: evidence.serving_peers }
 }
 
 /// The checks of a node that must go on waiting; `None` if its start is over.

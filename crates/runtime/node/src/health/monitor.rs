@@ -32,6 +32,7 @@ pub(super) struct Observation {
     pub(super) is_disk_full: bool,
     pub(super) has_damaged_tables: bool,
     pub(super) leader: Option<NodeId>,
+    pub(super) voters: Vec<NodeId>,
     pub(super) commit: LogIndex,
     pub(super) applied: LogIndex,
 }
@@ -73,6 +74,7 @@ struct Conditions {
     disk_full: Since,
     leader_unheard: Since,
     log_missing: Since,
+    majority_unheard: Since,
     no_leader: Since,
     no_serving_peer: Since,
     peer_reached: Since,
@@ -264,6 +266,9 @@ impl Monitor {
         let waited = self.conditions.registry_awaited.update(now, node.startup.awaits_registry);
         let awaits_registry = waited.is_some_and(|time| time < REGISTRY_WAIT_MAX);
         let startup = Startup { awaits_registry, ..node.startup };
+        let unheard = node.voters.iter().filter(|voter| !self.hears(**voter)).count();
+        let outvoted =
+            self.conditions.majority_unheard.update(now, unheard * 2 > node.voters.len());
         Evidence {
             is_stopping: self.is_stopping,
             startup: (self.health.state == HealthState::Starting).then_some(startup),
@@ -272,6 +277,7 @@ impl Monitor {
             without_serving_peer: no_serving_peer.unwrap_or_default(),
             serving_peers,
             with_peer: self.conditions.peer_reached.update(now, !self.reports.is_empty()),
+            without_majority: outvoted.map(|time| time + REPORT_AGE_MAX),
         }
     }
 

@@ -7,6 +7,7 @@ pub(in crate::tests) struct TestViews {
     pub(in crate::tests) caught_up: bool,
     /// Whether missing configs and instances were lost in a restore.
     pub(in crate::tests) is_restored: bool,
+    pub(in crate::tests) is_in_minority: bool,
     pub(in crate::tests) services: BTreeMap<ServiceKey, Arc<ServiceView>>,
     pub(in crate::tests) configs: BTreeMap<ConfigKey, Arc<Entry>>,
     pub(in crate::tests) grays: BTreeMap<ConfigKey, Arc<config::Grays>>,
@@ -31,6 +32,7 @@ impl TestViews {
             state: NodePhase::Ready,
             caught_up: true,
             is_restored: false,
+            is_in_minority: false,
             services: BTreeMap::new(),
             configs: BTreeMap::new(),
             grays: BTreeMap::new(),
@@ -103,7 +105,8 @@ impl Views for TestViews {
         };
         let is_ready = state == HealthState::Serving;
         let checks = vec![HealthCheck { name: "state", passed: is_ready, detail }];
-        Arc::new(Health { state, is_ready, checks, ..Health::default() })
+        let is_in_minority = self.is_in_minority;
+        Arc::new(Health { state, is_ready, is_in_minority, checks, ..Health::default() })
     }
     fn server(&self) -> ServerInfo {
         unreachable!("this edge shows nothing of it")

@@ -3,8 +3,8 @@
 import contextlib
 import datetime
 import hashlib
-import itertools
 import json
+import math
 import pathlib
 import re
 import socket
@@ -25,13 +25,17 @@ JAVA_LOGGING = [
 COMMANDS = {
     "java": [*JVM, *JAVA_LOGGING, "-cp", f"{HERE}/.build:{HERE}/../conformance/java3/target/lib/*", "Application"],
     "go": [f"{HERE}/.build/application"],
+    "py": [f"{HERE}/../conformance/python/.venv/bin/python", f"{HERE}/provider.py"],
 }
 PORT = 9000
 HEARTBEAT_S = 5
 PUBLISH_S = 2
 QUERY_S = 1
-# A reconnect in either SDK's log. The naming client's name is a bare UUID, unlike the config client's.
-RECONNECT = re.compile(r"^(\S+)\s.*\s\[?[0-9a-f-]{36}\]? [Aa]bandon prev connection", re.MULTILINE)
+# A line of the naming client in the Java or Go SDK's log. Its name is a bare UUID, unlike the config client's.
+NAMING_LOG = re.compile(r"^(\S+)\s.*?\s\[?[0-9a-f-]{36}\]? ?(.*)", re.MULTILINE)
+RECONNECTED = re.compile(r"[Aa]bandon prev connection")
+# The Go SDK does not log the request, but the health check with which it responds.
+ASKED_TO_MOVE = re.compile(r"ConnectResetRequest|server check success")
 DOUBLE_RECONNECT_S = 10
 UNKNOWN_INSTANCE = 20404
 DNS_NOERROR = 0
@@ -59,17 +63,27 @@ class Repeat(threading.Thread):
 
 
 class Application(Host):
-    def __init__(self, name: str, number: int, home: Node):
+    """A process with the SDK that its name begins with. It provides `service` and `shared`."""
+
+    def __init__(self, name: str, number: int, home: Host, service: str | None = None, enabled: bool = True):
         super().__init__(name, number)
         self.home = home
+        self.service = service or name
+        self.enabled = enabled
 
-    def start(self, nodes: list[Node], judge: Judge) -> None:
-        # An SDK picks a random node. Until the firewall opens, only one accepts it.
-        others = ",".join(node.ip for node in nodes if node is not self.home)
-        self.run(f"iptables --append OUTPUT --protocol tcp --destination {others} --jump REJECT --reject-with tcp-reset")
-        variables = {"APP_NAME": self.name, "APP_IP": self.ip, "APP_SERVERS": ",".join(node.ip for node in nodes)}
+    def start(self, servers: list[Host], judge: Judge, calls: list[str]) -> None:
+        # An SDK picks a random server. Until the firewall opens, only one accepts it.
+        for server in servers:
+            if server is not self.home:
+                self.run(f"iptables --append OUTPUT --protocol tcp --destination {server.ip} --jump REJECT --reject-with tcp-reset")
+        variables = {
+            "APP_NAME": self.service,
+            "APP_IP": self.ip,
+            "APP_SERVERS": ",".join(server.ip for server in servers),
+            "APP_ENABLED": json.dumps(self.enabled),
+        }
         language = self.name.split("-")[0]
-        self.spawn([*COMMANDS[language], *judge.live], variables, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.spawn([*COMMANDS[language], *calls], variables, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         threading.Thread(target=self.report_to, args=[judge], daemon=True).start()
 
     def report_to(self, judge: Judge) -> None:
@@ -86,42 +100,75 @@ class Application(Host):
         print(file=self.process.stdin, flush=True)
 
     def own_disconnects(self) -> list[tuple[str, float]]:
-        """Returns the IP and Unix time for each connection that the SDK replaced just after opening it."""
-        log = (self.directory / "nacos-sdk.log").read_text()
-        times = [datetime.datetime.fromisoformat(text).timestamp() for text in RECONNECT.findall(log)]
-        return [(self.ip, closed) for opened, closed in itertools.pairwise(times) if closed - opened < DOUBLE_RECONNECT_S]
+        """Returns the IP and Unix time for each connection that the SDK replaced just after opening it, without being asked."""
+        disconnects = []
+        opened_at = -math.inf
+        for timestamp, message in NAMING_LOG.findall((self.directory / "nacos-sdk.log").read_text()):
+            if ASKED_TO_MOVE.search(message):
+                opened_at = -math.inf
+            elif RECONNECTED.match(message):
+                replaced_at = datetime.datetime.fromisoformat(timestamp).timestamp()
+                if replaced_at - opened_at < DOUBLE_RECONNECT_S:
+                    disconnects.append((self.ip, replaced_at))
+                opened_at = replaced_at
+        return disconnects
+
+
+def answer_calls(ip: str) -> None:
+    run(f"ip address add {ip}/24 dev clients")
+    listener = socket.create_server((ip, PORT))
+
+    def answer() -> None:
+        caller, _ = listener.accept()
+        with caller:
+            caller.sendall(b"!")
+
+    Repeat(0, answer)
+
+
+def start_persistent_instance(node: Node, service: str, ip: str) -> None:
+    """Starts a provider that the nodes check over TCP."""
+    answer_calls(ip)
+    instance = {"serviceName": service, "ip": ip, "port": PORT, "ephemeral": "false"}
+    until(f"{ip} is registered", lambda: node.request("POST", "/nacos/v1/ns/instance", **instance))
+
+
+def enable(node: Node, service: str, ip: str) -> None:
+    """Overrides the registration, as an operator does."""
+    path = f"/v1/services/{service}/instances/{ip}:{PORT}"
+    until(f"{ip} is enabled in {service}", lambda: node.request("PATCH", path, {"Content-Type": "application/json"}, {"enabled": True}))
 
 
 class HttpInstance:
     """A provider that sends heartbeats to one node, and moves to the next one if a request fails."""
 
-    def __init__(self, service: str, number: int, nodes: list[Node]):
+    def __init__(self, service: str, number: int, nodes: list[Node], enabled: bool):
         self.service = service
         self.ip = f"10.0.0.{number}"
         self.nodes = nodes
-        run(f"ip address add {self.ip}/24 dev clients")
-        self.listener = socket.create_server((self.ip, PORT))
-        Repeat(0, self.serve)
-        until(f"{self.ip} is registered", lambda: self.request("POST"))
+        self.enabled = enabled
+        answer_calls(self.ip)
+        until(f"{self.ip} is registered", self.register)
+        self.resume()
+
+    def resume(self) -> None:
         self.heartbeats = Repeat(HEARTBEAT_S, self.send_heartbeat)
 
-    def serve(self) -> None:
-        caller, _ = self.listener.accept()
-        with caller:
-            caller.sendall(b"!")
+    def register(self) -> str:
+        return self.request("POST", enabled=json.dumps(self.enabled))
 
-    def request(self, method: str, suffix: str = "") -> str:
+    def request(self, method: str, suffix: str = "", **parameters) -> str:
         path = f"/nacos/v1/ns/instance{suffix}"
         for _ in range(len(self.nodes)):
             try:
-                return self.nodes[0].request(method, path, serviceName=self.service, ip=self.ip, port=PORT)
+                return self.nodes[0].request(method, path, serviceName=self.service, ip=self.ip, port=PORT, **parameters)
             except OSError:
                 self.nodes.append(self.nodes.pop(0))
         raise OSError("no node accepts the request")
 
     def send_heartbeat(self) -> None:
         if json.loads(self.request("PUT", "/beat"))["code"] == UNKNOWN_INSTANCE:
-            self.request("POST")
+            self.register()
 
     def deregister(self) -> None:
         self.heartbeats.stop()

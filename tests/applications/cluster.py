@@ -2,6 +2,7 @@
 
 import errno
 import http.client
+import json
 import os
 import pathlib
 import signal
@@ -78,6 +79,11 @@ class Host:
     def silence(self) -> None:
         self.run("iptables --append OUTPUT --jump DROP")
 
+    def drop_packets_with(self, others: list["Host"]) -> None:
+        addresses = ",".join(other.ip for other in others)
+        self.run(f"iptables --append INPUT --source {addresses} --jump DROP")
+        self.run(f"iptables --append OUTPUT --destination {addresses} --jump DROP")
+
     def open_firewall(self) -> None:
         self.run("iptables --flush")
 
@@ -108,11 +114,12 @@ class Node(Host):
             command += ["--join", f"10.0.1.{number}"]
         self.spawn(command, {})
 
-    def request(self, method: str, path: str, headers: dict | None = None, **parameters) -> str:
+    def request(self, method: str, path: str, headers: dict | None = None, content_json: dict | None = None, **parameters) -> str:
         """Returns the body. Raises OSError unless the status is 200."""
         connection = http.client.HTTPConnection(self.ip, 8848, timeout=REQUEST_TIMEOUT_S)
+        payload = json.dumps(content_json) if content_json else None
         try:
-            connection.request(method, f"{path}?{urllib.parse.urlencode(parameters)}", headers=headers or {})
+            connection.request(method, f"{path}?{urllib.parse.urlencode(parameters)}", payload, headers or {})
             response = connection.getresponse()
             body = response.read().decode()
         except http.client.HTTPException as error:
@@ -124,12 +131,20 @@ class Node(Host):
         return body
 
     def metric(self, name: str) -> float:
-        """Returns the sum over all labels."""
+        """Returns the sum over all labels, of which there may be none."""
         lines = self.request("GET", "/metrics", {"Authorization": f"Bearer {SECRET}"}).splitlines()
         values = [float(line.split()[-1]) for line in lines if line.startswith((name + " ", name + "{"))]
-        if not values:
+        if not any(line.startswith(f"# TYPE {name} ") for line in lines):
             raise OSError(f"{self.name} does not report {name}")
         return sum(values)
+
+    def warnings(self) -> set[str]:
+        return {warning["kind"] for warning in json.loads(self.request("GET", "/v1/warnings"))["items"]}
+
+    def set_cable(self, state: str) -> None:
+        """Sets the switch's ports to this node `up` or `down`."""
+        for bridge in ["clients", "peers"]:
+            run(f"ip link set dev {self.name}-{bridge} {state}")
 
     def await_ready(self) -> None:
         until(f"{self.name} is ready", lambda: self.request("GET", "/readyz"))

@@ -1,9 +1,11 @@
 """A cluster with all its clients, and the steps that scenarios share."""
 
+import dataclasses
 import itertools
 import time
 
-from clients import Application, HttpInstance, Publisher, watch
+from balancer import Balancer
+from clients import Application, HttpInstance, Publisher, enable, query_http, start_persistent_instance, watch
 from cluster import Node, Unmet, await_sides, create_network, until
 from judge import Judge
 
@@ -13,48 +15,95 @@ OBSERVE_S = 35
 SAMPLE_INTERVAL_MAX_S = 10
 
 
+@dataclasses.dataclass(frozen=True)
+class Setup:
+    size: int = 3
+    # Whether clients can move to another node.
+    failover: bool = True
+    # Whether the SDKs know only the address of a load balancer.
+    balancer: bool = False
+    # Whether there is a Python provider.
+    python: bool = False
+    # Whether the Python and HTTP providers register as disabled, and an operator enables them.
+    overrides: bool = False
+    persistent_instances: int = 0
+
+
 class Deployment:
     """Clients named `-a` start at the first two nodes, and those named `-b` at the last one."""
 
-    def __init__(self, judge: Judge, size: int, failover: bool):
+    def __init__(self, judge: Judge, setup: Setup):
         self.judge = judge
         create_network()
-        self.nodes = [Node(number, size) for number in range(1, size + 1)]
+        self.nodes = [Node(number, setup.size) for number in range(1, setup.size + 1)]
         for node in self.nodes:
             node.start()
         self.await_cluster()
+        self.balancer = Balancer(self.nodes) if setup.balancer else None
         self.publisher = Publisher(self.nodes[0])
-        self.start_http_instances(failover)
-        self.start_applications()
+        self.start_http_instances(setup)
+        self.start_persistent_instances(setup)
+        self.start_applications(setup)
+        self.enable_disabled_instances()
         for node in self.nodes:
             watch(node, judge)
         self.await_exact_lists()
         self.await_config(self.publisher.version + 1)
-        if failover:
-            for application in self.applications:
+        if setup.failover:
+            for application in self.applications + self.providers:
                 application.open_firewall()
 
-    def start_http_instances(self, failover: bool) -> None:
+    def start_http_instances(self, setup: Setup) -> None:
         homes = [("http-a", self.nodes[0]), ("http-a", self.nodes[1])] * 6 + [("http-b", self.nodes[-1])] * 3
         self.http_instances = []
         for number, (service, home) in enumerate(homes, 101):
-            others = [node for node in self.nodes if node is not home] if failover else []
-            instance = HttpInstance(service, number, [home, *others])
+            others = [node for node in self.nodes if node is not home] if setup.failover else []
+            instance = HttpInstance(service, number, [home, *others], enabled=not setup.overrides)
             self.http_instances.append(instance)
-            self.judge.live[service].add(instance.ip)
+            self.judge.expect_registration(service, instance.ip)
 
-    def start_applications(self) -> None:
+    def start_persistent_instances(self, setup: Setup) -> None:
+        for number in range(setup.persistent_instances):
+            ip = f"10.0.0.{201 + number}"
+            start_persistent_instance(self.nodes[0], "persistent", ip)
+            self.judge.expect_registration("persistent", ip)
+
+    def start_applications(self, setup: Setup) -> None:
+        """`applications` provide and call services. `providers` make no calls."""
+        servers = [self.balancer] if self.balancer else self.nodes
+        first, second, *_, last = [self.balancer or node for node in self.nodes]
         self.applications = [
-            Application("java-a", 11, self.nodes[0]),
-            Application("go-a", 12, self.nodes[1]),
-            Application("java-b", 13, self.nodes[-1]),
-            Application("go-b", 14, self.nodes[-1]),
+            Application("java-a", 11, first),
+            Application("go-a", 12, second),
+            Application("java-b", 13, last),
+            Application("go-b", 14, last),
         ]
+        self.providers = [Application("py-b", 15, last, enabled=not setup.overrides)] if setup.python else []
+        for application in self.applications + self.providers:
+            self.judge.expect_registration(application.service, application.ip)
+            self.judge.expect_registration("shared", application.ip)
         for application in self.applications:
-            self.judge.live[application.name].add(application.ip)
-            self.judge.live["shared"].add(application.ip)
-        for application in self.applications:
-            application.start(self.nodes, self.judge)
+            application.start(servers, self.judge, calls=list(self.judge.live))
+        for provider in self.providers:
+            provider.start(servers, self.judge, calls=[])
+
+    def enable_disabled_instances(self) -> None:
+        disabled = {provider.ip for provider in self.providers + self.http_instances if not provider.enabled}
+        for service, ips in self.judge.live.items():
+            for ip in ips & disabled:
+                enable(self.nodes[0], service, ip)
+
+    def add_shared_provider(self, name: str, number: int, home: Node) -> Application:
+        """Returns once the provider has registered at this node. It can then move to any other."""
+        provider = Application(name, number, home, service="shared")
+        self.judge.expect_registration("shared", provider.ip)
+        provider.start(self.nodes, self.judge, calls=[])
+        until(f"{name} is registered", lambda: provider.ip in query_http(home, "shared"))
+        provider.open_firewall()
+        return provider
+
+    def grpc_connections(self) -> float:
+        return sum(node.metric("trine_grpc_connections") for node in self.nodes)
 
     def views(self, hosts: list, *channels: str) -> list[tuple]:
         return list(itertools.product([host.name for host in hosts], channels, self.judge.live))

@@ -53,6 +53,10 @@ class Judge:
         # Nothing counts while the applications start.
         self.counting = False
         self.hold_ends_at = math.inf
+        # If providers lose their own connections, Trine promises only that no service becomes empty.
+        self.allows_partial_lists = False
+        # Nodes whose lists may be wrong until the final comparison.
+        self.excused = set()
 
     def begin_fault(self) -> None:
         log("the fault begins")
@@ -62,6 +66,10 @@ class Judge:
     def end_fault(self) -> None:
         log("the fault ends")
         self.hold_ends_at = math.inf
+
+    def expect_registration(self, service: str, ip: str) -> None:
+        with self.lock:
+            self.live[service].add(ip)
 
     def expect_deregistration(self, service: str, ip: str) -> None:
         log(f"{ip} deregisters from {service}")
@@ -95,7 +103,7 @@ class Judge:
                 self.check_change(view, added=ips - previous, removed=previous - ips)
 
     def check_change(self, view: tuple, added: set[str], removed: set[str]) -> None:
-        _, channel, service = view
+        observer, channel, service = view
         log(f"{view} added {sorted(added)}, removed {sorted(removed)}")
         lost = (removed & self.live[service]) - self.dead
         returned = added & self.deregistered[service]
@@ -105,6 +113,8 @@ class Judge:
             returned -= self.hidden[view]
             if self.lists[view]:
                 lost = set()
+        if observer in self.excused or (self.allows_partial_lists and self.lists[view]):
+            lost = set()
         if lost:
             self.failures.append((time.time(), channel, lost))
             log(f"LOST a live instance: {view}")

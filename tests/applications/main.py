@@ -48,7 +48,7 @@ def run_inside(name: str) -> None:
 
     threading.excepthook = lambda failure: record(failure.exc_value)
     try:
-        deployment = Deployment(judge, scenario.size, scenario.failover)
+        deployment = Deployment(judge, scenario.setup)
         judge.begin_fault()
         try:
             scenario.fault(deployment)

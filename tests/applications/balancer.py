@@ -1,0 +1,44 @@
+"""HAProxy in front of the nodes. It forwards the gRPC port as plain TCP."""
+
+import csv
+import socket
+
+from cluster import REQUEST_TIMEOUT_S, Host, Node, until
+
+SETTINGS = """\
+global
+    maxconn 100
+    stats socket unix@admin.sock level admin
+listen grpc
+    mode tcp
+    bind :9848
+    balance roundrobin
+    timeout connect 3s
+    timeout client 1h
+    timeout server 1h
+    option httpchk GET /readyz
+"""
+
+
+class Balancer(Host):
+    def __init__(self, nodes: list[Node]):
+        super().__init__("haproxy", 10)
+        self.nodes = nodes
+        servers = "".join(f"    server {node.name} {node.ip}:9848 check port 8848\n" for node in nodes)
+        (self.directory / "haproxy.cfg").write_text(SETTINGS + servers)
+        self.spawn(["haproxy", "-db", "-f", "haproxy.cfg"], {})
+        until("HAProxy runs", lambda: self.command("show info"))
+
+    def command(self, text: str) -> str:
+        with socket.socket(socket.AF_UNIX) as admin:
+            admin.settimeout(REQUEST_TIMEOUT_S)
+            admin.connect(f"{self.name}/admin.sock")
+            admin.sendall(f"{text}\n".encode())
+            return admin.makefile().read()
+
+    def accepted_connections(self) -> int:
+        rows = csv.DictReader(self.command("show stat").splitlines())
+        return next(int(row["stot"]) for row in rows if row["svname"] == "FRONTEND")
+
+    def close_connections(self) -> None:
+        self.command("; ".join(f"shutdown sessions server grpc/{node.name}" for node in self.nodes))

@@ -123,7 +123,7 @@ impl HealthChecks {
         self.statuses.step(context.time.activity(), input);
         while let Some(output) = self.statuses.poll() {
             match output {
-                distro::Output::Tombstone { .. } => unreachable!("health statuses are never held"),
+                distro::Output::Tombstone { .. } => {}
                 // Any kind of change can bring a new status: one from a node that is not known yet arrives as an orphan.
                 distro::Output::Changed { key, change: _ } => {
                     context.changes_of(key.service).addresses.push(key.address);

@@ -175,7 +175,7 @@ pub use responsible::{rendezvous_hash, responsible};
 pub use storm::{STORM_LISTED_TIME_MAX, STORM_RETURNS_MIN, STORM_WINDOW, Storm};
 pub use surface::{Change, Input, Output};
 pub use tombstone::{TOMBSTONE_KEEP_TIME, TOMBSTONES_MAX};
-pub use version::{Incarnation, Version};
+pub use version::{Expiry, Incarnation, Version};
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque, btree_map};
 use base::{Duration, HybridClock, HybridTime, Instant, NodeId, Now};
@@ -271,6 +271,7 @@ impl<K: Key, V: Clone> Distro<K, V> {
             }
             Input::Amend { key, value } => self.amend(key, value),
             Input::Delete { key } => self.delete(now, key),
+            Input::Expire { key, why } => self.expire(now, key, why),
             Input::Revoke { key } => self.revoke(now, key),
             Input::TakeOver { key, last_seen } => self.take_over(now, key, last_seen),
             Input::ForwardedWrite { key, value, at } => self.forwarded_write(now, key, value, at),
@@ -437,6 +438,12 @@ impl<K: Key, V: Clone> Distro<K, V> {
         self.broadcast(&key);
     }
 
+    fn expire(&mut self, now: Now, key: K, why: Expiry) {
+        let Some(version) = self.next_version(now, &key) else { return };
+        self.mark_deleted(now, key.clone(), version.expired(why));
+        self.broadcast(&key);
+    }
+
     fn revoke(&mut self, now: Now, key: K) {
         let version = self.issue(now, self.known_version(&key));
         self.mark_deleted(now, key.clone(), version);
@@ -486,11 +493,13 @@ impl<K: Key, V: Clone> Distro<K, V> {
 
     fn mark_deleted(&mut self, now: Now, key: K, version: Version) {
         self.tombstones.insert(now.instant, key.clone(), version);
-        if !self.holds.ends.is_empty() {
-            let former = self.entries.get(&key).cloned();
-            self.outputs.push_back(Output::Tombstone { key: key.clone(), version, former });
-        }
-        if let Some(former) = self.entries.remove(&key) {
+        let former = self.entries.remove(&key);
+        self.outputs.push_back(Output::Tombstone {
+            key: key.clone(),
+            version,
+            former: former.clone(),
+        });
+        if let Some(former) = former {
             self.untrack(KeyHash::of(&key), &former);
             self.count_return(&former, version);
             self.notify(key, Change::Deleted);

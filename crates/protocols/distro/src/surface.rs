@@ -1,6 +1,6 @@
 //! Inputs and outputs of the core.
 
-use crate::{Entry, Holds, Malformed, Message, Record, Version};
+use crate::{Entry, Expiry, Holds, Malformed, Message, Record, Version};
 use base::{HybridTime, Instant, NodeId};
 
 /// Event that the state machine handles in one step.
@@ -35,6 +35,13 @@ pub enum Input<K, V> {
     Delete {
         /// Key of the record.
         key: K,
+    },
+    /// Like `Delete`, with a tombstone which tells all nodes that the client did not ask for it.
+    Expire {
+        /// Key of the record.
+        key: K,
+        /// The reason, which [`Version::expiry`] returns.
+        why: Expiry,
     },
     /// Like `Delete`, but always issues a new incarnation, and leaves a tombstone even if the record
     /// is unknown. So it also wins against earlier writes of other nodes that have not arrived here.
@@ -138,7 +145,7 @@ pub enum Output<K, V> {
         /// Kind of the change.
         change: Change,
     },
-    /// A tombstone was stored while a node is silent. Unlike `Change::Deleted`, this also reports unknown records.
+    /// A tombstone was stored. Unlike `Change::Deleted`, this also reports unknown records.
     Tombstone {
         /// Key of the record.
         key: K,

@@ -47,8 +47,10 @@ impl OneNode {
     fn changes(&mut self, prefix: &str) -> String {
         let mut text = String::new();
         while let Some(output) = self.core.poll() {
-            let Output::Changed { key, change } = output else {
-                panic!("there is no peer: {output:?}")
+            let (key, change) = match output {
+                Output::Changed { key, change } => (key, change),
+                Output::Tombstone { .. } => continue,
+                _ => panic!("there is no peer: {output:?}"),
             };
             let state = self.show(&key);
             writeln!(text, "{prefix}{key} {change:?}: {state}").expect("a string takes all");

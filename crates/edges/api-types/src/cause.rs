@@ -5,6 +5,35 @@ use crate::dates::{parse_rfc3339, rfc3339};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 
+/// The reason to believe that an instance is alive, although its client is not heard.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Doubt {
+    /// Its client has had no time to reconnect yet.
+    Reconnecting,
+    /// Its client was asked to move to another node.
+    Moving,
+    /// Its node has stopped or restarted.
+    NodeEnded,
+    /// Its client may be connected to a silent node.
+    #[default]
+    NodeSilent,
+    /// Many providers were lost together.
+    ClientsLost,
+}
+
+impl From<naming::Doubt> for Doubt {
+    fn from(doubt: naming::Doubt) -> Self {
+        match doubt {
+            naming::Doubt::Reconnecting => Self::Reconnecting,
+            naming::Doubt::Moving => Self::Moving,
+            naming::Doubt::NodeEnded => Self::NodeEnded,
+            naming::Doubt::NodeSilent => Self::NodeSilent,
+            naming::Doubt::ClientsLost => Self::ClientsLost,
+        }
+    }
+}
+
 /// Point in time. In JSON, an RFC 3339 string in UTC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
@@ -96,15 +125,21 @@ pub enum ListedCause {
         /// Time when the owner became unreachable.
         at: Time,
     },
-    /// The instance is preserved in its last known state, because its client may be connected to a silent node.
+    /// The instance is in all lists in its last known state, although its client is not heard.
     Preserved {
-        /// Time at which it becomes a fallback.
+        /// Time at which it is removed or becomes a fallback.
         until: Time,
+        /// The reason to believe that it is alive.
+        #[serde(default)]
+        doubt: Doubt,
     },
-    /// Like `Preserved`, after the hold time. It is listed only because no other instance takes traffic.
+    /// The client of the instance is not heard. It is listed only because no other instance takes traffic.
     ListedAsFallback {
         /// Latest time at which it is removed.
         until: Time,
+        /// The reason to believe that it is alive.
+        #[serde(default)]
+        doubt: Doubt,
     },
     /// The listed instance is unhealthy, because its client sent no beat. It will be removed unless a beat arrives.
     BeatMissed {
@@ -145,10 +180,13 @@ pub enum ListedCause {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "id", content = "values", rename_all = "kebab-case")]
 pub enum MissingCause {
-    /// The client of the instance may be connected to a silent node. The instance is listed again if no other takes traffic.
+    /// The client of the instance is not heard, but may be alive. The instance is listed again if no other takes traffic.
     KeptAsFallback {
         /// Latest time at which it is removed.
         until: Time,
+        /// The reason to believe that it is alive.
+        #[serde(default)]
+        doubt: Doubt,
     },
     /// The instance was deregistered.
     Deregistered {

@@ -76,7 +76,7 @@ pub use cache_shards::{
 pub use cache_stores::{CacheStore, MovingKeys, StoreHealth, StoreNumbers, StoreRole};
 pub use cache_switch::{CacheSwitch, CacheSwitches};
 pub use cause::{
-    Advice, CallerCause, Cause, ConfigCause, EventGap, Finding, ListedCause, LockCause,
+    Advice, CallerCause, Cause, ConfigCause, Doubt, EventGap, Finding, ListedCause, LockCause,
     MissingCause, Time, Trigger,
 };
 pub use change_requests::{

@@ -1,16 +1,18 @@
 //! Work that can take many steps. All of it shares one budget for each wake-up.
 
-use crate::{Naming, content::PersistentContent};
+use crate::Naming;
 
 /// Each job does the work that is due, as far as the budget allows.
 const JOBS: &[fn(&mut Naming)] = &[
     |it| it.warm_start.restore_piece(&mut it.context, &mut it.views, &mut it.ephemeral),
     |it| it.views.remove_closed(&mut it.context),
-    Naming::expire_closed,
+    |it| it.ephemeral.expire_closed(&mut it.context),
     Naming::execute_expired_forwards,
+    |it| it.ephemeral.check_overdue(&mut it.context),
     |it| it.ephemeral.check_beats(&mut it.context),
     |it| it.health_checks.run_due(&mut it.context, it.replicated.state()),
-    |it| it.ephemeral.remove_ended_fallbacks(&mut it.context),
+    |it| it.ephemeral.review_fallbacks(&mut it.context),
+    |it| it.ephemeral.end_displaced(&mut it.context),
     Naming::continue_switch,
     Naming::continue_rebuild,
     |it| it.views.continue_notifying(&mut it.context),
@@ -33,11 +35,6 @@ impl Naming {
                 return;
             }
         }
-    }
-
-    fn expire_closed(&mut self) {
-        let persistent = PersistentContent::new(self.replicated.state(), &self.health_checks);
-        self.ephemeral.expire_closed(&mut self.context, persistent);
     }
 
     fn push_due(&mut self) {

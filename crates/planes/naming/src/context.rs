@@ -2,8 +2,13 @@
 
 use crate::{
     Effect, InstanceAddress, InstanceList, Output, PeerMessage, RegistrationKey, ServiceKey,
-    Settings, Switches, ViewUpdate, metadata_pool::MetadataPool, nodes::Nodes, peers::PeerBody,
-    preservation::absences::Absences, service_ref::ServiceRef, time::Time,
+    Settings, Switches, ViewUpdate,
+    metadata_pool::MetadataPool,
+    nodes::Nodes,
+    peers::PeerBody,
+    preservation::{absences::Absences, mass_loss::MassLoss},
+    service_ref::ServiceRef,
+    time::Time,
 };
 use base::{NodeId, Now};
 use journal::{Kind, Subject};
@@ -23,6 +28,7 @@ pub(crate) struct Context {
     pub(crate) time: Time,
     pub(crate) nodes: Nodes,
     pub(crate) absences: Absences,
+    pub(crate) mass_loss: MassLoss,
     pub(crate) pool: MetadataPool,
     pub(crate) budget: WorkBudget,
     /// Services that changed since they were last published.
@@ -47,6 +53,7 @@ impl Context {
         Self {
             budget: WorkBudget::new(settings.work_per_wake),
             absences: Absences::new(&settings),
+            mass_loss: MassLoss::new(&settings),
             settings,
             switches: Switches::default(),
             time: Time::new(now),

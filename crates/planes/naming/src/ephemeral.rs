@@ -8,9 +8,11 @@ mod closed;
 mod connection;
 mod index;
 pub(crate) mod key;
+mod lost;
 mod preserved;
 mod register;
 pub(crate) mod registration;
+mod reuse;
 mod shared_text;
 
 pub(crate) use beat::{beat_interval, default_beat_interval};
@@ -20,17 +22,23 @@ use crate::{
     content::PersistentContent,
     context::Context,
     peers::PeerBody,
-    preservation::{deletions::Deletions, fallbacks::Fallbacks},
+    preservation::{
+        deletions::Deletions,
+        fallbacks::Fallbacks,
+        listing::{Scope, reconnect_time},
+        overdue::Overdue,
+    },
     service_ref::ServiceRef,
 };
 use base::{ConnectionId, Duration, HybridClock, HybridTime, Instant, NodeId, Now};
 use closed::ClosedConnections;
 use connection::Connection;
-use distro::{Change, Distro, Entry, Input, Output, Record, RecordState};
+use distro::{Change, Distro, Entry, Incarnation, Input, Output, Record, RecordState};
 use index::{ClientIndex, Counted};
 use journal::Kind;
 use key::RegistrationKey;
-use registration::{Registration, orphan_listed_time};
+use registration::Registration;
+use reuse::Newcomers;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -48,6 +56,8 @@ pub(crate) struct Ephemeral {
     closed: ClosedConnections,
     fallbacks: Fallbacks,
     deletions: Deletions,
+    overdue: Overdue,
+    newcomers: Newcomers,
     /// Times at which the beats of instances are checked, on the activity clock.
     beat_checks: BTreeSet<(Instant, RegistrationKey)>,
     /// The forwarded request that this node is executing for a peer.
@@ -65,7 +75,7 @@ struct ForwardedWrites {
 
 impl Ephemeral {
     pub(crate) fn new(now: Now, node: NodeId, clock: HybridClock) -> Self {
-        let listed_time = |value: &Registration| orphan_listed_time(value.is_slow);
+        let listed_time = |value: &Registration| reconnect_time(value.is_slow);
         Self {
             registrations: Distro::new(now, node, clock).with_orphan_listed_time(listed_time),
             by_client: ClientIndex::default(),
@@ -73,6 +83,8 @@ impl Ephemeral {
             closed: ClosedConnections::default(),
             fallbacks: Fallbacks::default(),
             deletions: Deletions::default(),
+            overdue: Overdue::default(),
+            newcomers: Newcomers::default(),
             beat_checks: BTreeSet::new(),
             forwarded: None,
         }
@@ -95,12 +107,18 @@ impl Ephemeral {
 
     /// Time of the next `wake`.
     pub(crate) fn deadline(&self, context: &Context) -> Option<Instant> {
-        let is_busy = self.closed.has_unfinished() || self.fallbacks.is_reviewing();
-        let unfinished = is_busy.then(|| context.time.instant());
-        let beats = self.beat_checks.first().map(|(at, _)| *at);
-        let next = [beats, self.registrations.deadline(), self.closed.deadline()];
-        let next = next.into_iter().flatten().min().map(|at| context.time.on_real_clock(at));
-        unfinished.into_iter().chain(next).min()
+        let now = context.time.instant();
+        let on_activity_clock = [
+            self.beat_checks.first().map(|(at, _)| *at),
+            self.registrations.deadline(),
+            self.closed.deadline(context.time.activity().instant),
+            self.overdue.deadline(),
+            self.reuse_deadline(context),
+        ];
+        let next = on_activity_clock.into_iter().flatten().min();
+        let next = next.map(|at| context.time.on_real_clock(at));
+        let report = self.has_losses_to_report().then(|| context.mass_loss.next_report().max(now));
+        [next, self.fallbacks.deadline(now), report].into_iter().flatten().min()
     }
 
     /// Begins a request that a peer has forwarded. Until `end_forwarded`, writes carry `at`, the time of the request on
@@ -120,53 +138,70 @@ impl Ephemeral {
         context: &mut Context,
         input: Input<RegistrationKey, Registration>,
     ) {
+        let is_from_peer = matches!(input, Input::Received { .. } | Input::Merge { .. });
         self.registrations.step(context.time.activity(), input);
         let mut superseded = Vec::new();
         while let Some(output) = self.registrations.poll() {
-            let (key, change) = match output {
-                Output::Changed { key, change } => (key, change),
-                Output::Tombstone { key, version, former } => {
-                    self.deleted_during_silence(context, &key, version, former);
-                    continue;
-                }
-                Output::Send { to, message } => {
-                    context.send(to, PeerBody::Registrations(message));
-                    continue;
-                }
-                Output::Malformed { from, why } => {
-                    context.invalid_message(from, why);
-                    continue;
-                }
-            };
-            if let Some(forwarded) = &mut self.forwarded {
-                forwarded.changed.push(key.clone());
-            }
-            self.update_fallbacks(context, &key, change);
-            self.update_index(&key);
-            match change {
-                Change::Orphaned => {
-                    context.instance_event(Kind::Orphaned, &key.service, &key.address);
-                    if self.is_superseded(&key) {
-                        superseded.push(key.clone());
+            match output {
+                Output::Changed { key, change } => {
+                    if is_from_peer && change == Change::Written {
+                        // For a connection of this node, Distro has rejected a deletion.
+                        self.closed.dispute(context, &key);
                     }
+                    superseded.extend(self.changed(context, &key, change));
+                    context.registration_changed(key);
                 }
-                Change::Hidden => {
-                    context.instance_event(Kind::OrphanHidden, &key.service, &key.address);
+                Output::Tombstone { key, version, former } => {
+                    self.deleted(context, &key, version, former);
                 }
-                Change::Written => superseded.extend(self.closed_superseded_by(&key)),
-                Change::Deleted | Change::Reclaimed | Change::Dropped => {}
+                Output::Send { to, message } => context.send(to, PeerBody::Registrations(message)),
+                Output::Malformed { from, why } => context.invalid_message(from, why),
             }
-            context.registration_changed(key);
         }
         for key in superseded {
             self.remove(context, key, Kind::Adopted);
         }
     }
 
+    /// Follows a change of a record. Returns the registrations that have turned out to be superseded.
+    fn changed(
+        &mut self,
+        context: &mut Context,
+        key: &RegistrationKey,
+        change: Change,
+    ) -> Vec<RegistrationKey> {
+        if let Some(forwarded) = &mut self.forwarded {
+            forwarded.changed.push(key.clone());
+        }
+        let former = self.update_index(key);
+        if change == Change::Written && former.is_none() {
+            self.note_newcomer(context, key);
+        }
+        self.update_fallbacks(context, key, change, former.is_some_and(|it| it.is_listed));
+        match change {
+            Change::Written => return self.closed_superseded_by(key),
+            Change::Orphaned => {
+                context.instance_event(Kind::Orphaned, &key.service, &key.address);
+                if self.is_superseded(key) {
+                    return vec![key.clone()];
+                }
+            }
+            Change::Hidden => {
+                context.instance_event(Kind::OrphanHidden, &key.service, &key.address)
+            }
+            Change::Deleted | Change::Dropped => self.closed.forget_dispute(key),
+            Change::Reclaimed => {}
+        }
+        Vec::new()
+    }
+
     /// Whether a live registration at the same address is newer than this one. An older one may be outdated: the same
     /// client may have made it before it moved to another node.
     fn is_superseded(&self, key: &RegistrationKey) -> bool {
-        let since = self.registrations.get(key).map(|entry| entry.version.incarnation);
+        self.has_successor(key, self.registrations.get(key).map(|entry| entry.version.incarnation))
+    }
+
+    fn has_successor(&self, key: &RegistrationKey, since: Option<Incarnation>) -> bool {
         self.at_address(&key.service, &key.address).any(|(_, entry)| {
             entry.state == RecordState::Living && Some(entry.version.incarnation) > since
         })
@@ -201,14 +236,18 @@ impl Ephemeral {
 
     /// Deletes a registration, which another node may own, and adds the event `kind` to the journal.
     fn remove(&mut self, context: &mut Context, key: RegistrationKey, kind: Kind) {
-        self.closed.forget_ended_at(&key.service, &key.address);
         if kind == Kind::Adopted {
             self.closed.count_arrival(context.time.activity().instant, &key.client);
         }
         let is_requested = matches!(kind, Kind::Deregistered);
+        let has_reconnected =
+            kind == Kind::Adopted && matches!(*key.client, ClientId::Connection(_));
         context.instance_event(kind, &key.service, &key.address);
         let input = if is_requested || self.forwarded.is_some() {
             self.requested(key, None)
+        } else if has_reconnected && context.absences.is_cut_off() {
+            // This node will ask the client to move on, so a returning peer may find no successor.
+            Input::Expire { key, why: distro::Expiry::Moved }
         } else {
             Input::Delete { key }
         };
@@ -253,20 +292,23 @@ impl Ephemeral {
         }
     }
 
-    fn update_index(&mut self, key: &RegistrationKey) {
+    /// Returns how the registration was counted before.
+    fn update_index(&mut self, key: &RegistrationKey) -> Option<Counted> {
         let counted = self.registrations.get(key).map(|entry| Counted {
             bytes: quota_bytes(&key.service, &entry.value.instance).try_into().unwrap_or(u32::MAX),
             is_listed: entry.listed(),
             is_owned: self.registrations.owns(entry),
         });
         let exists = counted.is_some();
-        if self.by_client.update(key, counted)
+        let former = self.by_client.update(key, counted);
+        if former.is_some() != exists
             && let ClientId::Connection(id) = &*key.client
             && let Some(connection) = self.connections.get_mut(id)
         {
             connection.registrations_count =
                 connection.registrations_count + usize::from(exists) - usize::from(!exists);
         }
+        former
     }
 
     /// All registrations at one address of a service, including hidden ones.
@@ -285,8 +327,8 @@ impl Ephemeral {
         service: &ServiceRef,
         address: &Arc<InstanceAddress>,
     ) -> Option<&Entry<Registration>> {
-        let listed = shown(self.at_address(service, address));
-        listed.or_else(|| self.fallbacks.listed_at(service, address)).map(|(_, entry)| entry)
+        let listed = shown(self.at_address(service, address)).map(|(_, entry)| entry);
+        listed.or_else(|| self.fallbacks.listed_at(service, address).map(|it| &it.entry))
     }
 
     /// Listed instances of a service, as their clients registered them.
@@ -298,9 +340,12 @@ impl Ephemeral {
         let needed = self.clusters_in_need(persistent, service);
         let fallbacks = self
             .fallbacks
-            .of_service(service)
-            .filter(|(key, _)| needed.contains(&key.address.cluster_name));
-        let fallbacks = fallbacks.filter_map(|(key, _)| self.fallbacks.at(service, &key.address));
+            .in_service(service, InstanceAddress::first())
+            .filter_map(|(key, _)| self.fallbacks.at(service, &key.address))
+            .filter(|(key, it)| {
+                it.listing.scope == Scope::Held || needed.contains(&key.address.cluster_name)
+            })
+            .map(|(key, it)| (key, &it.entry));
         let listed = self.shown_from(service, InstanceAddress::first()).filter_map(|(_, it)| it);
         let all: BTreeMap<_, _> =
             fallbacks.chain(listed).map(|(key, entry)| (&key.address, entry)).collect();

@@ -79,6 +79,7 @@ impl PeerMessage {
             | PeerBody::VerifyReply(_)
             | PeerBody::ConnectionClosed(_)
             | PeerBody::Absences(_)
+            | PeerBody::Losses(_)
             | PeerBody::RebuildViews => return None,
         };
         let digests = match &self.0 {

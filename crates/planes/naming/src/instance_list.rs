@@ -13,6 +13,8 @@ const PATH_BYTES: u64 = 512;
 #[derive(Clone, Default)]
 pub struct InstanceList {
     instances: Set<ByAddress, CHUNK_LEN>,
+    /// The addresses that show a fallback.
+    fallbacks: Set<Arc<InstanceAddress>, CHUNK_LEN>,
     persistent_len: usize,
     /// Sum of the sizes of all instances.
     bytes: u64,
@@ -78,6 +80,42 @@ impl InstanceList {
     #[must_use]
     pub fn get(&self, address: &InstanceAddress) -> Option<&Arc<Instance>> {
         self.instances.get(address as &dyn HasAddress).map(|listed| &listed.0)
+    }
+
+    /// Whether the client of an instance is lost, and it is listed only for lack of another.
+    #[must_use]
+    pub fn is_fallback(&self, instance: &Instance) -> bool {
+        self.fallbacks.len() > 0 && self.fallbacks.contains(&InstanceAddress::of(instance))
+    }
+
+    /// Whether there is evidence that an instance is healthy. Callers receive a fallback as healthy,
+    /// but operators and rollout guards must not take it for that.
+    #[must_use]
+    pub fn is_known_healthy(&self, instance: &Instance) -> bool {
+        instance.healthy && !self.is_fallback(instance)
+    }
+
+    /// Number of instances that are [known to be healthy](Self::is_known_healthy).
+    #[must_use]
+    pub fn healthy_len(&self) -> usize {
+        self.iter().filter(|instance| self.is_known_healthy(instance)).count()
+    }
+
+    /// Returns whether the mark has changed.
+    pub(crate) fn mark_fallback(
+        &mut self,
+        address: &Arc<InstanceAddress>,
+        is_fallback: bool,
+    ) -> bool {
+        if self.fallbacks.contains(address) == is_fallback {
+            return false;
+        }
+        if is_fallback {
+            self.fallbacks.insert_cow(address.clone());
+        } else {
+            self.fallbacks.remove_cow(address);
+        }
+        true
     }
 
     /// Estimated memory that this list does not share with a `newer` one, which was made from it. 0 if nothing has changed.

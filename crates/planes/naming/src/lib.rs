@@ -40,12 +40,8 @@
 //!
 //! * A persistent instance ends only when it is deregistered or replaced.
 //! * The client of an ephemeral instance deregisters or replaces it.
-//! * Its connection closes. The instance ends in the same step, or in one of the next steps if there are many. If a
-//!   service or cluster name would lose its last usable instance, the instances of closed connections stay listed for
-//!   500 ms, because most clients reconnect within that time. Silence on an open connection ends nothing
-//!   here; the session detects it and closes the connection. If this node asked the client to move to another node
-//!   (`Input::Moving`), the instances stay listed until the client has registered them there, but no longer than an
-//!   orphan.
+//! * Its connection closes. The instance ends in the same step, or in one of the next steps if there are many.
+//!   Silence on an open connection ends nothing here; the session detects it and closes the connection.
 //! * An instance registered over HTTP stops sending beats. It becomes unhealthy and is removed later. Silence is
 //!   measured on a clock that stops while the node is not running (`LATE_MAX`), so no instance expires because the node
 //!   was paused or overloaded.
@@ -53,7 +49,8 @@
 //!   in time. A registration or deregistration at the same address ends the orphan for good. For an HTTP client, any
 //!   beat adopts it.
 //!
-//! While a peer is silent, the last two reasons are no evidence, and the module `preservation` postpones them.
+//! The last three reasons can also have their cause in the network. `preservation::listing` decides whether such an
+//! instance stays listed, why, and until when.
 //!
 //! # Several nodes
 //!
@@ -79,7 +76,7 @@
 //! health_check   checks of persistent instances                       reads `replicated`
 //! view           service lists, subscriptions, watches, pushes
 //! peers          forwarding, comparison, readiness, handoff           uses `ephemeral` and `view`
-//! preservation   silent peers, and the fallbacks for their instances  used by `ephemeral`
+//! preservation   silent peers, lost clients, and their fallbacks      used by `ephemeral`
 //! background     shares the work budget among the parts
 //! warm_start     writes and restores the snapshot on disk             uses `ephemeral` and `view`
 //! ```
@@ -98,7 +95,7 @@
 //! log:       apply(i, c) depends only on the replicated state, i and c; restore(all rows) = the replicated state
 //! described: a service that was created or edited by an operator is published until it is removed
 //! overrides: an override whose address shows no instance for `OVERRIDE_KEEP_TIME` is proposed for deletion, unless it is
-//!            lasting
+//!            lasting, or the instance may be on a node that this one cannot reach
 //! compared:  apart from fallbacks, a view shows only records that Distro lists, and so compares with the peers
 //! version:   each view of a service has a greater version than all earlier ones, also after the service was removed
 //! order:     a view precedes the Reply to the request that caused it, and every Push of it (a service that is
@@ -173,10 +170,7 @@ mod warm_start;
 pub use clients::ClientName;
 pub use digest::{InstanceDigest, ServiceDigest, differing_addresses};
 pub use distro::ORPHAN_LISTED_TIME;
-pub use ephemeral::{
-    key::RegistrationKey,
-    registration::{Registration, SLOW_ORPHAN_LISTED_TIME},
-};
+pub use ephemeral::{key::RegistrationKey, registration::Registration};
 pub use health_check::{CHECK_TIMEOUT, CHECKS_PER_STATUS_CHANGE, Check};
 pub use inspect::{InspectedMessage, InspectedRecord, Inspection};
 pub use instance_list::InstanceList;
@@ -189,7 +183,9 @@ pub use peers::{
     CATCH_UP_TIMEOUT, CatchUp, Comparison, Convergence, Difference, FORWARD_TIMEOUT, LEAVE_TIMEOUT,
     PeerMessage, VERIFY_TIMEOUT, VerifyReport,
 };
-pub use preservation::{Member, Presence, Preserved, Silence};
+pub use preservation::{
+    Doubt, LostInstances, Member, Presence, Preserved, SLOW_ORPHAN_LISTED_TIME, Silence,
+};
 pub use providers::Provider;
 pub use refusal::{ConnectionItem, LimitedText, Refusal};
 pub use registry::Naming;

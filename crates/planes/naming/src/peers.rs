@@ -14,7 +14,10 @@ use crate::{
     Naming, Registration,
     ephemeral::key::RegistrationKey,
     health_check::{CheckKey, OPINIONS_PROTOCOL, Opinion, OpinionRequest},
-    preservation::absences::Absence,
+    preservation::{
+        absences::Absence,
+        mass_loss::{self, LossReport},
+    },
 };
 use base::{ConnectionId, HybridTime, Instant, NodeId};
 use catch_up::CatchUpProgress;
@@ -47,8 +50,7 @@ pub(crate) enum PeerBody {
     HandoffBatch(Vec<HandoffRecord>),
     /// Acknowledges one `HandoffBatch`. If lost, the stopping node waits until its time limit.
     HandoffAck,
-    /// Reports a closed connection whose instances stay listed for a short time, so that the receiver does not rely on
-    /// them. If lost, the receiver may list only these instances until they end.
+    /// Only release 0.1.0 sends this. The tombstones of the connection follow, so it is ignored.
     ConnectionClosed(ConnectionId),
     /// Requests that the receiver builds all its lists anew, as part of a repair. If lost, the operator's next comparison
     /// still shows the difference.
@@ -59,6 +61,8 @@ pub(crate) enum PeerBody {
     OpinionRequest(OpinionRequest),
     /// Reply to `OpinionRequest`. If lost, the requesting node concludes without it.
     Opinion(OpinionRequest, Opinion),
+    /// The providers that the sender misses. It is repeated for as long as there are any.
+    Losses(LossReport),
 }
 
 impl PeerMessage {
@@ -85,6 +89,7 @@ impl PeerMessage {
             | PeerBody::RebuildViews => 1,
             PeerBody::Absences(_) => 4,
             PeerBody::OpinionRequest(_) | PeerBody::Opinion(..) => OPINIONS_PROTOCOL,
+            PeerBody::Losses(_) => mass_loss::PROTOCOL,
         }
     }
 
@@ -109,6 +114,7 @@ impl PeerMessage {
             | PeerBody::HandoffAck
             | PeerBody::ConnectionClosed(_)
             | PeerBody::Absences(_)
+            | PeerBody::Losses(_)
             | PeerBody::RebuildViews => false,
         }
     }
@@ -146,6 +152,8 @@ impl Naming {
         self.context.nodes.linked.insert(peer);
         self.context.absences.linked(self.context.time.instant(), peer);
         self.peers.forwarding.mark_responsive(peer);
+        // The peer must know of a mass loss before it receives the tombstones.
+        self.report_losses();
         self.ephemeral.step(&mut self.context, Input::PeerUp { peer });
         self.health_checks.step(&mut self.context, Input::PeerUp { peer });
     }
@@ -196,6 +204,9 @@ impl Naming {
                     self.peers.catch_up.advance(self.context.time.instant());
                 }
                 self.ephemeral.share_texts(&mut self.context, &mut self.views, &mut message);
+                if let distro::Message::Delta { records, .. } = &message {
+                    self.ephemeral.renew_tombstones(&mut self.context, records);
+                }
                 self.ephemeral.step(&mut self.context, Input::Received { from, message });
             }
             PeerBody::HealthStatuses(message) => {
@@ -229,8 +240,9 @@ impl Naming {
                     self.continue_leaving();
                 }
             }
-            PeerBody::ConnectionClosed(id) => {
-                self.ephemeral.closed_on_peer(&mut self.context, id);
+            PeerBody::ConnectionClosed(_) => {}
+            PeerBody::Losses(report) => {
+                self.ephemeral.receive_loss_report(&mut self.context, from, report)
             }
             PeerBody::RebuildViews => self.begin_rebuild(),
             PeerBody::Absences(report) => {

@@ -1,39 +1,68 @@
-//! Self-preservation: the silence of a node is no evidence that its clients have died. The name is Eureka's.
+//! Self-preservation: not hearing a client is no proof that it has died. The name is Eureka's.
 //!
-//! A stale instance costs a caller a retry, but a missing one is an outage. So while any peer is silent ([`absences`]), an
-//! instance that would expire passes through two stages instead:
+//! A stale instance costs a caller a retry, but a missing one is an outage. So while there is a
+//! reason for [`Doubt`], an instance that would end passes through one or two stages instead:
 //!
 //! ```text
-//! listed ──no sign of life──► held ──hold time──► fallback ──silence limit──► removed
-//!                             in every list       only in a list without another instance that takes traffic
+//! listed ──no sign of life──► held ──────────► fallback ──────────► removed
+//!                             in every list    only in a list without another instance that takes traffic
 //! ```
 //!
-//! * An orphan is held by Distro ([`distro::Holds`]), counted from the start of the silence.
-//! * An HTTP instance is held by its owner (`ephemeral::beat`), counted from its last heartbeat on this side.
-//! * A fallback is a local copy outside of Distro ([`fallbacks`]). It is in no digest, and is sent to no peer.
+//! ```text
+//! absences    evidence: which peers are silent
+//! mass_loss   evidence: whether many providers are lost together, with the help of `overdue`
+//! listing     the decision: which stage, why, and until when
+//! fallbacks   local copies of lost registrations; they are in no digest, and are sent to no peer
+//! deletions   tombstones that must survive a restart during a silence
+//! ```
 //!
-//! Evidence ends both stages at once: a deregistration, a closed connection, or a new registration of the address.
+//! Evidence ends both stages: a deregistration, a new registration of the address, or another
+//! application at the same IP address and port (`ephemeral::reuse`).
 
 pub(crate) mod absences;
 pub(crate) mod deletions;
 pub(crate) mod fallbacks;
+pub(crate) mod listing;
+pub(crate) mod mass_loss;
+pub(crate) mod overdue;
 
 pub use absences::{Member, Presence, Silence};
+pub use listing::{Doubt, SLOW_ORPHAN_LISTED_TIME};
 
 use crate::{InstanceAddress, Naming, Refusal, Reply, ServiceKey, peers::PeerBody};
 use base::{Duration, NodeId};
 use std::sync::Arc;
 
-/// The reason why an instance without a recent sign of life is still known, with the time that remains.
+/// Why an instance without a recent sign of life is still known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Preserved {
-    /// It is listed in its last known state.
-    Held(Duration),
-    /// It is listed only while no other instance of its service and cluster name takes traffic.
-    Fallback(Duration),
+pub struct Preserved {
+    /// Whether it is listed only while no other instance of its service and cluster name takes
+    /// traffic. If not, it is in all lists, in its last known state.
+    pub is_fallback: bool,
+    /// The reason to believe that it is alive.
+    pub doubt: Doubt,
+    /// Remaining time of this stage.
+    pub left: Duration,
+}
+
+/// The fallbacks that a node lists because many providers were lost together.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct LostInstances {
+    /// Their number.
+    pub count: usize,
+    /// Time after which all of them have ended.
+    pub left: Duration,
 }
 
 impl Naming {
+    /// The listed fallbacks of a mass loss.
+    #[must_use]
+    pub fn lost_instances(&self) -> LostInstances {
+        let fallbacks = self.ephemeral.fallbacks();
+        let left = fallbacks.mass_loss_left(self.context.time.instant());
+        LostInstances { count: fallbacks.groups().listed_lost(), left }
+    }
+
     /// The peers because of which this node preserves instances.
     #[must_use]
     pub fn silences(&self) -> Vec<Silence> {
@@ -49,6 +78,27 @@ impl Naming {
     pub(crate) fn declare_dead(&mut self, node: NodeId) -> Result<Reply, Refusal> {
         let is_accepted = self.context.absences.declare_dead(node);
         if is_accepted { Ok(Reply::Done) } else { Err(Refusal::NotSilent) }
+    }
+
+    pub(crate) fn review_losses(&mut self) {
+        if self.context.mass_loss.next_report() <= self.context.time.instant() {
+            self.report_losses();
+        }
+        self.ephemeral.follow_mass_loss(&mut self.context);
+    }
+
+    /// Tells all nodes, including this one, which providers this node misses.
+    pub(crate) fn report_losses(&mut self) {
+        if !self.ephemeral.has_losses_to_report() {
+            return;
+        }
+        let context = &mut self.context;
+        context.mass_loss.note_report(context.time.instant());
+        let report = self.ephemeral.loss_report(context);
+        for peer in context.nodes.linked.clone() {
+            context.send(peer, PeerBody::Losses(report.clone()));
+        }
+        self.ephemeral.receive_loss_report(context, context.nodes.this, report);
     }
 
     /// Ends the silences that are over, and passes all changes on: to Distro, the snapshot and the peers.

@@ -15,9 +15,8 @@ impl Naming {
         self.publish_switches();
         while let Some(key) = self.context.next_changed() {
             let persistent = PersistentContent::new(self.replicated.state(), &self.health_checks);
-            self.ephemeral.restore_ended(&mut self.context, persistent, &key);
             let mut changes = self.context.take_changes(&key);
-            changes.addresses.extend(self.ephemeral.choose_fallbacks(persistent, &key));
+            self.ephemeral.choose_fallbacks(persistent, &key, &mut changes);
             changes.addresses.sort_unstable();
             changes.addresses.dedup();
             let key = self.views.intern(self.context.time.now(), self.ephemeral.clock(), &key);
@@ -54,10 +53,13 @@ impl Naming {
             changes.rebuild_from.as_ref().map(|first| self.rebuild_piece(key, &instances, first));
         for address in changes.addresses.iter().chain(rebuilt.iter().flatten()) {
             let shown = self.shared_instance_at(key, address);
+            let is_fallback = self.ephemeral.shows_fallback(key, address);
             if let Some(draft) = self.drafts.get_mut(&**key) {
                 draft.set(address, shown.clone());
+                draft.mark_fallback(address, is_fallback);
             }
             has_changed |= instances.set(address, shown);
+            has_changed |= instances.mark_fallback(address, is_fallback);
         }
         let metadata = self.replicated.state().get(key).and_then(|state| state.metadata.clone());
         let is_created = metadata.is_some() && !is_listed;

@@ -3,7 +3,6 @@
 use crate::{
     Applied, Command, Counts, Input, InstanceList, Outcome, Output, ServiceKey, ServiceView,
     Settings,
-    content::PersistentContent,
     context::Context,
     ephemeral::Ephemeral,
     health_check::HealthChecks,
@@ -67,8 +66,7 @@ impl Naming {
         match input {
             Input::Opened(id) => self.open(id),
             Input::Closed(id) => self.close(id),
-            // The session closes silent connections. Until then their instances stay listed.
-            Input::Activity(_) => {}
+            Input::Activity(id) => self.ephemeral.record_activity(&self.context, id),
             Input::Acknowledged { connection, service, version } => {
                 self.views.acknowledge(connection, &service, version);
             }
@@ -98,6 +96,7 @@ impl Naming {
             Input::Wake => self.wake(),
         }
         self.review_absences();
+        self.review_losses();
         self.publish_changed();
         self.review_catch_up();
     }
@@ -246,8 +245,7 @@ impl Naming {
 
     fn close(&mut self, id: ConnectionId) {
         self.views.close(&mut self.context, id);
-        let persistent = PersistentContent::new(self.replicated.state(), &self.health_checks);
-        self.ephemeral.close(&mut self.context, persistent, id);
+        self.ephemeral.close(&mut self.context, id);
     }
 
     fn restore_warm_start(&mut self, pieces: Vec<Vec<u8>>) {

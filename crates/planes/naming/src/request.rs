@@ -226,7 +226,7 @@ pub enum Request {
         /// The peer to compare with.
         peer: NodeId,
     },
-    /// Returns whether this node preserves an instance because a peer is silent.
+    /// Returns whether this node preserves an instance, why, and for how long.
     Preserved {
         /// Service of the instance.
         service: ServiceKey,

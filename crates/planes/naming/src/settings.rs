@@ -53,6 +53,13 @@ pub struct Settings {
     pub work_per_wake: usize,
 }
 
+impl Settings {
+    /// Longest time for which anything is preserved.
+    pub(crate) fn preservation_limit(&self) -> Duration {
+        if self.hold_time.is_zero() { Duration::ZERO } else { self.silence_limit }
+    }
+}
+
 impl Default for Settings {
     fn default() -> Self {
         Self {

@@ -15,7 +15,7 @@ pub(crate) struct InstanceFacts {
     pub(crate) listed: Option<Instance>,
     /// `ListedCause::Protected`, if the service has reached its protect threshold.
     pub(crate) protection: Option<ListedCause>,
-    /// Set if the node preserves the instance because a peer is silent.
+    /// Set if the node preserves the instance although its client is not heard.
     pub(crate) preserved: Option<Preserved>,
     /// Other cluster name, group or namespace in which the same address is registered.
     pub(crate) elsewhere: Option<MissingCause>,
@@ -43,9 +43,12 @@ pub(crate) fn explain_instance(
         }
         None => (format!("{node} does not list {name}: "), timeline.causes_of_missing(facts)),
     };
-    if let (None, Some(Preserved::Fallback(left))) = (&facts.listed, facts.preserved) {
+    if let (None, Some(Preserved { is_fallback: true, doubt, left })) =
+        (&facts.listed, facts.preserved)
+    {
         causes.push(Cause::Missing(MissingCause::KeptAsFallback {
             until: timeline.time_after(left),
+            doubt: doubt.into(),
         }));
     }
     causes.extend(facts.callers.clone().map(Cause::Callers));
@@ -83,11 +86,14 @@ impl Timeline<'_> {
         let source = instance.metadata.get(COPIED_FROM);
         causes.extend(source.map(|source| ListedCause::Copied { source: source.to_string() }));
         causes.extend(match facts.preserved {
-            Some(Preserved::Held(left)) => {
-                Some(ListedCause::Preserved { until: self.time_after(left) })
+            Some(Preserved { is_fallback: false, doubt, left }) => {
+                Some(ListedCause::Preserved { until: self.time_after(left), doubt: doubt.into() })
             }
-            Some(Preserved::Fallback(left)) => {
-                Some(ListedCause::ListedAsFallback { until: self.time_after(left) })
+            Some(Preserved { is_fallback: true, doubt, left }) => {
+                Some(ListedCause::ListedAsFallback {
+                    until: self.time_after(left),
+                    doubt: doubt.into(),
+                })
             }
             None => self.unreachable_owner(),
         });

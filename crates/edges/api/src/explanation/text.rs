@@ -3,8 +3,8 @@
 
 use crate::event_text::trigger;
 use api_types::{
-    CallerCause, Cause, ConfigCause, EventGap, ListedCause, LockCause, MissingCause, Time, Trigger,
-    moment,
+    CallerCause, Cause, ConfigCause, Doubt, EventGap, ListedCause, LockCause, MissingCause, Time,
+    Trigger, moment,
 };
 
 pub(super) trait English {
@@ -32,6 +32,16 @@ impl English for Time {
     }
 }
 
+fn reason(doubt: Doubt) -> &'static str {
+    match doubt {
+        Doubt::Reconnecting => "its client may be about to reconnect",
+        Doubt::Moving => "its client is moving to another node",
+        Doubt::NodeEnded => "its node has stopped or restarted, so its client must reconnect",
+        Doubt::NodeSilent => "its client may be connected to a silent node",
+        Doubt::ClientsLost => "its client was lost together with many others",
+    }
+}
+
 impl English for ListedCause {
     fn text(&self, now_ms: u64) -> String {
         match self {
@@ -44,8 +54,14 @@ impl English for ListedCause {
             Self::ListedUnexplained { gap } => {
                 format!("; its registration is unknown: {}", gap.text(now_ms))
             }
-Self::Preserved { until } => format!("it is preserved until {}, because its client may be connected to a silent node", String::from(*until)),
-Self::ListedAsFallback { until } => format!("it is a fallback until {}: its client may be connected to a silent node, and no other instance takes traffic", String::from(*until)),
+            Self::Preserved { until, doubt } => {
+                format!("it is preserved until {}: {}", String::from(*until), reason(*doubt))
+            }
+            Self::ListedAsFallback { until, doubt } => format!(
+                "it is a fallback until {}: {}, and no other instance takes traffic",
+                String::from(*until),
+                reason(*doubt)
+            ),
             Self::OwnerUnreachable { at } => format!(
                 "its owner was unreachable at {}: it will be hidden unless its owner or its client returns",
                 at.text(now_ms)
@@ -77,8 +93,9 @@ Self::ListedAsFallback { until } => format!("it is a fallback until {}: its clie
 impl English for MissingCause {
     fn text(&self, now_ms: u64) -> String {
         match self {
-            Self::KeptAsFallback { until } => format!(
-                "its client may be connected to a silent node; until {}, it is listed again if no other instance takes traffic",
+            Self::KeptAsFallback { until, doubt } => format!(
+                "{}; until {}, it is listed again if no other instance takes traffic",
+                reason(*doubt),
                 String::from(*until)
             ),
             Self::Deregistered { at, by } => {
@@ -88,8 +105,7 @@ impl English for MissingCause {
                 format!("its registration was refused at {}: {reason}", at.text(now_ms))
             }
             Self::ConnectionClosed { at, reason } => {
-                let reason = reason.as_ref().map(|reason| format!(" ({reason})"));
-                let reason = reason.unwrap_or_default();
+                let reason = reason.as_ref().map_or_else(String::new, |it| format!(" ({it})"));
                 format!("its connection closed at {}{reason}", at.text(now_ms))
             }
             Self::BeatLost { at } => {
@@ -169,8 +185,8 @@ fn client(by: &Trigger) -> String {
         // forwarding node, not the client.
         Trigger::Message { from } => format!("a client of {from}"),
         // A forwarded write timed out, so the node that had received it from the client made the
-        // change itself.
-        Trigger::Deadline => "a client over HTTP".to_owned(),
+        // change itself. Or a sweep has found that the client of an orphan had reconnected.
+        Trigger::Deadline => "a client".to_owned(),
         _ => trigger(by),
     }
 }

@@ -6,12 +6,16 @@
 //! the owner, because that would override later requests of the client. A live client with an unknown instance is asked
 //! to register; if it ignores the reply, a later full beat registers the instance.
 //!
-//! While a peer is silent, missing beats may be arriving there. The instance then keeps its state for the hold time.
+//! Missing beats are not always evidence: [`crate::preservation`] can hold the instance, or make it a fallback.
 
-use super::{Ephemeral, key::RegistrationKey};
-use crate::{ClientId, Instance, context::Context};
+use super::{Ephemeral, KeyedEntry, key::RegistrationKey};
+use crate::{
+    ClientId, Instance, Registration,
+    context::Context,
+    preservation::listing::{Case, decide},
+};
 use base::{Duration, Instant};
-use distro::{Input, RecordState};
+use distro::{Entry, Input, RecordState};
 use journal::Kind;
 
 /// Result of checking the beats of an instance.
@@ -44,27 +48,53 @@ fn check_beats(
     }
 }
 
-/// Postpones an expiry while a peer is silent, and afterwards until the next beats have had time to arrive.
-fn with_hold(
+/// Replaces the usual consequence of missing beats if there is a reason to doubt it.
+fn with_preservation(
     context: &Context,
     usual: BeatCheck,
-    instance: &Instance,
-    last_seen: Instant,
+    entry: &Entry<Registration>,
 ) -> BeatCheck {
-    let grace = beat_interval(context, instance).saturating_mul(2);
-    if matches!(usual, BeatCheck::Wait(_))
-        || !context.absences.was_preserving(context.time.instant(), grace)
-    {
-        return usual;
-    }
-    let now = context.time.activity().instant;
-    let hold_end = last_seen.after(context.settings.hold_time);
-    if now < hold_end {
+    let now = context.time.instant();
+    if matches!(usual, BeatCheck::Wait(_)) {
+        usual
+    } else if let Some(hold) = decide(context, missing_beats(context, entry)) {
         // The silence can end before the hold does.
-        BeatCheck::Wait(hold_end.min(now.after(context.settings.beat_interval)))
+        let next = hold.until.min(now.after(context.settings.beat_interval));
+        BeatCheck::Wait(context.time.on_activity_clock(next))
+    } else if context.mass_loss.is_timing_out(now) {
+        // It becomes a fallback, which is of use only if it is healthy.
+        BeatCheck::Remove
     } else {
         usual
     }
+}
+
+fn missing_beats(context: &Context, entry: &Entry<Registration>) -> Case {
+    let instance = &entry.value.instance;
+    // A dead instance without traffic harms nobody. If it is alive on the other side, its expiry
+    // would undo the request that has taken it out of service.
+    let short_hold = if instance.enabled && instance.weight > 0.0 {
+        instance.removal_timeout().unwrap_or(context.settings.removed_after)
+    } else {
+        context.settings.hold_time
+    };
+    Case::MissingBeats {
+        last_beat: context.time.on_real_clock(entry.last_seen),
+        interval: beat_interval(context, instance),
+        short_hold,
+    }
+}
+
+/// The case of an instance that would have turned unhealthy without a hold.
+pub(super) fn overdue_beats(context: &Context, entry: &Entry<Registration>) -> Option<Case> {
+    let silent = context.time.activity().instant.since(entry.last_seen);
+    (silent >= unhealthy_after(context, &entry.value.instance))
+        .then(|| missing_beats(context, entry))
+}
+
+fn unhealthy_after(context: &Context, instance: &Instance) -> Duration {
+    duration_in(instance, "preserved.heart.beat.timeout")
+        .unwrap_or(context.settings.unhealthy_after)
 }
 
 /// A duration that the client set in the metadata, in milliseconds. Invalid values are ignored, as in Nacos.
@@ -95,7 +125,26 @@ pub(crate) fn beat_interval(context: &Context, instance: &Instance) -> Duration 
 impl Ephemeral {
     /// Whether a beat would find its instance.
     pub(crate) fn is_known(&self, key: &RegistrationKey) -> bool {
-        self.find(key).is_some()
+        self.find_for_beat(key).is_some()
+    }
+
+    /// A beat also brings back a fallback, because not every client registers again when asked to.
+    fn find_for_beat(&self, key: &RegistrationKey) -> Option<KeyedEntry<'_>> {
+        self.find(key).or_else(|| match *key.client {
+            ClientId::Address { .. } => self.fallbacks.get(key).map(|(key, it)| (key, &it.entry)),
+            ClientId::Connection(_) => None,
+        })
+    }
+
+    /// Expects further beats from the client of a registration, if that uses HTTP.
+    pub(super) fn note_beat(&mut self, context: &Context, key: &RegistrationKey) {
+        if let ClientId::Address { .. } = *key.client
+            && let Some(entry) = self.registrations.get(key)
+        {
+            // By default, the timeout is three intervals.
+            let interval = unhealthy_after(context, &entry.value.instance) / 3;
+            self.overdue.heard(context.time.activity().instant, &key.client, interval);
+        }
     }
 
     /// Processes a beat of a known instance. Returns the interval until the next one, or `None` if the instance is
@@ -105,7 +154,7 @@ impl Ephemeral {
         context: &mut Context,
         key: &RegistrationKey,
     ) -> Option<Duration> {
-        let (key, entry) = self.find(key)?;
+        let (key, entry) = self.find_for_beat(key)?;
         let (key, instance) = (key.clone(), &entry.value.instance);
         let interval = beat_interval(context, instance);
         let is_owned = self.registrations.owns(entry);
@@ -117,6 +166,7 @@ impl Ephemeral {
         // forwarded.
         let is_old = !is_owned && context.time.is_unsettled() && self.forwarded.is_none();
         if is_old || (is_owned && instance.healthy) {
+            self.note_beat(context, &key);
             // The check that is already scheduled will see this beat.
             self.step(context, Input::Activity { key });
             return Some(interval);
@@ -130,6 +180,7 @@ impl Ephemeral {
             None => Input::Write { key: key.clone(), value },
         };
         self.step(context, input);
+        self.note_beat(context, &key);
         self.remove_orphans(context, &key, &Kind::Adopted);
         self.watch_beats(context, key);
         Some(interval)
@@ -169,11 +220,10 @@ impl Ephemeral {
             return;
         }
         let (instance, last_seen) = (&entry.value.instance, entry.last_seen);
-        let unhealthy_after = duration_in(instance, "preserved.heart.beat.timeout")
-            .unwrap_or(context.settings.unhealthy_after);
+        let unhealthy_after = unhealthy_after(context, instance);
         let removed_after = instance.removal_timeout().unwrap_or(context.settings.removed_after);
         let usual = check_beats(now, last_seen, instance.healthy, unhealthy_after, removed_after);
-        match with_hold(context, usual, instance, last_seen) {
+        match with_preservation(context, usual, entry) {
             BeatCheck::Wait(at) => {
                 self.beat_checks.insert((at, key));
             }

@@ -1,12 +1,12 @@
 //! Open connections. Their registrations end when they close.
 
-use super::{Ephemeral, closed::RemovalScope, orphan_listed_time};
+use super::{Ephemeral, closed::RemovalScope};
 use crate::{
-    ClientId, ConnectionItem, InstanceAddress, Refusal, content::PersistentContent,
-    context::Context, model::share,
+    ClientId, ConnectionItem, InstanceAddress, Refusal, context::Context, model::share,
+    preservation::overdue::CONNECTION_INTERVAL_MIN,
 };
 use base::{ConnectionId, Instant};
-use distro::ORPHAN_LISTED_TIME;
+use distro::{Expiry, ORPHAN_LISTED_TIME};
 use std::sync::Arc;
 
 /// An open connection.
@@ -57,22 +57,27 @@ impl Ephemeral {
         }
     }
 
-    pub(crate) fn close(
-        &mut self,
-        context: &mut Context,
-        persistent: PersistentContent<'_>,
-        id: ConnectionId,
-    ) {
+    /// Notes data on a connection. The session closes a silent one, and until then it stays listed.
+    pub(crate) fn record_activity(&mut self, context: &Context, id: ConnectionId) {
+        if let Some(provider) = self.connections.get(&id).filter(|it| it.registrations_count > 0) {
+            let now = context.time.activity().instant;
+            self.overdue.heard(now, &provider.client, CONNECTION_INTERVAL_MIN);
+        }
+    }
+
+    pub(crate) fn close(&mut self, context: &mut Context, id: ConnectionId) {
         let Some(connection) = self.connections.remove(&id) else { return };
         let now = context.time.activity().instant;
-        let scope = if connection.moving_until.is_some_and(|until| now <= until) {
-            self.closed.await_move(now, id, orphan_listed_time(connection.is_slow));
-            RemovalScope::Superseded
+        if connection.moving_until.is_none_or(|until| until < now) {
+            self.closed.lose(context, id);
+        } else if context.absences.is_cut_off() {
+            // This node will not see the client arrive. As the owner, it would defend the records
+            // after healing, even if the client has deregistered on the other side.
+            self.closed.begin_removal(id, RemovalScope::All(Expiry::Moved));
         } else {
-            RemovalScope::AllButLast
-        };
-        self.closed.begin_removal(id, scope);
-        self.remove_closed(context, persistent);
+            self.closed.await_move(context, id, connection.is_slow);
+        }
+        self.remove_closed(context);
     }
 
     pub(crate) fn connections_count(&self) -> usize {

@@ -1,7 +1,7 @@
 //! Registrations in the order of their clients.
 
 use super::key::{ClientOrderedKey, RegistrationKey};
-use crate::{ClientId, service_ref::ServiceRef};
+use crate::{ClientId, InstanceAddress, service_ref::ServiceRef};
 use plane::Usage;
 use std::{collections::BTreeMap, ops::Bound, sync::Arc};
 
@@ -19,6 +19,7 @@ pub(super) struct Counted {
 #[derive(Debug, Default)]
 pub(crate) struct ClientIndex {
     keys: BTreeMap<ClientOrderedKey, Counted>,
+    providers_count: usize,
     http_clients_count: usize,
     own_http_clients_count: usize,
     /// Number of listed registrations in each namespace.
@@ -28,20 +29,27 @@ pub(crate) struct ClientIndex {
 }
 
 impl ClientIndex {
-    /// Records the new state of a registration, or its removal. Returns whether it was added or removed.
-    pub(super) fn update(&mut self, key: &RegistrationKey, new: Option<Counted>) -> bool {
-        if let Some(first) = self.first_of_http_client(&key.client) {
-            self.http_clients_count -= 1;
-            self.own_http_clients_count -= usize::from(first.is_owned);
+    /// Records the new state of a registration, or its removal. Returns its former state.
+    pub(super) fn update(
+        &mut self,
+        key: &RegistrationKey,
+        new: Option<Counted>,
+    ) -> Option<Counted> {
+        let is_http = matches!(*key.client, ClientId::Address { .. });
+        if let Some((_, first)) = self.first_of(&key.client) {
+            self.providers_count -= usize::from(first.is_listed);
+            self.http_clients_count -= usize::from(is_http);
+            self.own_http_clients_count -= usize::from(is_http && first.is_owned);
         }
         let ordered = ClientOrderedKey::from(key.clone());
         let former = match new {
             Some(new) => self.keys.insert(ordered, new),
             None => self.keys.remove(&ordered),
         };
-        if let Some(first) = self.first_of_http_client(&key.client) {
-            self.http_clients_count += 1;
-            self.own_http_clients_count += usize::from(first.is_owned);
+        if let Some((_, first)) = self.first_of(&key.client) {
+            self.providers_count += usize::from(first.is_listed);
+            self.http_clients_count += usize::from(is_http);
+            self.own_http_clients_count += usize::from(is_http && first.is_owned);
         }
         let namespace = &key.service.namespace;
         if let Some(new) = new.filter(|new| new.is_listed) {
@@ -52,18 +60,29 @@ impl ClientIndex {
             self.usage.remove(namespace, 1);
             self.bytes.remove(namespace, former.bytes.into());
         }
-        former.is_some() != new.is_some()
+        former
     }
 
-    pub(super) fn is_listed(&self, key: &RegistrationKey) -> bool {
-        self.keys.get(&key.clone().into()).is_some_and(|counted| counted.is_listed)
-    }
-
-    fn first_of_http_client(&self, client: &Arc<ClientId>) -> Option<Counted> {
-        let ClientId::Address { .. } = **client else { return None };
+    /// The first registration of a client, which stands for the client in all counts.
+    fn first_of(&self, client: &Arc<ClientId>) -> Option<(&ClientOrderedKey, Counted)> {
         let (key, counted) =
             self.keys.range(ClientOrderedKey::first_of(client.clone())..).next()?;
-        key.is_of(client).then_some(*counted)
+        key.is_of(client).then_some((key, *counted))
+    }
+
+    /// One address of a client, if this node serves it.
+    pub(super) fn owned_address(&self, client: &Arc<ClientId>) -> Option<&Arc<InstanceAddress>> {
+        self.first_of(client).filter(|(_, first)| first.is_owned).map(|(key, _)| key.address())
+    }
+
+    /// Number of clients with listed registrations, on all nodes.
+    pub(super) fn providers_count(&self) -> usize {
+        self.providers_count
+    }
+
+    /// Number of these clients that have a connection.
+    pub(super) fn connected_providers_count(&self) -> usize {
+        self.providers_count.saturating_sub(self.http_clients_count)
     }
 
     #[cfg(test)]

@@ -8,6 +8,9 @@ use std::{
     sync::{Arc, LazyLock},
 };
 
+static FIRST_SERVICE: LazyLock<ServiceRef> =
+    LazyLock::new(|| ServiceKey { namespace: "".into(), group: "".into(), name: "".into() }.into());
+
 /// Identifies a registration. Keys are ordered by service, then by address, then by client.
 ///
 /// The parts are shared between keys. So a key is small, and comparing pointers is usually enough to compare two keys.
@@ -51,6 +54,11 @@ impl RegistrationKey {
     #[inline(never)]
     fn cmp_in_service(&self, other: &Self) -> Ordering {
         compare(&self.address, &other.address).then_with(|| compare(&self.client, &other.client))
+    }
+
+    /// The smallest of all keys.
+    pub(crate) fn first() -> Self {
+        Self::first_of(FIRST_SERVICE.clone())
     }
 
     /// The smallest key of the service.
@@ -147,10 +155,7 @@ impl Eq for ClientOrderedKey {}
 impl ClientOrderedKey {
     /// The smallest key of the client.
     pub(crate) fn first_of(client: Arc<ClientId>) -> Self {
-        static FIRST: LazyLock<ServiceRef> = LazyLock::new(|| {
-            ServiceKey { namespace: "".into(), group: "".into(), name: "".into() }.into()
-        });
-        Self { client, service: FIRST.clone(), address: InstanceAddress::first() }
+        Self { client, service: FIRST_SERVICE.clone(), address: InstanceAddress::first() }
     }
 
     /// The smallest key of the client in this service.

@@ -118,6 +118,9 @@ impl Ephemeral {
             let (service, client) = (service.clone(), client.clone());
             self.register(context, RegistrationKey { service, address, client }, instance);
         }
+        if let ClientId::Connection(id) = **client {
+            self.record_activity(context, id);
+        }
     }
 
     /// Removes a registration. Nacos ignores the cluster name here, so applications often leave it out. So it only
@@ -140,9 +143,9 @@ impl Ephemeral {
             other.is_of(&key.service) && other.address.ip == *ip && other.address.port == *port
         };
         let registered = self.registrations.from(&first).map(|(other, _)| other);
-        let preserved = self.fallbacks.in_service_from(first.clone()).map(|(other, _)| other);
+        let preserved = self.fallbacks.from(&first).map(|(other, _)| other);
         let found = registered.take_while(is_there).chain(preserved.take_while(is_there));
-        let found = found.map(|other| other.address.clone()).chain(self.closed.ended_beside(key));
+        let found = found.map(|other| other.address.clone());
         found.filter(|other| *other != key.address).collect()
     }
 
@@ -188,6 +191,8 @@ impl Ephemeral {
                 ClientId::Address { .. } => self.requested(key.clone(), Some(entry.value.clone())),
             };
             self.step(context, input);
+            // Some HTTP clients repeat their registration instead of sending heartbeats.
+            self.note_beat(context, &key);
         } else {
             context.instance_event(kind, &key.service, &key.address);
             let is_slow = self.is_slow(&key.client);
@@ -204,8 +209,6 @@ impl Ephemeral {
         }
         if has_others {
             self.remove_orphans(context, &key, &Kind::Adopted);
-        } else {
-            self.closed.forget_ended_at(&key.service, &key.address);
         }
         self.watch_beats(context, key);
     }
@@ -218,7 +221,6 @@ impl Ephemeral {
         key: &RegistrationKey,
         kind: &Kind,
     ) {
-        self.closed.forget_ended_at(&key.service, &key.address);
         let orphans: Vec<RegistrationKey> = self
             .at_address(&key.service, &key.address)
             .filter(|(other, entry)| {

@@ -130,9 +130,11 @@ pub(crate) struct Absences {
 
 impl Absences {
     pub(crate) fn new(settings: &Settings) -> Self {
-        let hold_time = settings.hold_time;
-        let limit = if hold_time.is_zero() { hold_time } else { settings.silence_limit };
-        Self { hold_time, limit, ..Self::default() }
+        Self {
+            hold_time: settings.hold_time,
+            limit: settings.preservation_limit(),
+            ..Self::default()
+        }
     }
 
     /// Restores the absences of an earlier run. `elapsed` is the time since they were stored.
@@ -325,6 +327,27 @@ impl Absences {
     /// Whether any peer is silent.
     pub(crate) fn is_preserving(&self) -> bool {
         self.peers.values().any(|peer| matches!(peer.state, State::Silent(_)))
+    }
+
+    /// Whether this node and the present peers are more than half of the members.
+    pub(crate) fn has_majority(&self) -> bool {
+        let present = self.peers.values().filter(|it| matches!(it.state, State::Present { .. }));
+        2 * (present.count() + 1) > self.peers.len() + 1
+    }
+
+    pub(crate) fn are_all_present(&self) -> bool {
+        self.peers.values().all(|peer| matches!(peer.state, State::Present { .. }))
+    }
+
+    /// Whether the cluster may be working without this node. Its own network is then the likely
+    /// reason for losing clients.
+    pub(crate) fn is_cut_off(&self) -> bool {
+        self.is_preserving() && !self.has_majority()
+    }
+
+    /// The last time at which a peer was silent.
+    pub(crate) fn last_silent_at(&self) -> Option<Instant> {
+        self.last_silent_at
     }
 
     /// Whether the records of a silent peer are arriving, so that this node has only a part of them.

@@ -1,242 +1,294 @@
-//! Fallbacks: local copies of registrations whose hold has ended while a peer is still silent.
+//! Local copies of registrations that have left Distro without a deregistration.
+//! [`listing`](super::listing) decides for how long each is kept, and which lists show it.
 
+use super::listing::{Case, Cause, Doubt, Listing, Loss, Scope, decide, reconnect_time};
 use crate::{
-    ClientId, InstanceAddress, Registration, RegistrationKey,
+    InstanceAddress, Registration, RegistrationKey,
     context::Context,
     ephemeral::{KeyedEntry, quota_bytes},
     service_ref::ServiceRef,
 };
-use base::{Instant, NodeId};
+use base::{Duration, Instant};
 use distro::{Entry, Incarnation};
+use groups::Groups;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
 };
 
-/// Namespace, IP address and port: one listening process, in whichever service.
-type Endpoint = (Arc<str>, Arc<str>, u16);
+mod groups;
 
-fn endpoint(key: &RegistrationKey) -> Endpoint {
-    (key.service.namespace.clone(), key.address.ip.clone(), key.address.port)
-}
+/// Time after healing by which the lists have settled, and most clients are back.
+const RECOUNT_DELAY: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
-struct Fallback {
-    entry: Entry<Registration>,
-    /// Its owner, if that is silent. The fallback then ends with this silence, and otherwise with the last one.
-    silent_owner: Option<NodeId>,
-    since: Instant,
+pub(crate) struct Fallback {
+    pub(crate) entry: Entry<Registration>,
+    pub(crate) listing: Listing,
+    pub(crate) loss: Loss,
 }
 
 impl Fallback {
-    fn has_ended(&self, context: &Context) -> bool {
-        let absences = &context.absences;
-        let is_needed =
-            self.silent_owner.map_or(absences.is_preserving(), |it| absences.is_silent(it));
-        !is_needed || context.time.instant().since(self.since) >= context.settings.silence_limit
+    /// `None` if there is no reason to keep the registration.
+    fn new(context: &Context, entry: Entry<Registration>, mut loss: Loss) -> Option<Self> {
+        if loss.mass_loss_until.is_none() {
+            loss.mass_loss_until = context.mass_loss.keeps_until(context.time.instant(), loss);
+        }
+        let listing = decide(context, Case::Lost { loss, is_slow: entry.value.is_slow })?;
+        Some(Self { entry, listing, loss })
     }
 }
 
-/// The fallbacks of one service and cluster name. They are listed together.
-#[derive(Debug, Default)]
-struct Group {
-    len: usize,
-    is_listed: bool,
-}
+type Keyed<'a> = (&'a RegistrationKey, &'a Fallback);
 
-/// All fallbacks. They have the same limits of number and size as the ephemeral instances; further ones are not kept.
+/// All copies. They have the same limits of number and size as the ephemeral instances; further
+/// ones are not kept.
 #[derive(Debug, Default)]
 pub(crate) struct Fallbacks {
     records: BTreeMap<RegistrationKey, Fallback>,
     bytes: u64,
-    groups: BTreeMap<ServiceRef, BTreeMap<Arc<str>, Group>>,
-    by_endpoint: BTreeMap<Endpoint, BTreeSet<RegistrationKey>>,
-    /// The newest registration at each endpoint since preservation began. A new process may have got the address of a
-    /// dead one, and must not receive its calls.
-    successors: BTreeMap<Endpoint, (Incarnation, Arc<ClientId>)>,
-    /// While a partition heals, listed fallbacks stay listed. The first records of the other side would otherwise displace
-    /// the live instances whose records are still on their way.
-    is_healing: bool,
-    /// The next key to check while ended fallbacks are being removed.
+    /// The end of each record's listing.
+    ends: BTreeSet<(Instant, RegistrationKey)>,
+    groups: Groups,
+    /// The ends of the listings that are due to a mass loss, with the number of each.
+    mass_loss_ends: BTreeMap<Instant, usize>,
+    /// The next key to decide anew after the circumstances have changed.
     review_from: Option<RegistrationKey>,
+    /// Time of the review that counts the providers which a silence no longer explains.
+    recount_at: Option<Instant>,
 }
 
 impl Fallbacks {
-    /// Keeps a registration, unless no peer is silent or another client has taken its endpoint.
+    /// Keeps a registration, if there is a reason and room.
     pub(crate) fn insert(
         &mut self,
         context: &mut Context,
         key: &RegistrationKey,
         entry: Entry<Registration>,
+        loss: Loss,
     ) {
-        self.remove(context, key);
         let bytes = self.bytes + quota_bytes(&key.service, &entry.value.instance);
-        let is_full = self.records.len() >= context.settings.instances_max
-            || bytes > context.settings.instances_bytes_max as u64;
-        if is_full || !context.absences.is_preserving() || self.is_superseded(key, &entry) {
-            return;
+        if self.records.len() < context.settings.instances_max
+            && bytes <= context.settings.instances_bytes_max as u64
+        {
+            let fallback = Fallback::new(context, entry, loss);
+            self.set(context, key, fallback);
         }
-        self.bytes = bytes;
-        let groups = self.groups.entry(key.service.clone()).or_default();
-        groups.entry(key.address.cluster_name.clone()).or_default().len += 1;
-        self.by_endpoint.entry(endpoint(key)).or_default().insert(key.clone());
-        // The heartbeats of an HTTP client can arrive at any silent node.
-        let owner = distro::Key::connected_node(key);
-        let silent_owner = owner.filter(|owner| context.absences.is_silent(*owner));
-        self.records
-            .insert(key.clone(), Fallback { entry, silent_owner, since: context.time.instant() });
-        context.registration_changed(key.clone());
     }
 
     pub(crate) fn remove(&mut self, context: &mut Context, key: &RegistrationKey) {
-        const INDEXED: &str = "each fallback is in both indexes";
-        let Some(Fallback { entry, .. }) = self.records.remove(key) else { return };
-        self.bytes -= quota_bytes(&key.service, &entry.value.instance);
-        let groups = self.groups.get_mut(&key.service).expect(INDEXED);
-        let group = groups.get_mut(&key.address.cluster_name).expect(INDEXED);
-        group.len -= 1;
-        if group.len == 0 {
-            groups.remove(&key.address.cluster_name);
-        }
-        if groups.is_empty() {
-            self.groups.remove(&key.service);
-        }
-        let neighbors = self.by_endpoint.get_mut(&endpoint(key)).expect(INDEXED);
-        neighbors.remove(key);
-        if neighbors.is_empty() {
-            self.by_endpoint.remove(&endpoint(key));
-        }
-        context.registration_changed(key.clone());
+        self.set(context, key, None);
     }
 
-    /// Notes a registration with a live owner. It ends the fallbacks of earlier clients at its endpoint.
+    /// The only function that changes a record, and its indexes.
+    fn set(&mut self, context: &mut Context, key: &RegistrationKey, new: Option<Fallback>) {
+        let former = self.records.remove(key);
+        let [before, after] = [&former, &new].map(|it| it.as_ref().map(|it| it.listing));
+        self.groups.count(key, before, after);
+        if let Some(Fallback { entry, listing, .. }) = former {
+            self.bytes -= quota_bytes(&key.service, &entry.value.instance);
+            self.ends.remove(&(listing.until, key.clone()));
+            if listing.doubt == Doubt::ClientsLost {
+                let count = self.mass_loss_ends.get_mut(&listing.until).expect("it was counted");
+                *count -= 1;
+                if *count == 0 {
+                    self.mass_loss_ends.remove(&listing.until);
+                }
+            }
+        }
+        if let Some(new) = new {
+            self.bytes += quota_bytes(&key.service, &new.entry.value.instance);
+            self.ends.insert((new.listing.until, key.clone()));
+            if new.listing.doubt == Doubt::ClientsLost {
+                *self.mass_loss_ends.entry(new.listing.until).or_default() += 1;
+            }
+            self.records.insert(key.clone(), new);
+        }
+        for listing in before.into_iter().chain(after).filter(|it| it.scope != Scope::Unlisted) {
+            let changes = context.changes_of(key.service.clone());
+            changes.addresses.push(key.address.clone());
+            changes.registrations |= listing.is_lasting();
+        }
+    }
+
+    /// Removes the copy of a registration, and those of earlier clients at its address.
     pub(crate) fn supersede(
         &mut self,
         context: &mut Context,
         key: &RegistrationKey,
         since: Incarnation,
     ) {
-        let endpoint = endpoint(key);
-        let is_newest = match self.successors.get(&endpoint) {
-            Some((known, _)) => *known < since,
-            None => self.successors.len() < context.settings.instances_max,
-        };
-        if is_newest {
-            self.successors.insert(endpoint.clone(), (since, key.client.clone()));
-        }
-        for other in self.by_endpoint.get(&endpoint).cloned().unwrap_or_default() {
-            if other.client != key.client && self.records[&other].entry.version.incarnation < since
-            {
-                self.remove(context, &other);
-            }
+        let earlier = self
+            .all_at(&key.service, &key.address)
+            .filter(|(other, it)| *other == key || it.entry.version.incarnation < since);
+        for other in earlier.map(|(other, _)| other.clone()).collect::<Vec<_>>() {
+            self.remove(context, &other);
         }
     }
 
-    fn is_superseded(&self, key: &RegistrationKey, entry: &Entry<Registration>) -> bool {
-        let successor = self.successors.get(&endpoint(key));
-        successor.is_some_and(|(since, client)| {
-            *client != key.client && *since > entry.version.incarnation
-        })
+    /// Notes a registration. If it replaces a listed fallback, the others stay listed until their
+    /// clients have had time to return as well. Otherwise the first would get all the traffic.
+    pub(crate) fn note_return(&mut self, context: &Context, key: &RegistrationKey) {
+        if let Some((_, returned)) = self.at(&key.service, &key.address) {
+            let time = reconnect_time(returned.entry.value.is_slow);
+            self.groups.pin(key, context.time.instant().after(time));
+        }
     }
 
-    /// Begins to remove the fallbacks whose silence has ended.
+    /// Begins to decide all records anew.
     pub(crate) fn begin_review(&mut self, context: &mut Context) {
-        if self.is_healing && !context.absences.is_healing() {
-            for service in self.groups.keys() {
-                context.changes_of(service.clone());
-            }
-        }
-        self.is_healing = context.absences.is_healing();
+        self.groups.follow_healing(context);
         self.review_from = self.records.keys().next().cloned();
-        if !context.absences.is_preserving() {
-            self.successors.clear();
+    }
+
+    /// Notes that all members are present again.
+    pub(crate) fn note_healing(&mut self, now: Instant) {
+        self.recount_at = (!self.is_empty()).then(|| now.after(RECOUNT_DELAY));
+    }
+
+    pub(crate) fn deadline(&self, now: Instant) -> Option<Instant> {
+        let review = self.review_from.as_ref().map(|_| now);
+        let end = self.ends.first().map(|(at, _)| *at);
+        // A backlog would look like a pause of the node.
+        let all = [review, end, self.recount_at, self.groups.deadline()];
+        all.into_iter().flatten().min().map(|at| at.max(now))
+    }
+
+    /// Decides the records anew that are due, as far as the budget allows. `providers` is the
+    /// number of clients with registrations.
+    pub(crate) fn review(&mut self, context: &mut Context, providers: usize) {
+        let now = context.time.instant();
+        if self.recount_at.take_if(|at| *at <= now).is_some() {
+            self.begin_review(context);
         }
-    }
-
-    pub(crate) fn is_reviewing(&self) -> bool {
-        self.review_from.is_some()
-    }
-
-    /// Continues the review, as far as the budget allows.
-    pub(crate) fn continue_review(&mut self, context: &mut Context) {
+        self.groups.unpin_due(context);
         while context.budget.has_room()
-            && let Some(first) = self.review_from.take()
+            && let Some(key) = self.next_to_review(now)
         {
             context.budget.spend(1);
-            let mut rest = self.records.range(first..);
-            let ended =
-                rest.next().filter(|(_, it)| it.has_ended(context)).map(|(key, _)| key.clone());
-            self.review_from = rest.next().map(|(key, _)| key.clone());
-            if let Some(key) = ended {
-                self.remove(context, &key);
+            if self.is_unreturned(context, &key) {
+                context.mass_loss.count_unreturned(now, &key, providers);
+            }
+            let former = &self.records[&key];
+            let new = Fallback::new(context, former.entry.clone(), former.loss);
+            match new {
+                Some(new) if new.listing == former.listing => drop(self.records.insert(key, new)),
+                new => self.set(context, &key, new),
             }
         }
     }
 
-    /// The services that have fallbacks.
-    pub(crate) fn services(&self) -> impl Iterator<Item = &ServiceRef> {
-        self.groups.keys()
+    /// Whether a service still depends on this fallback, although the silence behind it is over.
+    fn is_unreturned(&self, context: &Context, key: &RegistrationKey) -> bool {
+        let Fallback { listing, loss, .. } = self.records[key];
+        matches!(listing.doubt, Doubt::NodeSilent | Doubt::Moving)
+            && !matches!(loss.cause, Cause::Orphaned { .. })
+            && self.recount_at.is_none()
+            && context.absences.are_all_present()
+            && self.listed_at(&key.service, &key.address).is_some()
     }
 
-    /// The cluster names of a service that have fallbacks.
-    pub(crate) fn cluster_names(&self, service: &ServiceRef) -> BTreeSet<Arc<str>> {
-        self.groups.get(service).into_iter().flat_map(BTreeMap::keys).cloned().collect()
-    }
-
-    /// The cluster names of a service whose fallbacks must stay listed, whichever other instances there are.
-    pub(crate) fn pinned_names(&self, service: &ServiceRef) -> impl Iterator<Item = Arc<str>> {
-        let groups = self.groups.get(service).into_iter().flatten();
-        groups.filter(|(_, group)| self.is_healing && group.is_listed).map(|(name, _)| name.clone())
-    }
-
-    /// Lists the fallbacks of exactly these cluster names of a service. Returns the addresses that may have changed.
-    pub(crate) fn list_only(
-        &mut self,
-        service: &ServiceRef,
-        needed: &BTreeSet<Arc<str>>,
-    ) -> Vec<Arc<InstanceAddress>> {
-        let mut has_changed = false;
-        for (name, group) in self.groups.get_mut(service).into_iter().flatten() {
-            has_changed |= group.is_listed != needed.contains(name);
-            group.is_listed = needed.contains(name);
+    fn next_to_review(&mut self, now: Instant) -> Option<RegistrationKey> {
+        if let Some((_, key)) = self.ends.first().filter(|(at, _)| *at <= now) {
+            return Some(key.clone());
         }
-        if !has_changed {
-            return Vec::new();
-        }
-        self.of_service(service).map(|(key, _)| key.address.clone()).collect()
+        let mut rest = self.records.range(self.review_from.take()?..).map(|(key, _)| key.clone());
+        let key = rest.next();
+        self.review_from = rest.next();
+        key
     }
 
-    pub(crate) fn of_service(&self, service: &ServiceRef) -> impl Iterator<Item = KeyedEntry<'_>> {
-        self.in_service_from(RegistrationKey::first_of(service.clone()))
+    /// Lists the fallbacks of exactly these cluster names of a service. Returns whether that is a change.
+    pub(crate) fn list_only(&mut self, service: &ServiceRef, needed: &BTreeSet<Arc<str>>) -> bool {
+        self.groups.list_only(service, needed)
     }
 
-    /// The newest fallback at an address, whether it is listed or not.
+    pub(crate) fn groups(&self) -> &Groups {
+        &self.groups
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.records.is_empty()
+    }
+
+    /// Remaining time of the last record that is due to a mass loss; zero without one.
+    pub(crate) fn mass_loss_left(&self, now: Instant) -> Duration {
+        self.mass_loss_ends.last_key_value().map_or(Duration::ZERO, |(end, _)| end.since(now))
+    }
+
+    pub(crate) fn get(&self, key: &RegistrationKey) -> Option<Keyed<'_>> {
+        self.records.get_key_value(key)
+    }
+
+    /// The newest copy at an address that a list may show.
     pub(crate) fn at(
         &self,
         service: &ServiceRef,
         address: &Arc<InstanceAddress>,
-    ) -> Option<KeyedEntry<'_>> {
-        let rest =
-            self.in_service_from(RegistrationKey::first_at(service.clone(), address.clone()));
-        rest.take_while(|(key, _)| key.address == *address).max_by_key(|(_, entry)| entry.version)
+    ) -> Option<Keyed<'_>> {
+        let all = self.all_at(service, address);
+        all.filter(|(_, it)| it.listing.scope != Scope::Unlisted)
+            .max_by_key(|(_, it)| it.entry.version)
     }
 
+    /// The copy that the list shows at an address, unless a client has registered there.
     pub(crate) fn listed_at(
         &self,
         service: &ServiceRef,
         address: &Arc<InstanceAddress>,
-    ) -> Option<KeyedEntry<'_>> {
-        let group = self.groups.get(service)?.get(&address.cluster_name)?;
-        self.at(service, address).filter(|_| group.is_listed)
+    ) -> Option<&Fallback> {
+        let is_listed = self.groups.get(service, &address.cluster_name)?.is_listed();
+        let (_, fallback) = self.at(service, address)?;
+        (is_listed || fallback.listing.scope == Scope::Held).then_some(fallback)
     }
 
-    /// The fallbacks of a service from a key on.
-    pub(crate) fn in_service_from(
+    pub(crate) fn all_at<'a>(
+        &'a self,
+        service: &ServiceRef,
+        address: &Arc<InstanceAddress>,
+    ) -> impl Iterator<Item = Keyed<'a>> + use<'a> {
+        let first = RegistrationKey::first_at(service.clone(), address.clone());
+        self.from(&first).take_while(move |(key, _)| key.is_at(&first.service, &first.address))
+    }
+
+    /// The copies of a service from an address on.
+    pub(crate) fn in_service<'a>(
+        &'a self,
+        service: &ServiceRef,
+        first: Arc<InstanceAddress>,
+    ) -> impl Iterator<Item = Keyed<'a>> + use<'a> {
+        let first = RegistrationKey::first_at(service.clone(), first);
+        self.from(&first).take_while(move |(key, _)| key.is_of(&first.service))
+    }
+
+    /// The distinct addresses of these copies.
+    pub(crate) fn addresses_from(
+        &self,
+        service: &ServiceRef,
+        first: Arc<InstanceAddress>,
+    ) -> impl Iterator<Item = Arc<InstanceAddress>> {
+        let mut all = self.in_service(service, first).map(|(key, _)| &key.address).peekable();
+        std::iter::from_fn(move || {
+            let address = all.next()?;
+            while all.next_if_eq(&address).is_some() {}
+            Some(address.clone())
+        })
+    }
+
+    /// The copies of a service that belong in the warm-start snapshot, from a key on.
+    pub(crate) fn lasting_from(
         &self,
         first: RegistrationKey,
     ) -> impl Iterator<Item = KeyedEntry<'_>> {
-        let service = first.service.clone();
-        let rest = self.records.range(first..).map(|(key, fallback)| (key, &fallback.entry));
-        rest.take_while(move |(key, _)| key.is_of(&service))
+        let rest = self.from(&first).take_while(move |(key, _)| key.is_of(&first.service));
+        rest.filter(|(_, it)| it.listing.is_lasting()).map(|(key, it)| (key, &it.entry))
+    }
+
+    /// All copies from a key on.
+    pub(crate) fn from<'a>(
+        &'a self,
+        first: &RegistrationKey,
+    ) -> impl Iterator<Item = Keyed<'a>> + use<'a> {
+        self.records.range(first.clone()..)
     }
 }

@@ -307,7 +307,7 @@ fn simultaneous_disconnects_on_all_nodes_empty_no_list() {
         net.wait(Duration::from_millis(10));
         assert!((0..3).all(|index| net.shown(index).len() == 3), "at {:?}", net.now.instant);
     }
-    net.wait(Duration::from_millis(200));
+    net.wait(Settings::default().hold_time);
     assert!((0..3).all(|index| net.shown(index).is_empty()), "none came back");
 }
 

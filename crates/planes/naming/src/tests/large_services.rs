@@ -146,6 +146,23 @@ fn jobs_share_one_budget_and_take_turns() {
 }
 
 #[test]
+fn fallbacks_of_a_large_service_are_listed_in_several_steps() {
+    let mut net = Net::new(1, &Settings::default());
+    for port in 1..=5_000 {
+        let client = ClientId::Connection(connection(port));
+        let instance = Instance { port, ..super::net::client(1) };
+        net.step(0, Input::Opened(connection(port)));
+        net.send(0, Request::Register { client, service: service(), instance });
+    }
+    (2..=5_000).for_each(|number| net.step(0, Input::Closed(connection(number))));
+    net.wait(Duration::from_secs(1));
+    net.step(0, Input::Closed(connection(1)));
+    assert!((1_000..5_000).contains(&net.shown(0).len()));
+    net.wait(Duration::from_millis(1));
+    assert_eq!(net.shown(0).len(), 5_000);
+}
+
+#[test]
 fn publishers_include_all_persistent_instances() {
     let mut net = large_service();
     (LARGE + 1..=2 * LARGE).for_each(|port| put(&mut net, port));

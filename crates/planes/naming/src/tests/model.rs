@@ -12,6 +12,7 @@ const SERVICES: [&str; 2] = ["db", "web"];
 const UNHEALTHY_AFTER: u64 = 15;
 const REMOVED_AFTER: u64 = 30;
 const HIDDEN_AFTER: u64 = 15;
+const DISPUTED_FOR: u64 = 30;
 
 #[derive(Clone, Copy, Debug)]
 enum Op {
@@ -142,8 +143,8 @@ struct Registration {
     last_seen: u64,
     orphan: bool,
     hidden: bool,
-    /// Whether the connection has closed, but the instance stays listed for a short time as the last usable one.
-    is_closed: bool,
+    /// Time at which a later connection deregistered the same address.
+    disputed_at: Option<u64>,
 }
 
 #[derive(Debug, Default)]
@@ -153,8 +154,10 @@ struct Model {
     ownerships: u64,
     open: BTreeSet<u64>,
     registrations: Vec<Registration>,
-    /// Registrations that ended recently with their connections.
+    /// Registrations that ended with their connections a moment ago, and are fallbacks.
     ended: Vec<Registration>,
+    /// Services and cluster names whose fallbacks stay listed, because one of their clients is back.
+    pinned: BTreeSet<(usize, usize)>,
     subscriptions: BTreeSet<(u64, usize)>,
 }
 
@@ -162,7 +165,11 @@ fn is_same_address(a: &Registration, b: &Registration) -> bool {
     a.service == b.service && a.address == b.address
 }
 
-/// Whether the list of `of` has a usable instance whose connection is open.
+fn list_of(registration: &Registration) -> (usize, usize) {
+    (registration.service, registration.address % 2)
+}
+
+/// Whether the list of `of` has a usable instance.
 fn has_usable(registrations: &[Registration], of: &Registration) -> bool {
     let shown = |at: &Registration| {
         let there = registrations
@@ -173,12 +180,9 @@ fn has_usable(registrations: &[Registration], of: &Registration) -> bool {
             .is_some_and(|registration| registration.healthy)
     };
     let same_list = |a: &Registration| a.service == of.service && a.address % 2 == of.address % 2;
-    registrations.iter().any(|registration| {
-        !registration.hidden
-            && !registration.is_closed
-            && same_list(registration)
-            && shown(registration)
-    })
+    registrations
+        .iter()
+        .any(|registration| !registration.hidden && same_list(registration) && shown(registration))
 }
 
 impl Model {
@@ -236,40 +240,37 @@ impl Model {
             Op::Wait(seconds) => self.wait(seconds),
             Op::Restart => self.restart(),
         }
-        self.restore_ended();
+        self.pinned.retain(|list| self.ended.iter().any(|it| list_of(it) == *list));
     }
 
     fn close(&mut self, owner: &Owner) {
-        for registration in
-            self.registrations.iter_mut().filter(|registration| registration.owner == *owner)
-        {
-            registration.is_closed = true;
-        }
-        let before = self.registrations.clone();
-        let ends = |registration: &mut Registration| {
-            registration.owner == *owner && has_usable(&before, registration)
-        };
-        self.ended.extend(self.registrations.extract_if(.., ends));
-    }
-
-    fn restore_ended(&mut self) {
-        let registrations = self.registrations.clone();
-        let mut back: Vec<Registration> =
-            self.ended.extract_if(.., |ended| !has_usable(&registrations, ended)).collect();
-        back.sort_by_key(|registration| match registration.owner {
-            Owner::Connection { number, .. } => number,
-            Owner::Address(_) => unreachable!("it has no connection"),
-        });
-        for registration in back {
-            self.ownerships += 1;
-            self.registrations.push(Registration { since: self.ownerships, ..registration });
+        let closed: Vec<_> = self.registrations.extract_if(.., |it| it.owner == *owner).collect();
+        for ended in closed {
+            let is_successor = |other: &Registration| {
+                is_same_address(other, &ended) && !other.orphan && other.since > ended.since
+            };
+            let is_disputed = ended.disputed_at.is_some_and(|at| self.now - at < DISPUTED_FOR);
+            if !is_disputed && !self.registrations.iter().any(is_successor) {
+                self.ended.push(ended);
+            }
         }
     }
 
-    /// Deletes registrations. Instances that ended recently at the same addresses are not listed again.
+    fn is_needed(&self, ended: &Registration) -> bool {
+        self.pinned.contains(&list_of(ended)) || !has_usable(&self.registrations, ended)
+    }
+
+    /// Deletes registrations. Earlier connections then leave no fallback at the same addresses.
     fn remove(&mut self, is_removed: impl Fn(&Registration) -> bool) {
-        for registration in self.registrations.extract_if(.., |one| is_removed(one)) {
-            self.ended.retain(|ended| !is_same_address(ended, &registration));
+        let mut removed: Vec<_> = self.registrations.extract_if(.., |it| is_removed(it)).collect();
+        removed.retain(|it| !it.orphan && matches!(it.owner, Owner::Connection { .. }));
+        for removed in removed {
+            let is_earlier =
+                |it: &Registration| is_same_address(it, &removed) && it.since < removed.since;
+            self.ended.retain(|ended| !is_earlier(ended));
+            for earlier in self.registrations.iter_mut().filter(|it| is_earlier(it)) {
+                earlier.disputed_at = Some(self.now);
+            }
         }
     }
 
@@ -279,6 +280,10 @@ impl Model {
                 && registration.service == service
                 && registration.address == address
         };
+        let disputed_at =
+            self.registrations.iter().find(|it| is_it(it)).and_then(|it| it.disputed_at);
+        let returned = self.ended.iter().find(|it| it.service == service && it.address == address);
+        self.pinned.extend(returned.filter(|it| self.is_needed(it)).map(list_of));
         self.ownerships += 1;
         let mut since = self.ownerships;
         let covering = |since: u64| {
@@ -298,14 +303,13 @@ impl Model {
             since = former.since;
         }
         self.registrations.retain(|registration| {
-            let ended = registration.orphan || registration.is_closed;
-            let replaced =
-                ended && registration.service == service && registration.address == address;
+            let replaced = registration.orphan
+                && registration.service == service
+                && registration.address == address;
             !is_it(registration) && !replaced
         });
         self.ended.retain(|ended| ended.service != service || ended.address != address);
         let (healthy, last_seen) = (true, self.now);
-        let (orphan, hidden, is_closed) = (false, false, false);
         self.registrations.push(Registration {
             service,
             address,
@@ -314,9 +318,9 @@ impl Model {
             healthy,
             since,
             last_seen,
-            orphan,
-            hidden,
-            is_closed,
+            orphan: false,
+            hidden: false,
+            disputed_at,
         });
     }
 
@@ -334,8 +338,7 @@ impl Model {
         // Without such a registration, the cluster name is ignored.
         let matches = |other: usize| other == address || !is_known && other / 2 == address / 2;
         self.remove(|registration| {
-            let is_removable =
-                is_own(registration) || registration.orphan || registration.is_closed;
+            let is_removable = is_own(registration) || registration.orphan;
             is_named(registration)
                 || is_removable && registration.service == service && matches(registration.address)
         });
@@ -359,7 +362,6 @@ impl Model {
     fn wait(&mut self, seconds: u64) {
         self.now += seconds;
         let now = self.now;
-        self.registrations.retain(|registration| !registration.is_closed);
         self.ended.clear();
         let address = |registration: &Registration| {
             !registration.orphan && matches!(registration.owner, Owner::Address(_))
@@ -385,9 +387,13 @@ impl Model {
         self.registrations.retain(|registration| !registration.hidden);
         for registration in &mut self.registrations {
             registration.orphan = true;
-            registration.is_closed = false;
             registration.last_seen = self.now;
         }
+    }
+
+    fn listed_fallback(&self, service: usize, address: usize) -> Option<&Registration> {
+        let there = self.ended.iter().filter(|it| it.service == service && it.address == address);
+        there.filter(|it| self.is_needed(it)).max_by_key(|it| it.since)
     }
 
     fn listed(&self, service: usize) -> Vec<String> {
@@ -401,6 +407,7 @@ impl Model {
                             && !registration.hidden
                     })
                     .max_by_key(|registration| registration.since)
+                    .or_else(|| self.listed_fallback(service, address))
             })
             .map(|registration| {
                 let unhealthy = if registration.healthy { "" } else { "!" };
@@ -513,7 +520,7 @@ proptest! {
         // This is longer than any push window, but ends before the next full second, when an instance may become
         // unhealthy.
         conversation.command("+900ms");
-        model.registrations.retain(|registration| !registration.is_closed);
+        model.ended.clear();
         check_pushes(&conversation, &model);
     }
 }

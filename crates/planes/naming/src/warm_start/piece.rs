@@ -16,6 +16,8 @@ const MAGIC: &[u8; 4] = b"TRH3";
 /// Start of a piece whose registrations lack `is_slow`.
 const MAGIC_2: &[u8; 4] = b"TRH2";
 const MAGIC_ANNEX: &[u8; 4] = b"TRP1";
+/// Start of an annex that has `mass_loss_left_ms`.
+const MAGIC_ANNEX_2: &[u8; 4] = b"TRP2";
 const HEADER_BYTES: usize = MAGIC.len() + 8;
 const LENGTH_BYTES: usize = 4;
 /// Ends a piece whose last service goes on in the next piece. It is shorter than any section.
@@ -41,13 +43,37 @@ impl StoredRegistration<ClientId, Instance> {
 }
 
 /// The absent peers at one moment.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct StoredAbsences {
     /// Wall clock, in milliseconds since 1970.
     pub(super) at_ms: u64,
     pub(super) absences: Vec<Absence>,
     /// The deletions that the earlier annexes of this snapshot lack.
     pub(super) deletions: Vec<Deletion>,
+    /// Remaining time of the fallbacks of a mass loss. It follows the other fields, unless it is 0.
+    #[serde(skip)]
+    pub(super) mass_loss_left_ms: u64,
+}
+
+impl StoredAbsences {
+    fn magic(&self) -> &'static [u8; 4] {
+        if self.mass_loss_left_ms > 0 { MAGIC_ANNEX_2 } else { MAGIC_ANNEX }
+    }
+
+    fn write(&self, annex: &mut Encoder) {
+        annex.put(self);
+        if self.magic() == MAGIC_ANNEX_2 {
+            annex.put(&self.mass_loss_left_ms);
+        }
+    }
+
+    fn read(annex: &[u8], at: &mut usize) -> Option<Self> {
+        let mut stored: Self = read(annex, at)?;
+        if annex.starts_with(MAGIC_ANNEX_2) {
+            stored.mass_loss_left_ms = read(annex, at)?;
+        }
+        Some(stored)
+    }
 }
 
 /// Position of registrations within a piece.
@@ -109,9 +135,9 @@ pub(super) struct PieceBuilder {
 
 impl PieceBuilder {
     pub(super) fn new(high_water: HybridTime, stored: &StoredAbsences, len_max: usize) -> Self {
-        let annex = (!stored.absences.is_empty()).then(|| {
-            let mut annex = Encoder::new(MAGIC_ANNEX, high_water);
-            annex.put(stored);
+        let annex = (stored.mass_loss_left_ms > 0 || !stored.absences.is_empty()).then(|| {
+            let mut annex = Encoder::new(stored.magic(), high_water);
+            stored.write(&mut annex);
             annex
         });
         Self { piece: Encoder::new(MAGIC, high_water), annex, len: 0, len_max }
@@ -144,7 +170,7 @@ impl PieceBuilder {
             ephemeral.in_service_from(after.clone()).filter(is_new).take(room + 1).collect();
         let mut fallbacks: Vec<_> = ephemeral
             .fallbacks()
-            .in_service_from(after.clone())
+            .lasting_from(after.clone())
             .filter(is_new)
             .take(room + 1)
             .collect();
@@ -188,7 +214,7 @@ impl Section {
     }
 
     pub(super) fn has_fallbacks(&self, pieces: &[Vec<u8>]) -> bool {
-        pieces[self.piece].starts_with(MAGIC_ANNEX)
+        is_annex(&pieces[self.piece])
     }
 
     /// Reads the next registration. Returns `None` at the end.
@@ -218,11 +244,15 @@ pub(super) fn sections(
 
 /// Returns the absences of an annex, and the position of its first section; `None` for any other piece.
 pub(super) fn open_annex(bytes: &[u8]) -> Option<(StoredAbsences, usize)> {
-    if !bytes.starts_with(MAGIC_ANNEX) {
+    if !is_annex(bytes) {
         return None;
     }
     let (_, mut at) = open(bytes)?;
-    Some((read(bytes, &mut at)?, at))
+    Some((StoredAbsences::read(bytes, &mut at)?, at))
+}
+
+fn is_annex(bytes: &[u8]) -> bool {
+    bytes.starts_with(MAGIC_ANNEX) || bytes.starts_with(MAGIC_ANNEX_2)
 }
 
 /// Reads the section at this position and moves to the next one.
@@ -263,7 +293,8 @@ fn checksum(bytes: &[u8]) -> u64 {
 fn open(bytes: &[u8]) -> Option<(HybridTime, usize)> {
     let (magic, rest) = bytes.split_first_chunk::<4>()?;
     let (sum, body) = rest.split_first_chunk::<8>()?;
-    if ![MAGIC, MAGIC_2, MAGIC_ANNEX].contains(&magic) || u64::from_le_bytes(*sum) != checksum(body)
+    if ![MAGIC, MAGIC_2, MAGIC_ANNEX, MAGIC_ANNEX_2].contains(&magic)
+        || u64::from_le_bytes(*sum) != checksum(body)
     {
         return None;
     }
@@ -291,12 +322,19 @@ mod tests {
         let format: Format<StoredAbsences> = Format {
             name: "warm-start-annex",
             version_at: MAGIC_ANNEX.len() - 1,
-            encode: |stored| postcard::to_extend(stored, MAGIC_ANNEX.to_vec()).expect("plain data"),
+            encode: |stored| {
+                let mut annex = Encoder(stored.magic().to_vec());
+                stored.write(&mut annex);
+                annex.0
+            },
             decode: |bytes| {
-                read(bytes, &mut MAGIC_ANNEX.len()).ok_or_else(|| "unreadable".to_owned())
+                StoredAbsences::read(bytes, &mut MAGIC_ANNEX.len())
+                    .ok_or_else(|| "unreadable".to_owned())
             },
         };
-        format.check(env!("CARGO_MANIFEST_DIR"), &samples());
+        let mut all = samples();
+        all.push(StoredAbsences { mass_loss_left_ms: 7, ..StoredAbsences::default() });
+        format.check(env!("CARGO_MANIFEST_DIR"), &all);
     }
 
     #[test]

@@ -77,15 +77,13 @@ impl WarmStart {
     ) {
         let stored = match pieces.last().and_then(|piece| open_annex(piece)) {
             Some((stored, _)) => stored,
-            None => StoredAbsences {
-                at_ms: high_water.unix_ms(),
-                absences: Vec::new(),
-                deletions: Vec::new(),
-            },
+            None => StoredAbsences { at_ms: high_water.unix_ms(), ..StoredAbsences::default() },
         };
         let now = context.time.now();
         let elapsed = Duration::from_millis(now.unix_ms.saturating_sub(stored.at_ms));
         context.absences.restore(now.instant, &stored.absences, elapsed);
+        let left = Duration::from_millis(stored.mass_loss_left_ms).saturating_sub(elapsed);
+        context.mass_loss.note_ongoing(now.instant, left);
         self.restore = Some(Restore::new(pieces));
     }
 

@@ -9,6 +9,7 @@ use crate::{
     context::Context,
     ephemeral::{Ephemeral, key::RegistrationKey},
     limits::WARM_START_BYTES_MAX,
+    preservation::mass_loss,
     service_ref::ServiceRef,
     view::{Service, Views},
 };
@@ -267,7 +268,12 @@ impl WarmStart {
         }
         writer.are_absences_outdated = deletions.len() == DELETIONS_PER_PIECE;
         let absences = context.absences.report(now.instant);
-        let stored = StoredAbsences { at_ms: now.unix_ms, absences, deletions };
+        let mass_loss_left_ms = if context.nodes.protocol >= mass_loss::PROTOCOL {
+            ephemeral.fallbacks().mass_loss_left(now.instant).as_millis() as u64
+        } else {
+            0
+        };
+        let stored = StoredAbsences { at_ms: now.unix_ms, absences, deletions, mass_loss_left_ms };
         let piece = PieceBuilder::new(high_water, &stored, context.budget.left());
         writer.progress = match progress {
             WriteProgress::All(progress) => {

@@ -133,11 +133,9 @@ impl ExplainInstance {
         }
     }
 
-    /// Asks whether the instance is preserved, if a member is absent now. Then responds.
+    /// Asks whether the instance is preserved, unless the question is about the past. Then responds.
     fn explain(self, cx: &Context<'_>, callers: Option<CallerCause>) -> Next {
-        let cluster = cx.views.cluster();
-        let mut members = cluster.iter().flat_map(|view| &view.members);
-        if self.at_ms.is_some() || members.all(|member| member.state != membership::State::Down) {
+        if self.at_ms.is_some() {
             return self.respond(cx, callers, None);
         }
         let InstanceKey { service, ip, port, cluster: cluster_name } = self.instance.clone();

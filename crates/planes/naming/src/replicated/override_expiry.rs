@@ -63,6 +63,12 @@ impl Replicated {
             return;
         }
         let now = context.time.instant();
+        // The instance may be alive on the other side, and the command would commit after healing.
+        // Or it may be a fallback on the other nodes, if this one has started after a mass loss.
+        let absences = &context.absences;
+        let sees_all = absences.has_majority()
+            && !absences.was_preserving(now, OVERRIDE_KEEP_TIME)
+            && context.mass_loss.ongoing_until(now).is_none();
         let mut unused: BTreeMap<ServiceKey, Vec<(InstanceAddress, Revision)>> = BTreeMap::new();
         while context.budget.has_room() {
             let next = self.override_expiry.due.first().filter(|(at, ..)| *at <= now);
@@ -71,7 +77,9 @@ impl Replicated {
             let revision = revision_of(&self.state, &service, &address);
             let revision = revision.expect("the timer of a deleted override is stopped");
             self.override_expiry.set(&service, &address, Some(now.after(OVERRIDE_KEEP_TIME)));
-            unused.entry(service).or_default().push((address, revision));
+            if sees_all {
+                unused.entry(service).or_default().push((address, revision));
+            }
         }
         for (service, overrides) in unused {
             let command = Command::DeleteOverrides { service, overrides };

@@ -196,6 +196,15 @@ tests:
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineRefusesRequests"}', value: 1 }]
 
+  - name: many providers are lost
+    interval: 30s
+    input_series:
+      - { series: 'trine_preservation_lost_instances{job="trine", instance="n1"}', values: "0 12 12 0" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 1m
+        exp_samples: [{ labels: '{alertname="TrineClientsLost"}', value: 1 }]
+
   - name: a peer is silent
     interval: 30s
     input_series:

@@ -203,6 +203,16 @@ groups:
           command: trine cluster load
           runbook: docs/operate/runbooks/refused-requests.md
 
+      - alert: TrineClientsLost
+        expr: trine_preservation_lost_instances{job="trine"} > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} lists {{ $value }} instances whose providers were lost together"
+          description: Either the path from the applications to Trine has failed, or these services are down.
+          command: trine service list -A --state unhealthy
+          runbook: docs/operate/runbooks/clients-lost.md
+
       - alert: TrinePreservesInstances
         expr: trine_preservation_fallback_seconds{job="trine"} > 0
         for: 1m

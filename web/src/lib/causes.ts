@@ -19,6 +19,7 @@ function shown(name: string, value: unknown): Shown {
   if (name === 'by') return describeTrigger(value as Trigger)
   if (name === 'subscribers') return (value as string[]).join(', ')
   if (name === 'origin') return t(`cause.origin-${value}` as TextKey)
+  if (name === 'doubt') return t(`cause.doubt-${value}` as TextKey)
   if (name === 'bytes_max') return bytes(Number(value))
   if (name === 'ttl_ms') return span(Number(value))
   return value as string | number

@@ -8,8 +8,9 @@ export interface ListedInstance extends ProvidedInstance {
 }
 
 /** Tone and text of an instance's state. */
-export function stateOf({ enabled, healthy }: Instance): [tone: string, text: TextKey] {
+export function stateOf({ enabled, healthy, fallback }: Instance): [tone: string, text: TextKey] {
   if (!enabled) return ['warn', 'instance.is_disabled']
+  if (fallback) return ['warn', 'instance.is_fallback']
   return healthy ? ['', 'instance.is_healthy'] : ['bad', 'instance.is_unhealthy']
 }
 

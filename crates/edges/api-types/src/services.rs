@@ -20,7 +20,7 @@ pub struct ServiceSummary {
     pub name: Arc<str>,
     /// Number of instances.
     pub instances: usize,
-    /// Number of healthy instances.
+    /// Number of healthy instances, without fallbacks.
     pub healthy: usize,
     /// Version of the view, in milliseconds of the hybrid clock.
     pub version: u64,
@@ -114,6 +114,10 @@ pub struct Instance {
     pub weight: f64,
     /// Whether the instance is healthy.
     pub healthy: bool,
+    /// Set in the list of a service if the client is lost, and the instance is listed only for lack of another.
+    /// `healthy` is then its last known state.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub fallback: bool,
     /// Whether callers see the instance.
     pub enabled: bool,
     /// Whether the instance is removed when its client is gone.
@@ -201,7 +205,7 @@ impl From<&ServiceView> for ServiceSummary {
             group: Arc::clone(&view.key.group),
             name: Arc::clone(&view.key.name),
             instances: view.instances.len(),
-            healthy: view.instances.iter().filter(|instance| instance.healthy).count(),
+            healthy: view.instances.healthy_len(),
             version: view.version,
             changed_at: rfc3339(view.version),
             callers: 0,
@@ -225,7 +229,10 @@ impl Service {
             changed_at: rfc3339(view.version),
             instances: instances
                 .filter(|one| clusters.is_empty() || clusters.contains(&one.cluster_name))
-                .map(|instance| Instance::from(&**instance))
+                .map(|it| Instance {
+                    fallback: view.instances.is_fallback(it),
+                    ..Instance::from(&**it)
+                })
                 .collect(),
         }
     }
@@ -239,6 +246,7 @@ impl From<&naming::Instance> for Instance {
             cluster: Arc::clone(&instance.cluster_name),
             weight: instance.weight,
             healthy: instance.healthy,
+            fallback: false,
             enabled: instance.enabled,
             ephemeral: instance.ephemeral,
             metadata: (*instance.metadata).clone(),

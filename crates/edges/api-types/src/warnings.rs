@@ -30,7 +30,7 @@ pub struct Warnings {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct Warning {
     /// Kind of the warning: `no-leader`, `node-isolated`, `node-starting`, `node-lagging`, `node-down`,
-    /// `self-preservation`, `link-down`, `other-cluster`, `key-refused`,
+    /// `self-preservation`, `clients-lost`, `link-down`, `other-cluster`, `key-refused`,
     /// `member-expected`, `other-engine`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `disk-filling`, `history-full`, `two-voters`, `store-damaged`,
     /// `clock-wrong`, `certificate-expiring`, `certificate-expired`, `peer-certificate-expired`, `configs-unknown`,
     /// `webhook-inactive`, `webhook-failing`, `webhook-dropped`, `upgrade-pending`, `instances-unreachable`,
@@ -109,6 +109,22 @@ impl Warning {
             command: "trine service get SERVICE".to_owned(),
             values: BTreeMap::new(),
         }
+    }
+
+    /// Warning that services depend on fallbacks, because many providers were lost together.
+    pub fn of_lost_instances(lost: naming::LostInstances, now_ms: u64) -> Option<Self> {
+        let naming::LostInstances { count, left } = lost;
+        if count == 0 {
+            return None;
+        }
+        let span = humantime::format_duration(Duration::from_secs(left.as_secs()));
+        let text = format!(
+            "many providers were lost at once: check their load balancer and network. For up to {span}, \
+             services without another instance keep listing theirs ({count} now)"
+        );
+        let command = "trine service list -A --state unhealthy";
+        let warning = Self::new("clients-lost", Vec::new(), text, command).with("instances", count);
+        Some(warning.with("fallback_until", crate::rfc3339(now_ms + left.as_millis() as u64)))
     }
 
     /// Warning that instances are preserved because `node` is silent.

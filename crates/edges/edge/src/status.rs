@@ -39,6 +39,8 @@ pub struct Status {
     pub lags: Vec<(NodeId, Duration)>,
     /// The peers because of which the registry preserves instances.
     pub silences: Vec<naming::Silence>,
+    /// Fallbacks that are listed because many providers were lost together.
+    pub lost_instances: naming::LostInstances,
     /// Round-trip time of messages to each other node, if it is known.
     pub round_trips: Vec<(NodeId, Duration)>,
     /// Number of missing log entries by node. The leader reports all members, other nodes only themselves.

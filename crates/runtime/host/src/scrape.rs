@@ -26,6 +26,8 @@ pub struct Gauges {
     pub tables_damaged: bool,
     /// The peers because of which the registry preserves instances.
     pub silences: Vec<naming::Silence>,
+    /// Number of fallbacks that are listed because many providers were lost together.
+    pub lost_instances: usize,
     /// Number of proposed writes that still wait for their outcome.
     pub proposals_pending: usize,
     /// Numbers of services, instances, clients and subscriptions in the registry.
@@ -107,6 +109,7 @@ impl Host {
             disk_filling: status.disk_filling,
             tables_damaged: self.disk.is_damaged(),
             silences: status.silences.clone(),
+            lost_instances: status.lost_instances.count,
             proposals_pending: status.proposals_pending,
             counts: status.counts,
             unreachable_instances: status.unreachable_instances,

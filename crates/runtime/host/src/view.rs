@@ -331,7 +331,7 @@ impl ViewStore {
             from = Bound::Excluded(last.key.clone());
             for view in piece {
                 let counts = all.entry(view.key.namespace.clone()).or_default();
-                let healthy = view.instances.iter().filter(|instance| instance.healthy).count();
+                let healthy = view.instances.healthy_len();
                 counts.services += 1;
                 counts.healthy += healthy;
                 counts.unhealthy += view.instances.len() - healthy;

@@ -151,6 +151,7 @@ impl Node {
                 .filter_map(|peer| Some((*peer, self.registry_lag(*peer).0?)))
                 .collect(),
             silences: self.planes.naming.silences(),
+            lost_instances: self.planes.naming.lost_instances(),
             round_trips: self.planes.membership.round_trips().collect(),
             behind: self.consensus.as_ref().map_or_else(Vec::new, consensus::Consensus::behind),
             counts: self.planes.naming.counts(),

@@ -61,8 +61,9 @@ impl Node {
             return GuardedInstances::Unchanged;
         }
         let list = view.map(|view| view.instances.clone()).unwrap_or_default();
-        let instances =
-            Deferred::new(move || list.iter().map(|it| (address(it), it.healthy)).collect());
+        let instances = Deferred::new(move || {
+            list.iter().map(|it| (address(it), list.is_known_healthy(it))).collect()
+        });
         GuardedInstances::Listed { version, instances }
     }
 }

@@ -94,7 +94,7 @@ fn page(gauges: &Gauges, connection: &HttpConnection) -> String {
     write_tls(&mut page, &connection.shared);
     write_backups(&mut page, gauges);
     write_registry(&mut page, gauges);
-    write_preservation(&mut page, &gauges.silences);
+    write_preservation(&mut page, gauges);
     write_pushes(&mut page, gauges, host);
     write_config(&mut page, gauges);
     webhooks::write(&mut page, &gauges.counters.webhooks);
@@ -211,7 +211,8 @@ fn write_backups(page: &mut Page, gauges: &Gauges) {
     .set(gauges.last_backup_ms.unwrap_or(0) / 1000);
 }
 
-fn write_preservation(page: &mut Page, silences: &[naming::Silence]) {
+fn write_preservation(page: &mut Page, gauges: &Gauges) {
+    let silences = &gauges.silences;
     let hold_left = silences.iter().map(|silence| silence.hold_left).max().unwrap_or_default();
     let fallback_left =
         silences.iter().map(|silence| silence.fallback_left).max().unwrap_or_default();
@@ -230,6 +231,11 @@ fn write_preservation(page: &mut Page, silences: &[naming::Silence]) {
         "Remaining time until all silent nodes count as dead",
     )
     .set(fallback_left.as_secs_f64());
+    page.gauge(
+        "trine_preservation_lost_instances",
+        "Instances that are listed as a fallback because many providers were lost together",
+    )
+    .set(gauges.lost_instances);
 }
 
 fn write_registry(page: &mut Page, gauges: &Gauges) {

@@ -395,6 +395,7 @@ fn address(instance: &Instance) -> String {
 
 fn state(instance: &Instance) -> &'static str {
     match (instance.enabled, instance.healthy) {
+        (true, true) if instance.fallback => "fallback",
         (true, true) => "healthy",
         (true, false) => "unhealthy",
         (false, true) => "disabled",
@@ -472,6 +473,7 @@ mod tests {
             cluster: "DEFAULT".into(),
             weight: 1.0,
             healthy: true,
+            fallback: false,
             enabled: true,
             ephemeral: true,
             metadata: BTreeMap::new(),

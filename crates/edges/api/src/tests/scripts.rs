@@ -623,6 +623,7 @@ fn status() -> edge::Status {
         uptime: Duration::from_secs(61),
         peers: Vec::new(),
         silences: Vec::new(),
+        lost_instances: naming::LostInstances::default(),
         lags: vec![(NodeId(2), Duration::from_millis(1_250))],
         round_trips: vec![(NodeId(2), Duration::from_micros(420))],
         behind: vec![(NodeId(1), 0), (NodeId(2), 7)],

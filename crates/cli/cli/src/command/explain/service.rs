@@ -46,7 +46,7 @@ pub(super) async fn run(
 }
 
 fn is_available(instance: &Instance) -> bool {
-    instance.healthy && instance.enabled && instance.weight > 0.0
+    instance.healthy && !instance.fallback && instance.enabled && instance.weight > 0.0
 }
 
 impl Report {

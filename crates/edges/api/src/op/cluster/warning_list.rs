@@ -53,6 +53,7 @@ fn of_node(cx: &Context<'_>, status: &edge::Status) -> Next {
             cx.now.unix_ms,
         ));
     }
+    warnings.items.extend(Warning::of_lost_instances(status.lost_instances, cx.now.unix_ms));
     let shows_keys = CacheUse::List.check(&cx.views.access(), cx.principal).is_ok();
     warnings.items.extend(Warning::of_shards(
         status.node,

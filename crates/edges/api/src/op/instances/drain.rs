@@ -115,7 +115,10 @@ impl DrainInstance {
         let not_found = || self.instance.not_found();
         let view = views.service(&self.instance.service).ok_or_else(not_found)?;
         let instance = self.instance.find_in(&view).ok_or_else(not_found)?;
-        let mut others = view.instances.iter().filter(|other| !Arc::ptr_eq(other, instance));
+        let mut others = view
+            .instances
+            .iter()
+            .filter(|other| !Arc::ptr_eq(other, instance) && !view.instances.is_fallback(other));
         if self.last || !instance.takes_traffic() || others.any(|other| other.takes_traffic()) {
             return Ok(());
         }

@@ -79,7 +79,7 @@ impl State {
         if view.instances.is_empty() {
             return Some(Self::Empty);
         }
-        view.instances.iter().any(|instance| !instance.healthy).then_some(Self::Unhealthy)
+        (view.instances.healthy_len() < view.instances.len()).then_some(Self::Unhealthy)
     }
 }
 

@@ -8,7 +8,9 @@ pub(crate) fn check(instances: &InstanceHistory) -> Findings {
     let mut findings = Findings::of("gone");
     for observed in &instances.lists {
         let is_allowed = |events: &[_]| {
-            instances.may_contain(events, observed) || instances.may_be_preserved(events, observed)
+            instances.may_contain(events, observed)
+                || instances.may_be_preserved(events, observed)
+                || instances.may_be_fallback(events, observed)
         };
         let mut ended = instances.ended_before(observed).peekable();
         if ended.peek().is_some() {
@@ -67,6 +69,27 @@ mod tests {
         let over = |s| found(&[registered(1), left.clone(), restart(11, true), shown(s)]);
         assert_eq!((over(29), over(31)), (0, 1));
         assert_eq!(found(&[vec![listed(1, &["b:2"])]]), 1, "never registered");
+    }
+
+    #[test]
+    fn fallback_is_excused_only_after_a_mass_loss_and_without_a_live_instance() {
+        let ends = |end, others: usize| {
+            let lost = (1..=others).map(|it| Event::ConnectionLost { client: 10 + it, machine: 0 });
+            let mut events: Vec<TimedEvent> = lost.map(|event| (at(10), event)).collect();
+            events.push(client_event(10, ClientEvent::Ended(instance(), end)));
+            [registered(1), events].concat()
+        };
+        let shown = |s| vec![listed(s, &["a:1"])];
+        assert_eq!(found(&[ends(InstanceEnd::Disconnected, 2), shown(100)]), 0);
+        assert_eq!(found(&[ends(InstanceEnd::Disconnected, 2), shown(3700)]), 1, "too long");
+        assert_eq!(found(&[ends(InstanceEnd::Disconnected, 1), shown(100)]), 1, "too few");
+        assert_eq!(found(&[ends(InstanceEnd::Deregistered, 3), shown(100)]), 1, "not lost");
+        let other = Instance { address: "b:2".to_owned(), ..instance() };
+        let live = vec![
+            client_event(50, ClientEvent::RegisterSent(other.clone())),
+            client_event(50, ClientEvent::Registered(other)),
+        ];
+        assert_eq!(found(&[ends(InstanceEnd::Disconnected, 2), live, shown(52)]), 1, "not needed");
     }
 
     #[test]

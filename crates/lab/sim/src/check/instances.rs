@@ -11,15 +11,19 @@
 //! * A restarted machine may list an ended instance again as an orphan, if its warm-start snapshot is older than the
 //!   end. If no running node knew about the end, all other machines may list the instance again, too.
 //! * While a machine is silent, a list must contain the live instances of the other side for the hold time. The module
-//!   `preserved` says which ended ones it may contain.
+//!   `preserved` says which ended ones it may contain, and `fallbacks` which ones it may contain for lack of others.
 
+mod fallbacks;
 mod preserved;
 
 use super::{
     History,
     fault_periods::{CONVERGE_TIME, FaultPeriods, Span, instant_before, none_during},
 };
-use crate::history::{ClientEvent, Event, Instance, InstanceEnd, ServiceList};
+use crate::{
+    history::{ClientEvent, Event, Instance, InstanceEnd, ServiceList},
+    world::Endpoint,
+};
 use base::{Duration, Instant};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -74,6 +78,8 @@ struct Registration {
 pub(crate) struct InstanceHistory {
     pub(crate) instances: BTreeMap<Instance, Vec<InstanceEvent>>,
     owners: BTreeMap<usize, Vec<Instance>>,
+    /// Times at which a client died, lost its connection or was cut off.
+    losses: Vec<(Instant, usize)>,
     faults: FaultPeriods,
     outages: BTreeMap<usize, Vec<Outage>>,
     pauses: BTreeMap<usize, Vec<(Instant, Duration)>>,
@@ -129,9 +135,13 @@ impl InstanceHistory {
                     instances.record(*at, (*client, *machine), event);
                 }
                 Event::ConnectionLost { client, machine } => {
+                    instances.losses.push((*at, *client));
                     for instance in instances.owners.get(client).cloned().unwrap_or_default() {
                         instances.add(*at, *machine, &instance, Change::Leaving);
                     }
+                }
+                Event::LinkChanged { from: Endpoint::Client(client), cut: true, .. } => {
+                    instances.losses.push((*at, *client))
                 }
                 Event::Down { machine, data_kept } => instances.down(*at, *machine, *data_kept),
                 Event::Ready { machine } => instances.ready(*at, *machine),
@@ -222,6 +232,9 @@ impl InstanceHistory {
             }
             ClientEvent::Leaving(instance) => self.add(at, machine, instance, Change::Leaving),
             ClientEvent::Ended(instance, end) => {
+                if *end != InstanceEnd::Deregistered {
+                    self.losses.push((at, client));
+                }
                 self.add(at, machine, instance, Change::Ended(*end))
             }
             ClientEvent::Listed(requested, list) => {

@@ -24,6 +24,8 @@ pub enum NetworkFault {
     BlockLong(Endpoint, Endpoint, usize),
     /// Resets all connections that the first machine opened to the second.
     Reset(usize, usize),
+    /// A load balancer closes the connections of all clients, towards both ends.
+    ResetClients,
     /// Limits the bytes per second on each lane from the first node to the second.
     Bandwidth(usize, usize, u64),
     /// For this time, the node can dial but cannot be dialed. The links that others have dialed to it break.
@@ -67,6 +69,7 @@ impl World {
                 self.record(Event::LinkChanged { from, to, cut: true });
             }
             NetworkFault::Reset(from, to) => self.inject_reset(from, to),
+            NetworkFault::ResetClients => self.reset_client_links(),
             NetworkFault::Bandwidth(from, to, bytes_per_s) => {
                 self.network.bandwidths.insert((from, to), bytes_per_s);
                 let max = self.network.transfer_time(from, to, WINDOW_BYTES);

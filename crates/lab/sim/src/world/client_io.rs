@@ -178,6 +178,16 @@ impl World {
             .push(at, QueuedEvent::Machine(machine, MachineEvent::Arrives { link: id, message }));
     }
 
+    /// Closes all connections of clients at both ends.
+    pub(crate) fn reset_client_links(&mut self) {
+        for index in 0..self.clients.len() {
+            if self.clients[index].alive && self.clients[index].link.is_some() {
+                self.send(index, ClientOutput::Disconnect);
+                self.with_client(index, |client, now| client.receive(now, ClientInput::Closed));
+            }
+        }
+    }
+
     /// Records the loss of a connection on which instances were registered, because these instances may now disappear.
     /// Does nothing if the host that accepted the connection is no longer running.
     pub(crate) fn record_lost_connection(&mut self, id: LinkId) {

@@ -147,6 +147,13 @@ impl World {
         self.inject_network(NetworkFault::Split(groups.iter().map(group).collect()));
     }
 
+    /// Cuts these clients off from all machines. Their connections are not closed.
+    pub fn cut_clients(&mut self, clients: &[usize]) {
+        let clients = clients.iter().copied().map(Endpoint::Client).collect();
+        let machines = (0..self.machines.len()).map(Endpoint::Machine).collect();
+        self.inject_network(NetworkFault::Split(vec![clients, machines]));
+    }
+
     /// Cuts the direction from one machine to another.
     pub fn cut(&mut self, from: usize, to: usize) {
         self.inject_network(NetworkFault::Cut(Endpoint::Machine(from), Endpoint::Machine(to)));

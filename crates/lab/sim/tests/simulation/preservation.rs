@@ -1,6 +1,7 @@
 //! Self-preservation: the lists during and after a partition, with the default hold time and silence limit.
 
 mod apps;
+mod lost_clients;
 mod minority;
 
 use crate::three_nodes::{call, secs};
@@ -162,7 +163,8 @@ fn fallback_is_listed_only_without_another_instance() {
 /// Returns whether the old instances stay away once the partition heals.
 fn deploy_survives_healing(seed: u64, seconds: u64, skew_ms: i64) -> bool {
     let mut apps = Apps::new(seed, 3, None);
-    let old_clients = [0, 2].map(|machine| (machine, apps.connect(machine)));
+    // The minority comes first: it soon asks its client to move, which cannot deregister meanwhile.
+    let old_clients = [2, 0].map(|machine| (machine, apps.connect(machine)));
     apps.start_beating(8, &[0, 1, 2]);
     let old = apps.healthy(0);
     apps.world.split(TWO_PLUS_ONE);
@@ -215,9 +217,9 @@ fn instances_of_an_ended_node_expire_as_usual() {
         apps.restart(1);
         apps.start_beating(6, &[0, 1]);
         apps.pass(20);
-        apps.beating.clear();
+        apps.beating.retain(|port, _| *port > 2);
         apps.pass(16);
-        assert_eq!(apps.counts(), [0; 2], "{fault:?}");
+        assert_eq!(apps.counts(), [4; 2], "{fault:?}");
     }
 }
 

@@ -39,7 +39,11 @@ impl InstanceHistory {
     }
 
     /// The silences that lead up to this list without a break in the preservation, newest first.
-    fn unbroken_silences(&self, observed: &ObservedList, release_time: Duration) -> Vec<Span> {
+    pub(super) fn unbroken_silences(
+        &self,
+        observed: &ObservedList,
+        release_time: Duration,
+    ) -> Vec<Span> {
         let mut silences = self.faults.silences();
         silences.retain(|span| span.from <= observed.to);
         silences.sort_by_key(|span| std::cmp::Reverse((span.to.is_none(), span.to)));
@@ -57,7 +61,7 @@ impl InstanceHistory {
 
     /// Whether the listing machine had evidence: it could hear the machines of the last registration and of the end, or it
     /// can hear a machine that could.
-    fn was_end_seen(
+    pub(super) fn was_end_seen(
         &self,
         events: &[InstanceEvent],
         end: &InstanceEvent,

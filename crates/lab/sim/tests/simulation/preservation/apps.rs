@@ -3,7 +3,7 @@
 use crate::three_nodes::{call, secs};
 use base::{Duration, Rng};
 use http::Method;
-use sim::{Fault, PlantedBug, World, WorldSettings, seeded};
+use sim::{Endpoint, Fault, NetworkFault, PlantedBug, World, WorldSettings, seeded};
 use std::collections::{BTreeMap, BTreeSet};
 
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
@@ -35,6 +35,24 @@ impl Apps {
         client
     }
 
+    /// Starts a provider that knows all machines, and tries the `nth` first.
+    pub fn provide(&mut self, nth: usize, service: &str) -> usize {
+        let machines = (nth..nth + self.machines).map(|it| it % self.machines).collect();
+        let client = self.world.add_manual_client(machines, &[service]);
+        self.world.register(client, service);
+        self.pass(1);
+        client
+    }
+
+    /// Mends the links between the machines, but not those of clients.
+    pub fn mend_partition(&mut self) {
+        for from in (0..self.machines).map(Endpoint::Machine) {
+            for to in (0..self.machines).map(Endpoint::Machine) {
+                self.world.inject_network(NetworkFault::Mend(from, to));
+            }
+        }
+    }
+
     /// Starts providers that send HTTP heartbeats, at the ports from 1 on.
     pub fn start_beating(&mut self, count: u16, machines: &[usize]) {
         for port in 1..=count {
@@ -51,8 +69,12 @@ impl Apps {
 
     /// The addresses that a caller at this machine may use.
     pub fn healthy(&mut self, machine: usize) -> BTreeSet<String> {
-        let path = "/nacos/v1/ns/instance/list?serviceName=orders&healthyOnly=true";
-        let list = call(&mut self.world, machine, Method::GET, path, "");
+        self.healthy_of("orders", machine)
+    }
+
+    fn healthy_of(&mut self, service: &str, machine: usize) -> BTreeSet<String> {
+        let path = format!("/nacos/v1/ns/instance/list?serviceName={service}&healthyOnly=true");
+        let list = call(&mut self.world, machine, Method::GET, &path, "");
         let hosts = list["hosts"].as_array().expect("a list").iter();
         hosts
             .map(|host| format!("{}:{}", host["ip"].as_str().expect("text"), host["port"]))
@@ -61,8 +83,12 @@ impl Apps {
 
     /// The number of healthy instances at each running machine.
     pub fn counts(&mut self) -> Vec<usize> {
+        self.counts_of("orders")
+    }
+
+    pub fn counts_of(&mut self, service: &str) -> Vec<usize> {
         let running: Vec<usize> = (0..self.machines).filter(|it| self.world.serves(*it)).collect();
-        running.into_iter().map(|machine| self.healthy(machine).len()).collect()
+        running.into_iter().map(|machine| self.healthy_of(service, machine).len()).collect()
     }
 
     pub fn pass(&mut self, seconds: u64) {

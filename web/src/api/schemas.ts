@@ -473,6 +473,7 @@ export interface components {
             kept: boolean;
             low: boolean;
         };
+        Doubt: "reconnecting" | "moving" | "node-ended" | "node-silent" | "clients-lost";
         DrainEvent: components["schemas"]["DrainingSubscriber"] | components["schemas"]["Settling"] | components["schemas"]["DrainResult"];
         DrainResult: {
             behind: string[];
@@ -621,6 +622,7 @@ export interface components {
             cluster: string;
             enabled: boolean;
             ephemeral: boolean;
+            fallback?: boolean;
             healthy: boolean;
             ip: string;
             metadata: {
@@ -633,6 +635,7 @@ export interface components {
             cluster: string;
             enabled: boolean;
             ephemeral: boolean;
+            fallback?: boolean;
             group: string;
             healthy: boolean;
             ip: string;
@@ -703,11 +706,13 @@ export interface components {
         } | {
             id: "preserved";
             values: {
+                doubt: components["schemas"]["Doubt"];
                 until: string;
             };
         } | {
             id: "listed-as-fallback";
             values: {
+                doubt: components["schemas"]["Doubt"];
                 until: string;
             };
         } | {
@@ -866,6 +871,7 @@ export interface components {
         MissingCause: {
             id: "kept-as-fallback";
             values: {
+                doubt: components["schemas"]["Doubt"];
                 until: string;
             };
         } | {
@@ -1116,6 +1122,7 @@ export interface components {
             connection?: string;
             enabled: boolean;
             ephemeral: boolean;
+            fallback?: boolean;
             healthy: boolean;
             ip: string;
             last_beat_at?: string;
@@ -1247,6 +1254,7 @@ export interface components {
             name: string;
             namespace: string;
             protect_threshold: number;
+            protected?: boolean;
             version: number;
         };
         ServiceCursor: {
@@ -1650,6 +1658,7 @@ export type DeletedConfigList = components['schemas']['DeletedConfigList'];
 export type DeviceLogin = components['schemas']['DeviceLogin'];
 export type DeviceResult = components['schemas']['DeviceResult'];
 export type Disk = components['schemas']['Disk'];
+export type Doubt = components['schemas']['Doubt'];
 export type DrainEvent = components['schemas']['DrainEvent'];
 export type DrainResult = components['schemas']['DrainResult'];
 export type DrainState = components['schemas']['DrainState'];

@@ -109,6 +109,11 @@ pub enum Event {
         machine: usize,
         status: NodeStatus,
     },
+    /// A leader applied a change of the voters or learners.
+    MembersChanged {
+        machine: usize,
+        engine: base::Engine,
+    },
     /// A node applied entries of the Raft log.
     Applied {
         machine: usize,

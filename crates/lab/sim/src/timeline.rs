@@ -95,6 +95,7 @@ impl Timeline {
             Event::Client { .. }
             | Event::ConnectionLost { .. }
             | Event::Scanned { .. }
+            | Event::MembersChanged { .. }
             | Event::Audited { .. }
             | Event::Applied { .. }
             | Event::LinkChanged { .. } => {}

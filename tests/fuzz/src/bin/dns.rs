@@ -14,6 +14,10 @@ impl Registry for Orders {
         true
     }
 
+    fn awaits_providers(&self) -> bool {
+        false
+    }
+
     fn first_service_from(&self, from: &ServiceKey) -> Option<Arc<ServiceView>> {
         let Zone { namespace, default_group: group, .. } = Zone::default();
         let key = ServiceKey { namespace, group, name: "orders".into() };

@@ -60,8 +60,7 @@ fn listed_instance_is_explained() {
          It is unhealthy since 03:44:50 UTC (5 s ago): no beat came; it will be removed unless one \
          comes. It is disabled: callers do not see it. Its weight is 0: it gets no traffic."
     );
-    for (cause, client) in
-        [(Cause::Peer(NodeId(2)), "a client of n2"), (Cause::Timer, "a client over HTTP")]
+    for (cause, client) in [(Cause::Peer(NodeId(2)), "a client of n2"), (Cause::Timer, "a client")]
     {
         let forwarded = event(30, cause, Kind::Registered, subject());
         let text = explain(&[forwarded], 0, Some(&instance()));

@@ -19,6 +19,9 @@ const CATCH_UP_TIME: Duration = Duration::from_secs(3);
 /// Time that a ZAB follower needs after its session has ended: reconnecting, an election, discovery and synchronization.
 const RESYNCHRONIZATION_TIME: Duration = Duration::from_secs(3);
 
+/// Time for a phase of Multi-Paxos on slow disks and links.
+const PAXOS_PHASE_TIME: Duration = Duration::from_millis(500);
+
 /// One-way latency from which a link counts as slow. A linearizable read must be confirmed within 500 ms, and needs up
 /// to four messages in sequence: to the leader, to a quorum, and both replies.
 const SLOW: Duration = Duration::from_millis(125);
@@ -66,6 +69,7 @@ pub(crate) struct FaultPeriods {
     client_cuts: Vec<Span>,
     open_client_cuts: usize,
     leaderships: Leaderships,
+    reconfigurations: Vec<Span>,
 }
 
 impl FaultPeriods {
@@ -99,19 +103,7 @@ impl FaultPeriods {
                     let span = Span { from: *at, to: Some(at.after(*duration)) };
                     faults.pauses.entry(*machine).or_default().push(span);
                 }
-                Event::DiskFull { machine, full: true } => {
-                    let spans = faults.unwritable.entry(*machine).or_default();
-                    if spans.last().is_none_or(|last| last.to.is_some()) {
-                        spans.push(Span { from: *at, to: None });
-                    }
-                }
-                Event::DiskFull { machine, full: false } => {
-                    if let Some(last) =
-                        faults.unwritable.get_mut(machine).and_then(|s| s.last_mut())
-                    {
-                        last.to = last.to.or(Some(*at));
-                    }
-                }
+                Event::DiskFull { machine, full } => faults.set_disk_full(*at, *machine, *full),
                 Event::StatusChanged { machine, status } => {
                     faults.leader_known(*at, *machine, status.leader.is_some());
                 }
@@ -121,6 +113,11 @@ impl FaultPeriods {
                 }
                 Event::LatencyChanged { from, to, max } => {
                     faults.set_latency(*at, *from, *to, *max)
+                }
+                Event::MembersChanged { engine: Engine::Paxos, .. } => {
+                    let from = instant_before(*at, PAXOS_PHASE_TIME);
+                    let to = Some(at.after(PAXOS_PHASE_TIME));
+                    faults.reconfigurations.push(Span { from, to });
                 }
                 Event::Client { .. }
                 | Event::ConnectionLost { .. }
@@ -132,6 +129,7 @@ impl FaultPeriods {
                 | Event::Audited { .. }
                 | Event::DiskStalled { .. }
                 | Event::PeerPortBlocked { .. }
+                | Event::MembersChanged { engine: Engine::Raft | Engine::Zab, .. }
                 | Event::Applied { .. }
                 | Event::Halted { .. } => {}
             }
@@ -176,6 +174,15 @@ impl FaultPeriods {
                     self.cuts.entry((*other, *machine)).or_default().push(span(duration));
                 }
             }
+        }
+    }
+
+    fn set_disk_full(&mut self, at: Instant, machine: usize, full: bool) {
+        let spans = self.unwritable.entry(machine).or_default();
+        match spans.last_mut().filter(|last| last.to.is_none()) {
+            Some(open) if !full => open.to = Some(at),
+            None if full => spans.push(Span { from: at, to: None }),
+            Some(_) | None => {}
         }
     }
 
@@ -310,6 +317,12 @@ impl FaultPeriods {
     /// Times in which this machine may have been opening a new ZAB session, or reconnecting slowly.
     pub(crate) fn resynchronizations(&self, machine: usize) -> &[Span] {
         self.resynchronizations.get(&machine).map_or(&[], Vec::as_slice)
+    }
+
+    /// Times in which a Multi-Paxos leader confirmed no read, because it had a change of the members accepted and then
+    /// repeated phase 1.
+    pub(crate) fn reconfigurations(&self) -> &[Span] {
+        &self.reconfigurations
     }
 
     /// Times in which this machine could not store entries, and so applied none.

@@ -172,6 +172,7 @@ impl InstanceHistory {
                 | Event::DiskFull { .. }
                 | Event::DiskStalled { .. }
                 | Event::PeerPortBlocked { .. }
+                | Event::MembersChanged { .. }
                 | Event::LinkChanged { .. }
                 | Event::LinkReset { .. }
                 | Event::LatencyChanged { .. }

@@ -156,6 +156,7 @@ impl Listeners {
                 | Event::DiskFull { .. }
                 | Event::DiskStalled { .. }
                 | Event::PeerPortBlocked { .. }
+                | Event::MembersChanged { .. }
                 | Event::Scanned { .. }
                 | Event::LinkChanged { .. }
                 | Event::LinkReset { .. }

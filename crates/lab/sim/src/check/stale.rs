@@ -1,7 +1,7 @@
 //! Checks that a read is marked as stale only with a reason: a recent fault in the cluster, a full disk of the machine
 //! that replies, a transfer of the leadership because of a full disk, or a network too slow to confirm a read in time.
 //! With ZAB or a high latency, a reset of one of the machine's own links is a reason, too.
-//! A member of a working quorum has no reason.
+//! A member of a working quorum has no reason, except while Multi-Paxos changes its members.
 
 use super::{
     Findings, History,
@@ -55,6 +55,9 @@ pub(super) fn is_explained(
     from: Instant,
     to: Instant,
 ) -> bool {
+    if !none_during(faults.reconfigurations(), from, to) {
+        return true;
+    }
     if faults.has_quorum(machine, from, to) {
         return false;
     }
@@ -134,6 +137,18 @@ mod tests {
         assert_eq!(found_after("a", faults.clone()), 1);
         faults.push(follows(30, 0, &[0, 1, 3]));
         assert_eq!(found_after("a", faults), 0, "the voters change during the read");
+    }
+
+    #[test]
+    fn change_of_the_members_explains_a_stale_read_only_with_paxos() {
+        let changed = |second, engine| {
+            found_after("a", vec![(at(second), Event::MembersChanged { machine: 1, engine })])
+        };
+        assert_eq!(changed(30, Engine::Paxos), 0);
+        assert_eq!(changed(29, Engine::Paxos), 1, "before the read");
+        assert_eq!(changed(32, Engine::Paxos), 1, "after the read");
+        assert_eq!(changed(30, Engine::Raft), 1);
+        assert_eq!(changed(30, Engine::Zab), 1);
     }
 
     #[test]

@@ -1,8 +1,9 @@
 //! Status of the nodes, read from outside after each event: leader, term, applied log index.
 
 use crate::{check::seconds, history::Event, world::World};
-use base::{Duration, Instant};
+use base::{Duration, Instant, NodeId};
 use host::Host;
+use membership::Role;
 use std::{
     fmt,
     panic::{AssertUnwindSafe, catch_unwind},
@@ -29,6 +30,8 @@ pub struct NodeStatus {
 pub(crate) struct LastStatus {
     status: Option<NodeStatus>,
     applied: Option<u64>,
+    /// The voters and learners.
+    members: Vec<(NodeId, Role)>,
     /// Time of the next comparison of the views.
     audit_at: Instant,
     was_audited: bool,
@@ -69,6 +72,9 @@ impl World {
             return;
         }
         let probe = host.probe();
+        if let Some(view) = &probe.cluster {
+            self.observe_members(machine, view);
+        }
         let status = NodeStatus {
             node: probe.node.0,
             term: probe.term.0,
@@ -89,6 +95,19 @@ impl World {
         if let Some(applied) = newly_applied {
             let hash = host.state_hash();
             self.record(Event::Applied { machine, applied, hash });
+        }
+    }
+
+    fn observe_members(&mut self, machine: usize, view: &membership::View) {
+        let roles = view.members.iter().map(|member| (member.node, member.role));
+        let members = roles.filter(|(_, role)| *role != Role::None);
+        let last = &mut self.machines[machine].last_status;
+        if members.clone().eq(last.members.iter().copied()) {
+            return;
+        }
+        last.members = members.collect();
+        if self.is_leader(machine) {
+            self.record(Event::MembersChanged { machine, engine: self.settings.engine });
         }
     }
 

@@ -5,7 +5,7 @@ use crate::{
     common::{assert_sound, assert_sweep_passes, drill, publisher},
     three_nodes::{cluster, leader_first, secs},
 };
-use base::Duration;
+use base::{Duration, Engine};
 use sim::{ConfigWorkload, Drill, Event, Fault, World, WorldSettings};
 use storage::Survivors;
 
@@ -97,10 +97,12 @@ fn leader_without_acknowledged_entries_is_replaced() {
 
 #[test]
 fn quorum_with_slow_disks_confirms_reads_while_a_node_is_replaced() {
-    for seed in testkit::seeds(0..4) {
+    for seed in testkit::seeds(0..6) {
+        let engine = Engine::ALL[seed as usize % 3];
         let up_to = |millis| (Duration::from_micros(50), Duration::from_millis(millis));
         let latency = up_to([5, 80][seed as usize % 2]);
-        let settings = WorldSettings { disk: up_to(200), latency, ..WorldSettings::default() };
+        let settings =
+            WorldSettings { engine, disk: up_to(200), latency, ..WorldSettings::default() };
         let mut world = cluster(seed, settings);
         let [leader, follower, replaced] = leader_first(&world);
         for machine in [leader, follower] {

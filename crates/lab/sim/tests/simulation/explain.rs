@@ -135,6 +135,9 @@ fn plain(sentence: &str, names: &[String]) -> String {
     }
     plain += rest;
     let words = plain.split(' ').map(|word| {
+        if word.ends_with("Z:") {
+            return "TIME:".to_owned();
+        }
         let id = word.trim_end_matches('.');
         let is_connection =
             id.starts_with(|letter: char| letter.is_ascii_digit()) && id.matches('-').count() == 2;
@@ -199,9 +202,9 @@ const CASES: &[Case] = &[
             cluster.kill(1);
             cluster.run(10);
         },
-        ids: "owner-unreachable listed-unexplained",
-        sentence: "; its registration is unknown: no event was found, but those of m1 are missing. Its owner was \
-                   unreachable at TIME: it will be hidden unless its owner or its client returns.",
+        ids: "preserved listed-unexplained",
+        sentence: "; its registration is unknown: no event was found, but those of m1 are missing. It is preserved \
+                   until TIME: its node has stopped or restarted, so its client must reconnect.",
     },
     Case {
         plant: |cluster| {
@@ -366,7 +369,7 @@ fn past_link_cut_is_explained_after_it_healed() {
     assert_eq!(by, [names[1].as_str(), names[2].as_str()]);
 }
 
-/// The user `guest` has no permission. Later, its token has expired on a machine whose clock is ahead.
+/// The user `guest` has no permission. Later, its token has expired.
 #[test]
 fn denied_registrations_are_explained() {
     let mut cluster = Cluster::start(true);
@@ -380,7 +383,9 @@ fn denied_registrations_are_explained() {
     let (ids, sentence) = cluster.explain(&names);
     assert_eq!(ids, "registration-refused");
     assert_eq!(sentence, ": its registration was refused at TIME: the user has no permission.");
-    cluster.fault(2, Fault::ClockJump(6 * 3_600_000));
+    (0..3).for_each(|machine| cluster.fault(machine, Fault::ClockJump(6 * 3_600_000)));
+    cluster.run(5);
+    cluster.log_in("nacos", "simulated");
     let administrator = std::mem::replace(&mut cluster.token, guest);
     cluster.refuse(2, "");
     cluster.token = administrator;

@@ -7,6 +7,7 @@ mod agreement;
 mod anonymous_clients;
 mod api_tokens;
 mod audit;
+mod backup;
 mod cache;
 mod cache_backup;
 mod cache_layout;
@@ -61,6 +62,7 @@ pub use agreement::{Agreement, NodeAgreement, PairAgreement, Span};
 pub use anonymous_clients::{AnonymousClient, AnonymousClients};
 pub use api_tokens::{ApiToken, ApiTokenOptions, NewApiToken};
 pub use audit::{AuditRecord, AuditRecords};
+pub use backup::{BackupPosition, BackupProgress};
 pub use cache::{
     CacheElement, CacheExpiry, CacheKey, CacheKeyDetails, CacheKeys, CacheSlots, CacheStatus,
     CacheValue, HotKey, HotKeys, SlotKeys, SlotRange,

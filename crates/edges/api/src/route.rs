@@ -26,7 +26,9 @@ use api_types::{
     ShardPromotion, SlotMoveStart, Status, SubscriberCounts, Subscribers, Token, TokenKeyRotation,
     TopicEvent, User, UserUpdate, Verification, Warnings, WriteResult,
 };
-use api_types::{ChangeRequest, ChangeRequestSummary, ReviewComment};
+use api_types::{
+    BackupPosition, BackupProgress, ChangeRequest, ChangeRequestSummary, ReviewComment,
+};
 use description::{probe, route};
 use http::Method;
 
@@ -152,6 +154,16 @@ pub(crate) static ROUTES: &[Route] = &[
         .side_effect()
         .summary("Save the replicated state of the cluster, except join tokens")
         .sends_file(),
+    route(Method::GET, "/v1/backup/follow", op::cluster::backup::parse_position)
+        .summary("Show the log index of the last change that a backup would save")
+        .returns::<BackupPosition>(),
+    route(Method::PUT, "/v1/backup/follow", op::cluster::backup::parse_progress)
+        .summary("Record the progress of a continuous backup, for the alert on unsaved changes")
+        .body::<BackupProgress>(r#"{"cluster": "00000000000000c1", "saved": 7}"#)
+        .returns::<WriteResult>(),
+    route(Method::DELETE, "/v1/backup/follow", op::cluster::backup::parse_unfollow)
+        .summary("Stop expecting a continuous backup")
+        .returns::<WriteResult>(),
     route(Method::POST, "/v1/backup/record", op::cluster::backup::parse_record)
         .summary("Record that a backup has been stored, for the alert on its age")
         .returns::<WriteResult>(),

@@ -21,6 +21,8 @@ pub struct Status {
     pub commit: LogIndex,
     /// Last log index that was applied.
     pub applied: LogIndex,
+    /// No applied entry after this log index has changed the state that a continuous backup saves.
+    pub last_change: LogIndex,
     /// Voters of the Raft group.
     pub voters: Vec<NodeId>,
     /// Writes are refused because the disk is full, or publishes because it is nearly full.

@@ -152,6 +152,7 @@ impl View {
             token_key: None,
             retired_keys: crate::RetiredKeys::default(),
             last_backup_ms: None,
+            continuous_backup: crate::ContinuousBackup::default(),
             users: BTreeMap::new(),
             roles: BTreeMap::new(),
             permissions: BTreeMap::new(),

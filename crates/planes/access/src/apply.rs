@@ -2,8 +2,8 @@
 
 use crate::{
     ADMINISTRATOR, ADMINISTRATOR_ROLE, Access, Applied, Change, Command, ConfigConsistency,
-    Namespace, Outcome, Output, Permission, Secret, User, View, api_token, cache_user, edit::Edit,
-    external_user, origin, review, session, token_key,
+    Namespace, Outcome, Output, Permission, Secret, User, View, api_token, cache_user,
+    continuous_backup, edit::Edit, external_user, origin, review, session, token_key,
 };
 use base::{LogIndex, Revision};
 use std::{collections::BTreeSet, sync::Arc};
@@ -47,8 +47,11 @@ impl Access {
         let view = Arc::make_mut(&mut self.view);
         edits.into_iter().for_each(|edit| edit.apply_to(view));
         self.outputs.push_back(Output::Publish(Arc::clone(&self.view)));
-        let subject = journal::Subject::Access(command.change.subject().into());
-        self.outputs.push_back(Output::Event(journal::Kind::AccessChanged, subject));
+        // An event every minute would displace the changes of users from the journal.
+        if !matches!(command.change, Change::AdvanceContinuousBackup { .. }) {
+            let subject = journal::Subject::Access(command.change.subject().into());
+            self.outputs.push_back(Output::Event(journal::Kind::AccessChanged, subject));
+        }
         Applied { outcome: Outcome::Changed, rows }
     }
 }
@@ -95,6 +98,10 @@ fn decide(view: &View, revision: Revision, command: &Command) -> Decision {
             token_key::rotate(view, revision, key, *at_ms, *grace_ms)
         }
         Change::RecordBackup => Ok(vec![Edit::SetLastBackup(*at_ms)]),
+        Change::AdvanceContinuousBackup { saved } => {
+            continuous_backup::advance(view, revision, *saved)
+        }
+        Change::EndContinuousBackup => Ok(continuous_backup::end(view)),
         Change::RemoveUser { name } => remove_user(view, name),
         Change::EndSession { name, session } => {
             session::end(view, revision, name, *session, *at_ms)
@@ -113,11 +120,7 @@ fn decide(view: &View, revision: Revision, command: &Command) -> Decision {
         Change::Revoke { user: Some(user), role } => revoke(view, user, role),
         Change::Revoke { user: None, role } => revoke_from_all(view, role),
         Change::Permit { role, permission } => permit(view, role, permission),
-        Change::Forbid { role, permission } => {
-            let stored = view.permissions.get(role).is_some_and(|all| all.contains(permission));
-            let forbid = || Edit::Forbid(Arc::clone(role), permission.clone());
-            Ok(stored.then(forbid).into_iter().collect())
-        }
+        Change::Forbid { role, permission } => forbid(view, role, permission),
         Change::CreateNamespace { id, namespace } => create_namespace(view, id, namespace),
         Change::UpdateNamespace { id, namespace } => update_namespace(view, id, namespace),
         Change::PatchNamespace { id, name, description } => {
@@ -257,6 +260,12 @@ fn permit(view: &View, role: &Arc<str>, permission: &Permission) -> Decision {
         PERMISSIONS_MAX,
     )?;
     Ok(vec![Edit::Permit(Arc::clone(role), permission.clone())])
+}
+
+fn forbid(view: &View, role: &Arc<str>, permission: &Permission) -> Decision {
+    let stored = view.permissions.get(role).is_some_and(|all| all.contains(permission));
+    let edit = || Edit::Forbid(Arc::clone(role), permission.clone());
+    Ok(stored.then(edit).into_iter().collect())
 }
 
 fn create_namespace(view: &View, id: &Arc<str>, namespace: &Namespace) -> Decision {

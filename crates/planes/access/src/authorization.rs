@@ -58,7 +58,9 @@ impl Change {
             Self::SetPassword { name, .. }
             | Self::ChangePassword { name, .. }
             | Self::EndSession { name, .. } => Resource::Password(Arc::clone(name)),
-            Self::RecordBackup => Resource::Backup,
+            Self::RecordBackup
+            | Self::AdvanceContinuousBackup { .. }
+            | Self::EndContinuousBackup => Resource::Backup,
             Self::Initialize { .. }
             | Self::InitializeV5 { .. }
             | Self::RotateTokenKey { .. }

@@ -47,6 +47,10 @@ impl fmt::Debug for Change {
                 f.debug_tuple("RotateTokenKey").field(key).field(grace_ms).finish()
             }
             Self::RecordBackup => f.write_str("RecordBackup"),
+            Self::AdvanceContinuousBackup { saved } => {
+                fields(f, "AdvanceContinuousBackup", &[("saved", saved)])
+            }
+            Self::EndContinuousBackup => f.write_str("EndContinuousBackup"),
             Self::EndSession { name, session } => {
                 fields(f, "EndSession", &[("name", name), ("session", session)])
             }
@@ -144,6 +148,7 @@ impl Change {
             | Self::CreateAdministrator { .. } => crate::ADMINISTRATOR,
             Self::RotateTokenKey { .. } => "token key",
             Self::RecordBackup => "last backup",
+            Self::AdvanceContinuousBackup { .. } | Self::EndContinuousBackup => "continuous backup",
             Self::CreateUser { name, .. }
             | Self::SetPassword { name, .. }
             | Self::ChangePassword { name, .. }

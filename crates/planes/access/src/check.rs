@@ -28,13 +28,15 @@ pub fn change(change: &Change) -> Result<(), String> {
             password_hash.as_deref().map_or(Ok(()), bcrypt_hash)
         }
         Change::RotateTokenKey { key, grace_ms } => check_rotation(key, *grace_ms),
-        Change::RecordBackup | Change::EndSession { .. } => Ok(()),
+        Change::RecordBackup
+        | Change::AdvanceContinuousBackup { .. }
+        | Change::EndContinuousBackup
+        | Change::EndSession { .. } => Ok(()),
         Change::CreateAdministrator { password_hash } => bcrypt_hash(password_hash),
         Change::CreateUser { name, password_hash }
         | Change::SetPassword { name, password_hash }
         | Change::ChangePassword { name, password_hash, .. } => {
-            user(name)?;
-            bcrypt_hash(password_hash)
+            user(name).and(bcrypt_hash(password_hash))
         }
         Change::RemoveUser { name } => external_user(name),
         Change::SyncExternalUser(external) => external.check(),

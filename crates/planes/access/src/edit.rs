@@ -2,8 +2,8 @@
 //! the same state.
 
 use crate::{
-    ConfigConsistency, EndedSessions, Namespace, Origin, Permission, Person, RetiredKeys, Secret,
-    TokenKeyRow, User, View,
+    ConfigConsistency, ContinuousBackup, EndedSessions, Namespace, Origin, Permission, Person,
+    RetiredKeys, Secret, TokenKeyRow, User, View,
 };
 use base::{Revision, Row, push_part};
 use serde::{Serialize, de::DeserializeOwned};
@@ -31,6 +31,7 @@ const USER_VERSION: u8 = 2;
 const TOKEN_KEY: &str = "token_key";
 const RETIRED_KEYS: &str = "retired_keys";
 const LAST_BACKUP: &str = "last_backup";
+const CONTINUOUS_BACKUP: &str = "continuous_backup";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Edit {
@@ -38,6 +39,7 @@ pub(crate) enum Edit {
     SetTokenKey(Secret),
     SetRetiredKeys(RetiredKeys),
     SetLastBackup(u64),
+    SetContinuousBackup(ContinuousBackup),
     PutUser(Arc<str>, User),
     DropUser(Arc<str>),
     Grant { user: Arc<str>, role: Arc<str> },
@@ -60,6 +62,7 @@ impl Edit {
             Self::SetTokenKey(key) => view.token_key = Some(key),
             Self::SetRetiredKeys(keys) => view.retired_keys = keys,
             Self::SetLastBackup(at_ms) => view.last_backup_ms = Some(at_ms),
+            Self::SetContinuousBackup(backup) => view.continuous_backup = backup,
             Self::PutUser(name, user) => {
                 view.users.insert(name, user);
             }
@@ -110,6 +113,7 @@ impl Edit {
             Self::SetTokenKey(secret) => put(META, &[TOKEN_KEY], &secret),
             Self::SetRetiredKeys(keys) => put(META, &[RETIRED_KEYS], keys),
             Self::SetLastBackup(at_ms) => put(META, &[LAST_BACKUP], at_ms),
+            Self::SetContinuousBackup(backup) => put(META, &[CONTINUOUS_BACKUP], backup),
             Self::PutUser(name, User { password_hash, tokens_since: Revision(0) }) => {
                 put(USERS, &[name], &(name, password_hash))
             }
@@ -166,6 +170,9 @@ pub(crate) fn read(row: &Row) -> Result<Edit, String> {
         META if row.key == key(&["revision"]) => decoded(value).map(Edit::SetRevision),
         META if row.key == key(&[RETIRED_KEYS]) => decoded(value).map(Edit::SetRetiredKeys),
         META if row.key == key(&[LAST_BACKUP]) => decoded(value).map(Edit::SetLastBackup),
+        META if row.key == key(&[CONTINUOUS_BACKUP]) => {
+            decoded(value).map(Edit::SetContinuousBackup)
+        }
         META => decoded(value).map(Edit::SetTokenKey),
         USERS => decoded_user(value).map(|(name, user)| Edit::PutUser(name, user)),
         ROLES => decoded(value).map(|(user, role)| Edit::Grant { user, role }),

@@ -27,7 +27,7 @@
 //!
 //! | table | key | value (version byte, postcard) |
 //! |---|---|---|
-//! | 0 | `revision`, `token_key`, `retired_keys`, `last_backup` | the number, the key, `RetiredKeys`, the time |
+//! | 0 | `revision`, `token_key`, `retired_keys`, `last_backup`, `continuous_backup` | the number, the key, `RetiredKeys`, the time, `ContinuousBackup` |
 //! | 1 | user | (user, `User`) |
 //! | 2 | user, role | (user, role) |
 //! | 3 | role, pattern, action | (role, `Permission`) |
@@ -72,6 +72,7 @@ mod cache_user;
 mod change;
 mod check;
 mod config_consistency;
+mod continuous_backup;
 mod denial;
 mod edit;
 mod external_user;
@@ -97,6 +98,7 @@ pub use authorization::Authorization;
 pub use cache_user::{CacheUser, NO_PASSWORD};
 pub use check::{TOKEN_KEY_BYTES, bcrypt_hash as check_bcrypt_hash, change as check_change};
 pub use config_consistency::ConfigConsistency;
+pub use continuous_backup::ContinuousBackup;
 pub use denial::{Denial, DeniedRequest};
 pub use external_user::{ExternalUser, GroupRole, Provider};
 pub use logins::{ClientNetwork, FAILURES_MAX, KnownAddresses};

@@ -1,6 +1,8 @@
 //! Data types of the access plane.
 
-use crate::{ConfigConsistency, EndedSessions, Origin, RetiredKeys, ReviewTables};
+use crate::{
+    ConfigConsistency, ContinuousBackup, EndedSessions, Origin, RetiredKeys, ReviewTables,
+};
 use base::Revision;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -157,6 +159,7 @@ pub struct View {
     pub retired_keys: RetiredKeys,
     /// Time of the last `Change::RecordBackup`, in Unix milliseconds.
     pub last_backup_ms: Option<u64>,
+    pub continuous_backup: ContinuousBackup,
     pub users: BTreeMap<Arc<str>, User>,
     pub roles: BTreeMap<Arc<str>, BTreeSet<Arc<str>>>,
     pub permissions: BTreeMap<Arc<str>, BTreeSet<Permission>>,

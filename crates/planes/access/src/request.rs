@@ -4,6 +4,7 @@ use crate::{
     ApiToken, CacheUser, ConfigConsistency, ExternalUser, Namespace, Permission, Protection,
     Secret, SessionId, limits,
 };
+use base::LogIndex;
 use serde::{Deserialize, Serialize};
 use std::{sync::Arc, time::Duration};
 
@@ -169,6 +170,12 @@ pub enum Change {
         token_key: Secret,
         password_hash: Option<Arc<str>>,
     },
+    /// Record that a continuous backup has all changes up to this log index.
+    AdvanceContinuousBackup {
+        saved: LogIndex,
+    },
+    /// Stop expecting a continuous backup, until one advances again.
+    EndContinuousBackup,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -38,6 +38,10 @@ pub struct Gauges {
     pub configs: usize,
     /// Time of the last recorded backup, in Unix milliseconds.
     pub last_backup_ms: Option<u64>,
+    /// Log index up to which a continuous backup has saved all changes.
+    pub saved_index: LogIndex,
+    /// Age of the oldest change that the continuous backup lacks.
+    pub unsaved_age: Duration,
     pub connections_open: usize,
     /// Number of connections since the start.
     pub connections_opened: u64,
@@ -91,11 +95,11 @@ impl Host {
     /// Reads the current values. Waits for the node's lock, which is acceptable because scrapes are rare.
     #[must_use]
     pub fn gauges(&self, now: Now) -> Gauges {
-        let (status, links) = self.driver.read(now, |node| {
+        let (status, links, unsaved_since) = self.driver.read(now, |node| {
             let status = node.status();
             let links = status.peers.iter().filter_map(|peer| link_gauge(&self.links, node, *peer));
             let links = links.collect();
-            (status, links)
+            (status, links, node.unsaved_since())
         });
         let disk_pending_since = self.disk.watch(now.instant);
         Gauges {
@@ -115,6 +119,8 @@ impl Host {
             unreachable_instances: status.unreachable_instances,
             configs: self.views.configs_len(),
             last_backup_ms: self.views.access().last_backup_ms,
+            saved_index: self.views.access().continuous_backup.saved,
+            unsaved_age: now.instant.since(unsaved_since.unwrap_or(now.instant)),
             connections_open: self.connections.clients_count(),
             connections_opened: self.connections.opened_count(),
             sessions_broken: self.sessions.broken_count(),

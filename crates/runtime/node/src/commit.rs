@@ -156,6 +156,7 @@ impl Node {
         self.step_proposals(proposals::Input::SnapshotInstalled);
         self.applied = index;
         self.rows_flushed = index;
+        self.note_unsaved_change(index);
         self.reloading = Some(Reload::default());
         let now = self.now;
         each_plane!(P => P::of_mut(self).step(now, P::RESET));

@@ -100,6 +100,7 @@ mod requests;
 mod rollouts;
 mod start;
 mod surface;
+mod unsaved_changes;
 
 pub use backup::{BackupCheck, BackupCounts, is_backed_up, token_key_row};
 pub use computation::Computed;
@@ -226,6 +227,7 @@ pub struct Node {
     disk_full: bool,
     has_damaged_tables: bool,
     rows: Vec<Deferred<Row>>,
+    unsaved: unsaved_changes::UnsavedChanges,
     outputs: VecDeque<Output>,
 }
 

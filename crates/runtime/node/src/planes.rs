@@ -196,6 +196,8 @@ impl Node {
 
     /// Applies a committed entry. Returns the reply for the client, unless the client has to wait.
     pub(crate) fn apply_entry(&mut self, index: LogIndex, entry: Entry) -> Option<Reply> {
+        let needs_backup = entry.command.needs_backup();
+        let rows_before = self.rows.len();
         let rows = self.planes.membership.use_protocol(entry.command.protocol());
         self.add_rows::<::membership::Cluster>(rows);
         if self.planes.membership.may_write(config::DELETED_NAMES_PROTOCOL) {
@@ -206,6 +208,9 @@ impl Node {
             None => entry.command.apply(self, index),
             denial => denial,
         };
+        if needs_backup && self.rows.len() > rows_before {
+            self.note_unsaved_change(index);
+        }
         if let Some(request) = entry.requester.audit {
             self.audit_entry(entry.origin, request, reply.as_ref());
         } else if let Some(key) = rollout {

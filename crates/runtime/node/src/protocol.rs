@@ -25,7 +25,7 @@ const _: () = assert!(PROTOCOLS.max == 5, "add successors of `FinalizeV5` and `I
 
 impl Command {
     /// Whether the command puts its protocol version in use, instead of waiting for that.
-    fn finalizes(&self) -> bool {
+    pub(crate) fn finalizes(&self) -> bool {
         match self {
             Self::Cluster(command) => matches!(command, membership::Command::FinalizeV5),
             Self::Access(command) => matches!(command.change, access::Change::InitializeV5 { .. }),

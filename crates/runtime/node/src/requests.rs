@@ -138,6 +138,7 @@ impl Node {
             leader: self.leader,
             commit: self.own_commit().max(self.health.reported_commit()),
             applied: self.applied,
+            last_change: self.unsaved.last(),
             uptime: self.now.instant.since(self.started),
             voters: self.consensus.as_ref().map_or_else(Vec::new, |e| e.members().voters.to_vec()),
             disk_full: self.disk_full || self.needs_disk_space(),

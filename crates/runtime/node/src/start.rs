@@ -157,6 +157,7 @@ impl Node {
             disk_full: false,
             has_damaged_tables: false,
             rows: Vec::new(),
+            unsaved: crate::unsaved_changes::UnsavedChanges::new(now.instant, applied),
             outputs: VecDeque::new(),
         };
         node.file(Kind::Started, Subject::Node);

@@ -209,6 +209,16 @@ fn write_backups(page: &mut Page, gauges: &Gauges) {
         "Unix time of the cluster's last recorded backup, or 0",
     )
     .set(gauges.last_backup_ms.unwrap_or(0) / 1000);
+    page.gauge(
+        "trine_backup_saved_index",
+        "Log index up to which a continuous backup has saved all changes, or 0",
+    )
+    .set(gauges.saved_index.0);
+    page.gauge(
+        "trine_backup_unsaved_age_seconds",
+        "Age of the oldest change that the continuous backup lacks, or 0",
+    )
+    .set(gauges.unsaved_age.as_secs());
 }
 
 fn write_preservation(page: &mut Page, gauges: &Gauges) {

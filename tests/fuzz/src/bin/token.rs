@@ -61,6 +61,7 @@ fn view() -> View {
         token_key: Some(Secret::new(KEY.to_vec())),
         retired_keys: Default::default(),
         last_backup_ms: None,
+        continuous_backup: access::ContinuousBackup::default(),
         users: [("a".into(), user)].into(),
         roles: [].into(),
         permissions: [].into(),

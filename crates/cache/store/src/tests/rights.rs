@@ -28,6 +28,7 @@ impl TestStore {
             token_key: None,
             retired_keys: access::RetiredKeys::default(),
             last_backup_ms: None,
+            continuous_backup: access::ContinuousBackup::default(),
             users: BTreeMap::new(),
             roles: BTreeMap::new(),
             permissions: BTreeMap::new(),

@@ -53,6 +53,7 @@ impl Fake {
             token_key: Some(Secret::new(vec![7; 32])),
             retired_keys: access::RetiredKeys::default(),
             last_backup_ms: None,
+            continuous_backup: access::ContinuousBackup::default(),
             users: [ADMINISTRATOR, "dev", "guest"].map(|name| (name.into(), user())).into(),
             roles: [
                 (ADMINISTRATOR.into(), roles(ADMINISTRATOR_ROLE)),

@@ -616,6 +616,7 @@ fn status() -> edge::Status {
         leader: Some(NodeId(1)),
         commit: LogIndex(9),
         applied: LogIndex(9),
+        last_change: LogIndex(7),
         voters: vec![NodeId(1)],
         disk_full: false,
         disk_filling: false,

@@ -5,17 +5,17 @@ use audit::{Category, Event};
 
 pub(super) fn of_access(request: &Request, actor: &str) -> Option<Event> {
     match request {
-        Request::Change(change) => Some(of_change(change, actor)),
+        Request::Change(change) => of_change(change, actor),
         // A login with a known password sends no request, so the edges report logins themselves.
         Request::Attempt(_) | Request::DirectoryAttempt(_) | Request::Attempted { .. } => None,
     }
 }
 
-fn of_change(change: &Change, actor: &str) -> Event {
+fn of_change(change: &Change, actor: &str) -> Option<Event> {
     use Change as C;
     let event = |action: &str, name: &str| Event::new(Category::Access, action, name);
     let text = |it: &Permission| format!("{} {}", it.action, it.resource);
-    match change {
+    Some(match change {
         C::Initialize { .. } | C::InitializeV5 { .. } | C::CreateAdministrator { .. } => {
             event("user.create", access::ADMINISTRATOR)
         }
@@ -47,6 +47,9 @@ fn of_change(change: &Change, actor: &str) -> Event {
             Event::new(Category::Login, "logout", name).with(format_args!("session={session}"))
         }
         C::RecordBackup => Event::new(Category::Backup, "backup.complete", "cluster"),
+        // It comes every minute, even without a new backup. Each download has its own record.
+        C::AdvanceContinuousBackup { .. } => return None,
+        C::EndContinuousBackup => Event::new(Category::Backup, "backup.unfollow", "cluster"),
         C::Grant { user, role } => event("role.grant", role).with(user),
         C::Revoke { user: Some(user), role } => event("role.revoke", role).with(user),
         C::Revoke { user: None, role } => event("role.remove", role),
@@ -67,5 +70,5 @@ fn of_change(change: &Change, actor: &str) -> Event {
                 event("namespace.remove", id).with(format_args!("reason={reason:?}"))
             }
         },
-    }
+    })
 }

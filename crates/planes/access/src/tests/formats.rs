@@ -25,5 +25,6 @@ fn rows_keep_their_encoding() {
     edits.extend(samples().into_iter().map(|(user, origin)| Edit::SetOrigin(user, Some(origin))));
     edits.extend(samples().into_iter().map(|id| Edit::SetProtected(id, true)));
     edits.extend(samples().into_iter().map(|(user, by)| Edit::SetTokenCreator(user, Some(by))));
+    edits.extend(samples().into_iter().map(Edit::SetContinuousBackup));
     format.check(env!("CARGO_MANIFEST_DIR"), &edits);
 }

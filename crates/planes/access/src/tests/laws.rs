@@ -172,6 +172,8 @@ impl Model {
             Change::SetConfigConsistency { id, consistency } => self.set_floor(id, consistency)?,
             Change::RotateTokenKey { .. }
             | Change::RecordBackup
+            | Change::AdvanceContinuousBackup { .. }
+            | Change::EndContinuousBackup
             | Change::EndSession { .. }
             | Change::SetProtection { .. }
             | Change::CreateApiTokenBy { .. } => {

@@ -36,7 +36,9 @@ impl Plane for Access {
             | C::RotateTokenKey { .. }
             | C::RecordBackup => 3,
             C::EndSession { .. } | C::SetProtection { .. } | C::CreateApiTokenBy { .. } => 4,
-            C::InitializeV5 { .. } => 5,
+            C::InitializeV5 { .. } | C::AdvanceContinuousBackup { .. } | C::EndContinuousBackup => {
+                5
+            }
         }
     }
 

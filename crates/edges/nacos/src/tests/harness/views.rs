@@ -41,6 +41,7 @@ impl TestViews {
                 token_key: Some(access::Secret::new(vec![7; 32])),
                 retired_keys: access::RetiredKeys::default(),
                 last_backup_ms: None,
+                continuous_backup: access::ContinuousBackup::default(),
                 users: BTreeMap::new(),
                 roles: BTreeMap::new(),
                 permissions: BTreeMap::new(),

@@ -188,6 +188,8 @@ mod tests {
             "cluster load --since 2026-11-21T03:44:55Z",
             "backup create trine.backup -c stale",
             "backup verify trine.backup",
+            "backup create dir --follow --interval 5m --encrypt-to age1a,age1b",
+            "backup unfollow",
             "backup restore trine.backup --data /var/lib/trine",
             "explain instance web 10.0.0.1:8080",
             "explain config app",

@@ -1,20 +1,25 @@
-//! `trine backup create|record|verify|restore|restore-keys`.
+//! `trine backup create|record|unfollow|verify|restore|restore-keys`.
 
+mod age;
 mod create;
+mod follow;
 mod keys;
 mod owners;
 mod retention;
 mod rewrite;
+mod series;
+mod sink;
 mod target;
 
 use super::recover::{random, start_advice};
 use crate::{
     client::{Call, Client},
-    options::{ConsistencyOption, GlobalOptions},
+    options::{self, ConsistencyOption, GlobalOptions},
     output::{self, Format, Rows},
     problem::{Exit, Failure},
     progress::Bar,
 };
+use age::{Identity, Recipients};
 use api_types::WriteResult;
 use base::{Engine, Now, Rng};
 use clap::{
@@ -22,18 +27,18 @@ use clap::{
     builder::{PossibleValuesParser, TypedValueParser},
 };
 use create::Backup;
-use files::NewFile;
 use host::{BackupSummary, RestoreError};
 use http::Method;
 use membership::Secret;
 use serde::Serialize;
+use sink::Sink;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs::File,
     io::{self, Read},
     num::NonZeroUsize,
     path::{Path, PathBuf},
-    time::{SystemTime, UNIX_EPOCH},
+    time::{Duration, SystemTime, UNIX_EPOCH},
 };
 use storage::{BACKUP_VERSION, BackupHeader, Location, STATE_BACKUP_VERSION, SavedKeys};
 
@@ -46,10 +51,14 @@ pub(crate) enum Verb {
     Create(CreateArgs),
     /// Tell the cluster that a backup has been stored, which resets the alert on its age
     Record,
+    /// Tell the cluster that `create --follow` has been retired, which ends the alert on unsaved changes
+    Unfollow,
     /// Check a backup completely, and show what it contains
     Verify {
         /// Backup to check; `-` for standard input
         file: PathBuf,
+        #[command(flatten)]
+        identity: Identity,
     },
     /// Create the data directory of a new cluster from a backup
     Restore(RestoreArgs),
@@ -66,6 +75,16 @@ pub(crate) struct CreateArgs {
     /// Treat FILE as a directory: add a backup named after the time, keep the newest N, and record the success
     #[arg(long, value_name = "N")]
     keep: Option<NonZeroUsize>,
+    /// Treat FILE as a directory, and keep running: save the state without cache keys whenever it has changed, and thin
+    /// older files by hour and day
+    #[arg(long, conflicts_with_all = ["keep", "consistency"])]
+    follow: bool,
+    /// With --follow: minimum time between two backups
+    #[arg(long, requires = "follow", conflicts_with_all = ["keep", "consistency"])]
+    #[arg(default_value = "1m", value_parser = options::duration, value_name = "DURATION")]
+    interval: Duration,
+    #[command(flatten)]
+    recipients: Recipients,
     /// Leave out the keys of the cache
     #[arg(long)]
     no_keys: bool,
@@ -78,6 +97,8 @@ pub(crate) struct CreateArgs {
 pub(crate) struct RestoreArgs {
     /// Backup to restore; `-` for standard input
     file: PathBuf,
+    #[command(flatten)]
+    identity: Identity,
     /// New data directory; it must be empty or missing
     #[arg(long, env = "TRINE_DATA", default_value = "trine-data", value_name = "DIR")]
     data: PathBuf,
@@ -146,8 +167,14 @@ pub(crate) async fn run(global: &GlobalOptions, verb: Verb) -> Result<(), Failur
             super::service::print_write_result(format, &written, "recorded", "nothing to change");
             Ok(())
         }
-        Verb::Verify { file } => {
-            let summary = host::verify_backup(open(&file, "checking")?)
+        Verb::Unfollow => {
+            let call = Call::new(Method::DELETE, follow::ROUTE);
+            let written: WriteResult = Client::new(global)?.call(call).await?;
+            super::service::print_write_result(format, &written, "recorded", "nothing to change");
+            Ok(())
+        }
+        Verb::Verify { file, identity } => {
+            let summary = host::verify_backup(open(&file, &identity, "checking")?)
                 .map_err(|why| failure("the backup cannot be restored", &file, &why))?;
             let report = Report::new(&file, &summary);
             output::write(format, &report, || report.rows());
@@ -159,13 +186,17 @@ pub(crate) async fn run(global: &GlobalOptions, verb: Verb) -> Result<(), Failur
 }
 
 async fn create(client: &Client, format: Format, args: &CreateArgs) -> Result<(), Failure> {
+    args.recipients.check()?;
+    if args.follow {
+        return Box::pin(follow::run(client, &args.file, &args.recipients, args.interval)).await;
+    }
     let Some(keep) = args.keep else { return save(client, format, args, &args.file).await };
     let directory = &args.file;
     if is_standard_stream(directory) || !directory.is_dir() {
         let why = format!("--keep needs a directory, and {} is not one", directory.display());
         return Err(Failure::usage("no backup was written", why, "name an existing directory"));
     }
-    let name = retention::file_name(now().unix_ms);
+    let name = retention::file_name(now().unix_ms) + args.recipients.suffix();
     save(client, format, args, &directory.join(&name)).await?;
     // Recording needs a quorum, so the backups of a node that is cut off never displace better ones.
     record(client).await.map_err(|failure| {
@@ -193,15 +224,12 @@ async fn save(
     let caches =
         if args.no_keys { BTreeSet::new() } else { owners::caches(&owners::list(client).await?) };
     let write_error = |error: io::Error| write_error(file, &error);
-    let (header, keys, bytes) = if is_standard_stream(file) {
-        Backup::new(client, file, &mut io::stdout().lock()).save(call, &caches).await?
-    } else {
-        let mut target = NewFile::create(file).map_err(write_error)?;
-        let saved = Backup::new(client, file, &mut target).save(call, &caches).await?;
-        target.publish().map_err(write_error)?;
+    let mut sink = Sink::create(file, &args.recipients).map_err(write_error)?;
+    let (header, keys, bytes) = Backup::new(client, file, &mut sink).save(call, &caches).await?;
+    sink.publish().map_err(write_error)?;
+    if !is_standard_stream(file) {
         output::note_inherited_permissions(file);
-        saved
-    };
+    }
     let report = Report::of_header(file, &header, keys, bytes);
     if format == Format::Json && !is_standard_stream(file) {
         output::json(&report);
@@ -221,10 +249,10 @@ async fn save(
 }
 
 fn restore(format: Format, args: &RestoreArgs) -> Result<(), Failure> {
-    let RestoreArgs { file, data, cluster_secret_file, consensus } = args;
+    let RestoreArgs { file, identity, data, cluster_secret_file, consensus } = args;
     super::data_directory::check_support(data)?;
     let secret = cluster_secret_file.as_deref().map(read_secret).transpose()?;
-    let source = open(file, "restoring")?;
+    let source = open(file, identity, "restoring")?;
     let place = Location::Directory(data.clone());
     let mut rng = Rng::from_seed(random()?);
     let (summary, node) =
@@ -340,7 +368,10 @@ fn is_standard_stream(file: &Path) -> bool {
 }
 
 /// Opens a backup, and shows a progress bar with this label while it is read.
-fn open(file: &Path, label: &str) -> Result<Box<dyn Read>, Failure> {
+fn open(file: &Path, identity: &Identity, label: &str) -> Result<Box<dyn Read>, Failure> {
+    if let Some(plain) = identity.decrypt(file)? {
+        return Ok(Box::new(Bar::of_bytes(label, None).track(plain)));
+    }
     if is_standard_stream(file) {
         return Ok(Box::new(Bar::of_bytes(label, None).track(io::stdin())));
     }
@@ -407,6 +438,9 @@ fn failure(what: &str, place: &Path, why: &RestoreError) -> Failure {
             let next = "use the secret from the time of the backup, or omit it to end all logins";
             return Failure::usage(what, why.to_string(), next);
         }
+        RestoreError::Read(error) if error.kind() == io::ErrorKind::InvalidData => {
+            (Exit::Failed, "damaged", "use another backup")
+        }
         RestoreError::Read(_) => (Exit::Failed, "disk", "check the disk, then run it again"),
         RestoreError::Backup(storage::BackupError::Version { .. }) => (
             Exit::Failed,
@@ -416,7 +450,7 @@ fn failure(what: &str, place: &Path, why: &RestoreError) -> Failure {
         RestoreError::Backup(storage::BackupError::NoBackup) => (
             Exit::Failed,
             "damaged",
-            "if it is encrypted or compressed, pipe it through `age -d` or `zstd -dc` and pass `-`; otherwise use another backup",
+            "if it is encrypted, pass --identity; if it is compressed, pipe it through `zstd -dc` and pass `-`; otherwise use another backup",
         ),
         RestoreError::Backup(_) | RestoreError::State(_) => {
             (Exit::Failed, "damaged", "use another backup")

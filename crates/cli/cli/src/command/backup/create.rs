@@ -2,6 +2,7 @@
 
 use super::{
     owners::{self, Retries},
+    sink::Sink,
     write_error,
 };
 use crate::{
@@ -11,7 +12,7 @@ use crate::{
     progress::Bar,
 };
 use api_types::CacheExport;
-use std::{collections::BTreeSet, io::Write, path::Path};
+use std::{collections::BTreeSet, path::Path};
 use storage::{
     BackupDecoder, BackupError, BackupHeader, BackupPart, KeyPart, KeyWriter, SavedKeys,
 };
@@ -20,7 +21,7 @@ use storage::{
 pub(super) struct Backup<'a> {
     client: &'a Client,
     file: &'a Path,
-    target: &'a mut dyn Write,
+    target: &'a mut Sink,
     decoder: BackupDecoder,
     key_writer: KeyWriter,
     header: BackupHeader,
@@ -33,7 +34,7 @@ fn incomplete(error: &BackupError) -> Failure {
 }
 
 impl<'a> Backup<'a> {
-    pub(super) fn new(client: &'a Client, file: &'a Path, target: &'a mut dyn Write) -> Self {
+    pub(super) fn new(client: &'a Client, file: &'a Path, target: &'a mut Sink) -> Self {
         let (decoder, key_writer, header) = Default::default();
         Self { client, file, target, decoder, key_writer, header, bytes: 0 }
     }
@@ -66,7 +67,6 @@ impl<'a> Backup<'a> {
             self.write_keys(&KeyPart::Last)?;
         }
         self.decoder.finish().map_err(|error| incomplete(&error))?;
-        self.target.flush().map_err(|error| write_error(self.file, &error))?;
         Ok((self.header, self.decoder.saved_keys().cloned(), self.bytes))
     }
 
@@ -78,7 +78,7 @@ impl<'a> Backup<'a> {
             }
         }
         self.bytes += bytes.len() as u64;
-        self.target.write_all(bytes).map_err(|error| write_error(self.file, &error))
+        self.target.write(bytes).map_err(|error| write_error(self.file, &error))
     }
 
     fn write_keys(&mut self, part: &KeyPart) -> Result<(), Failure> {

@@ -1,7 +1,8 @@
 //! `trine backup restore-keys`.
 
 use super::{
-    failure, is_standard_stream, open_file, owners, rewrite::Rewriter, size, target::Target,
+    age::Identity, failure, is_standard_stream, open_file, owners, rewrite::Rewriter, size,
+    target::Target,
 };
 use crate::{
     client::Client,
@@ -29,7 +30,7 @@ const PASSES_MAX: u32 = 3;
 /// Keys to restore, and their destination.
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
-    /// Backup to restore; `-` for standard input, which is buffered in TMPDIR
+    /// Backup to restore; `-` for standard input. That and a decrypted backup are buffered in TMPDIR
     file: PathBuf,
     /// Restore into a cache that has keys: those of the backup replace them, and the others stay
     #[arg(long)]
@@ -40,6 +41,8 @@ pub(crate) struct Args {
     /// Cache to write; by default the only one of the cluster, or else that with the same name
     #[arg(long, value_name = "CACHE")]
     into: Option<String>,
+    #[command(flatten)]
+    identity: Identity,
 }
 
 #[derive(Serialize)]
@@ -155,7 +158,10 @@ fn choose(
 }
 
 /// The backup is read at least twice, because it is checked completely first.
-fn open_rewindable(path: &Path) -> Result<File, Failure> {
+fn open_rewindable(path: &Path, identity: &Identity) -> Result<File, Failure> {
+    if let Some(plain) = identity.decrypt(path)? {
+        return buffer(plain);
+    }
     if is_standard_stream(path) {
         return buffer(io::stdin());
     }
@@ -174,6 +180,15 @@ fn buffer(mut stream: impl Read) -> Result<File, Failure> {
         Ok(file)
     });
     copied.map_err(|error| {
+        if error.kind() == io::ErrorKind::InvalidData {
+            return Failure::new(
+                Exit::Failed,
+                "damaged",
+                NOT_RESTORED,
+                error.to_string(),
+                "use another backup",
+            );
+        }
         let why = format!("the backup cannot be copied to {}: {error}", directory.display());
         Failure::usage(NOT_RESTORED, why, "name a regular file, or another directory in TMPDIR")
     })
@@ -181,7 +196,7 @@ fn buffer(mut stream: impl Read) -> Result<File, Failure> {
 
 pub(super) async fn restore(client: &Client, args: &Args) -> Result<(), Failure> {
     let path = &args.file;
-    let file = open_rewindable(path)?;
+    let file = open_rewindable(path, &args.identity)?;
     let saved = Reader::new(path, &file, "checking")?.check()?;
     let from = choose(
         &saved.caches.keys().cloned().collect(),

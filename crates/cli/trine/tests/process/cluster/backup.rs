@@ -1,5 +1,7 @@
 //! Backups of running clusters, restored into new ones.
 
+mod follow;
+
 use super::{nodes::Cluster, recover::wait_voters, status::wait_leader};
 use crate::harness::{Process, http::exchange, wait_until};
 use std::{

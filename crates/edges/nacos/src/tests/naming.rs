@@ -27,7 +27,7 @@ fn only_clients_with_abilities_get_server_abilities() {
 fn pushes_are_conflated_and_repeated_until_confirmed() {
     let info = |version: u64, hosts: &str| {
         format!(
-            r#""serviceInfo":{{"name":"s","groupName":"DEFAULT_GROUP","clusters":"","cacheMillis":10000,"hosts":[{hosts}],"lastRefTime":{version},"checksum":"","allIPs":false,"allIps":false,"reachProtectionThreshold":false,"valid":true}}"#
+            r#""serviceInfo":{{"name":"s","groupName":"DEFAULT_GROUP","clusters":"","cacheMillis":10000,"hosts":[{hosts}],"lastRefTime":{version},"checksum":"","allIPs":false,"reachProtectionThreshold":false,"valid":true}}"#
         )
     };
     let push = |request: u64, version: u64| {
@@ -127,7 +127,7 @@ fn http_instance_responses_match_recording() {
     };
     let list = |clusters: &str, hosts: &str, protected: bool| {
         format!(
-            r#"200 application/json stale@7 | {{"name":"DEFAULT_GROUP@@fx1","groupName":"DEFAULT_GROUP","clusters":"{clusters}","cacheMillis":10000,"hosts":[{hosts}],"lastRefTime":50,"checksum":"","allIPs":false,"allIps":false,"reachProtectionThreshold":{protected},"valid":true}}"#
+            r#"200 application/json stale@7 | {{"name":"DEFAULT_GROUP@@fx1","groupName":"DEFAULT_GROUP","clusters":"{clusters}","cacheMillis":10000,"hosts":[{hosts}],"lastRefTime":50,"checksum":"","allIPs":false,"reachProtectionThreshold":{protected},"valid":true}}"#
         )
     };
     let transcript = run(r#"
@@ -161,7 +161,7 @@ fn http_instance_responses_match_recording() {
             // as healthy.
             &format!("http 4 {}", list("C2", &format!("{},{}", host("10.1.1.2", "C2"), host("10.1.1.3", "C2")), true)),
             &format!("http 5 {}", list("", &format!("{},{}", host("10.1.1.1", "DEFAULT"), host("10.1.1.2", "C2")), false)),
-            r#"http 6 200 application/json stale@7 | {"name":"DEFAULT_GROUP@@does-not-exist","groupName":"DEFAULT_GROUP","clusters":"","cacheMillis":10000,"hosts":[],"lastRefTime":50,"checksum":"","allIPs":false,"allIps":false,"reachProtectionThreshold":false,"valid":true}"#,
+            r#"http 6 200 application/json stale@7 | {"name":"DEFAULT_GROUP@@does-not-exist","groupName":"DEFAULT_GROUP","clusters":"","cacheMillis":10000,"hosts":[],"lastRefTime":50,"checksum":"","allIPs":false,"reachProtectionThreshold":false,"valid":true}"#,
             r#"http 7 200 application/json stale@7 | {"service":"DEFAULT_GROUP@@fx1","ip":"10.1.1.1","port":8080,"clusterName":"DEFAULT","weight":8.0,"healthy":true,"instanceId":"10.1.1.1#8080#DEFAULT#DEFAULT_GROUP@@fx1","metadata":{}}"#,
             "http 8 404 text/plain;charset=UTF-8 | no matched ip found!",
             "http 9 404 text/plain;charset=UTF-8 | no ips found for cluster DEFAULT in service DEFAULT_GROUP@@nope",

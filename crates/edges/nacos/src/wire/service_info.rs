@@ -53,10 +53,9 @@ struct ServiceInfo<'a> {
     hosts: Vec<Host<'a>>,
     last_ref_time: u64,
     checksum: &'static str,
-    /// The field `allIPs`, as Nacos spells it up to 2.x.
+    /// Spelled as up to Nacos 2.x. Hyperf requires this name, and rejects a list with any further field, such as the
+    /// `allIps` of 3.x. The SDKs of 3.x also work with servers of 2.x.
     #[serde(rename = "allIPs")]
-    all_ips_2: bool,
-    /// Same field as `all_ips_2`, under the JSON name that Nacos 3.x uses.
     all_ips: bool,
     reach_protection_threshold: bool,
     valid: bool,
@@ -175,7 +174,6 @@ fn encode_view(view: &ServiceView, format: Format, selection: &Selection) -> Byt
                 hosts,
                 last_ref_time: view.version,
                 checksum: "",
-                all_ips_2: false,
                 all_ips: false,
                 reach_protection_threshold: protect,
                 valid: true,
@@ -244,4 +242,29 @@ pub(crate) fn encode_empty(
 /// Cluster name of an instance, or the default if it is blank.
 pub(crate) fn cluster_or_default(name: Option<&str>) -> Arc<str> {
     name.map(str::trim).filter(|name| !name.is_empty()).unwrap_or(form::DEFAULT_CLUSTER).into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn list_has_exactly_the_fields_of_nacos_2() {
+        let view = ServiceView {
+            key: ServiceKey { namespace: "public".into(), group: "G".into(), name: "s".into() },
+            version: 1,
+            instances: naming::InstanceList::default(),
+            protect_threshold: 0.0,
+            metadata: None,
+        };
+        for format in [Format::Grpc, Format::Http] {
+            let json = encode_view(&view, format, &Selection::of(&ClusterNames::default()));
+            let list: BTreeMap<String, serde_json::Value> =
+                serde_json::from_slice(&json).expect("an object");
+            assert_eq!(
+                list.into_keys().collect::<Vec<_>>().join(" "),
+                "allIPs cacheMillis checksum clusters groupName hosts lastRefTime name reachProtectionThreshold valid"
+            );
+        }
+    }
 }

@@ -19,7 +19,7 @@
 
   /** Without `replaced`, the target must not exist. */
   async function publish(replaced?: Config) {
-    const { content, type, description, tags, app, encrypted_data_key = '' } = config
+    const { content, type, description, tags, app, encrypted_data_key } = config
     const body = [{ namespace, group, data_id, content, type, description, tags, app, encrypted_data_key, cas_md5: replaced?.md5 ?? '' }]
     if (await sendChange(namespace, 'POST', 'v1/configs', { query: { note: note || undefined }, body })) notify(t('config.cloned', { name: data_id }))
   }

@@ -33,7 +33,7 @@ pub struct Warning {
     /// `self-preservation`, `clients-lost`, `link-down`, `other-cluster`, `key-refused`,
     /// `member-expected`, `other-engine`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `disk-filling`, `history-full`, `two-voters`, `store-damaged`,
     /// `clock-wrong`, `certificate-expiring`, `certificate-expired`, `peer-certificate-expired`, `configs-unknown`,
-    /// `webhook-inactive`, `webhook-failing`, `webhook-dropped`, `upgrade-pending`, `instances-unreachable`,
+    /// `configs-unencrypted`, `webhook-inactive`, `webhook-failing`, `webhook-dropped`, `upgrade-pending`, `instances-unreachable`,
     /// `service-unhealthy` or `service-disabled`. Without the parameter `node` also `no-answer`, and for the cache
     /// `cache-silent`, `cache-down`, `cache-loading`, `cache-memory-low`, `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
     /// `lease-missing`, `replica-link-down`, `cache-on-one-node`, `primaries-on-one-node` and `replica-missing`. For the
@@ -279,11 +279,7 @@ impl Warning {
             return None;
         }
         let readable = kept.first.iter().filter(|key| may_read(key));
-        let mut names: Vec<String> = readable.map(ToString::to_string).collect();
-        if names.len() < kept.count {
-            names.push(format!("+{}", kept.count - names.len()));
-        }
-        let names = names.join(", ");
+        let names = config_names(readable, kept.count);
         let this = status.cluster.names.of(status.node);
         let text = format!(
             "applications at {this} use configs that this cluster has never seen ({names}): publish or delete them"
@@ -292,6 +288,20 @@ impl Warning {
             Self::new("configs-unknown", vec![this], text, "trine config listeners DATA_ID")
                 .with("configs", names),
         )
+    }
+
+    /// Warning about `cipher-` configs without a data key.
+    pub fn of_unencrypted_configs(found: &edge::Page<Arc<config::Entry>>) -> Option<Self> {
+        if found.count == 0 {
+            return None;
+        }
+        let names = config_names(found.items.iter().map(|entry| &entry.key), found.count);
+        let text = format!(
+            "`cipher-` configs have no data key, so they are probably stored in plain text ({names}): \
+             publish them through an SDK with the encryption plugin"
+        );
+        let command = "trine config history DATA_ID";
+        Some(Self::new("configs-unencrypted", Vec::new(), text, command).with("configs", names))
     }
 
     /// A node that reaches no majority cannot tell whether the others have a leader, so it reports only what it sees.
@@ -346,6 +356,15 @@ impl Warning {
         }
         found
     }
+}
+
+/// Names some of `count` configs, and counts the others.
+fn config_names<'a>(named: impl Iterator<Item = &'a config::ConfigKey>, count: usize) -> String {
+    let mut names: Vec<String> = named.map(ToString::to_string).collect();
+    if names.len() < count {
+        names.push(format!("+{}", count - names.len()));
+    }
+    names.join(", ")
 }
 
 impl Warnings {

@@ -203,6 +203,7 @@ impl ConfigTransfer {
     fn next_request(&mut self) -> Option<Publish> {
         loop {
             let TransferItem { key, content, details } = self.remaining.pop_front()?;
+            let details = details.without_empty_key();
             let (cas_md5, author) = (self.cas_condition(), self.author.clone());
             match content.read(self.archive.as_ref()) {
                 Ok(text) => {
@@ -229,7 +230,8 @@ impl ConfigTransfer {
         for item in std::mem::take(&mut self.remaining) {
             match item.content.read(self.archive.as_ref()) {
                 Ok(text) => {
-                    let (key, to) = (item.key.clone(), Some((text.into(), item.details.clone())));
+                    let key = item.key.clone();
+                    let to = Some((text.into(), item.details.clone().without_empty_key()));
                     changes.push(Patch { key, cas_md5: self.cas_condition(), to });
                     self.remaining.push_back(item);
                 }
@@ -244,10 +246,18 @@ impl ConfigTransfer {
             NotPublished::QuotaExceeded { bytes_max } => {
                 format!("the configs of the namespace would exceed its quota of {bytes_max} bytes")
             }
-            NotPublished::Conflicts(_) if self.policy == TransferPolicy::Skip => {
+            NotPublished::KeyMissing(_) if self.policy == TransferPolicy::Overwrite => {
+                "the config is encrypted, and the new content has no data key".to_owned()
+            }
+            // Both mean that the config exists.
+            NotPublished::Conflicts(_) | NotPublished::KeyMissing(_)
+                if self.policy == TransferPolicy::Skip =>
+            {
                 return self.skipped.push(unpublished(key, String::new()));
             }
-            NotPublished::Conflicts(_) if self.policy == TransferPolicy::Abort => {
+            NotPublished::Conflicts(_) | NotPublished::KeyMissing(_)
+                if self.policy == TransferPolicy::Abort =>
+            {
                 let rest = self.remaining.drain(..);
                 self.skipped.extend(rest.map(|item| unpublished(&item.key, String::new())));
                 String::new()

@@ -304,9 +304,7 @@ impl Config {
             }
             Request::Remove { key, author } => Self::remove(now, key, author),
             Request::PublishGray { key, rule, content, cas_md5, details, author } => {
-                self.check(&key, &content).and_then(|()| {
-                    Self::publish_gray(at_ms, key, rule, content, cas_md5, *details, author)
-                })
+                self.publish_gray(key, rule, (content, *details), cas_md5, author, at_ms)
             }
             Request::RemoveGray { key, name, author } => check_gray(&key, &name, &author)
                 .map(|()| Command::RemoveGray { key, name, author, at_ms }),

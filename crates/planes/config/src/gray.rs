@@ -6,8 +6,8 @@
 
 use crate::{
     Applied, Audience, Author, Command, Config, ConfigKey, Content, Details, Entry, Gray, GrayName,
-    GrayRule, Grays, HistoryRow, Operation, Outcome, Output, Refusal, StampedContent, ViewUpdate,
-    check,
+    GrayPatch, GrayRule, Grays, HistoryRow, Operation, Outcome, Output, Refusal, StampedContent,
+    ViewUpdate, check,
     config::{stamp, subject, weight_of},
     patch::without_effect,
     rows,
@@ -25,17 +25,40 @@ pub const GRAY_VERSIONS_MAX: usize = 10;
 
 impl Config {
     pub(crate) fn publish_gray(
-        at_ms: u64,
+        &self,
         key: ConfigKey,
         rule: GrayRule,
-        content: Content,
+        (content, details): (Content, Details),
         cas_md5: Option<Arc<str>>,
-        details: Details,
         author: Author,
+        at_ms: u64,
     ) -> Result<Command, Refusal> {
+        self.check(&key, &content)?;
         check::gray_rule(&rule)?;
+        let name = rule.name();
+        if details.encrypted_data_key.is_empty() && self.may_be_encrypted(&key, &name) {
+            // `Command::PublishGray` replaces any data key. A patch is refused in `apply` if it lacks one.
+            let patch = GrayPatch {
+                key,
+                name,
+                rule: Some(rule),
+                content,
+                encrypted_data_key: None,
+                cas_md5,
+            };
+            return self.patch_gray(patch, author, at_ms);
+        }
         let StampedContent { content, md5, details } = stamp(content, details, &author)?;
         Ok(Command::PublishGray { key, rule, content, md5, cas_md5, details, author, at_ms })
+    }
+
+    /// Whether a gray version may take the place of an encrypted content. The data id counts as well, because this node
+    /// may not have applied the encryption yet.
+    fn may_be_encrypted(&self, key: &ConfigKey, name: &GrayName) -> bool {
+        let has_key = |entry: &Entry| !entry.details.encrypted_data_key.is_empty();
+        key.has_cipher_prefix()
+            || self.entry(key).is_some_and(|formal| has_key(formal))
+            || self.gray(key, name).is_some_and(|gray| has_key(&gray.entry))
     }
 
     pub(crate) fn gray(&self, key: &ConfigKey, name: &GrayName) -> Option<&Arc<Gray>> {

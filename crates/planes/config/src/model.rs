@@ -23,6 +23,12 @@ pub struct ConfigKey {
 }
 
 impl ConfigKey {
+    /// Whether the data id asks Nacos clients to encrypt the content. Some do so without a data key.
+    #[must_use]
+    pub fn has_cipher_prefix(&self) -> bool {
+        self.data_id.starts_with("cipher-")
+    }
+
     /// Shares the memory of the parts that are equal in both keys.
     pub fn share_texts(&mut self, other: &Self) {
         share(&mut self.namespace, &other.namespace);

@@ -69,6 +69,14 @@ impl DetailsPatch {
         patch
     }
 
+    /// Treats an empty data key as a missing one, so that the patch cannot turn an encrypted config into plain text.
+    /// Nacos clients, archives and copies have an empty key without anybody having asked for that.
+    #[must_use]
+    pub fn without_empty_key(mut self) -> Self {
+        self.encrypted_data_key.take_if(|key| key.is_empty());
+        self
+    }
+
     /// Details for the content with this md5, if it replaces `current`.
     ///
     /// # Errors

@@ -38,6 +38,7 @@ pub enum Request {
         author: Author,
     },
     /// Publish a gray version. The formal version, which all other clients see, stays unchanged.
+    /// Without a data key, this acts as `PatchGray` if the config may be encrypted.
     PublishGray {
         key: ConfigKey,
         rule: GrayRule,

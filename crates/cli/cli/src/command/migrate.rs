@@ -78,6 +78,7 @@ async fn copy(global: &GlobalOptions, args: &CopyArgs) -> Result<(), Failure> {
     let planned = report.plan.iter().filter(|difference| copies(difference, args.overwrite));
     let planned: Vec<Difference> = planned.cloned().collect();
     report.print_plan(global.output, inventory, args.overwrite);
+    note_encrypted_configs(inventory);
     if !args.dry_run && !planned.is_empty() {
         if !args.yes {
             confirm(planned.len())?;
@@ -121,6 +122,17 @@ fn copies(difference: &Difference, overwrite: bool) -> bool {
         State::Missing => true,
         State::Differs(_) => overwrite,
         State::Blocked(_) => false,
+    }
+}
+
+/// Nacos can decrypt configs for HTTP clients with a plugin. Trine has no keys.
+fn note_encrypted_configs(source: &Inventory) {
+    let mut configs = source.configs.iter();
+    if let Some((key, _)) = configs.find(|(_, it)| !it.details.encrypted_data_key.is_empty()) {
+        note(&format!(
+            "HTTP readers will get cipher text for encrypted configs, such as {key}: \
+             Trine does not decrypt them, so read them through an SDK with the encryption plugin"
+        ));
     }
 }
 

@@ -150,6 +150,8 @@ fn encrypted_content_keeps_its_key_in_every_version() {
     );
     server.home.write("nacos.sql", text);
     let run = |line: &str| server.run_with(line, "").0;
+    let (_, _, notes) = server.run_with("migrate nacos.sql --dry-run", "");
+    assert!(notes.contains("HTTP readers will get cipher text"), "{notes}");
     assert_eq!(run("migrate nacos.sql --yes"), 0);
     assert_eq!(run("config put c -g G --content two --description same"), 0);
     assert_eq!(run("config put c -g G --content one"), 2, "its key is missing");

@@ -181,6 +181,8 @@ fn promotion_validates_its_result_and_never_mixes_ciphertexts() {
     assert_eq!(server.json(&format!("{PROMOTE} a.json"))["configs"][0]["blocks"], json!([]));
     server.run(&format!("{PROMOTE} a.json --yes"));
     assert_eq!(server.json("config get a.json -n prod")["encrypted_data_key"], "k");
+    put(&server, "a.json -n dev --encrypted-data-key=", "{}");
+    server.fails(INVALID, &format!("{PROMOTE} a.json --yes"));
 }
 
 #[test]

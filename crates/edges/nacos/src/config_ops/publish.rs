@@ -196,7 +196,7 @@ impl PublishConfig {
             key,
             content: content.into(),
             cas_md5: cas_md5.map(str::trim).filter(|md5| !md5.is_empty()).map(Arc::from),
-            details,
+            details: details.without_empty_key(),
             gray,
             source_user,
             message: Arc::default(),
@@ -226,8 +226,12 @@ pub(crate) fn publish_error(reason: NotPublished) -> ApiError {
             let text = format!("gray config version is over max count :{limit}");
             ApiError::caused(text).with_code(ErrorCode::TooManyGrays)
         }
-        // This edge always sends the key of a content, and starts no rollouts.
-        NotPublished::KeyMissing(_) | NotPublished::RolloutRefused(_) => {
+        NotPublished::KeyMissing(key) => ApiError::caused(format!(
+            "{key} is encrypted, and the new content has no data key: nothing was published; \
+             publish it through an SDK with the encryption plugin, or send encryptedDataKey"
+        )),
+        // This edge starts no rollouts.
+        NotPublished::RolloutRefused(_) => {
             error(StatusCode::INTERNAL_SERVER_ERROR, format!("nothing was published: {reason:?}"))
         }
     }

@@ -1,6 +1,6 @@
 //! Partial updates, and writes that change nothing.
 
-use super::scripts::key;
+use super::scripts::{key, publish_gray};
 use crate::{
     Author, Command, Config, Details, DetailsPatch, GrayName, GrayPatch, GrayRule, Input, Outcome,
     Output, Patch, Request, Settings, md5_hex,
@@ -89,6 +89,21 @@ fn concurrent_patches_keep_each_others_details() {
 }
 
 #[test]
+fn gray_version_without_key_is_refused_even_through_a_lagging_node() {
+    let mut node = Node::new();
+    let plain = |data_id| publish_gray(data_id, GrayRule::Tag("blue".into()), "plain", None);
+    let late = node.propose(plain("cipher-app"));
+    for data_id in ["app", "cipher-app"] {
+        let to = Some(("secret".into(), DetailsPatch::of_key(Some("k".into()))));
+        let patches = vec![Patch { key: key(data_id), cas_md5: None, to }];
+        node.run(Request::PatchMany { patches, author: Author::default() });
+        assert_eq!(node.run(plain(data_id)), Outcome::KeyMissing(key(data_id)));
+    }
+    assert_eq!(node.apply(late), Outcome::KeyMissing(key("cipher-app")));
+    assert!(matches!(node.run(plain("cipher-new")), Outcome::Published(_)));
+}
+
+#[test]
 fn encryption_key_stays_only_with_its_content() {
     let mut node = Node::new();
     let with_key = |key: &str| DetailsPatch::of_key(Some(key.into()));
@@ -155,7 +170,7 @@ fn promotion_publishes_the_newest_gray_content() {
 fn promoted_version_without_tags_keeps_those_of_config() {
     let mut node = Node::new();
     node.run(patch("one", tags("a")));
-    node.run(super::scripts::publish_gray("app", GrayRule::Beta("10.0.0.1".into()), "two", None));
+    node.run(publish_gray("app", GrayRule::Beta("10.0.0.1".into()), "two", None));
     node.run(promote());
     assert_eq!(*node.0.formal_md5(&key("app")), md5_hex("two"));
     assert_eq!(&*node.details().tags, "a");

@@ -14,6 +14,8 @@ use std::sync::Arc;
 
 /// Maximum number of services in the response of one node.
 const SERVICES_MAX: usize = 100;
+/// Maximum number of unencrypted configs that a warning names.
+const CONFIGS_MAX: usize = 10;
 
 pub(crate) fn parse(request: &mut HttpRequest) -> Result<Plan, Problem> {
     let right = Right::To(Action::Read, Resource::Server);
@@ -46,6 +48,7 @@ fn of_node(cx: &Context<'_>, status: &edge::Status) -> Next {
     warnings.items.extend(Warning::of_kept_configs(status, |key| {
         cx.views.access().allows(cx.principal, Action::Read, &config_resource(key)).is_ok()
     }));
+    warnings.items.extend(Warning::of_unencrypted_configs(&unencrypted_configs(cx)));
     for silence in &status.silences {
         warnings.items.push(Warning::of_silence(
             cx.names().of(silence.node),
@@ -98,6 +101,17 @@ fn without_traffic(cx: &Context<'_>) -> Vec<Arc<ServiceView>> {
             && access.allows(cx.principal, Action::Read, &service_resource(&view.key)).is_ok()
     };
     cx.views.services(None, &matches, 0, SERVICES_MAX).items
+}
+
+/// Finds the `cipher-` configs without a data key, among those that the caller may read.
+fn unencrypted_configs(cx: &Context<'_>) -> edge::Page<Arc<config::Entry>> {
+    let access = cx.views.access();
+    let matches = |entry: &config::Entry| {
+        entry.key.has_cipher_prefix()
+            && entry.details.encrypted_data_key.is_empty()
+            && access.allows(cx.principal, Action::Read, &config_resource(&entry.key)).is_ok()
+    };
+    cx.views.configs(None, &matches, 0, CONFIGS_MAX)
 }
 
 impl Merge for Warnings {

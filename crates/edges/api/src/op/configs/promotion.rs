@@ -136,7 +136,7 @@ impl Transfer<'_> {
 
     /// A new config gets the details of its source. An existing one keeps its own, except for the key of the content.
     fn details(&self) -> DetailsPatch {
-        let copied = DetailsPatch::from(self.source.details.clone());
+        let copied = DetailsPatch::from(self.source.details.clone()).without_empty_key();
         match self.target {
             None => copied,
             Some(_) => DetailsPatch {

@@ -16,8 +16,6 @@ use syntax::Format;
 
 /// Contents up to this total size are checked at once, so that a common publish does not queue behind logins and searches.
 const INLINE_BYTES_MAX: usize = 32 << 10;
-/// Nacos clients encrypt the configs whose data id begins with this text, some without a data key.
-const CIPHER_PREFIX: &str = "cipher-";
 
 /// Whether a request's contents are checked.
 #[derive(Clone, Copy, Debug)]
@@ -121,7 +119,7 @@ impl Draft {
 }
 
 pub(crate) fn is_encrypted(key: &ConfigKey, data_key: &str) -> bool {
-    !data_key.is_empty() || key.data_id.starts_with(CIPHER_PREFIX)
+    !data_key.is_empty() || key.has_cipher_prefix()
 }
 
 /// Type of a new content. If neither the request nor the config has a specific type, the extension of the data id decides.

@@ -137,6 +137,7 @@ export const texts = {
   'warning.peer_certificate_expired': ['The peer certificate of {addresses} has expired, so {nodes} cannot connect', '{addresses} 的节点间证书已过期，{nodes} 无法连接'],
   'warning.configs_unknown': ['Applications at {nodes} use configs that this cluster has never seen: {configs}', '{nodes} 上的应用正在使用本集群从未见过的配置：{configs}'],
   'warning.configs_unencrypted': ['These cipher- configs have no data key, and are probably stored in plain text: {configs}', '以下 cipher- 配置没有数据密钥，很可能以明文存储：{configs}'],
+  'warning.cache_anonymous': ['Anyone in {addresses} can read and change all cache keys at {nodes}', '{addresses} 中的任何人都可以读写 {nodes} 上的全部缓存键'],
   'warning.key_refused': ['{addresses} does not know the secret or join token of {nodes}', '{addresses} 不认可 {nodes} 的集群密钥或加入令牌'],
   'warning.member_expected': ['{addresses} expects a member of its cluster, but {nodes} has formed a new one', '{addresses} 认为此处应是其集群的成员，但 {nodes} 已组建新集群'],
   'warning.other_engine': ['{nodes} and {addresses} run different consensus engines', '{nodes} 与 {addresses} 使用不同的共识引擎'],

@@ -4,10 +4,13 @@
 //! [`AccountRequest`] to the node, where an [`AccountSession`] checks a password or changes a user. Another such session sends
 //! all users and permissions to the store whenever they change.
 
+mod anonymous;
 mod clients;
 mod session;
 mod user_change;
 
+pub use anonymous::AnonymousUse;
+pub(crate) use anonymous::{ANONYMOUS_USER, Unreported};
 pub use session::{AccountInput, AccountOutput, AccountSession};
 
 use base::Rng;
@@ -94,13 +97,15 @@ pub(crate) struct Accounts {
     view: Option<Arc<access::View>>,
     /// Logins and changes of users that have not been sent to the node yet.
     requests: VecDeque<AccountRequest>,
+    /// Reports that have not been sent to the node yet.
+    anonymous_uses: VecDeque<AnonymousUse>,
     /// Source of `ACL GENPASS`. No other reply reveals its numbers.
     passwords: Rng,
 }
 
 impl Accounts {
     pub fn new(passwords: Rng) -> Self {
-        Self { view: None, requests: VecDeque::new(), passwords }
+        Self { view: None, requests: VecDeque::new(), anonymous_uses: VecDeque::new(), passwords }
     }
 
     /// Users and permissions, once they are known.

@@ -6,7 +6,7 @@ use crate::{
     session::{Session, Waits},
 };
 use base::{Budget, Duration, Instant, Now};
-use keyspace::{Caller, ClientId, Rights};
+use keyspace::{Caller, ClientId};
 use std::{
     collections::{BTreeMap, VecDeque},
     mem,
@@ -64,19 +64,24 @@ impl Clients {
     pub fn connect(&mut self, remote: &str, local: &str, facts: &Facts, now: Now) -> ClientId {
         self.last_id += 1;
         let client = ClientId(self.last_id);
-        let mut session = Session::new(self.first_caller(client, facts), remote, local, facts, now);
-        if session.user.is_none() {
-            session.login_due = self.expect_login(client, now.instant);
-        }
+        let mut session = Session::new(self.first_caller(client), remote, local, now);
+        self.begin_without_login(&mut session, facts, now.instant);
         self.sessions.insert(client, Some(Box::new(session)));
         client
     }
 
-    /// The initial `Caller` of a connection. If a login is required, it has no rights.
-    pub fn first_caller(&self, client: ClientId, facts: &Facts) -> Caller {
+    /// Gives a new or reset connection its first rights. Starts the login timeout if it has none.
+    pub fn begin_without_login(&mut self, session: &mut Session, facts: &Facts, now: Instant) {
+        session.log_out(facts);
+        if session.user.is_none() {
+            session.login_due = self.expect_login(session.caller.client, now);
+        }
+    }
+
+    /// The initial `Caller` of a connection. It has no rights.
+    pub fn first_caller(&self, client: ClientId) -> Caller {
         let output_budget = Some(self.output_budget.clone());
-        let rights = if facts.login { Arc::default() } else { Rights::all() };
-        Caller { may_wait: true, output_budget, ..Caller::new(client, rights) }
+        Caller { may_wait: true, output_budget, ..Caller::new(client, Arc::default()) }
     }
 
     pub fn remove(&mut self, client: ClientId) -> Option<Box<Session>> {

@@ -393,6 +393,7 @@ impl StoreHost {
         None.or_else(|| store.state.accounts.take_request().map(Output::Account))
             .or_else(|| store.state.audit.pop().map(Output::Audit))
             .or_else(|| store.take_node_mail(holds_replies, disk_wait, disk).map(Output::Node))
+            .or_else(|| store.state.accounts.take_anonymous_use().map(Output::Anonymous))
             .or_else(|| store.state.migrations.take_request().map(Output::Migrate))
             .or_else(|| store.state.replication.take_link_request().map(Output::Primary))
             .or_else(|| store.take_link_output().map(Output::ToPrimary))
@@ -406,7 +407,7 @@ impl StoreHost {
     }
 
     fn configure(&mut self, new: Settings) {
-        let old = mem::replace(&mut self.setup.settings, new);
+        let old = mem::replace(&mut self.setup.settings, new.clone());
         self.store.state.keyspace.key_bytes_max = new.key_bytes_max;
         self.store.configure_scripts(new.scripts);
         // Keeps a limit that a client has set with `CONFIG SET`, unless the setting has changed.
@@ -414,20 +415,27 @@ impl StoreHost {
             self.store.limit_memory(new.memory_bytes_max, new.eviction);
             self.store.state.cluster.note_new_eviction(&mut self.store.state.keyspace);
         }
-        if new.login != old.login {
-            // The new rule applies when the clients connect again.
-            self.store.state.facts.login = new.login;
-            let clients: Vec<ClientId> = self.store.state.clients.select(|_| true);
-            for client in clients {
-                self.forget(client);
-                self.outputs.push_back(Output::Abort(client));
-            }
+        let StoreState { facts, clients, .. } = &mut self.store.state;
+        facts.login = new.login;
+        facts.anonymous_from = new.anonymous_from;
+        // The new rules apply when these clients connect again.
+        let outdated = clients.select(|session| {
+            new.login != old.login || session.is_anonymous() && !session.may_be_anonymous(facts)
+        });
+        for client in outdated {
+            self.forget(client);
+            self.outputs.push_back(Output::Abort(client));
         }
     }
 }
 
 fn facts(setup: &Setup, rng: &mut Rng) -> Facts {
-    Facts { run_id: new_id(rng), login: setup.settings.login, ..setup.facts.clone() }
+    Facts {
+        run_id: new_id(rng),
+        login: setup.settings.login,
+        anonymous_from: setup.settings.anonymous_from.clone(),
+        ..setup.facts.clone()
+    }
 }
 
 fn take_notice(state: &mut StoreState) -> Option<Notice> {

@@ -45,7 +45,7 @@ mod tracking;
 
 pub use accounts::{
     AccountInput, AccountOperation, AccountOutput, AccountReply, AccountRequest, AccountSession,
-    DEFAULT_USER,
+    AnonymousUse, DEFAULT_USER,
 };
 pub use auditing::Audited;
 pub use clients::LOGIN_TIMEOUT;

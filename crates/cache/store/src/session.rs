@@ -1,8 +1,7 @@
 //! State of one connection.
 
 use crate::{
-    Facts,
-    accounts::DEFAULT_USER,
+    accounts::Unreported,
     cluster::ClusterView,
     commands::{self, Context, Origin, hello::Greeting},
     input::Unhandled,
@@ -99,8 +98,9 @@ pub(crate) enum Replies {
 #[derive(Debug)]
 pub(crate) struct Session {
     pub caller: Caller,
-    /// `None` until the client has logged in.
+    /// `None` while the client must log in.
     pub user: Option<Arc<str>>,
+    pub unreported: Unreported,
     /// Revision of the accounts at which its password was checked.
     pub logged_in_at: base::Revision,
     /// The user of the latest attempt to log in, cut short, for `ACL LOG`.
@@ -150,16 +150,11 @@ pub(crate) struct Session {
 }
 
 impl Session {
-    pub fn new(
-        caller: Caller,
-        address: &str,
-        local_address: &str,
-        facts: &Facts,
-        now: Now,
-    ) -> Self {
+    pub fn new(caller: Caller, address: &str, local_address: &str, now: Now) -> Self {
         Self {
             caller,
-            user: (!facts.login).then(|| DEFAULT_USER.into()),
+            user: None,
+            unreported: Unreported::default(),
             logged_in_at: base::Revision(0),
             login_due: now.instant,
             address: address.into(),
@@ -241,6 +236,11 @@ impl Session {
         state.statistics.count_command();
         if self.is_replica {
             return self.run_for_replica(args, state);
+        }
+        if self.is_anonymous()
+            && let Some(command) = command.or_else(|| commands::resolve(args).ok())
+        {
+            state.accounts.count_anonymous(self, command, state.now.instant);
         }
         let start = output.len();
         if let Some(command) = command
@@ -623,6 +623,7 @@ impl Session {
     pub fn end(&mut self, state: &mut StoreState) {
         let client = self.caller.client;
         self.end_tracking(state);
+        state.accounts.report_anonymous(self, state.now.instant);
         state.keyspace.forget_client(client);
         if mem::take(&mut self.is_monitor) {
             state.monitors.remove(client);

@@ -1,7 +1,7 @@
 //! The components of a store. The README of the crate shows what each one owns.
 
 use crate::{
-    accounts::{Accounts, DEFAULT_USER},
+    accounts::{ANONYMOUS_USER, Accounts, DEFAULT_USER},
     auditing::AuditQueue,
     clients::Clients,
     cluster::Cluster,
@@ -20,7 +20,7 @@ use crate::{
     timing::Timing,
     tracking::Tracking,
 };
-use base::{Now, Rng};
+use base::{Network, Now, Rng};
 use keyspace::{
     ClientId, CommandError, Dialect, Keyspace, SnapshotWriter,
     command::{Command, Flag},
@@ -49,6 +49,8 @@ pub struct Facts {
     pub process_id: u32,
     /// Whether clients must log in.
     pub login: bool,
+    /// See [`crate::Settings::anonymous_from`].
+    pub anonymous_from: Vec<Network>,
     /// Whether a store that has all keys describes itself as a Redis Cluster.
     pub answers_as_cluster: bool,
 }
@@ -57,6 +59,11 @@ impl Facts {
     /// Whether this is the default user while authentication is disabled. It has all permissions, and needs no account.
     pub(crate) fn is_open_user(&self, user: &str) -> bool {
         !self.login && user == DEFAULT_USER
+    }
+
+    /// Whether the rights of this user come from the access plane.
+    pub(crate) fn needs_account(&self, user: &str) -> bool {
+        !self.is_open_user(user) && user != ANONYMOUS_USER
     }
 }
 

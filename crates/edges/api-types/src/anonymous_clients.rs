@@ -8,7 +8,7 @@ use std::{
     sync::Arc,
 };
 
-/// Clients that `--auth warn` accepts but `--auth on` would refuse. Each node remembers the 1 000
+/// Clients that only `--auth warn` or `--cache-anonymous-from` admits. Each node remembers the 1 000
 /// most recent clients, until it restarts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AnonymousClients {
@@ -18,7 +18,7 @@ pub struct AnonymousClients {
     pub silent: Vec<String>,
 }
 
-/// Client that `--auth on` would refuse.
+/// Client that a required login would refuse.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AnonymousClient {
     /// Address without a port.
@@ -30,7 +30,7 @@ pub struct AnonymousClient {
     /// Reason why the client's latest request would be refused: `no_credential`, `wrong_password`,
     /// `token_expired`, `token_invalid`, `no_right`, `too_many_failures` or `provider_unavailable`.
     pub reason: String,
-    /// Operations that the client has used: `read configs`, `read services`, `use locks`, `write configs`,
+    /// Operations that the client has used: `read configs`, `read services`, `use cache`, `use locks`, `write configs`,
     /// `write services`.
     pub uses: BTreeSet<String>,
     /// Number of the client's requests.

@@ -33,7 +33,8 @@ pub struct Warning {
     /// `self-preservation`, `clients-lost`, `link-down`, `other-cluster`, `key-refused`,
     /// `member-expected`, `other-engine`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `disk-filling`, `history-full`, `two-voters`, `store-damaged`,
     /// `clock-wrong`, `certificate-expiring`, `certificate-expired`, `peer-certificate-expired`, `configs-unknown`,
-    /// `configs-unencrypted`, `webhook-inactive`, `webhook-failing`, `webhook-dropped`, `upgrade-pending`, `instances-unreachable`,
+    /// `configs-unencrypted`, `cache-anonymous`,
+    /// `webhook-inactive`, `webhook-failing`, `webhook-dropped`, `upgrade-pending`, `instances-unreachable`,
     /// `service-unhealthy` or `service-disabled`. Without the parameter `node` also `no-answer`, and for the cache
     /// `cache-silent`, `cache-down`, `cache-loading`, `cache-memory-low`, `cache-disk-failing`, `slots-unassigned`, `owner-down`, `store-down`,
     /// `lease-missing`, `replica-link-down`, `cache-on-one-node`, `primaries-on-one-node` and `replica-missing`. For the
@@ -288,6 +289,21 @@ impl Warning {
             Self::new("configs-unknown", vec![this], text, "trine config listeners DATA_ID")
                 .with("configs", names),
         )
+    }
+
+    /// Warning about a node whose cache admits clients of these networks without a login.
+    pub fn of_anonymous_cache(node: String, networks: &[base::Network]) -> Option<Self> {
+        if networks.is_empty() {
+            return None;
+        }
+        let networks: Vec<String> = networks.iter().map(ToString::to_string).collect();
+        let networks = networks.join(", ");
+        let text = format!(
+            "anyone in {networks} can read and change all cache keys at {node}: \
+             give the clients a login, and remove `cache.anonymous_from`"
+        );
+        let warning = Self::new("cache-anonymous", vec![node], text, "trine user anonymous");
+        Some(warning.with("addresses", networks))
     }
 
     /// Warning about `cipher-` configs without a data key.

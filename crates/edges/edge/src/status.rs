@@ -195,6 +195,8 @@ pub struct ServerInfo {
     pub restarted: bool,
     /// Whether clients need a login.
     pub auth: bool,
+    /// Networks whose clients use the cache without a login.
+    pub cache_anonymous_from: Vec<base::Network>,
     /// Version of the program, such as `0.1.0`.
     pub version: &'static str,
 }

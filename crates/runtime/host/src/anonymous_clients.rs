@@ -1,6 +1,7 @@
 //! List of the clients that would be refused if login were required. Operators use it to fix these clients before they turn
 //! on authentication.
 
+use access::Denial;
 use base::Now;
 use edge::AnonymousClient;
 use nacos::AdmittedRequest;
@@ -8,6 +9,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
 };
+use store::AnonymousUse;
 
 /// Maximum number of listed clients. Above it, the client that has been inactive for the longest time is removed.
 const CLIENTS_MAX: usize = 1_000;
@@ -21,7 +23,22 @@ pub(crate) struct AnonymousClients {
 impl AnonymousClients {
     pub(crate) fn record(&mut self, now: Now, request: AdmittedRequest) {
         let AdmittedRequest { denied, agent, purpose } = request;
-        let key = (Arc::clone(&denied.address), clip(&agent));
+        let client = self.touch(now, denied.address, &agent);
+        client.user = denied.user;
+        client.why = denied.why;
+        client.uses.insert(purpose);
+        client.requests += 1;
+    }
+
+    pub(crate) fn record_cache_use(&mut self, now: Now, used: AnonymousUse) {
+        let client = self.touch(now, used.address, &used.library);
+        client.uses.insert("use cache");
+        client.requests += used.commands;
+    }
+
+    /// Finds or adds a client, and marks it as active.
+    fn touch(&mut self, now: Now, address: Arc<str>, agent: &Arc<str>) -> &mut AnonymousClient {
+        let key = (address, clip(agent));
         if self.clients.len() >= CLIENTS_MAX && !self.clients.contains_key(&key) {
             self.remove_oldest();
         }
@@ -30,16 +47,13 @@ impl AnonymousClients {
                 address: Arc::clone(address),
                 agent: Arc::clone(agent),
                 user: Arc::default(),
-                why: denied.why,
+                why: Denial::NoCredential,
                 uses: BTreeSet::new(),
                 requests: 0,
                 last_ms: 0,
             });
-        client.user = denied.user;
-        client.why = denied.why;
-        client.uses.insert(purpose);
-        client.requests += 1;
         client.last_ms = now.unix_ms;
+        client
     }
 
     pub(crate) fn list(&self) -> Vec<AnonymousClient> {
@@ -66,7 +80,7 @@ fn clip(agent: &Arc<str>) -> Arc<str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use access::{Denial, DeniedRequest};
+    use access::DeniedRequest;
 
     fn request(address: &str, purpose: &'static str) -> AdmittedRequest {
         let denied = DeniedRequest::new(Denial::NoCredential, "", address, "/path");

@@ -110,6 +110,11 @@ impl DenialLog {
         lock(&self.anonymous_clients).record(now, request);
     }
 
+    /// Records commands that a store has admitted without a login. It never steps the node, so the store's thread may call it.
+    pub fn record_cache_use(&self, now: Now, used: store::AnonymousUse) {
+        lock(&self.anonymous_clients).record_cache_use(now, used);
+    }
+
     /// The clients that have sent such requests.
     pub(crate) fn anonymous_clients(&self) -> Vec<edge::AnonymousClient> {
         lock(&self.anonymous_clients).list()

@@ -14,7 +14,7 @@ pub(crate) use credentials::Credentials;
 
 use crate::{Limits, NamespaceCounts, Settings, mutex::lock};
 use access::{PasswordDigest, Provider, View as AccessView};
-use base::{Budget, Consistency, Duration, Freshness, HybridTime, LogIndex, NodeId, Now};
+use base::{Budget, Consistency, Duration, Freshness, HybridTime, LogIndex, Network, NodeId, Now};
 use bytes::Bytes;
 use config::{ConfigKey, Entry, Grays};
 use edge::{Format, Health, NodePhase, OutputBudget, Page, ServerInfo, Views};
@@ -80,6 +80,7 @@ pub(crate) struct ServerFacts {
     connections: Arc<AtomicUsize>,
     /// Whether clients need a login.
     auth: AtomicBool,
+    cache_anonymous_from: RwLock<Vec<Network>>,
     /// Resident memory of the process in bytes; 0 while it is unknown.
     memory_bytes: AtomicU64,
 }
@@ -100,10 +101,17 @@ impl ServerFacts {
             disk_kept: settings.disk_kept,
             restarted: clock_high_water > HybridTime::default(),
             auth: settings.auth,
+            cache_anonymous_from: Vec::new(),
             version: settings.version,
         };
         let auth = AtomicBool::new(settings.auth);
-        Self { fixed, connections, auth, memory_bytes: AtomicU64::new(0) }
+        Self {
+            fixed,
+            connections,
+            auth,
+            cache_anonymous_from: RwLock::default(),
+            memory_bytes: AtomicU64::new(0),
+        }
     }
 
     fn info(&self, configs: usize) -> ServerInfo {
@@ -111,7 +119,15 @@ impl ServerFacts {
         let memory_bytes = self.memory_bytes.load(Ordering::Relaxed);
         let memory_bytes = Some(memory_bytes).filter(|bytes| *bytes > 0);
         let auth = self.auth.load(Ordering::Relaxed);
-        ServerInfo { configs, connections, memory_bytes, auth, ..self.fixed.clone() }
+        let cache_anonymous_from = read(&self.cache_anonymous_from).clone();
+        ServerInfo {
+            configs,
+            connections,
+            memory_bytes,
+            auth,
+            cache_anonymous_from,
+            ..self.fixed.clone()
+        }
     }
 }
 
@@ -150,6 +166,11 @@ impl ViewStore {
     /// Sets whether clients must log in. The server status shows it, and protected namespaces require it.
     pub fn set_auth(&self, is_required: bool) {
         self.server.auth.store(is_required, Ordering::Relaxed);
+    }
+
+    /// Sets the networks whose clients use the cache without a login. A warning names them.
+    pub fn set_cache_anonymous_from(&self, networks: &[Network]) {
+        *write(&self.server.cache_anonymous_from) = networks.to_vec();
     }
 
     /// Whether the node runs with `auth = on`.

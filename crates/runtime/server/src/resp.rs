@@ -38,7 +38,7 @@ use std::{
 use store::Input;
 
 /// Settings that can change while a store runs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct StoreSettings {
     pub(crate) store: store::Settings,
     /// Clients that may connect without TLS.
@@ -55,6 +55,7 @@ impl StoreSettings {
             scripts: settings.cache_scripts,
             // `auth = "warn"` exempts only Nacos clients from the login.
             login: settings.auth != Auth::Off,
+            anonymous_from: settings.cache_anonymous_from.clone(),
         };
         Self { store, plaintext: settings.tls_plaintext }
     }

@@ -143,6 +143,8 @@ pub struct Settings {
     pub cache_memory: CacheMemory,
     /// Whether clients of the cache may run scripts, and for how long.
     pub cache_scripts: store::ScriptSettings,
+    /// Networks whose clients use the cache without a login.
+    pub cache_anonymous_from: Vec<base::Network>,
     /// Settings for the connection to other nodes.
     pub cluster: ClusterSettings,
     /// TLS for clients; `None` to accept only connections without TLS.
@@ -261,6 +263,7 @@ impl Settings {
             cache,
             cache_memory,
             cache_scripts,
+            cache_anonymous_from: cache::resolve_anonymous_from(&flags)?,
             cluster,
             tls,
             tls_plaintext,
@@ -324,6 +327,7 @@ impl Settings {
             cache: CacheSettings::default(),
             cache_memory: CacheMemory::default(),
             cache_scripts: store::ScriptSettings::default(),
+            cache_anonymous_from: Vec::new(),
             cluster: ClusterSettings::default(),
             tls: None,
             tls_plaintext: Plaintext::Allow,

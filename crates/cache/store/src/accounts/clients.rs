@@ -1,6 +1,9 @@
 //! Applies account replies and user updates from the node to the connections of a store.
 
-use super::{AccountReply, Accounts, STARTING, STORE_ITSELF, TOO_MANY_FAILURES};
+use super::{
+    ANONYMOUS_USER, AccountReply, Accounts, DEFAULT_USER, STARTING, STORE_ITSELF,
+    TOO_MANY_FAILURES, anonymous,
+};
 use crate::{
     Facts, Store,
     session::{Session, Waits},
@@ -48,7 +51,7 @@ impl Store {
             let Some(user) = session.user.as_ref().filter(|_| session.store.is_none()) else {
                 return false;
             };
-            if facts.is_open_user(user) {
+            if !facts.needs_account(user) {
                 return false;
             }
             let rights = known.entry(user.clone()).or_insert_with(|| accounts.rights(user));
@@ -66,12 +69,25 @@ impl Store {
 }
 
 impl Session {
+    /// Sets the user and the rights that the connection has without a login.
+    pub fn log_out(&mut self, facts: &Facts) {
+        let (user, rights) = if !facts.login {
+            (Some(DEFAULT_USER), Rights::all())
+        } else if self.may_be_anonymous(facts) {
+            (Some(ANONYMOUS_USER), anonymous::rights())
+        } else {
+            (None, Arc::default())
+        };
+        self.user = user.map(Arc::from);
+        self.caller.rights = rights;
+    }
+
     /// See [`access::LoginStatus::Revoked`]. A view from before the login proves nothing.
     fn is_revoked(&self, accounts: &Accounts, facts: &Facts) -> bool {
         let Some((user, view)) = self.user.as_ref().zip(accounts.view()) else {
             return false;
         };
-        !facts.is_open_user(user)
+        facts.needs_account(user)
             && view.revision > self.logged_in_at
             && view.is_revoked(user, self.logged_in_at)
     }

@@ -40,6 +40,7 @@ fn hello(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
         }
     }
     if login.is_none() && context.session.user.is_none() {
+        context.state.audit.record_denial(context.session, access::Denial::NoCredential, "hello");
         return Err(CommandError::from(
             "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time",
         ));

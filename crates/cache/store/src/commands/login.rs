@@ -56,7 +56,7 @@ pub(super) fn send_to_node(
     }
     let client = context.session.caller.client;
     let address = context.session.address.clone();
-    let user = context.session.user.clone().filter(|user| !context.state.facts.is_open_user(user));
+    let user = context.session.user.clone().filter(|user| context.state.facts.needs_account(user));
     let authorization =
         user.zip(context.state.accounts.view()).map(|(user, view)| view.authorization(user));
     let request = AccountRequest { client, address, operation, authorization };

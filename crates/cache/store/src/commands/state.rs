@@ -1,10 +1,7 @@
 //! Simple commands: `PING`, `ECHO`, `QUIT`, `RESET`, `SELECT`, `TIME` and others.
 
 use super::{Context, Handler, transaction::end_watches};
-use crate::{
-    accounts::DEFAULT_USER,
-    session::{Asking, Replies},
-};
+use crate::session::{Asking, Replies};
 use keyspace::{CommandError, Database, Protocol};
 
 pub(super) const COMMANDS: &[(&str, Handler)] = &[
@@ -59,7 +56,6 @@ fn quit(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
 /// `RESET`: returns the connection to its initial state.
 fn reset(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     end_watches(context);
-    let login = context.state.facts.login;
     context.session.end(context.state);
     let session = &mut *context.session;
     session.transaction = None;
@@ -68,13 +64,9 @@ fn reset(context: &mut Context<'_, '_>) -> Result<(), CommandError> {
     session.name = Box::default();
     session.asking = Asking::No;
     session.reads_replica = false;
-    session.caller =
-        context.state.clients.first_caller(session.caller.client, &context.state.facts);
-    session.user = (!login).then(|| DEFAULT_USER.into());
-    if login {
-        session.login_due =
-            context.state.clients.expect_login(session.caller.client, context.state.now.instant);
-    }
+    let state = &mut *context.state;
+    session.caller = state.clients.first_caller(session.caller.client);
+    state.clients.begin_without_login(session, &state.facts, state.now.instant);
     context.reply.status("RESET");
     Ok(())
 }

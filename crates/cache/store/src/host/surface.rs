@@ -7,7 +7,7 @@ use crate::{
     ResourceUsage, ScriptSettings,
 };
 use aof::Directory;
-use base::{Budget, Duration, Instant, RequestId, Reservation};
+use base::{Budget, Duration, Instant, Network, RequestId, Reservation};
 use edge::{CacheReply, CacheRequest, CacheStatus};
 use keyspace::{ClientId, EvictionPolicy};
 use std::{rc::Rc, sync::Arc};
@@ -15,7 +15,7 @@ use std::{rc::Rc, sync::Arc};
 /// Everything that a store gets at its start. The default is a store in memory, without login and memory limit.
 #[derive(Clone)]
 pub struct Setup {
-    /// Facts for `INFO` and `HELLO`. The host sets `run_id` and `login`.
+    /// Facts for `INFO` and `HELLO`. The host sets `run_id`, `login` and `anonymous_from`.
     pub facts: Facts,
     /// Settings that can change later.
     pub settings: Settings,
@@ -48,6 +48,7 @@ impl Default for Setup {
                 eviction,
                 scripts,
                 login: false,
+                anonymous_from: Vec::new(),
             },
             output_budget: Budget::new(usize::MAX),
             primary_login: None,
@@ -62,7 +63,7 @@ impl Default for Setup {
 }
 
 /// Settings that can change while a store runs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// Limit for keys and values.
     pub memory_bytes_max: usize,
@@ -74,6 +75,9 @@ pub struct Settings {
     pub scripts: ScriptSettings,
     /// Whether clients must log in. A change closes all connections.
     pub login: bool,
+    /// Networks whose clients may use keys, channels and scripts without a login. Removing a network closes its
+    /// anonymous connections.
+    pub anonymous_from: Vec<Network>,
 }
 
 /// When changes become durable; Redis's `appendfsync`.
@@ -176,6 +180,8 @@ pub enum Output<'a> {
     Account(AccountRequest),
     /// Pass this to the audit log of the node.
     Audit(crate::Audited),
+    /// Add a client to the node's list of anonymous clients.
+    Anonymous(crate::AnonymousUse),
     /// Pass this to the plane `shards` of the node, in order.
     Node(ToNode),
     /// Answers [`Input::Request`].

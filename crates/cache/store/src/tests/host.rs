@@ -1,5 +1,6 @@
 //! Tests of `StoreHost`, with a worker that runs only when the test lets it.
 
+mod anonymous;
 mod applications;
 mod shard;
 
@@ -28,6 +29,7 @@ struct Machine {
     dials: usize,
     answer: Option<edge::CacheReply>,
     account_request: Option<crate::AccountRequest>,
+    anonymous_uses: Vec<crate::AnonymousUse>,
 }
 
 impl Machine {
@@ -46,6 +48,7 @@ impl Machine {
             dials: 0,
             answer: None,
             account_request: None,
+            anonymous_uses: Vec::new(),
         };
         while machine.host.deadline().is_some_and(|due| due <= machine.now.instant) {
             machine.step(Input::Wake);
@@ -78,6 +81,7 @@ impl Machine {
                         Output::Primary(LinkRequest::Connect(..)) => self.dials += 1,
                         Output::Answer(_, reply) => self.answer = Some(reply),
                         Output::Account(request) => self.account_request = Some(request),
+                        Output::Anonymous(it) => self.anonymous_uses.push(it),
                         Output::ToPrimary(bytes) => self.to_primary.extend(bytes),
                         Output::Encode(encoding) => self.encoding = Some(encoding),
                         Output::Node(ToNode::Report(report)) => self.report = report,

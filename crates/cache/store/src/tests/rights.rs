@@ -253,6 +253,7 @@ fn logins_and_denials_are_audited_without_keys() {
     }
     let stranger = store.clients.connect("127.0.0.1:50001", "127.0.0.1:7010");
     store.ask(stranger, "GET secret-key");
+    store.ask(stranger, "HELLO 3");
     let denied = |why, user, request| {
         crate::Audited::Denied(access::DeniedRequest::new(why, user, "127.0.0.1", request))
     };
@@ -261,6 +262,7 @@ fn logins_and_denials_are_audited_without_keys() {
         denied(access::Denial::NoRight, "ann", "redis GET"),
         denied(access::Denial::NoRight, "ann", "redis CONFIG SET"),
         denied(access::Denial::NoCredential, "", "redis GET"),
+        denied(access::Denial::NoCredential, "", "redis HELLO"),
         crate::Audited::Repeatable { event: login, outcome: audit::Outcome::Ok, count: 1 },
     ];
     assert_eq!(take_audited(&mut store.clients), expected);

@@ -23,7 +23,7 @@ use std::path::PathBuf;
 pub(crate) enum Verb {
     /// Show the users and their roles
     List(PageOptions),
-    /// Show the clients that `--auth warn` accepts, but `--auth on` would refuse
+    /// Show the clients that only `--auth warn` or `--cache-anonymous-from` admits
     Anonymous,
     /// Show the ephemeral instances that a user has registered
     Instances {

@@ -89,6 +89,9 @@ pub(super) fn server(settings: &Settings, running: &RunningServer) {
             "  login     not required for services, configs and locks: `trine user anonymous` lists clients without one"
         ),
     }
+    for network in &settings.cache_anonymous_from {
+        print_line!("  login     not required for cache clients in {network}");
+    }
     if !running.passes_readiness_probe() {
         print_line!("  starting  /readyz?verbose shows what the node waits for");
     }

@@ -1,6 +1,6 @@
 //! Reload of the settings file while a server runs.
 
-use crate::harness::{Home, Server};
+use crate::harness::{Home, Server, redis, wait_until};
 
 const SETTINGS: &str = "memory = true\nadmin_password_file = \"password\"\n\
                         listen = { api = \"127.0.0.1:0\", grpc = \"\", peer = \"\" }\n";
@@ -41,4 +41,27 @@ fn reload_switches_login_without_restart() {
     write_settings("auth = \"on\"\n");
     server.run("reload");
     assert!(!permits_strangers(&server));
+}
+
+#[test]
+fn anonymous_cache_clients_are_listed_until_a_reload_locks_them_out() {
+    let home = Home::new();
+    home.write("password", "Pa55-of-this-test");
+    home.write("trine.toml", format!("{SETTINGS}[cache]\nanonymous_from = [\"127.0.0.0/8\"]\n"));
+    let line = "server --file trine.toml --cache-cluster single --listen-redis 127.0.0.1:0";
+    let server = Server::start(&home, line);
+    server.run("login --password-file password");
+    let warns = || server.run_with("cluster warnings", "").1.contains("anyone in 127.0.0.0/8");
+    let mut cache = redis::Connection::open(server.address("redis"));
+    wait_until("the cache serves", || cache.ask("SET key value").as_deref() == Some("+OK"));
+    wait_until("the client is listed", || server.run("user anonymous").contains("use cache"));
+    assert!(warns());
+
+    home.write("trine.toml", SETTINGS);
+    server.run("reload");
+    wait_until("the connection is closed", || cache.ask("PING").is_none());
+    assert!(!warns());
+    let reply = redis::Connection::open(server.address("redis")).ask("HELLO 3");
+    assert!(reply.is_some_and(|it| it.starts_with("-NOAUTH")));
+    server.wait_logged("redis HELLO");
 }

@@ -384,6 +384,7 @@ impl Views for Fake {
                 address: ([127, 0, 0, 1], 8848).into(),
             }],
             disk_kept: true,
+            cache_anonymous_from: Vec::new(),
             restarted: false,
             auth: true,
             version: "0.1.0",

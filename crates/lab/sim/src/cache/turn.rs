@@ -194,7 +194,9 @@ impl World {
                 self.start_store(store);
             }
             Output::Failed(error) => self.refuse_files(store, &error),
-            Output::Answer(..) | Output::Migrate(_) => unreachable!("nobody has asked for it"),
+            Output::Anonymous(_) | Output::Answer(..) | Output::Migrate(_) => {
+                unreachable!("nobody has asked for it")
+            }
         }
         Some(())
     }

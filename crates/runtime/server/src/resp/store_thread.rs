@@ -368,7 +368,7 @@ fn create_store(context: &mut StoreContext) -> Option<StoreHost> {
     let node = context.node.as_ref().map(|_| of_name(context.name));
     let setup = Setup {
         facts: context.facts.clone(),
-        settings: context.settings.store,
+        settings: context.settings.store.clone(),
         output_budget: context.host.views.output_budget().clone(),
         primary_login: context.primary_login.clone(),
         files,

@@ -191,7 +191,7 @@ impl CacheTask {
         let (migrations, migration_requests) = unbounded_channel();
         let requests = Requests { accounts, migrations };
         let (host, clock) = (self.context.host.clone(), self.context.clock);
-        self.context.settings = *self.settings.borrow_and_update();
+        self.context.settings = self.settings.borrow_and_update().clone();
         let cluster = bus.as_ref().map(|bus| bus.shared().clone());
         let (number, mut tasks) = (self.number.get(), JoinSet::new());
         let node = self.peers.clone().map(|peers| {
@@ -298,7 +298,7 @@ impl CacheTask {
 
     fn apply_settings(&self) {
         if let Some(store) = &self.store {
-            store.thread.mailbox.send(Mail::Settings(*self.settings.borrow()));
+            store.thread.mailbox.send(Mail::Settings(self.settings.borrow().clone()));
         }
     }
 

@@ -47,6 +47,7 @@ impl RunningServer {
         peers: &PeerContext,
         phase: &watch::Receiver<Phase>,
     ) -> watch::Sender<StoreSettings> {
+        self.host.views.set_cache_anonymous_from(&settings.cache_anonymous_from);
         let (settings_sender, store_settings) = watch::channel(StoreSettings::of(settings));
         let (shares_sender, shares) = watch::channel(Shares::new());
         if let Some(directories) = StoreDirectories::of(settings) {
@@ -105,6 +106,7 @@ impl RunningServer {
                 system: crate::platform::system_name(),
                 process_id: std::process::id(),
                 login: true,
+                anonymous_from: Vec::new(),
                 answers_as_cluster: settings.cache.answers_as_cluster,
             },
             settings: StoreSettings::of(settings),

@@ -105,8 +105,10 @@ impl Reloader {
             (source.set_log_level)(self.settings.log_level);
         }
         self.host.views.set_auth(self.settings.auth == Auth::On);
+        self.host.views.set_cache_anonymous_from(&self.settings.cache_anonymous_from);
         let new = StoreSettings::of(&self.settings);
-        self.store_settings.send_if_modified(|current| std::mem::replace(current, new) != new);
+        self.store_settings
+            .send_if_modified(|current| std::mem::replace(current, new.clone()) != new);
         self.shared.send_modify(|shared| *shared = shared.clone().with_settings(&self.settings));
         reloaded.applied.extend(replaced);
         Ok(reloaded)

@@ -102,6 +102,12 @@ pub(super) fn resolve_scripts(flags: &Flags) -> Result<store::ScriptSettings, Se
     Ok(store::ScriptSettings { are_enabled: flags.cache_scripts(), time_limit })
 }
 
+/// # Errors
+/// If a value is not a network.
+pub(super) fn resolve_anonymous_from(flags: &Flags) -> Result<Vec<base::Network>, SettingsError> {
+    super::parse_all("cache-anonymous-from", flags.cache_anonymous_from.iter().flatten())
+}
+
 /// Checked settings of the cache.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CacheSettings {
@@ -297,6 +303,7 @@ mod tests {
     fn setting_without_effect_in_the_mode_is_refused() {
         for (text, key) in [
             ("[cache]\nmax_memory = '1GiB'", "cache.max_memory"),
+            ("[cache]\nanonymous_from = ['10.0.0.0/8']", "cache.anonymous_from"),
             ("[listen]\nredis = '127.0.0.1:6379'", "listen.redis"),
             ("[cache]\ncluster = 'single'\nbus_allow = ['10.0.0.0/8']", "cache.bus_allow"),
             ("[cache]\ncluster = 'single'\nzone = 'a'", "cache.zone"),

@@ -47,6 +47,7 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "metrics_token_file" metrics_token: NewConnections;
     "cache.max_memory, cache.eviction, cache.max_key_size" cache_memory: Immediate;
     "cache.scripts, cache.script_time_limit" cache_scripts: Immediate;
+    "cache.anonymous_from" cache_anonymous_from: Immediate;
     "log.level" log_level: Immediate;
     "data, memory" data: Restart;
     "listen" listen: Restart;
@@ -136,6 +137,7 @@ mod tests {
         other.cache.cluster = CacheCluster::Single;
         other.cache_memory.bytes_max += 1;
         other.cache_scripts.are_enabled = false;
+        other.cache_anonymous_from = vec!["10.0.0.0/8".parse().expect("a network")];
         other.cluster.advertise = Some(Advertise { host: "a".to_owned(), port: None });
         other.cluster.join = vec![membership::Address::new("a:1").expect("an address")];
         other.cluster.expect = Some(3);

@@ -100,6 +100,9 @@ settings! {
     cache_scripts: bool = true, flag "BOOL", needs Cache;
     /// End a script of the cache with an error after this time; 0 means never
     cache_script_time_limit: String = "10s", flag "TIME", needs Cache;
+    /// Let clients of this network use all cache keys, channels and scripts without a login; can be repeated
+    #[arg(value_delimiter = ',')]
+    cache_anonymous_from: Vec<String>, flag "CIDR", needs Cache;
     /// Log in to the primary of the cache as this user, if the cache is a replica
     cache_primary_user: String = "default", flag "NAME", needs Cache;
     /// Read the password for the primary of the cache from this file

@@ -57,6 +57,8 @@ fn of_node(cx: &Context<'_>, status: &edge::Status) -> Next {
         ));
     }
     warnings.items.extend(Warning::of_lost_instances(status.lost_instances, cx.now.unix_ms));
+    let networks = cx.views.server().cache_anonymous_from;
+    warnings.items.extend(Warning::of_anonymous_cache(cx.names().of(status.node), &networks));
     let shows_keys = CacheUse::List.check(&cx.views.access(), cx.principal).is_ok();
     warnings.items.extend(Warning::of_shards(
         status.node,

@@ -55,7 +55,7 @@ impl Loop {
     }
 
     fn apply(&mut self, new: StoreSettings) {
-        let old = mem::replace(&mut self.context.settings, new);
+        let old = mem::replace(&mut self.context.settings, new.clone());
         self.step(Input::Settings(new.store));
         if new.plaintext != old.plaintext {
             // The new rule applies when the clients connect again.

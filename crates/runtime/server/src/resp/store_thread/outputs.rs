@@ -48,6 +48,7 @@ impl Loop {
                 Output::Audit(it) => {
                     self.context.host.auditor.record_store(self.context.clock.now(), it)
                 }
+                Output::Anonymous(it) => self.record_anonymous(it),
                 Output::Node(mail) => {
                     if let Some(node) = &self.context.node {
                         node.send(mail);
@@ -75,6 +76,10 @@ impl Loop {
             self.primary.fail(error);
         }
         ControlFlow::Continue(())
+    }
+
+    fn record_anonymous(&self, used: store::AnonymousUse) {
+        self.context.host.denials.record_cache_use(self.context.clock.now(), used);
     }
 
     fn report(&mut self, notice: Notice) {

@@ -22,7 +22,8 @@ const REFUSED_BY_SHARDS: [(&str, &[&str]); 2] = [
 ];
 /// The settings of the cache that do not decide which keys a node serves, or whose purpose is to remove keys.
 const HARMLESS: &str = "acks balance zone replace-after node-timeout max-memory eviction max-key-size events replica-of answer-as-cluster scripts \
-    script-time-limit primary-user primary-password-file bus-port bus-allow announce-ip announce-hostname announce-port announce-bus-port endpoint";
+    script-time-limit primary-user primary-password-file bus-port bus-allow announce-ip announce-hostname announce-port announce-bus-port endpoint \
+    anonymous-from";
 
 #[test]
 fn each_setting_of_the_cache_is_tested_or_harmless() {

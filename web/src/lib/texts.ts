@@ -142,6 +142,7 @@ export const texts = {
   'warning.member_expected': ['{addresses} expects a member of its cluster, but {nodes} has formed a new one', '{addresses} 认为此处应是其集群的成员，但 {nodes} 已组建新集群'],
   'warning.other_engine': ['{nodes} and {addresses} run different consensus engines', '{nodes} 与 {addresses} 使用不同的共识引擎'],
   'warning.join_ignored': ['{nodes} is the only member of its cluster, although join names {addresses}', 'join 中配置了 {addresses}，但 {nodes} 仍是集群的唯一成员'],
+  'warning.import_remains': ['{nodes} still has the setting import, so a loss of all disks would bring back outdated data: remove it, and restart the node', '{nodes} 仍保留 import 配置，所有磁盘丢失后会重新导入过时的数据：请删除该配置并重启节点'],
   'warning.join_missing': ['{nodes} would form a new cluster after a loss of its disk: add other nodes to its setting join', '{nodes} 丢失磁盘后会组建新集群：请在其 join 配置中加入其他节点'],
   'warning.cache_silent': ['The cache on {nodes} does not answer', '{nodes} 上的缓存没有应答'],
   'warning.cache_memory_low': ['{stores}: 80 % of cache.max_memory is used, and cache.eviction is off', '{stores} 已使用 cache.max_memory 的 80%，且未启用 cache.eviction'],

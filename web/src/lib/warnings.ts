@@ -9,7 +9,7 @@ const CACHE_OUTAGES = ['cache-down', 'cache-silent', 'slots-unassigned', 'shard-
 /** Everything works, but would not after the loss of one node, or with more keys. */
 const CACHE_RISKS = ['cache-memory-low', 'primaries-on-one-node', 'replica-missing', 'replica-link-down', 'store-down', 'cache-on-one-node',
   'replicas-lacking', 'no-failover', 'too-few-nodes', 'voters-in-one-zone', 'shard-in-one-zone', 'cache-settings-differ', 'hot-slot', 'move-postponed', 'spare-stores']
-const RISKS = ['disk-filling', 'certificate-expiring', 'clock-wrong', 'two-voters', 'join-missing', 'history-full', 'webhook-dropped', 'webhook-failing', 'webhook-inactive', ...CACHE_RISKS, 'configs-unencrypted', 'cache-anonymous', 'upgrade-pending']
+const RISKS = ['disk-filling', 'certificate-expiring', 'clock-wrong', 'two-voters', 'join-missing', 'import-remains', 'history-full', 'webhook-dropped', 'webhook-failing', 'webhook-inactive', ...CACHE_RISKS, 'configs-unencrypted', 'cache-anonymous', 'upgrade-pending']
 
 const first = (warnings: Warning[], kinds: string[]) => kinds.map((kind) => warnings.find((one) => one.kind === kind)).find(Boolean)
 

@@ -254,6 +254,10 @@ impl Client {
         Self { servers: vec![server], current: Arc::default(), stored, ..self.clone() }
     }
 
+    pub(crate) fn with_token(self, token: String) -> Self {
+        Self { token: Some(token), ..self }
+    }
+
     /// The same client with a longer timeout.
     pub(crate) fn with_more_time(&self, additional: Duration) -> Self {
         Self { timeout: self.timeout.saturating_add(additional), ..self.clone() }

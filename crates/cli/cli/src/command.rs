@@ -42,7 +42,7 @@ mod lock;
 mod lock_run;
 mod login;
 mod man;
-mod migrate;
+pub(crate) mod migrate;
 mod ns;
 mod ok_to_stop;
 mod password;

@@ -10,6 +10,7 @@ mod platform;
 mod problem;
 mod progress;
 
+pub use command::migrate::import::{Import, ImportError, ImportedState};
 pub use command::{Command, faults::FaultVerb, lab::StoryVerb};
 pub use demo::Demo;
 pub use options::GlobalOptions;

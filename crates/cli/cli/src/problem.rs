@@ -147,6 +147,10 @@ impl Failure {
         &self.problem.why
     }
 
+    pub(crate) fn advice(&self) -> &str {
+        &self.problem.next
+    }
+
     pub(crate) fn print(&self, format: Format) {
         match format {
             Format::Table => eprint!("{self}"),

@@ -3,6 +3,7 @@
 mod banner;
 mod check;
 mod dev;
+mod import;
 mod lab;
 mod logs;
 mod rejoin;
@@ -13,6 +14,7 @@ pub use lab::{LabServe, lab};
 
 use crate::platform::Signals;
 use host::HaltKind;
+use membership::{EMPTY_CLUSTER_REFUSAL, InitialData};
 use rejoin::JoinEpoch;
 use server::{
     Auth, CacheCluster, Flags, Listen, ListenerKind, LogLevel, Settings, SettingsSource, StartError,
@@ -73,7 +75,7 @@ pub struct Dev {
     #[arg(long, value_name = "N", default_value_t = DEV_NODES, value_parser = clap::value_parser!(u16).range(1..=9))]
     nodes: u16,
     /// Fill the cluster with a small shop: services with live instances, configs, keys in a sharded cache, and a lock
-    #[arg(long, conflicts_with = "data")]
+    #[arg(long, conflicts_with_all = ["data", "import"])]
     demo: bool,
     #[command(flatten)]
     flags: Flags,
@@ -165,11 +167,7 @@ pub fn server(server: Server) -> ExitCode {
         tracing::info!(names = unused.join(" "), "settings of Nacos without effect");
     }
     let source = SettingsSource { flags, file: server.file, variables, set_log_level };
-    let epoch = JoinEpoch::of(&settings);
-    match epoch.as_ref().map_or(Ok(false), JoinEpoch::prepare) {
-        Ok(has_risen) => run(serve(settings, source, epoch.filter(|_| has_risen))),
-        Err(error) => fail(NOT_STARTED, "the data directory cannot be used", &error.to_string()),
-    }
+    run(serve(settings, source))
 }
 
 fn environment() -> BTreeMap<String, String> {
@@ -210,8 +208,25 @@ fn run(server: impl Future<Output = ExitCode>) -> ExitCode {
     result
 }
 
-/// Runs a node. `rejoin` is set if the node may join again, should it turn out to be removed.
-async fn serve(settings: Settings, source: SettingsSource, rejoin: Option<JoinEpoch>) -> ExitCode {
+/// Starts a node. Also returns its join epoch if the node may join again, should it turn out to be removed.
+async fn start(
+    settings: &Settings,
+    source: SettingsSource,
+    disk: storage::Location,
+) -> Result<(server::RunningServer, Option<JoinEpoch>), ExitCode> {
+    let epoch = JoinEpoch::of(settings);
+    let has_risen = epoch.as_ref().map_or(Ok(false), JoinEpoch::prepare).map_err(|error| {
+        fail(NOT_STARTED, "the data directory cannot be used", &error.to_string())
+    })?;
+    let mut bound = server::bind(settings.clone()).await.map_err(|error| fail_start(&error))?;
+    bound.source = Some(source);
+    bound.disk = disk;
+    let running = bound.start().await.map_err(|error| fail_start(&error))?;
+    Ok((running, epoch.filter(|_| has_risen)))
+}
+
+/// Runs a node.
+async fn serve(settings: Settings, source: SettingsSource) -> ExitCode {
     #[expect(clippy::disallowed_methods, reason = "the banner shows the duration of the start")]
     let started = std::time::Instant::now();
     // Handle signals before the ports open, so that an early signal does not kill the process during the start.
@@ -222,16 +237,17 @@ async fn serve(settings: Settings, source: SettingsSource, rejoin: Option<JoinEp
         }
     };
     let startup = systemd::Startup::begin();
-    let start = async {
-        let mut bound = server::bind(settings.clone()).await?;
-        bound.source = Some(source);
-        bound.start().await
+    let disk = tokio::select! {
+        biased;
+        prepared = Box::pin(import::prepare(&settings)) => match prepared {
+            Ok(disk) => disk,
+            Err(code) => return code,
+        },
+        () = signals.stop(|| {}) => return ExitCode::from(STOPPED),
     };
-    let running = match start.await {
-        Ok(running) => running,
-        Err(error) => {
-            return fail(exit_code(&error), "the server did not start", &with_advice(&error));
-        }
+    let (running, rejoin) = match Box::pin(start(&settings, source, disk.location)).await {
+        Ok(started) => started,
+        Err(code) => return code,
     };
     let span = running.span().clone();
     // Waits for readiness without a timeout, and concurrently with the signals below, because the
@@ -240,7 +256,7 @@ async fn serve(settings: Settings, source: SettingsSource, rejoin: Option<JoinEp
         running.ready().await;
         tokio::join!(running.cache_decided(), running.named());
         if running.is_ready() {
-            banner::server(&settings, &running);
+            banner::server(&settings, &running, disk.password);
             running.readiness_probe_passed().await;
             banner::server_ready(started.elapsed());
         }
@@ -351,10 +367,22 @@ fn with_advice(error: &StartError) -> String {
                  restore it with `trine backup restore --consensus {configured}`"
             );
         }
+        StartError::Host(host::StartError::Cluster(membership::Error::EmptyCluster(data))) => {
+            match data {
+                InitialData::Import => {
+                    "--import needs an empty data directory, and --expect if there is a --join"
+                }
+                InitialData::Empty | InitialData::Missing => EMPTY_CLUSTER_REFUSAL,
+            }
+        }
         StartError::Host(_) => "check the data directory, or use another one with --data DIR",
         StartError::System { .. } => "check the limits of this process (`ulimit -a`)",
     };
     format!("{error}\n  next      {advice}")
+}
+
+fn fail_start(error: &StartError) -> ExitCode {
+    fail(exit_code(error), "the server did not start", &with_advice(error))
 }
 
 /// Reports why a node has stopped by itself. The exit code tells supervisors whether to restart it.

@@ -31,7 +31,7 @@ pub struct Warnings {
 pub struct Warning {
     /// Kind of the warning: `no-leader`, `node-isolated`, `node-starting`, `node-lagging`, `node-down`,
     /// `self-preservation`, `clients-lost`, `link-down`, `other-cluster`, `key-refused`,
-    /// `member-expected`, `other-engine`, `join-ignored`, `join-missing`, `registry-differs`, `disk-full`, `disk-filling`, `history-full`, `two-voters`, `store-damaged`,
+    /// `member-expected`, `other-engine`, `join-ignored`, `join-missing`, `import-remains`, `registry-differs`, `disk-full`, `disk-filling`, `history-full`, `two-voters`, `store-damaged`,
     /// `clock-wrong`, `certificate-expiring`, `certificate-expired`, `peer-certificate-expired`, `configs-unknown`,
     /// `configs-unencrypted`, `cache-anonymous`,
     /// `webhook-inactive`, `webhook-failing`, `webhook-dropped`, `upgrade-pending`, `instances-unreachable`,
@@ -280,7 +280,7 @@ impl Warning {
             return None;
         }
         let readable = kept.first.iter().filter(|key| may_read(key));
-        let names = config_names(readable, kept.count);
+        let names = config_names(readable.map(Arc::as_ref), kept.count);
         let this = status.cluster.names.of(status.node);
         let text = format!(
             "applications at {this} use configs that this cluster has never seen ({names}): publish or delete them"
@@ -369,6 +369,13 @@ impl Warning {
                  settings, as `join`"
             );
             found.push(warn("join-missing", text));
+        }
+        if view.founding.data == membership::InitialData::Import && view.me.cluster.is_some() {
+            let text = format!(
+                "{this} still has the setting `import`, so a loss of all disks would bring back outdated data: \
+                 remove it, and restart the node"
+            );
+            found.push(warn("import-remains", text));
         }
         found
     }

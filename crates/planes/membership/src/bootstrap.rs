@@ -16,7 +16,7 @@
 //!   └────(linked to a member of a cluster)──► Joining
 //! ```
 //!
-//! A node persists each step before it announces it.
+//! A node persists each step before it announces it. The module `survey` describes clusters that must not start empty.
 //!
 //! 1. A fresh node proposes a set S: the `expect` lowest ids among itself and the fresh nodes linked at seed addresses.
 //!    If another node has already adopted a set that contains this node, this node proposes that set. A proposal is not
@@ -60,9 +60,12 @@
 //!
 //! A seed address that resolves to several nodes; founders chosen by zone.
 
+pub(crate) mod survey;
+
 use crate::{Address, ClusterId, Formation, Forming, Founder, Introduction};
 use base::{Duration, Instant, NodeId};
 use std::collections::{BTreeMap, BTreeSet};
+use survey::Founding;
 
 /// Interval between announcements until the node belongs to a cluster.
 pub(crate) const SEND_INTERVAL: Duration = Duration::from_millis(300);
@@ -100,6 +103,7 @@ struct Other {
 pub(crate) struct Bootstrap {
     me: Founder,
     expect: Option<usize>,
+    founding: Founding,
     seeds: BTreeSet<Address>,
     /// Bootstrap state on disk.
     formation: Formation,
@@ -123,6 +127,7 @@ impl Bootstrap {
         Self {
             me,
             expect: expect.map(|expect| expect as usize),
+            founding: Founding::default(),
             seeds: seeds.iter().cloned().collect(),
             formation,
             writing: None,
@@ -289,9 +294,17 @@ impl Bootstrap {
         }
     }
 
+    /// The cluster of a linked node.
+    fn linked_cluster(&self) -> Option<ClusterId> {
+        self.others.values().filter(|other| other.linked).find_map(Other::cluster)
+    }
+
     fn next_from_fresh(&mut self, now: Instant, actions: &mut Vec<Action>) -> Option<Formation> {
-        if let Some(cluster) = self.others.values().filter(|o| o.linked).find_map(Other::cluster) {
-            return Some(Formation::Joining { cluster });
+        if let Some(cluster) = self.linked_cluster() {
+            return (!self.founding.is_survey).then_some(Formation::Joining { cluster });
+        }
+        if !self.founding.may_found() {
+            return None;
         }
         let set = self.choose(now);
         if set != self.proposes {

@@ -1,7 +1,7 @@
 //! State of the plane, with `step`, `poll` and `deadline`.
 
 use crate::{
-    Address, Applied, Body, Command, Effect, Error, Formation, Founder, Identity, Input,
+    Address, Applied, Body, Command, Effect, Error, Finding, Formation, Founder, Identity, Input,
     Introduction, LinkRefusal, Message, Output, Secret, Settings, View,
     admin::Transfer,
     bootstrap::{Action, Bootstrap},
@@ -17,7 +17,7 @@ use crate::{
 use base::{Duration, HybridTime, Instant, LogIndex, NodeId, Now, Rng};
 use gossip::Gossip;
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     sync::Arc,
 };
 
@@ -110,7 +110,8 @@ impl Cluster {
         let founder = Founder { node: identity.node, address: Some(settings.advertise.clone()) };
         let formation = identity.formation.clone();
         let bootstrap =
-            Bootstrap::new(now.instant, founder, formation, &settings.seeds, settings.expect);
+            Bootstrap::new(now.instant, founder, formation, &settings.seeds, settings.expect)
+                .with_founding(settings.founding);
         let view = Arc::new(View::empty(me.clone(), identity.formation.clone()));
         // The secret is persisted, so a restart works without it in the settings.
         let secret = settings.secret.clone().or_else(|| identity.secret.clone());
@@ -149,7 +150,8 @@ impl Cluster {
             links_are_old: true,
             outputs: VecDeque::new(),
         };
-        if cluster.identity.formation == Formation::Fresh && cluster.forms_alone() {
+        let founds_alone = cluster.settings.is_alone() && cluster.settings.founding.may_found();
+        if cluster.identity.formation == Formation::Fresh && founds_alone {
             cluster.found_alone();
         }
         if cluster.identity.formation != Formation::Fresh {
@@ -364,6 +366,8 @@ impl Cluster {
     }
 
     fn run(&mut self, actions: Vec<Action>) {
+        // Every step of the bootstrap can change the finding.
+        self.view_is_old |= self.settings.founding.is_survey;
         for action in actions {
             match action {
                 Action::Persist(formation) => {
@@ -383,11 +387,10 @@ impl Cluster {
         }
     }
 
-    /// Whether this node forms a cluster alone if its disk is empty: its settings name no other node.
-    pub(crate) fn forms_alone(&self) -> bool {
-        let others = self.settings.seeds.iter().any(|seed| *seed != self.settings.advertise);
-        let expected = self.settings.expect.is_some_and(|expect| expect > 1);
-        !others && !expected
+    pub(crate) fn finding(&self) -> Option<Finding> {
+        let others: BTreeSet<&Address> =
+            self.settings.seeds.iter().filter(|seed| !self.is_own_address(seed)).collect();
+        self.bootstrap.finding(self.now.instant, others.len())
     }
 
     fn found_alone(&mut self) {

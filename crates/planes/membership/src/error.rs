@@ -1,5 +1,6 @@
 //! Errors of settings and decoders.
 
+use crate::InitialData;
 use base::Engine;
 
 /// Settings or bytes were refused. Nothing changed.
@@ -8,6 +9,9 @@ pub enum Error {
     /// Contradictory settings, with an explanation.
     #[error("{0}")]
     Settings(String),
+    /// The node would found an empty cluster, which its settings forbid.
+    #[error("this node refuses to found an empty cluster")]
+    EmptyCluster(InitialData),
     /// The settings name another consensus engine than the identity record.
     #[error(
         "the data directory belongs to a cluster with the consensus engine {stored}, but the settings name {configured}"

@@ -121,6 +121,7 @@ mod view;
 
 pub use admin::{TRANSFER_TIMEOUT, TRANSFERS_MAX, TTL_MAX};
 pub use balance::{ClientCount, ClientMove, MachineLoad, TOLERANCE, plan_rebalance};
+pub use bootstrap::survey::{EMPTY_CLUSTER_REFUSAL, Finding, Founding, InitialData};
 pub use cluster::Cluster;
 pub use error::Error;
 pub use formation::{ClusterId, Formation, Founder};

@@ -1,6 +1,6 @@
 //! Settings of the cluster plane.
 
-use crate::{Address, Error, Identity, PROTOCOLS, Protocols, Secret};
+use crate::{Address, Error, Formation, Founding, Identity, PROTOCOLS, Protocols, Secret};
 use std::{collections::BTreeSet, sync::Arc};
 
 /// Maximum number of join addresses.
@@ -23,6 +23,7 @@ pub struct Settings {
     pub seeds: Vec<Address>,
     /// Number of founders: the nodes that bootstrap the cluster and become its first voters (`--expect`).
     pub expect: Option<u32>,
+    pub founding: Founding,
     /// Cluster secret from the settings. Takes precedence over the one on disk.
     pub secret: Option<Secret>,
     /// Whether this node should run the cache. The node does so only if no other node has claimed the cache.
@@ -45,6 +46,7 @@ impl Settings {
             api: None,
             seeds: Vec::new(),
             expect: None,
+            founding: Founding::default(),
             secret: None,
             cache: false,
             stores: false,
@@ -52,16 +54,27 @@ impl Settings {
         }
     }
 
+    /// Whether the settings name no other node, so that this node has no cluster to join if its disk is empty.
+    pub(crate) fn is_alone(&self) -> bool {
+        let others = self.seeds.iter().any(|seed| *seed != self.advertise);
+        let expected = self.expect.is_some_and(|expect| expect > 1);
+        !others && !expected
+    }
+
     /// Checks that the settings do not contradict each other.
     ///
     /// # Errors
-    /// [`Error::Settings`] with the problem and its solution.
+    /// [`Error::Settings`] with the problem and its solution, or [`Error::EmptyCluster`].
     pub fn check(&self) -> Result<(), Error> {
         let wrong = |what: String| Err(Error::Settings(what));
         if self.seeds.len() > SEEDS_MAX {
             return wrong(format!("at most {SEEDS_MAX} addresses to join may be given"));
         }
         self.name.as_deref().map_or(Ok(()), crate::check_name).map_err(Error::Settings)?;
+        let has_data = self.identity.formation != Formation::Fresh || self.founding.offers_import();
+        if self.is_alone() && !has_data && !self.founding.may_found() {
+            return Err(Error::EmptyCluster(self.founding.data));
+        }
         let Some(expect) = self.expect else { return Ok(()) };
         let all: BTreeSet<&Address> = self.seeds.iter().chain([&self.advertise]).collect();
         let (expect, count) = (expect as usize, all.len());

@@ -1,8 +1,8 @@
 //! Published copy of the cluster's state. Reading it needs no request.
 
 use crate::{
-    Address, Cluster, Formation, Introduction, LinkRefusal, Names, Output, Secret, State, Stranger,
-    TokenId,
+    Address, Cluster, Finding, Formation, Founding, Introduction, LinkRefusal, Names, Output,
+    Secret, State, Stranger, TokenId,
     liveness::{announcement, started_ms},
     version::version_of,
 };
@@ -19,6 +19,9 @@ pub struct View {
     /// Introduction that this node sends on every link.
     pub me: Introduction,
     pub formation: Formation,
+    pub founding: Founding,
+    /// `None` unless the node runs a survey, and has a result.
+    pub finding: Option<Finding>,
     /// All known nodes including this one, sorted by id.
     pub members: Vec<Member>,
     /// Addresses that the other members advertise. Unlike `members`, they are known right after a restart.
@@ -109,6 +112,8 @@ impl View {
         Self {
             me,
             formation,
+            founding: Founding::default(),
+            finding: None,
             members: Vec::new(),
             secret: None,
             tokens: BTreeMap::new(),
@@ -194,6 +199,8 @@ impl Cluster {
         View {
             me: self.me.clone(),
             formation: self.identity.formation.clone(),
+            founding: self.settings.founding,
+            finding: self.finding(),
             members: self.listed(),
             peers: self.identity.peers.clone(),
             secret: self.secret().cloned(),
@@ -208,7 +215,7 @@ impl Cluster {
             duplicates: self.duplicates.clone(),
             strangers: self.strangers.listed(),
             ignored_seeds: self.ignored_seeds(),
-            lacks_seeds: self.forms_alone(),
+            lacks_seeds: self.settings.is_alone(),
             protocol: self.replicated.protocol,
             cache: self.replicated.cache,
             with_stores: self.replicated.with_stores.clone(),

@@ -14,7 +14,8 @@ pub struct Lifecycle {
     id: NodeId,
     halted: Mutex<Option<Halt>>,
     left: AtomicBool,
-    /// Raised when the readiness, the health or the name of the node changes, when it has loaded or left, and when it halts.
+    /// Raised when the readiness, the health or the name of the node changes, when it has loaded or left, when its survey
+    /// has a finding, and when it halts.
     pub signal: Signal,
 
     views: Arc<ViewStore>,
@@ -48,6 +49,12 @@ impl Lifecycle {
     pub fn is_confirmed_member(&self) -> bool {
         self.views.read_status().caught_up
             && self.views.cluster().is_some_and(|view| !view.removed.contains(&self.id))
+    }
+
+    /// Current result of the node's survey.
+    #[must_use]
+    pub fn finding(&self) -> Option<membership::Finding> {
+        self.views.cluster()?.finding
     }
 
     /// Health of the node, as `/readyz` reports it.

@@ -138,6 +138,8 @@ mod tests {
             strangers: [].into(),
             ignored_seeds: Vec::new(),
             lacks_seeds: false,
+            founding: membership::Founding::default(),
+            finding: None,
             peers: Vec::new(),
             protocol: 0,
             cache: None,

@@ -7,7 +7,7 @@ use crate::{
     wiring::{Components, Shared},
 };
 use base::{Duration, Engine, HybridTime, NodeId, Now, RecoveredLog, Rng};
-use membership::{Address, Identity, JoinToken, Secret};
+use membership::{Address, Founding, Identity, JoinToken, Secret};
 use node::{Node, Recovered};
 use std::sync::Arc;
 use storage::Location;
@@ -55,6 +55,7 @@ pub struct ClusterSettings {
     pub seeds: Vec<Address>,
     /// Number of nodes that bootstrap the cluster together.
     pub expect: Option<u32>,
+    pub founding: Founding,
     /// Cluster secret; `None` to use the one on disk.
     pub secret: Option<Secret>,
     /// Secret that will replace the cluster secret. Until then, both are valid. It is never stored or sent.
@@ -86,6 +87,7 @@ impl ClusterSettings {
             api: None,
             seeds: Vec::new(),
             expect: None,
+            founding: Founding::default(),
             secret: None,
             next_secret: None,
             token: None,
@@ -171,6 +173,7 @@ fn make_node(
         api: cluster.api,
         seeds: cluster.seeds,
         expect: cluster.expect,
+        founding: cluster.founding,
         secret: cluster.secret,
         cache: cluster.cache,
         stores: cluster.stores,

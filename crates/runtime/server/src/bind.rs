@@ -254,6 +254,7 @@ impl BoundServer {
             api: api.transpose()?,
             seeds: settings.join.clone(),
             expect: settings.expect,
+            founding: settings.founding,
             secret: settings.secret.clone(),
             next_secret: settings.next_secret.clone(),
             token: settings.token.clone(),

@@ -73,7 +73,7 @@ pub use settings::{
     Auth, Flags, Listen, LogFormat, LogLevel, Settings, SettingsError,
     bus::BusSettings,
     cache::{CacheCluster, CacheMemory, CachePersist, CacheSettings},
-    cluster::{Advertise, ClusterSettings},
+    cluster::{Advertise, ClusterSettings, ImportSettings},
     identity::IdentitySettings,
     limit_table::LimitFlags,
     limits::Limits,

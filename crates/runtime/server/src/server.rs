@@ -471,6 +471,17 @@ impl RunningServer {
         self.wait_until(Lifecycle::is_confirmed_member).await;
     }
 
+    /// Waits until the survey of this node has a finding. Never returns if the node runs none.
+    pub async fn finding(&self) -> membership::Finding {
+        loop {
+            let changed = self.state_changed.notified();
+            if let Some(finding) = self.host.lifecycle.finding() {
+                return finding;
+            }
+            changed.await;
+        }
+    }
+
     /// Name of the node, or its id if it has none yet.
     #[must_use]
     pub fn name(&self) -> String {

@@ -73,7 +73,7 @@ pub enum Error {
     ///
     /// The node must stop. The restore can be repeated.
     #[error(
-        "the data directory is incomplete, because the restore of a backup was interrupted; run `trine backup restore` again"
+        "the data directory is incomplete, because a restore or an import was interrupted; run `trine backup restore` again, or start with --import again"
     )]
     Unfinished,
     /// A backup cannot be restored here, because the data directory contains other files.

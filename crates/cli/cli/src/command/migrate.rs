@@ -7,6 +7,7 @@ mod check;
 mod copy;
 mod follow;
 mod history;
+pub(crate) mod import;
 mod live;
 mod passwords;
 mod report;

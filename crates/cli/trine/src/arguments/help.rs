@@ -6,9 +6,10 @@ use clap::{Arg, Command};
 const EXAMPLES: &str = include_str!("examples.txt");
 
 /// Options in the help of `trine dev`. It accepts all settings of `trine server`.
-const DEV_OPTIONS: [&str; 10] = [
+const DEV_OPTIONS: [&str; 11] = [
     "nodes",
     "demo",
+    "import",
     "data",
     "listen_api",
     "listen_peer",

@@ -72,16 +72,20 @@ fn print_addresses(label: &str, addresses: impl Iterator<Item = SocketAddr>, use
 
 /// Prints the start message of `trine server`. It does not wait for readiness, because the operator may need the generated
 /// password to find out why the node is not ready.
-pub(super) fn server(settings: &Settings, running: &RunningServer) {
+pub(super) fn server(
+    settings: &Settings,
+    running: &RunningServer,
+    import_password: Option<String>,
+) {
+    let password = import_password.or_else(|| running.take_generated_password());
     if super::IS_JSON.load(Ordering::Relaxed) {
-        let password = running.take_generated_password();
         return print_json(&[running], password.as_deref(), None);
     }
     let (version, name) = (env!("CARGO_PKG_VERSION"), running.name());
     print_line!("trine {version}  node {name}, {}", data_location(settings.data.as_deref()));
     print_listeners(settings, running);
     print_engine(running.engine());
-    print_password(running.take_generated_password().as_deref());
+    print_password(password.as_deref());
     match settings.auth {
         Auth::On => {}
         Auth::Off => print_line!("  login     OFF: every client has full access"),

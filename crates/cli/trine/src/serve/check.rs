@@ -1,6 +1,6 @@
 //! `trine server --check`: validates the settings without starting a node.
 
-use super::{INVALID_SETTINGS, IS_JSON, fail, logs, with_advice};
+use super::{INVALID_SETTINGS, IS_JSON, fail, import, logs, with_advice};
 use server::Settings;
 use std::{
     io::{ErrorKind, Write},
@@ -24,6 +24,10 @@ pub(super) async fn run(
     };
     if let Some(Err(why)) = settings.data.as_deref().map(check_data_directory) {
         return fail(INVALID_SETTINGS, "the data directory cannot be used", &why);
+    }
+    match import::check(settings) {
+        Ok(warning) => warnings.extend(warning.map(str::to_owned)),
+        Err(code) => return code,
     }
     warnings.extend(further);
     if !unused.is_empty() {

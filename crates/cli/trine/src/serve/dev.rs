@@ -8,11 +8,14 @@ mod nodes;
 
 pub use faults::FaultControl;
 
-use super::{NOT_STARTED, STOPPED, banner, fail, fail_halted, with_advice};
+use super::{NOT_STARTED, STOPPED, banner, fail, fail_halted, import, with_advice};
 use crate::platform::Signals;
 use api_types::LAB_PORT_OFFSET;
 use nodes::Nodes;
-use server::{Auth, CacheCluster, Flags, LabListener, Listen, RunningServer, Settings, StartError};
+use server::{
+    Auth, BoundServer, CacheCluster, Flags, LabListener, Listen, RunningServer, Settings,
+    StartError,
+};
 use std::{net::SocketAddr, process::ExitCode};
 use tokio::sync::Notify;
 
@@ -116,7 +119,7 @@ pub(super) async fn serve(mut settings: Vec<Settings>, has_demo: bool) -> ExitCo
     };
     let (mut nodes, lab, password) = match start(&mut settings).await {
         Ok(started) => started,
-        Err(error) => return fail(NOT_STARTED, "the nodes did not start", &with_advice(&error)),
+        Err(code) => return code,
     };
     let hangup = Notify::new();
     let supervise = async {
@@ -145,8 +148,9 @@ async fn start_demo(nodes: &[&RunningServer]) -> Result<cli::Demo, ExitCode> {
 
 /// Sets the same administrator password for all nodes, because the first leader creates the
 /// administrator, and any node may become that leader. Returns the password if it was generated.
+/// An import creates the administrator itself.
 fn share_password(settings: &mut [Settings]) -> Result<Option<String>, StartError> {
-    if settings.iter().any(|settings| settings.admin_password.is_some()) {
+    if settings.iter().any(|node| node.admin_password.is_some() || node.cluster.import.is_some()) {
         return Ok(None);
     }
     let password = server::new_password()?;
@@ -156,23 +160,28 @@ fn share_password(settings: &mut [Settings]) -> Result<Option<String>, StartErro
     Ok(Some(password))
 }
 
-/// Starts the nodes and the lab. Also returns the lab's address, and a password that several nodes share and must show.
-async fn start(
-    settings: &mut [Settings],
-) -> Result<(Nodes, SocketAddr, Option<String>), StartError> {
+/// Opens the listeners of the nodes. Also returns a password that several nodes share and must show.
+async fn bind(settings: &mut [Settings]) -> Result<(Vec<BoundServer>, Option<String>), StartError> {
+    if let [only] = settings {
+        return Ok((vec![server::bind(only.clone()).await?], None));
+    }
     let is_first_start =
         settings.iter().all(|settings| settings.data.as_ref().is_none_or(|data| !data.exists()));
-    let (bound, password) = if let [only] = settings {
-        (vec![server::bind(only.clone()).await?], None)
-    } else {
-        let password = share_password(settings)?.filter(|_| is_first_start);
-        (server::bind_cluster(settings.to_vec()).await?, password)
-    };
+    let password = share_password(settings)?.filter(|_| is_first_start);
+    Ok((server::bind_cluster(settings.to_vec()).await?, password))
+}
+
+/// Starts the nodes and the lab. Also returns the lab's address, and a generated password that no node will report.
+async fn start(settings: &mut [Settings]) -> Result<(Nodes, SocketAddr, Option<String>), ExitCode> {
+    let failed =
+        |error: StartError| fail(NOT_STARTED, "the nodes did not start", &with_advice(&error));
+    let (mut bound, shared_password) = Box::pin(bind(settings)).await.map_err(failed)?;
     let lab = open_lab(bound[0].settings_with_ports().listen.api).await.map_err(|error| {
-        StartError::System { resource: "a port for the lab", problem: error.to_string() }
+        failed(StartError::System { resource: "a port for the lab", problem: error.to_string() })
     })?;
+    let password = import::prepare_dev(&mut bound).await?.or(shared_password);
     let address = lab.address;
-    let nodes = Box::pin(Nodes::start(bound, address)).await?;
+    let nodes = Box::pin(Nodes::start(bound, address)).await.map_err(failed)?;
     tokio::spawn(lab.serve(nodes.routes.clone(), Some(nodes.front())));
     Ok((nodes, address, password))
 }

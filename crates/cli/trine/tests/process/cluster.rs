@@ -8,6 +8,7 @@ mod backup;
 mod damage;
 mod engines;
 mod floors;
+mod import;
 mod load;
 mod member_states;
 mod netns;

@@ -9,6 +9,7 @@ mod cluster;
 mod command_line;
 #[path = "../harness/mod.rs"]
 mod harness;
+mod import;
 mod init;
 mod kill;
 mod lab;

@@ -99,6 +99,7 @@ pub(super) fn cluster_settings(machine: usize, machines: usize) -> host::Cluster
         api: Some(membership::Address::new(&api).expect("an address is plain text")),
         seeds: (0..machines).map(peer_address).collect(),
         expect: Some(machines as u32),
+        founding: membership::Founding::default(),
         secret: Some(membership::Secret::new(&[7; 32]).expect("32 bytes are enough")),
         next_secret: None,
         token: None,

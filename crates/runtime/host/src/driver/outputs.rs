@@ -146,7 +146,8 @@ impl OutputRouter {
         if of_access {
             self.slots.notify_access_watchers(ready);
         }
-        if turned || renamed || of_health {
+        let has_finding = of_cluster.as_ref().is_some_and(|view| view.finding.is_some());
+        if turned || renamed || of_health || has_finding {
             self.lifecycle.signal.raise();
         }
         if cache_moved {

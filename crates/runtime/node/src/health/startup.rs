@@ -5,7 +5,7 @@ use super::assess::check;
 use crate::{Node, Phase};
 use base::Duration;
 use edge::HealthCheck;
-use membership::{Formation, Role, Stranger, VOTERS_MAX, View};
+use membership::{EMPTY_CLUSTER_REFUSAL, Formation, InitialData, Role, Stranger, VOTERS_MAX, View};
 
 /// Longest wait for links to live members. It outlasts DNS caches; a link that stays broken must not keep the node unready.
 const LINKS_WAIT_MAX: Duration = Duration::from_secs(60);
@@ -102,6 +102,15 @@ fn obstacle(view: &View) -> &'static str {
     } else if strangers().any(|stranger| matches!(stranger, Stranger::OtherEngine { .. })) {
         "another node runs another consensus engine: compare --consensus"
     } else {
-        "waits for other nodes to form a cluster with"
+        match view.founding.data {
+            InitialData::Empty => "waits for other nodes to form a cluster with",
+            InitialData::Missing => EMPTY_CLUSTER_REFUSAL,
+            InitialData::Import if view.founding.is_survey => {
+                "waits for the import, which begins when all nodes in `join` are running"
+            }
+            InitialData::Import => {
+                "waits for a cluster to join: to import, it needs an empty data directory and --expect"
+            }
+        }
     }
 }

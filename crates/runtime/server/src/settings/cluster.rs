@@ -2,8 +2,13 @@
 
 use crate::{Flags, PeerCertificates, SettingsError};
 use base::Engine;
-use membership::{Address, JoinToken, Secret};
-use std::{collections::BTreeSet, net::SocketAddr, path::Path, sync::Arc};
+use membership::{Address, Founding, InitialData, JoinToken, Secret};
+use std::{
+    collections::BTreeSet,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 /// Default port for connections between nodes.
 pub(crate) const PEER_PORT: u16 = 7848;
@@ -21,6 +26,10 @@ pub struct ClusterSettings {
     pub join: Vec<Address>,
     /// Number of nodes that bootstrap the cluster together.
     pub expect: Option<u32>,
+    /// What the node may do while it has no cluster.
+    pub founding: Founding,
+    /// Data for a new cluster. The caller loads it before it starts the server.
+    pub import: Option<ImportSettings>,
     /// Number that an operator raises to let a removed node join again.
     pub join_epoch: Option<u64>,
     /// Consensus engine that the operator has chosen. With `None`, a member of a cluster uses the one on its disk.
@@ -33,6 +42,15 @@ pub struct ClusterSettings {
     pub token: Option<JoinToken>,
     /// Certificates for mutual TLS.
     pub certificates: Option<PeerCertificates>,
+}
+
+/// A dump or an export of Nacos.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ImportSettings {
+    /// Path of the file. It need not exist once the cluster does.
+    pub file: PathBuf,
+    /// Command-line options that say how to read it.
+    pub options: String,
 }
 
 /// Address that other nodes connect to.
@@ -80,6 +98,8 @@ pub(crate) fn resolve(flags: &Flags, restarted: bool) -> Result<ClusterSettings,
         advertise: flags.advertise.as_deref().map(advertise).transpose()?,
         join: flags.join.iter().flatten().map(|text| join(text)).collect::<Result<_, _>>()?,
         expect: flags.expect,
+        founding: Founding { data: initial_data(flags), is_survey: false },
+        import: import(flags)?,
         join_epoch: flags.join_epoch,
         engine: flags.consensus,
         secret,
@@ -89,6 +109,23 @@ pub(crate) fn resolve(flags: &Flags, restarted: bool) -> Result<ClusterSettings,
     };
     check(&settings, token_setting, restarted)?;
     Ok(settings)
+}
+
+fn initial_data(flags: &Flags) -> InitialData {
+    match flags.import {
+        Some(_) => InitialData::Import,
+        None if flags.has_nacos_database => InitialData::Missing,
+        None => InitialData::Empty,
+    }
+}
+
+fn import(flags: &Flags) -> Result<Option<ImportSettings>, SettingsError> {
+    if flags.import.is_none() && flags.import_options.is_some() {
+        let problem = "there is no file to read: add --import, or remove this setting";
+        return Err(invalid("import-options", problem.to_owned()));
+    }
+    let options = flags.import_options.clone().unwrap_or_default();
+    Ok(flags.import.clone().map(|file| ImportSettings { file, options }))
 }
 
 /// The given name, or else the first label of the host name, if that is a valid name.

@@ -61,6 +61,8 @@ pub(crate) const ROWS: &[SettingRow] = rows! {
     "advertise" cluster.advertise: Restart;
     "join" cluster.join: Restart;
     "expect" cluster.expect: FirstStart;
+    "import, import_options" cluster.import: Restart;
+    "the database of Nacos" cluster.founding: FirstStart;
     "join_epoch" cluster.join_epoch: Restart;
     "consensus" cluster.engine: Restart;
     "token, token_file" cluster.token: FirstStart;
@@ -141,6 +143,8 @@ mod tests {
         other.cluster.advertise = Some(Advertise { host: "a".to_owned(), port: None });
         other.cluster.join = vec![membership::Address::new("a:1").expect("an address")];
         other.cluster.expect = Some(3);
+        other.cluster.founding.data = membership::InitialData::Import;
+        other.cluster.import = Some(crate::ImportSettings { file: file(), options: String::new() });
         other.cluster.join_epoch = Some(2);
         other.cluster.engine = Some(base::Engine::Zab);
         other.cluster.secret = Some(membership::Secret::placeholder());

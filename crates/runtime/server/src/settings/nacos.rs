@@ -27,6 +27,8 @@ const METADATA_LIMIT: &str = "instance_metadata";
 #[derive(Debug, Default)]
 struct NacosSettings {
     is_standalone: bool,
+    /// Whether Nacos kept its data in an external database.
+    has_database: bool,
     /// Addresses of the cluster's nodes, each with its peer port.
     members: Vec<String>,
     api_port: Option<u16>,
@@ -83,12 +85,19 @@ pub(super) fn fill(
     }
     // Variables are applied after the file, because they override it. Unknown variables belong to other programs: skip them.
     for (name, value) in variables.iter().filter(|(name, _)| names::find(name).is_some()) {
-        if !settings.apply(name, value)? {
+        if is_service_link(name, variables) || !settings.apply(name, value)? {
             unused.push(name.clone());
         }
     }
     settings.fill(flags)?;
     Ok(unused)
+}
+
+/// Kubernetes sets `MYSQL_SERVICE_HOST` in every pod whose namespace has a Service named `mysql`. It then also sets
+/// `MYSQL_PORT` to a URL.
+fn is_service_link(name: &str, variables: &BTreeMap<String, String>) -> bool {
+    name == "MYSQL_SERVICE_HOST"
+        && variables.get("MYSQL_PORT").is_some_and(|port| port.starts_with("tcp://"))
 }
 
 fn invalid(name: &str, problem: String) -> SettingsError {
@@ -108,6 +117,7 @@ impl NacosSettings {
 
     fn fill(self, flags: &mut Flags) -> Result<(), SettingsError> {
         flags.auth = flags.auth.or(self.auth);
+        flags.has_nacos_database = self.has_database;
         self.dns.fill(flags);
         if let Some(length) = self.metadata_length {
             flags.limits.fill(METADATA_LIMIT, limit_table::Input::Text(length));

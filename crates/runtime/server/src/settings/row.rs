@@ -76,6 +76,9 @@ macro_rules! settings {
             /// Cluster secret taken from the token key in the Nacos settings. It has no flag and no key.
             #[arg(skip)]
             pub cluster_secret: Option<membership::Secret>,
+            /// Whether the Nacos settings name an external database. It has no flag and no key.
+            #[arg(skip)]
+            pub has_nacos_database: bool,
             /// The sections `[webhooks.NAME]`, which exist only in the file.
             #[arg(skip)]
             pub webhooks: std::collections::BTreeMap<String, super::webhooks::WebhookSection>,

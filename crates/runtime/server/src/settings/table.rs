@@ -138,6 +138,11 @@ settings! {
     token_file: PathBuf, flag "FILE";
     /// Form a new cluster of this many nodes
     expect: u32, flag "N";
+    /// Load this MySQL dump or .zip export of Nacos into a new cluster, before it serves clients
+    import: PathBuf, flag "FILE";
+    /// Read the file of --import with these options: --utc-offset, --database, --dump-version, or --namespace for an export
+    #[arg(allow_hyphen_values = true)]
+    import_options: String, flag "OPTIONS";
     /// Let a removed node join again as a new one if this number is higher than when it was last a member
     join_epoch: u64, flag "N";
     /// Replicate the log with this protocol; it is fixed when the cluster forms

@@ -173,15 +173,7 @@ impl Report {
         if format == Format::Table {
             self.print_problems();
         }
-        let refused = self.refused.iter().map(|one| format!("{}: {}", one.item, one.reason));
-        // A refused item also appears in `differences`. It is listed only once, with the reason for
-        // the refusal.
-        let names: BTreeSet<&str> = self.refused.iter().map(|one| &*one.item).collect();
-        let others = self.differences.iter().map(|one| (one.item.to_string(), &one.state));
-        let others = others.filter(|(item, _)| !names.contains(&**item));
-        let differences = others.map(|(item, state)| format!("{item}: {state}"));
-        let gaps = self.gaps.iter().filter(|gap| !gap.is_normal).map(ToString::to_string);
-        let problems: Vec<String> = refused.chain(differences).chain(gaps).collect();
+        let problems = self.problems();
         let copied = self.copied;
         if let Some(first) = problems.first() {
             return Err(Failure::new(
@@ -200,6 +192,19 @@ impl Report {
             message(&format!("{copied} items copied; no differences, but not compared: {unknown}"));
         }
         Ok(())
+    }
+
+    /// Describes everything that keeps the copy from being complete.
+    pub(super) fn problems(&self) -> Vec<String> {
+        let refused = self.refused.iter().map(|one| format!("{}: {}", one.item, one.reason));
+        // A refused item also appears in `differences`. It is listed only once, with the reason for
+        // the refusal.
+        let names: BTreeSet<&str> = self.refused.iter().map(|one| &*one.item).collect();
+        let others = self.differences.iter().map(|one| (one.item.to_string(), &one.state));
+        let others = others.filter(|(item, _)| !names.contains(&**item));
+        let differences = others.map(|(item, state)| format!("{item}: {state}"));
+        let gaps = self.gaps.iter().filter(|gap| !gap.is_normal).map(ToString::to_string);
+        refused.chain(differences).chain(gaps).collect()
     }
 
     /// The first reason why a copy would be incomplete.

@@ -30,6 +30,13 @@ pub(super) struct SourceArgs {
     /// File with the password for the source; default: prompt, or standard input
     #[arg(long, value_name = "FILE")]
     source_password_file: Option<PathBuf>,
+    #[command(flatten)]
+    dump: DumpArgs,
+}
+
+/// How to read a dump.
+#[derive(clap::Args, Debug)]
+pub(super) struct DumpArgs {
     /// Time zone of the dumped database; applies to the times in the config history
     #[arg(long, value_name = "+HH:MM", default_value = "+00:00", value_parser = utc_offset, allow_hyphen_values = true)]
     utc_offset: i64,
@@ -92,7 +99,7 @@ pub(super) async fn read(
         Location::Dump(path) => Ok(ReadSource {
             name: path.display().to_string(),
             version: None,
-            inventory: read_dump(path, args)?,
+            inventory: read_dump(path, &args.dump)?,
             server: None,
         }),
         Location::Server(address) => {
@@ -131,7 +138,7 @@ pub(super) async fn read_server(
     server.read(&mut show).await.map_err(source_failure)
 }
 
-fn read_dump(path: &Path, args: &SourceArgs) -> Result<Inventory, Failure> {
+pub(super) fn read_dump(path: &Path, args: &DumpArgs) -> Result<Inventory, Failure> {
     let unreadable = |why: String, next: &str| {
         Failure::usage("the dump cannot be read", format!("{}: {why}", path.display()), next)
     };

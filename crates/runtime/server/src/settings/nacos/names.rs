@@ -215,13 +215,27 @@ pub(super) const NAMES: &[Name] = &[
     Name {
         names: &[
             "SPRING_DATASOURCE_PLATFORM",
-            "EMBEDDED_STORAGE",
-            "MYSQL_*",
-            "DB_POOL_*",
+            "SPRING_SQL_INIT_PLATFORM",
             "spring.datasource.platform",
             "spring.sql.init.platform",
-            "db.*",
         ],
+        apply: Some(|settings, value| {
+            // The properties of the Nacos image have a pair of quotes as the default.
+            settings.has_database |= !matches!(value, "derby" | "\"\"");
+            Ok(())
+        }),
+        effect: "Unless it is `derby`: the node refuses to found an empty cluster",
+    },
+    Name {
+        names: &["MYSQL_SERVICE_HOST", "MYSQL_SERVICE_DB_NAME", "db.url*"],
+        apply: Some(|settings, _| {
+            settings.has_database = true;
+            Ok(())
+        }),
+        effect: "The node refuses to found an empty cluster",
+    },
+    Name {
+        names: &["EMBEDDED_STORAGE", "MYSQL_*", "DB_POOL_*", "db.*"],
         apply: None,
         effect: "None: Trine needs no database",
     },

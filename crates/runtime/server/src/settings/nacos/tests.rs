@@ -1,5 +1,6 @@
 use super::{names::NAMES, *};
 use crate::Settings;
+use membership::InitialData;
 use std::{fs, path::PathBuf};
 
 /// A key as `openssl rand -base64 32` prints it.
@@ -32,7 +33,19 @@ fn variables_of_nacos_cluster_form_same_cluster() {
     assert_eq!(settings.cluster.advertise.map(|address| address.host).as_deref(), Some("10.0.0.1"));
     let listen = [settings.listen.api, settings.listen.grpc, settings.listen.peer];
     assert_eq!(listen.map(|address| address.expect("open").port()), [8849, 9849, 7849]);
-    assert_eq!(unused, ["JVM_XMS", "MYSQL_SERVICE_HOST", "PREFER_HOST_MODE"]);
+    assert_eq!(unused, ["JVM_XMS", "PREFER_HOST_MODE"]);
+}
+
+#[test]
+fn database_of_nacos_forbids_an_empty_cluster() {
+    let data = |given: &[(&str, &str)]| resolve(given).expect("valid").0.cluster.founding.data;
+    let host = ("MYSQL_SERVICE_HOST", "10.0.0.5");
+    let service_link = ("MYSQL_PORT", "tcp://10.0.0.5:3306");
+    assert_eq!(data(&[("SPRING_DATASOURCE_PLATFORM", "mysql")]), InitialData::Missing);
+    assert_eq!(data(&[("SPRING_DATASOURCE_PLATFORM", "derby")]), InitialData::Empty);
+    assert_eq!(data(&[host]), InitialData::Missing);
+    assert_eq!(data(&[host, service_link]), InitialData::Empty);
+    assert_eq!(data(&[host, service_link, ("MYSQL_SERVICE_DB_NAME", "n")]), InitialData::Missing);
 }
 
 /// `MODE` is also a variable of other programs.
@@ -135,7 +148,8 @@ fn properties_file_resolves_placeholders() {
         Settings::resolve_with_nacos(Flags::default(), Some(&file), &variables).expect("valid");
     assert_eq!(settings.listen.api.map(|address| address.port()), Some(8850));
     assert_eq!(settings.cluster.advertise.map(|address| address.host).as_deref(), Some("10.0.0.1"));
-    assert_eq!(unused, ["db.url.0", "nacos.naming.data.warmup"]);
+    assert_eq!(unused, ["nacos.naming.data.warmup"]);
+    assert_eq!(settings.cluster.founding.data, InitialData::Missing);
 }
 
 #[test]

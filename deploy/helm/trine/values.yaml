@@ -62,6 +62,15 @@ cache:
   # 768Mi for the node.
   maxMemory: 384MiB
 
+# Nacos data for a new cluster: see docs/operate/migrate.md. Remove these values after the first start.
+import:
+  # Path of a MySQL dump or a .zip export within the volume.
+  file: ""
+  # For example `--utc-offset +08:00`.
+  options: ""
+  # A volume that all pods can mount, such as `secret: { secretName: nacos-dump }`.
+  volume: {}
+
 storage:
   # The config history takes up to an eighth of this; see `trine config retention`.
   size: 2Gi

@@ -1,3 +1,7 @@
+{{- $import := .Values.import | default dict }}
+{{- if ne (empty $import.file) (empty $import.volume) }}
+{{- fail "set both import.file and import.volume, or neither" }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -72,6 +76,12 @@ spec:
             {{- if .Values.metrics.enabled }}
             - { name: TRINE_LISTEN_METRICS, value: "0.0.0.0:9090" }
             {{- end }}
+            {{- with $import.file }}
+            - { name: TRINE_IMPORT, value: {{ print "/import/" . | quote }} }
+            {{- with $import.options }}
+            - { name: TRINE_IMPORT_OPTIONS, value: {{ quote . }} }
+            {{- end }}
+            {{- end }}
             {{- range $name, $value := .Values.env }}
             - { name: {{ $name }}, value: {{ $value | quote }} }
             {{- end }}
@@ -106,11 +116,18 @@ spec:
             {{- if .Values.identitySecretName }}
             - { name: identity, mountPath: /etc/trine-identity, readOnly: true }
             {{- end }}
+            {{- if $import.volume }}
+            - { name: import, mountPath: /import, readOnly: true }
+            {{- end }}
             {{- include "trine.mounts" . | nindent 12 }}
       volumes:
         - name: settings
           configMap: { name: {{ include "trine.name" . }}-nodes }
         {{- include "trine.volumes" . | nindent 8 }}
+        {{- with $import.volume }}
+        - name: import
+          {{- toYaml . | nindent 10 }}
+        {{- end }}
         {{- with .Values.webhookSecretName }}
         - name: webhooks
           secret: { secretName: {{ quote . }}, defaultMode: 0440 }

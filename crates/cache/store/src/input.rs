@@ -120,6 +120,7 @@ impl Session {
                 let handled = self.serve(&bytes, state, scratch, output);
                 self.hold(bytes, handled);
             }
+            Ok(Parsed::Request(_)) if self.is_closing() => {}
             Ok(Parsed::Request(end)) => {
                 let args = Arguments::new(&bytes, &spans);
                 if self.must_wait(state) || self.begins_pause(args, state) {

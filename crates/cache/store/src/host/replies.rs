@@ -396,10 +396,14 @@ impl Replies {
         self.released.push_back(released);
     }
 
-    fn close_ended(&mut self, store: &Store) {
+    fn close_ended(&mut self, store: &mut Store) {
         self.ended.retain(|client| {
             let waits = self.held.contains_key(client) || has_commands_left(store, *client);
-            self.released.extend((!waits).then_some(Released::Range(*client, 0..0)));
+            if !waits {
+                // Its socket may take long to drain. A command that ran meanwhile could lose its reply.
+                store.disconnect(*client);
+                self.released.push_back(Released::Range(*client, 0..0));
+            }
             waits
         });
     }

@@ -147,6 +147,13 @@ impl StoreHost {
         self.store.connect_store(store, remote)
     }
 
+    /// Like [`Self::connect`], for a client of the [primary endpoint](crate::endpoint) at `local`. `None` unless this store
+    /// serves as the primary.
+    pub fn connect_relayed(&mut self, now: Now, remote: &str, local: &str) -> Option<ClientId> {
+        self.join_turn(now);
+        self.store.connect_relayed(remote, local)
+    }
+
     /// Whether the caller should read from this source now. Otherwise its input is better left in the socket or queue.
     #[must_use]
     pub fn wants(&self, source: Source) -> bool {

@@ -18,6 +18,7 @@ mod cluster;
 mod commands;
 mod config_file;
 mod disk_space;
+pub mod endpoint;
 mod error_counts;
 mod host;
 mod inline;

@@ -95,6 +95,15 @@ pub(crate) enum Replies {
     Skip,
 }
 
+/// Whether a client has come through the primary endpoint.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Relayed {
+    No,
+    Yes,
+    /// The store has stopped serving as the primary. The connection is closing, and gets no new replies.
+    Dismissed,
+}
+
 #[derive(Debug)]
 pub(crate) struct Session {
     pub caller: Caller,
@@ -141,6 +150,7 @@ pub(crate) struct Session {
     pub is_monitor: bool,
     /// The store at the other end, if its node has proved that it belongs to the cluster.
     pub store: Option<shards::StoreName>,
+    pub relayed: Relayed,
     /// Whether the connection has ended while its script was running.
     pub is_disconnected: bool,
     closing: bool,
@@ -181,6 +191,7 @@ impl Session {
             is_congested: false,
             is_monitor: false,
             store: None,
+            relayed: Relayed::No,
             is_disconnected: false,
             closing: false,
             asking: Asking::default(),

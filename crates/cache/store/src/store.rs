@@ -8,7 +8,7 @@ use crate::{
     input::Scratch,
     output::{Outgoing, TurnOutput},
     scripts::ScriptSettings,
-    session::{Session, Waits},
+    session::{Relayed, Session, Waits},
     state::{Facts, StoreState},
 };
 use base::{Duration, Instant, Now, Rng};
@@ -87,6 +87,16 @@ impl Store {
             session.caller.rights = Rights::all();
         }
         client
+    }
+
+    /// Adds a client of the primary endpoint, if this store serves as the primary.
+    pub fn connect_relayed(&mut self, remote: &str, local: &str) -> Option<ClientId> {
+        if !self.state.lease_handler()?.admit_relayed() {
+            return None;
+        }
+        let client = self.connect(remote, local);
+        self.state.clients.get_mut(client).expect("it has just connected").relayed = Relayed::Yes;
+        Some(client)
     }
 
     /// Removes a connection that has ended.
@@ -362,6 +372,10 @@ impl Store {
         let start = self.output.len();
         step(&mut session, &mut self.state, &mut self.scratch, self.output.buffer());
         session.count_memory(&mut self.state, self.output.buffer());
+        if session.relayed == Relayed::Dismissed {
+            // A blocked command or a script would end with the error of a replica.
+            self.output.buffer().truncate(start);
+        }
         if self.output.len() > start {
             session.last_active = self.state.now;
         }

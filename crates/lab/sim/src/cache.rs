@@ -14,6 +14,7 @@ mod clients;
 mod damage;
 mod directory;
 mod disk;
+mod endpoint;
 mod faults;
 mod laws;
 mod linearizability;
@@ -29,6 +30,7 @@ use crate::world::{Endpoint, World, WorldSettings, machine_address, seeded};
 use alarms::IdleStores;
 use base::{Duration, Instant};
 use clients::CacheClient;
+use endpoint::Endpoints;
 use laws::Laws;
 use linearizability::History;
 use links::{End, Link, Packet, Port};
@@ -121,6 +123,7 @@ pub(crate) struct Cache {
     clients: Vec<CacheClient>,
     links: BTreeMap<u64, Link>,
     links_opened: u64,
+    endpoints: Endpoints,
     laws: Laws,
     idle_stores: IdleStores,
     /// `Some` while the clients' history must be linearizable.
@@ -148,6 +151,8 @@ pub(crate) enum CacheEvent {
         client: usize,
         timer: u64,
     },
+    /// The primary endpoints probe, and close the connections that they have given up.
+    Endpoints,
 }
 
 impl World {
@@ -187,6 +192,7 @@ impl World {
             }
             CacheEvent::Packet { link, end, packet, .. } => self.deliver_packet(link, end, packet),
             CacheEvent::Client { client, timer } => self.wake_cache_client(client, timer),
+            CacheEvent::Endpoints => self.run_endpoints(),
         }
     }
 

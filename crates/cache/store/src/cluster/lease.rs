@@ -3,6 +3,8 @@
 //! Another store may take over at any moment, and this one would not learn of its writes. So client-side caches are
 //! invalidated at once. Commands wait for [`LEASE_WAIT`], because most gaps are short. After that, they are rejected, and
 //! blocked clients are released.
+//!
+//! Clients of the primary endpoint never see such a rejection. Their connections close instead, as they do when the role ends.
 
 use super::{
     ClusterView, Member, Redirect, loaded::KeyOrigin, member::Authority, single::close_data_clients,
@@ -14,6 +16,7 @@ use crate::{
     replication::Replication,
     role::RoleState,
     scripts::Scripts,
+    session::Relayed,
     state::StoreState,
     tracking::Tracking,
 };
@@ -59,6 +62,8 @@ impl Handover {
 pub(super) struct LeaseWatch {
     wait: Wait,
     handover: Handover,
+    /// Whether clients of the primary endpoint may be connected.
+    has_relayed: bool,
 }
 
 impl Member {
@@ -70,7 +75,7 @@ impl Member {
 }
 
 /// The lease of a shard, with the components that its start and end affect.
-pub(super) struct LeaseHandler<'a> {
+pub(crate) struct LeaseHandler<'a> {
     watch: &'a mut LeaseWatch,
     keys: &'a mut KeyOrigin,
     view: &'a ClusterView,
@@ -88,7 +93,7 @@ pub(super) struct LeaseHandler<'a> {
 
 impl StoreState {
     /// `None` unless the store obeys its node.
-    pub(super) fn lease_handler(&mut self) -> Option<LeaseHandler<'_>> {
+    pub fn lease_handler(&mut self) -> Option<LeaseHandler<'_>> {
         let member = self.cluster.member.as_mut()?;
         let Authority::Node(shard) = &mut member.authority else { return None };
         Some(LeaseHandler {
@@ -171,6 +176,33 @@ impl LeaseHandler<'_> {
             }
             (Wait::None, false) | (Wait::Until(_) | Wait::Expired, true) => {}
         }
+        if self.watch.has_relayed && (!self.leads_all_keys() || self.watch.wait == Wait::Expired) {
+            self.dismiss_relayed();
+        }
+    }
+
+    /// Decides whether a client of the primary endpoint may connect. During a handover, it had better wait for the successor.
+    pub fn admit_relayed(&mut self) -> bool {
+        let is_admitted =
+            self.leads_all_keys() && self.view.has_lease(self.now) && !self.role.is_handing_over();
+        self.watch.has_relayed |= is_admitted;
+        is_admitted
+    }
+
+    fn leads_all_keys(&self) -> bool {
+        self.is_standalone && self.view.slots_len > 0 && self.role.leading().is_some()
+    }
+
+    /// Closes the clients of the primary endpoint, after the replies that exist. A handover has waited for those of all writes.
+    fn dismiss_relayed(&mut self) {
+        self.watch.has_relayed = false;
+        self.clients.close_where(|session| {
+            let is_relayed = session.relayed == Relayed::Yes;
+            if is_relayed {
+                session.relayed = Relayed::Dismissed;
+            }
+            is_relayed
+        });
     }
 
     fn observe_link(&mut self) {

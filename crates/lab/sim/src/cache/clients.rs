@@ -101,6 +101,13 @@ impl World {
             self.send_packet(link, 1, Packet::Close);
         }
         if !self.cache.has_ended {
+            let mut relayed = None;
+            if self.cache.endpoints.is_used {
+                relayed = self.relayed_link(client);
+                if relayed.is_none() {
+                    return self.wake_cache_client_in(client, INTERVAL_MAX);
+                }
+            }
             self.cache.last_operation += 1;
             let key = self.rng.below(KEYS as u64) as usize;
             let is_read = self.cache.history.is_some() && self.rng.below(2) == 0;
@@ -108,7 +115,10 @@ impl World {
             if let Some(history) = &mut self.cache.history {
                 history.begin(operation);
             }
-            self.send_operation(client, operation);
+            match relayed {
+                Some(link) => self.send_on(link, client, operation, ""),
+                None => self.send_operation(client, operation),
+            }
         }
     }
 
@@ -120,17 +130,24 @@ impl World {
         let link =
             known.unwrap_or_else(|| self.dial_store(End::Client(client), store, Port::Clients));
         self.cache.clients[client].links.insert(store, link);
-        self.cache.clients[client].request = Some((operation, link));
-        self.cache.links.get_mut(&link).expect("it is open").write =
-            Some(operation).filter(|it| !it.is_read);
         let greeting = known.map_or_else(|| self.cache.layout.greeting(), |_| String::new());
-        let is_script = self.cache.history.is_some() && self.rng.below(SCRIPT_ODDS) == 0;
-        let command = format!("{greeting}{}\r\n", operation.command(is_script));
-        self.send_packet(link, 1, Packet::Bytes(command.into_bytes()));
+        self.send_on(link, client, operation, &greeting);
         self.wake_cache_client_in(client, TIMEOUT);
     }
 
+    fn send_on(&mut self, link: u64, client: usize, operation: Operation, greeting: &str) {
+        self.cache.clients[client].request = Some((operation, link));
+        self.cache.links.get_mut(&link).expect("it is open").write =
+            Some(operation).filter(|it| !it.is_read);
+        let is_script = self.cache.history.is_some() && self.rng.below(SCRIPT_ODDS) == 0;
+        let command = format!("{greeting}{}\r\n", operation.command(is_script));
+        self.send_packet(link, 1, Packet::Bytes(command.into_bytes()));
+    }
+
     pub(super) fn deliver_to_cache_client(&mut self, client: usize, link: u64, packet: Packet) {
+        if matches!(packet, Packet::Close) {
+            self.cache.endpoints.forget(link);
+        }
         let state = &mut self.cache.clients[client];
         match packet {
             Packet::Open => return,
@@ -145,6 +162,11 @@ impl World {
                 };
                 self.trace
                     .line(self.now, format_args!("cache client {client} {operation:?} {reply}"));
+                if self.cache.endpoints.is_used
+                    && let Err(violation) = self.cache.endpoints.check_reply(operation, reply)
+                {
+                    return self.check_law(Err(violation));
+                }
                 if let Some(moved) = reply.strip_prefix("-MOVED ") {
                     let address = moved.split(' ').nth(1).and_then(|text| text.parse().ok());
                     state.owners.insert(

@@ -15,6 +15,13 @@ pub(crate) enum Packet {
 pub(super) enum End {
     Store(usize),
     Client(usize),
+    /// A client of the primary endpoint of this machine.
+    Relayed {
+        client: usize,
+        machine: usize,
+    },
+    /// The primary endpoint of this machine itself.
+    Prober(usize),
     /// A caller on this machine that sends one command, see [`World::call_store`].
     Caller {
         machine: usize,
@@ -29,6 +36,10 @@ pub(super) enum Port {
     Bus,
     /// The peer port of its node.
     Peer,
+    /// The same, for a client of a primary endpoint.
+    Relay,
+    /// The same, for the probes of a primary endpoint.
+    Probes,
 }
 
 /// A connection. `ends[0]` has opened it.
@@ -94,7 +105,9 @@ impl World {
         let endpoint = |end| match end {
             End::Store(store) => Endpoint::Machine(self.cache.stores[store].machine),
             End::Client(client) => Endpoint::CacheClient(client),
-            End::Caller { machine, .. } => Endpoint::Machine(machine),
+            End::Caller { machine, .. } | End::Relayed { machine, .. } | End::Prober(machine) => {
+                Endpoint::Machine(machine)
+            }
         };
         let ends = self.cache.links.get(&id)?.ends;
         Some((endpoint(ends[1 - end]), endpoint(ends[end])))
@@ -114,13 +127,17 @@ impl World {
             return;
         }
         match ends[end] {
-            End::Client(client) => self.deliver_to_cache_client(client, id, packet),
+            End::Prober(machine) => self.deliver_to_prober(machine, id, &packet),
+            End::Client(client) | End::Relayed { client, .. } => {
+                self.deliver_to_cache_client(client, id, packet)
+            }
             End::Caller { call, .. } => self.deliver_to_caller(call, id, packet),
             // The machine answers when its power is back.
             End::Store(store) if self.cache.stores[store].is_off => {}
             End::Store(store) if self.cache.stores[store].process.is_none() => {
                 self.reset_links_of_store(store)
             }
+            End::Store(store) if port == Port::Probes => self.answer_probe(store, id),
             End::Store(store) => {
                 if let (Packet::Open, 1) = (&packet, end) {
                     self.send_packet(id, 0, Packet::Open);

@@ -116,8 +116,15 @@ impl World {
 
     fn read_client(&mut self, store: usize, (now, local): (Now, &str), link: u64, packet: Packet) {
         let replica = self.dialing_store(link);
+        let is_relayed = self.cache.links.get(&link).is_some_and(|it| it.port == Port::Relay);
         let process = self.process(store);
         match (packet, process.clients.get(&link).copied()) {
+            (Packet::Open, _) if is_relayed => {
+                let Some(client) = process.host.connect_relayed(now, "10.0.0.99:1", local) else {
+                    return self.send_packet(link, 0, Packet::Close);
+                };
+                process.clients.insert(link, client);
+            }
             (Packet::Open, _) => {
                 let client = match replica {
                     Some(replica) => process.host.connect_store(now, replica, "10.0.0.99:1"),

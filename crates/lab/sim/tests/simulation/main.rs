@@ -34,6 +34,7 @@ mod outdated_permissions;
 mod planted_bugs;
 mod planted_peers;
 mod preservation;
+mod primary_endpoint;
 mod regressions;
 mod replacement;
 mod review;

@@ -417,6 +417,6 @@ fn fail(code: u8, what: &str, why: &str) -> ExitCode {
 fn is_loopback(settings: &Settings) -> bool {
     let Listen { api, grpc, peer, metrics, console, dns } = settings.listen;
     let redis = settings.cache.listen.filter(|_| settings.cache.cluster != CacheCluster::Off);
-    let addresses = [api, grpc, peer, metrics, console, dns, redis];
+    let addresses = [api, grpc, peer, metrics, console, dns, redis, settings.cache.listen_primary];
     addresses.into_iter().flatten().all(|address| address.ip().is_loopback())
 }

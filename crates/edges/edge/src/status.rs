@@ -227,6 +227,8 @@ pub enum ListenerKind {
     Dns,
     /// Redis clients of one store.
     Redis,
+    /// Redis clients of the primary endpoint.
+    RedisPrimary,
     /// Cluster bus of one store.
     Bus,
 }
@@ -243,6 +245,7 @@ impl ListenerKind {
             Self::Console => "console",
             Self::Dns => "dns",
             Self::Redis => "redis",
+            Self::RedisPrimary => "redis-primary",
             Self::Bus => "bus",
         }
     }

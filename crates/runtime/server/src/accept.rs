@@ -47,7 +47,20 @@ impl ConnectionPermits {
 
     /// Takes a permit for a client address, or returns the limit that prevents it.
     pub(crate) fn acquire(&self, address: IpAddr) -> Result<ConnectionPermit, Limit> {
-        let total = self.total.clone().try_acquire_owned().map_err(|_| limits::CONNECTIONS)?;
+        self.acquire_many(address, 1)
+    }
+
+    /// Like [`Self::acquire`], for a client that needs several file descriptors. Each counts against the total.
+    pub(crate) fn acquire_many(
+        &self,
+        address: IpAddr,
+        descriptors: u32,
+    ) -> Result<ConnectionPermit, Limit> {
+        let total = self
+            .total
+            .clone()
+            .try_acquire_many_owned(descriptors)
+            .map_err(|_| limits::CONNECTIONS)?;
         let counts = self.counts.clone();
         let mut permit = ConnectionPermit { _permit: total, address: None, counts };
         if self.per_address_max > 0 {

@@ -61,6 +61,7 @@ pub struct BoundServer {
     pub(crate) dns: Option<NameServer>,
     pub(crate) peer: Option<TcpListener>,
     pub(crate) cache: Vec<CacheListener>,
+    pub(crate) redis_primary: Option<TcpListener>,
 }
 
 /// Opens the listeners of a server, so that their addresses are known before it starts.
@@ -96,6 +97,7 @@ pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
         settings.listen.peer = socket.local_addr().ok();
     }
     let cache = open_cache(&settings.cache)?;
+    let redis_primary = open_redis_primary(&settings.cache).await?;
     let in_memory = || Location::Memory(MemoryDisk::default());
     let disk = settings.data.clone().map_or_else(in_memory, Location::Directory);
     Ok(BoundServer {
@@ -112,7 +114,16 @@ pub async fn bind(mut settings: Settings) -> Result<BoundServer, StartError> {
         dns,
         peer,
         cache,
+        redis_primary,
     })
+}
+
+async fn open_redis_primary(settings: &CacheSettings) -> Result<Option<TcpListener>, StartError> {
+    let Some(address) = settings.listen_primary else { return Ok(None) };
+    let failed = |source| StartError::Listen { address, kind: ListenerKind::RedisPrimary, source };
+    let listener = TcpListener::bind(address).await.map_err(failed)?;
+    raise_backlog(&listener).map_err(failed)?;
+    Ok(Some(listener))
 }
 
 /// Opens the listeners of each store.
@@ -198,6 +209,7 @@ impl BoundServer {
                 ListenerKind::Metrics => &mut settings.listen.metrics,
                 ListenerKind::Console => &mut settings.listen.console,
                 ListenerKind::Dns => &mut settings.listen.dns,
+                ListenerKind::RedisPrimary => &mut settings.cache.listen_primary,
                 ListenerKind::Redis if self.cache.len() == 1 => &mut settings.cache.listen,
                 ListenerKind::Redis | ListenerKind::Bus => continue,
             };
@@ -217,7 +229,10 @@ impl BoundServer {
         let cache = self.cache.iter().map(|listener| (ListenerKind::Redis, listener.address));
         let console =
             self.console.as_ref().map(|listener| (ListenerKind::Console, listener.address));
-        let open = [api, grpc, peer, metrics, console, dns].into_iter().flatten().chain(cache);
+        let primary = self.redis_primary.as_ref().and_then(|listener| listener.local_addr().ok());
+        let primary = primary.map(|address| (ListenerKind::RedisPrimary, address));
+        let open =
+            [api, grpc, peer, metrics, console, dns, primary].into_iter().flatten().chain(cache);
         open.map(|(kind, address)| edge::ListenAddress { kind, address }).collect()
     }
 

@@ -1,7 +1,7 @@
 //! Runs a `Host` in the real world: provides sockets, files, threads, clocks and settings. The
 //! crate `host` and the crates below it are not async.
 //!
-//! `http` serves HTTP/1, HTTP/2 and gRPC. `resp` serves Redis clients, `name_server` answers DNS
+//! `http` serves HTTP/1, HTTP/2 and gRPC. `resp` serves Redis clients, `endpoint` relays them to the primary, `name_server` answers DNS
 //! queries, and `peer` connects nodes. All work of an HTTP connection runs in one task
 //! (`http::driver`). Everything that the task writes in one poll is sent together (`http::socket`).
 //!
@@ -23,6 +23,7 @@ mod bind;
 mod check;
 mod clock;
 mod disk_capacity;
+mod endpoint;
 mod health_checks;
 mod http;
 mod identity;

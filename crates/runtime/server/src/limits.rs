@@ -34,5 +34,11 @@ pub const PEER_HANDSHAKE_TIMEOUT: Limit = Limit::new("peer_handshake_timeout");
 pub const PEER_STALL: Limit = Limit::new("peer_stall");
 /// Connections from the stores of other nodes.
 pub const STORE_CONNECTIONS: Limit = Limit::new("store_connections");
+/// Time for which a client of the primary endpoint waits for a primary.
+pub const PRIMARY_WAIT: Limit = Limit::new("primary_wait");
+/// Time for which the primary endpoint keeps a connection to a store that does not confirm its role.
+pub const PRIMARY_SILENCE: Limit = Limit::new("primary_silence");
+/// Time for a client of the primary endpoint to accept more of its replies.
+pub const RELAY_STALL: Limit = Limit::new("relay_stall");
 /// Bytes of a frame between nodes.
 pub const PEER_FRAME: Limit = Limit::new("peer_frame");

@@ -104,6 +104,7 @@ fn page(gauges: &Gauges, connection: &HttpConnection) -> String {
     write_rejections(&mut page, gauges, host);
     write_identity_providers(&mut page, host);
     cache::write(&mut page, &connection.shared.stores, connection.shared.clock.instant());
+    cache::write_endpoint(&mut page, connection.shared.endpoint.as_deref());
     cache::write_shards(&mut page, &host.views.shards());
     process::write(&mut page);
     page.finish()

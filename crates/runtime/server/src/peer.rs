@@ -34,7 +34,8 @@
 //! During a rotation, a node has two cluster secrets. As an acceptor, it answers with the one that the dialer has proved.
 //! As a dialer, it connects again with the next secret if the current one is refused.
 //!
-//! A replica of the cache reaches its primary through the same handshake, up to the proofs (`stores.rs`).
+//! A replica of the cache reaches its primary through the same handshake, up to the proofs (`stores.rs`). So does a client of the
+//! primary endpoint (`relay.rs`).
 //!
 //! # Not included
 //! Separate keys for parts of the protocol: an authenticated node can send every message.
@@ -46,11 +47,12 @@ pub(crate) mod links;
 pub(crate) mod listener;
 mod log;
 mod proof;
+pub(crate) mod relay;
 mod socket;
 pub(crate) mod stores;
 mod tls;
 
-use crate::{Limits, clock::Clock, limits};
+use crate::{Limits, accept::ConnectionPermits, clock::Clock, endpoint::Gate, limits};
 use hello::NONCE_BYTES;
 use host::{Host, KeyName};
 use introduction::Refusal;
@@ -74,6 +76,7 @@ pub(crate) struct PeerContext {
     handshake_timeout: Duration,
     stall_timeout: Duration,
     pub(crate) stores: Arc<stores::LocalStores>,
+    pub(crate) gate: Arc<Gate>,
 }
 
 impl PeerContext {
@@ -83,8 +86,12 @@ impl PeerContext {
         dialer: Arc<dyn Dialer>,
         tls: Tls,
         peer_log: Arc<PeerLog>,
+        permits: Arc<ConnectionPermits>,
         limits: &Limits,
     ) -> Self {
+        let stores = Arc::new(stores::LocalStores::default());
+        let gate =
+            Gate::new(host.clone(), clock, stores.clone(), permits, limits.peer_stall_timeout);
         Self {
             host,
             clock,
@@ -94,7 +101,8 @@ impl PeerContext {
             handshakes_max: limits.peer_handshakes_max,
             handshake_timeout: limits.peer_handshake_timeout,
             stall_timeout: limits.peer_stall_timeout,
-            stores: Arc::default(),
+            stores,
+            gate: Arc::new(gate),
         }
     }
 

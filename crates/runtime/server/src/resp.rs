@@ -25,10 +25,11 @@ mod turn_meter;
 pub(crate) use bus::NODES_FILE;
 pub(crate) use metrics::CacheMetrics;
 pub(crate) use operators::pass_operator_requests;
+pub(crate) use socket::TLS_HANDSHAKE;
 pub(crate) use store_thread::{CacheListener, FileSettings, StoreContext, StoreThread};
 pub(crate) use task::{CacheState, CacheTask, StoreAccess};
 
-use crate::{Auth, Plaintext, Settings, platform::LocalStream};
+use crate::{Auth, Plaintext, Settings, endpoint::Addresses, platform::LocalStream};
 use edge::{CacheReply, CacheRequest};
 use std::{
     net::SocketAddr,
@@ -36,6 +37,9 @@ use std::{
     task::Wake,
 };
 use store::Input;
+
+pub(crate) const TOO_MANY_CLIENTS: &[u8] = b"-ERR max number of clients reached\r\n";
+pub(crate) const NEEDS_TLS: &[u8] = b"-ERR this server accepts only TLS: use rediss://\r\n";
 
 /// Settings that can change while a store runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,6 +73,8 @@ pub(crate) enum Mail {
     Request(CacheRequest, tokio::sync::oneshot::Sender<CacheReply>),
     /// A connection from another store, whose node has this address.
     Store(shards::StoreName, SocketAddr, LocalStream),
+    /// A client of the primary endpoint. The store confirms that it accepts the client, or drops the sender.
+    Relayed(Addresses, LocalStream, tokio::sync::oneshot::Sender<()>),
     /// Close all connections and end the thread.
     Stop,
 }

@@ -110,6 +110,8 @@ pub struct RunningServer {
     pub console: Option<SocketAddr>,
     /// Listen address for DNS, if open.
     pub dns: Option<SocketAddr>,
+    /// Listen address of the primary endpoint, if open.
+    pub redis_primary: Option<SocketAddr>,
     stores: Vec<StoreHandle>,
     /// State of new client connections. `None` only during the start.
     shared: Option<watch::Receiver<SharedState>>,
@@ -133,7 +135,9 @@ pub struct RunningServer {
 /// # Errors
 /// If a listener, the disk, a thread or randomness is not available. Nothing keeps running then.
 pub async fn start(settings: Settings) -> Result<RunningServer, StartError> {
-    bind(settings).await?.start().await
+    // Boxed, because each of these futures holds copies of the settings.
+    let bound = Box::pin(bind(settings)).await?;
+    Box::pin(bound.start()).await
 }
 
 impl BoundServer {
@@ -169,7 +173,6 @@ impl BoundServer {
             client_tls.iter().map(|tls| tls.files()).chain(tls.files()).collect();
         tls_files::report(&host, clock, &certificates);
         let threads = Threads::start(&host, clock, workers).map_err(StartError::no_thread)?;
-        let (phase_sender, phase) = watch::channel(Phase::Serving);
         let mut server = RunningServer {
             api: api.as_ref().map(|listener| listener.address),
             grpc: grpc.as_ref().map(|listener| listener.address),
@@ -177,37 +180,35 @@ impl BoundServer {
             metrics: metrics.as_ref().map(|listener| listener.address),
             console: console.as_ref().map(|listener| listener.address),
             dns: dns.as_ref().map(|server| server.address),
-            host: host.clone(),
-            clock,
-            stores: Vec::new(),
-            shared: None,
-            phase: phase_sender,
-            shutdown_delay: settings.shutdown_delay,
-            stop_timeout: settings.stop_timeout,
-            rng: shutdown_rng,
-            listeners: Vec::new(),
-            tasks: Vec::new(),
-            threads,
-            state_changed: watch_state(&host),
-            hangup: Arc::default(),
-            span: log::node_span(&host, &settings),
+            ..RunningServer::new(&host, clock, threads, shutdown_rng, &settings)
         };
+        let phase = server.phase.subscribe();
         let span = server.span.clone();
         span.in_scope(|| log::log_environment(&settings, mode_before));
         server.spawn_tasks(self.udp, providers, receivers, &settings, &phase);
         let follow = tls_files::run(host.clone(), clock, certificates.clone(), phase.clone());
         server.tasks.push(spawn(follow.instrument(span.clone())));
         let peer_log = Arc::new(PeerLog::default());
-        let peers =
-            PeerContext::new(host.clone(), clock, dialer, tls, peer_log.clone(), &settings.limits);
+        let permits = ConnectionPermits::new(&settings.limits);
+        let peers = PeerContext::new(
+            host.clone(),
+            clock,
+            dialer,
+            tls,
+            peer_log.clone(),
+            permits.clone(),
+            &settings.limits,
+        );
         let address = settings.listen.peer;
         span.in_scope(|| server.spawn_peer_tasks(peers.clone(), peer, address, &phase));
-        let permits = ConnectionPermits::new(&settings.limits);
         server.spawn_name_server(dns, &permits, &phase);
         let store_settings =
             server.start_cache(cache, &settings, (&client_tls, &permits), &peers, &phase);
+        let endpoint =
+            server.start_endpoint(self.redis_primary, peers, &client_tls, &store_settings);
         let shared = SharedState {
             stores: server.stores.iter().map(|store| store.metrics.clone()).collect(),
+            endpoint,
             tls: client_tls,
             nacos_console,
             lab: self.lab,
@@ -277,6 +278,7 @@ fn shared_state(
         exceeded_limit: None,
         peer_log,
         stores: Arc::default(),
+        endpoint: None,
         tls: None,
         plaintext: Plaintext::Allow,
         login: Login::Required,
@@ -303,6 +305,39 @@ pub(crate) fn random_seed() -> Result<[u8; 32], StartError> {
 }
 
 impl RunningServer {
+    /// A server without listeners and tasks.
+    fn new(
+        host: &Arc<Host>,
+        clock: Clock,
+        threads: Threads,
+        rng: Rng,
+        settings: &Settings,
+    ) -> Self {
+        Self {
+            api: None,
+            grpc: None,
+            peer: None,
+            metrics: None,
+            console: None,
+            dns: None,
+            redis_primary: None,
+            host: host.clone(),
+            clock,
+            stores: Vec::new(),
+            shared: None,
+            phase: watch::Sender::new(Phase::Serving),
+            shutdown_delay: settings.shutdown_delay,
+            stop_timeout: settings.stop_timeout,
+            rng,
+            listeners: Vec::new(),
+            tasks: Vec::new(),
+            threads,
+            state_changed: watch_state(host),
+            hangup: Arc::default(),
+            span: log::node_span(host, settings),
+        }
+    }
+
     /// Starts the tasks that are independent of connections and links.
     fn spawn_tasks(
         &mut self,

@@ -176,6 +176,9 @@ fn print_listeners(settings: &Settings, running: &RunningServer) {
     for redis in running.store_addresses() {
         print_line!("  redis     {redis}   (cache for Redis clients)");
     }
+    if let Some(primary) = running.redis_primary {
+        print_line!("  primary   {primary}   (leads Redis clients to the cache's primary)");
+    }
     if let Some(peer) = running.peer {
         print_line!("  peers     {peer}   (other nodes, over TLS)");
     }

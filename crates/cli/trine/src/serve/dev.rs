@@ -82,7 +82,9 @@ fn settings_of_node(base: &Settings, node: u16) -> Result<Settings, String> {
         let cache = &mut settings.cache;
         if cache.has_map() {
             let distance = PORT_DISTANCE.max(cache.stores);
-            cache.listen = cache.listen.map(|it| shift_port(it, node * distance)).transpose()?;
+            for address in [&mut cache.listen, &mut cache.listen_primary].into_iter().flatten() {
+                *address = shift_port(*address, node * distance)?;
+            }
         } else {
             cache.cluster = CacheCluster::Off;
         }

@@ -13,7 +13,7 @@ pub use testkit::process::{Ended, PATIENCE, Process, wait_for, wait_until};
 
 use std::net::{SocketAddr, TcpStream};
 
-fn connect(address: SocketAddr) -> TcpStream {
+pub fn connect(address: SocketAddr) -> TcpStream {
     let stream = TcpStream::connect(address).expect("it listens");
     stream.set_read_timeout(Some(PATIENCE)).expect("a socket");
     stream

@@ -1,6 +1,6 @@
 //! TLS for clients: a real server, and the command line over https.
 
-use crate::harness::{Home, Server, http, wait_until};
+use crate::harness::{Home, Server, http, redis::Connection, wait_until};
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
 use std::{fs, os::unix::fs::symlink, path::Path, process::Command};
 
@@ -66,6 +66,23 @@ fn command_line_remembers_authority_of_login() {
     // Plaintext is allowed by default.
     let plain = server.url().replace("https", "http");
     server.run(&format!("--server {plain} health"));
+}
+
+#[test]
+fn primary_endpoint_follows_the_tls_rules() {
+    let (server, _) = start(
+        "--tls-plaintext refuse --cache-cluster single --cache-replicas 1 \
+         --listen-redis 127.0.0.1:0 --listen-redis-primary 127.0.0.1:0",
+    );
+    wait_until("the endpoint is up", || server.request("GET", "/primaryz", "").status == 200);
+    let endpoint = server.addresses("primary")[0];
+    assert!(Connection::open(endpoint).ask("ping").is_some_and(|it| it.contains("only TLS")));
+    let output = Command::new("redis-cli")
+        .args(["-p", &endpoint.port().to_string(), "--tls", "--insecure"])
+        .args(["--user", "nacos", "--pass", "Pa55-of-this-test-only", "incr", "a"])
+        .output()
+        .expect("this test needs redis-cli");
+    assert_eq!(output.stdout, b"1\n", "{output:?}");
 }
 
 #[test]

@@ -13,6 +13,7 @@ use super::{
 use crate::{
     Auth, LabRoutes, Settings,
     clock::Clock,
+    endpoint::Endpoint,
     metrics::{MetricsAccess, requests::RequestCounters},
     nacos_console::{self, NacosConsole},
     peer::PeerLog,
@@ -67,6 +68,8 @@ pub(crate) struct SharedState {
     pub(crate) peer_log: Arc<PeerLog>,
     /// Metrics of each store that this node can run.
     pub(crate) stores: Arc<[Arc<CacheMetrics>]>,
+    /// `None` if this node has no primary endpoint.
+    pub(crate) endpoint: Option<Arc<Endpoint>>,
     /// `None` if clients cannot use TLS.
     pub(crate) tls: Option<Arc<ClientTls>>,
     /// Clients that may connect without TLS.

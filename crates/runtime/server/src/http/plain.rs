@@ -10,7 +10,12 @@ use super::{
     reserve,
     response_body::{Parts, ResponseBody, StreamBody},
 };
-use crate::{lab, metrics, nacos_console, settings::limits::Limits, web_console};
+use crate::{
+    endpoint::{self, Endpoint},
+    lab, metrics, nacos_console,
+    settings::limits::Limits,
+    web_console,
+};
 use base::Limit;
 use bytes::Bytes;
 use host::{Arrival, Sending, StreamId};
@@ -25,7 +30,7 @@ const CONFIG_MARGIN_BYTES: usize = 1 << 20;
 const FIELDS_MAX: usize = 100;
 
 /// Paths that never require TLS, because Kubernetes has no certificate for its probes.
-pub(super) const PROBES: [&str; 2] = ["/livez", "/readyz"];
+pub(super) const PROBES: [&str; 3] = ["/livez", "/readyz", endpoint::HEALTH_PATH];
 
 /// Processes a request. Every response gets the freshness headers.
 pub(crate) async fn serve(
@@ -77,7 +82,7 @@ fn check_head(connection: &HttpConnection, request: &Request<Incoming>) -> Resul
     Ok(())
 }
 
-/// Serves metrics and the files of the consoles, and refuses paths that this listener does not serve.
+/// Serves metrics, `/primaryz` and the files of the consoles, and refuses paths that this listener does not serve.
 fn respond_without_session(
     connection: &Arc<HttpConnection>,
     request: &Request<Incoming>,
@@ -97,7 +102,22 @@ fn respond_without_session(
         let message = "only the files of --nacos-console, /v3/console and /v3/auth are served here";
         return Some(text_response(StatusCode::NOT_FOUND, message.to_owned()));
     }
+    if request.uri().path() == endpoint::HEALTH_PATH {
+        return Some(endpoint_health(connection.shared.endpoint.as_deref()));
+    }
     web_console::serves(request.uri().path()).then(|| web_console::serve(request))
+}
+
+/// Answers any method, because load balancers probe with `GET`, `HEAD` or `OPTIONS`.
+fn endpoint_health(endpoint: Option<&Endpoint>) -> Response<ResponseBody> {
+    match endpoint {
+        Some(endpoint) if endpoint.is_up() => text_response(StatusCode::OK, "ok".to_owned()),
+        Some(endpoint) => text_response(StatusCode::SERVICE_UNAVAILABLE, endpoint.problem()),
+        None => {
+            let message = "this node has no primary endpoint: set --listen-redis-primary";
+            text_response(StatusCode::NOT_FOUND, message.to_owned())
+        }
+    }
 }
 
 async fn respond(

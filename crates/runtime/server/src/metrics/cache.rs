@@ -1,7 +1,7 @@
 //! Metrics of the cache. Each series has the number of its store as label.
 
 use super::page::{Family, Page};
-use crate::resp::CacheMetrics;
+use crate::{endpoint::Endpoint, resp::CacheMetrics};
 use base::Instant;
 use edge::{CacheDisk, CacheStatus};
 use std::sync::Arc;
@@ -61,6 +61,16 @@ pub(super) fn write_shards(page: &mut Page, view: &shards::View) {
         "Promotions with possible data loss that no operator has acknowledged",
     )
     .set(view.map.open_losses().count() as u64);
+}
+
+pub(super) fn write_endpoint(page: &mut Page, endpoint: Option<&Endpoint>) {
+    page.gauge("trine_cache_endpoint_down", "1 if /primaryz returns 503")
+        .set(endpoint.is_some_and(|it| !it.is_up()));
+    page.gauge(
+        "trine_cache_endpoint_connections",
+        "Open connections to the primary endpoint of this node",
+    )
+    .set(endpoint.map_or(0, Endpoint::connections) as u64);
 }
 
 fn write_keys(page: &mut Page, stores: &Stores) {

@@ -54,6 +54,9 @@ pub(crate) const COUNTED_LIMITS: &[Limit] = &[
     crate::limits::PEER_STALL,
     crate::limits::PEER_FRAME,
     crate::limits::STORE_CONNECTIONS,
+    crate::limits::PRIMARY_WAIT,
+    crate::limits::PRIMARY_SILENCE,
+    crate::limits::RELAY_STALL,
     host::limits::CACHE_PUBLISHED,
     plane::limits::TABLE_FULL,
 ];

@@ -42,6 +42,8 @@ pub(super) enum Purpose {
     Bulk,
     /// The replication between two stores of the cache.
     Stores,
+    /// The probes or one client of a primary endpoint.
+    Relay,
 }
 
 /// First message of a side.
@@ -65,6 +67,7 @@ impl Hello {
             Purpose::Urgent => 0,
             Purpose::Bulk => 1,
             Purpose::Stores => 2,
+            Purpose::Relay => 3,
         };
         match self.key {
             KeyName::Cluster => bytes[7] = CLUSTER,
@@ -96,6 +99,7 @@ impl Hello {
             0 => Purpose::Urgent,
             1 => Purpose::Bulk,
             2 => Purpose::Stores,
+            3 => Purpose::Relay,
             _ => return Err(PeerError::InvalidHello),
         };
         let id = u64::from_be_bytes(bytes[8..16].try_into().expect("eight bytes"));

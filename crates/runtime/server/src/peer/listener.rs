@@ -5,7 +5,7 @@ use super::{
     frames::{FrameReader, FrameWriter},
     hello::Purpose,
     introduction::{self, Refusal, Reply},
-    proof, socket, stores,
+    proof, relay, socket, stores,
 };
 use crate::{
     accept::{ACCEPT_BACKOFF, FailureLog},
@@ -190,8 +190,11 @@ async fn serve(peers: PeerContext, socket: TcpStream, from: SocketAddr, mut hand
     };
     drop(handshake);
     let (stream, inbound) = match authenticated {
-        Ok((stream, Some(inbound))) => (stream, inbound),
-        Ok((stream, None)) => return stores::serve(&peers, stream, from).await,
+        Ok((stream, Authenticated::Link(inbound))) => (stream, inbound),
+        Ok((stream, Authenticated::Relay)) => {
+            return Box::pin(relay::serve(&peers, Box::new(stream), from.ip())).await;
+        }
+        Ok((stream, Authenticated::Stores)) => return stores::serve(&peers, stream, from).await,
         Err(error) => {
             peers.count_rejection(&error);
             if matches!(error, PeerError::NoSecret) {
@@ -223,13 +226,19 @@ impl Drop for InboundGuard {
     }
 }
 
-/// Runs the handshake of an accepted connection, up to the reply to the introduction. A connection between stores has
-/// no guard, and its introduction is still to come.
+/// The use of an authenticated connection. Except on a link, its introduction is still to come.
+enum Authenticated {
+    Link(InboundGuard),
+    Stores,
+    Relay,
+}
+
+/// Runs the handshake of an accepted connection, up to the reply to the introduction.
 async fn authenticate(
     peers: &PeerContext,
     socket: TcpStream,
     from: SocketAddr,
-) -> Result<(Stream, Option<InboundGuard>), PeerError> {
+) -> Result<(Stream, Authenticated), PeerError> {
     let deadline = Instant::now() + peers.handshake_timeout;
     let mut step = Step::Tls;
     let handshake = async {
@@ -242,8 +251,11 @@ async fn authenticate(
         let lane = match purpose {
             Purpose::Urgent => Lane::Urgent,
             Purpose::Bulk => Lane::Bulk,
-            Purpose::Stores if key == KeyName::Cluster => return Ok((stream, None)),
-            Purpose::Stores => return Err(PeerError::HelloMismatch),
+            Purpose::Stores | Purpose::Relay if key != KeyName::Cluster => {
+                return Err(PeerError::HelloMismatch);
+            }
+            Purpose::Stores => return Ok((stream, Authenticated::Stores)),
+            Purpose::Relay => return Ok((stream, Authenticated::Relay)),
         };
         step = Step::Introduction;
         let peer = introduction::receive(&mut stream).await?;
@@ -275,7 +287,7 @@ async fn authenticate(
         };
         let reply = Reply { result: Ok(secret), introduction: own };
         introduction::send(&mut stream, &reply.encode()).await?;
-        Ok((stream, Some(inbound)))
+        Ok((stream, Authenticated::Link(inbound)))
     };
     match tokio::time::timeout_at(deadline, handshake).await {
         Ok(result) => result,

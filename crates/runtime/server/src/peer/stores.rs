@@ -8,9 +8,10 @@ use super::{PeerContext, PeerError, Step, hello::Purpose, introduction, links};
 use crate::{
     limits,
     platform::{self, AsyncLocalStream, LocalStream},
-    resp::{Mail, Mailbox},
+    resp::{CacheMetrics, Mail, Mailbox},
 };
 use base::NodeId;
+use edge::CacheStatus;
 use host::KeyName;
 use membership::Introduction;
 use shards::StoreName;
@@ -18,7 +19,7 @@ use std::{
     collections::BTreeMap,
     io,
     net::{Ipv4Addr, SocketAddr},
-    sync::{Mutex, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 use tokio::{
     io::{BufReader, copy_buf, split},
@@ -34,26 +35,40 @@ const BUFFER_BYTES: usize = 64 * 1024;
 
 type Stream = TlsStream<TcpStream>;
 
+struct LocalStore {
+    mailbox: Mailbox,
+    metrics: Arc<CacheMetrics>,
+}
+
 /// The running stores of this node.
 pub(crate) struct LocalStores {
-    mailboxes: Mutex<BTreeMap<u8, Mailbox>>,
+    running: Mutex<BTreeMap<u8, LocalStore>>,
     connections: Semaphore,
 }
 
 impl Default for LocalStores {
     fn default() -> Self {
-        Self { mailboxes: Mutex::default(), connections: Semaphore::new(CONNECTIONS_MAX) }
+        Self { running: Mutex::default(), connections: Semaphore::new(CONNECTIONS_MAX) }
     }
 }
 
 impl LocalStores {
     /// Passes the connections for a store to this mailbox from now on.
-    pub(crate) fn register(&self, store: u8, mailbox: Mailbox) {
-        self.mailboxes.lock().unwrap_or_else(PoisonError::into_inner).insert(store, mailbox);
+    pub(crate) fn register(&self, store: u8, mailbox: Mailbox, metrics: Arc<CacheMetrics>) {
+        self.running().insert(store, LocalStore { mailbox, metrics });
     }
 
-    fn mailbox(&self, store: u8) -> Option<Mailbox> {
-        self.mailboxes.lock().unwrap_or_else(PoisonError::into_inner).get(&store).cloned()
+    pub(crate) fn mailbox(&self, store: u8) -> Option<Mailbox> {
+        self.running().get(&store).map(|it| it.mailbox.clone())
+    }
+
+    /// The status of a store after its last turn.
+    pub(crate) fn status(&self, store: u8) -> Option<CacheStatus> {
+        self.running().get(&store).map(|it| it.metrics.status())
+    }
+
+    fn running(&self) -> MutexGuard<'_, BTreeMap<u8, LocalStore>> {
+        self.running.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -89,6 +104,21 @@ fn connect_locally(peers: &PeerContext, from: u8, to: StoreName) -> io::Result<L
     Ok(near)
 }
 
+/// Connects to the peer port of a member, and exchanges the proofs.
+pub(super) async fn reach(
+    peers: &PeerContext,
+    view: &membership::View,
+    node: NodeId,
+    purpose: Purpose,
+    step: &mut Step,
+) -> Result<Stream, PeerError> {
+    let address = view.members.iter().find(|it| it.node == node).and_then(|it| it.peer.as_ref());
+    let address =
+        address.ok_or_else(|| PeerError::Unresolved(io::Error::other("the node is away")))?;
+    let target = (address, peers.host.links.ip_of(node));
+    links::authenticate(peers, target, KeyName::Cluster, purpose, step).await
+}
+
 async fn introduce(
     peers: &PeerContext,
     from: u8,
@@ -96,12 +126,7 @@ async fn introduce(
     step: &mut Step,
 ) -> Result<Stream, PeerError> {
     let view = peers.host.views.cluster().ok_or(PeerError::ClosedHere)?;
-    let address = view.members.iter().find(|it| it.node == to.node).and_then(|it| it.peer.as_ref());
-    let address =
-        address.ok_or_else(|| PeerError::Unresolved(io::Error::other("the node is away")))?;
-    let target = (address, peers.host.links.ip_of(to.node));
-    let mut stream =
-        links::authenticate(peers, target, KeyName::Cluster, Purpose::Stores, step).await?;
+    let mut stream = reach(peers, &view, to.node, Purpose::Stores, step).await?;
     *step = Step::Introduction;
     let names = [&[from, to.number][..], &to.node.0.to_be_bytes(), &view.me.encode()].concat();
     introduction::send(&mut stream, &names).await?;
@@ -148,7 +173,8 @@ fn accept<'a>(
     Ok((near, permit))
 }
 
-fn socket_pair() -> io::Result<(AsyncLocalStream, LocalStream)> {
+/// Returns the ends for a task and for a store's thread.
+pub(crate) fn socket_pair() -> io::Result<(AsyncLocalStream, LocalStream)> {
     let (near, far) = nonblocking_pair()?;
     Ok((AsyncLocalStream::from_std(near)?, far))
 }

@@ -239,7 +239,7 @@ async fn invalid_hello_is_refused() {
         (with(0, b'G'), "hello"),
         (with(4, 9), "hello"),
         (with(5, b'A'), "hello"),
-        (with(6, 3), "hello"),
+        (with(6, 4), "hello"),
         (with(7, 2), "hello"),
         (with(20, 1), "hello"),
     ] {

@@ -35,7 +35,7 @@ pub(super) struct Connection {
     pub(super) is_replica: bool,
     /// Whether the connection ends after `unsent` is sent.
     pub(super) closing: bool,
-    /// `None` for another store, which has a limit of its own.
+    /// `None` for a local socket, whose task holds the permit.
     _permit: Option<ConnectionPermit>,
 }
 

@@ -9,15 +9,15 @@ use std::{
 };
 
 /// First byte of a TLS handshake. No command begins with it.
-const TLS_HANDSHAKE: u8 = 22;
+pub(crate) const TLS_HANDSHAKE: u8 = 22;
 
 pub(super) enum Socket {
     /// Nothing has been received yet.
     New(TcpStream),
     Plain(TcpStream),
     Tls(Box<StreamOwned<ServerConnection, TcpStream>>),
-    /// Leads to a task with a connection from another store.
-    Store(PolledLocalStream),
+    /// Leads to a task with a connection from another store, or from a client of the primary endpoint.
+    Local(PolledLocalStream),
     /// Placeholder while `New` is replaced by another variant.
     Closed,
 }
@@ -57,7 +57,7 @@ impl Read for Socket {
         match self {
             Self::New(socket) | Self::Plain(socket) => socket.read(buffer),
             Self::Tls(stream) => stream.read(buffer),
-            Self::Store(socket) => socket.read(buffer),
+            Self::Local(socket) => socket.read(buffer),
             Self::Closed => Ok(0),
         }
     }
@@ -68,7 +68,7 @@ impl Write for Socket {
         match self {
             Self::New(socket) | Self::Plain(socket) => socket.write(bytes),
             Self::Tls(stream) => stream.write(bytes),
-            Self::Store(socket) => socket.write(bytes),
+            Self::Local(socket) => socket.write(bytes),
             Self::Closed => Err(io::ErrorKind::NotConnected.into()),
         }
     }

@@ -211,7 +211,7 @@ impl CacheTask {
         });
         let thread = StoreThread::start(listener, context, requests, self.closing.take())?;
         if let Some(peers) = &self.peers {
-            peers.stores.register(number, thread.mailbox.clone());
+            peers.stores.register(number, thread.mailbox.clone(), self.context.metrics.clone());
             let waker = Waker::from(Arc::new(thread.mailbox.clone()));
             host.stores.listen(number, waker.clone());
             // An order may have come before.

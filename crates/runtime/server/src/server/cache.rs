@@ -4,6 +4,7 @@ use super::RunningServer;
 use crate::{
     Settings,
     accept::ConnectionPermits,
+    endpoint::Endpoint,
     peer::PeerContext,
     phase::Phase,
     resp::{
@@ -19,7 +20,7 @@ use crate::{
 use shards::StoreName;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 use store::Facts;
-use tokio::{sync::watch, task::JoinHandle};
+use tokio::{net::TcpListener, sync::watch, task::JoinHandle};
 use tracing::Instrument;
 
 /// Redis version with which the cache is compatible. Clients use it to decide which features are
@@ -83,6 +84,24 @@ impl RunningServer {
             self.tasks.push(spawn(task));
         }
         settings_sender
+    }
+
+    /// Starts the primary endpoint, if it has a listener. The clients of other nodes' endpoints are served in any case.
+    pub(super) fn start_endpoint(
+        &mut self,
+        listener: Option<TcpListener>,
+        peers: PeerContext,
+        tls: &Option<Arc<ClientTls>>,
+        settings: &watch::Sender<StoreSettings>,
+    ) -> Option<Arc<Endpoint>> {
+        self.listeners.push(spawn(peers.gate.clone().drain(self.phase.subscribe())));
+        let listener = listener?;
+        self.redis_primary = listener.local_addr().ok();
+        let endpoint =
+            Endpoint::new(self.host.clone(), self.clock, peers, tls.clone(), settings.subscribe());
+        let task = endpoint.clone().run(listener, self.phase.subscribe());
+        self.listeners.push(spawn(task.instrument(self.span.clone())));
+        Some(endpoint)
     }
 
     fn store_context(

@@ -119,6 +119,8 @@ pub struct CacheSettings {
     pub persist: CachePersist,
     /// Listen address of the first store for Redis clients. `None` means closed.
     pub listen: Option<SocketAddr>,
+    /// Listen address of the primary endpoint. `None` means closed.
+    pub listen_primary: Option<SocketAddr>,
     /// User and password with which the cache logs in to its primary, if it is a replica.
     pub primary_login: Option<(String, String)>,
     /// Lines of `redis.conf` that each store applies at its start.
@@ -141,6 +143,7 @@ impl Default for CacheSettings {
             stores: 1,
             persist: CachePersist::default(),
             listen: None,
+            listen_primary: None,
             primary_login: None,
             config: Vec::new(),
             answers_as_cluster: false,
@@ -221,6 +224,26 @@ fn check_effect(mode: CacheCluster, flags: &Flags) -> Result<(), SettingsError> 
     broken.find_map(|(needs, _, modes)| Some(no_effect(&given(needs)?, modes))).map_or(Ok(()), Err)
 }
 
+/// The address of the primary endpoint. `store` is that of the node's store.
+fn primary_endpoint(
+    flags: &Flags,
+    store: Option<SocketAddr>,
+) -> Result<Option<SocketAddr>, SettingsError> {
+    let name = "listen-redis-primary";
+    let Some(address) = super::address(name, &flags.listen_redis_primary())? else {
+        return Ok(None);
+    };
+    if flags.cache_cluster() != CacheCluster::Single || flags.replicas() == 0 {
+        return Err(no_effect("listen.redis_primary", "single with replicas"));
+    }
+    if store.is_none_or(|store| store == address && store.port() != 0) {
+        let problem =
+            "the node's store needs a port of its own: set --listen-redis to another address";
+        return Err(SettingsError::Value { name, problem: problem.to_owned() });
+    }
+    Ok(Some(address))
+}
+
 fn has_map(mode: CacheCluster, replicas: u8) -> bool {
     mode == CacheCluster::Auto || mode == CacheCluster::Single && replicas > 0
 }
@@ -278,6 +301,7 @@ impl CacheSettings {
             shards: ShardSettings::resolve(flags)?,
             persist,
             listen,
+            listen_primary: primary_endpoint(flags, listen)?,
             primary_login: read_primary_login(flags)?,
             config: config_lines(flags)?,
             answers_as_cluster: flags.cache_answer_as_cluster(),
@@ -314,6 +338,21 @@ mod tests {
         }
         resolve("[listen]\nredis = ''").expect("a closed port");
         resolve("[cache]\ncluster = 'single'\nmax_memory = '1GiB'").expect("it has an effect");
+    }
+
+    #[test]
+    fn primary_endpoint_needs_a_replicated_single_store() {
+        let with =
+            |text: &str| resolve(&format!("[listen]\nredis_primary = '0.0.0.0:6380'\n{text}"));
+        let replicated = "[cache]\ncluster = 'single'\nreplicas = 1";
+        assert!(with(replicated).expect("valid").cache.listen_primary.is_some());
+        for text in ["", "[cache]\ncluster = 'single'", "[cache]\ncluster = 'auto'"] {
+            assert!(with(text).expect_err(text).contains("choose single with replicas"));
+        }
+        for store in ["", "0.0.0.0:6380"] {
+            let error = with(&format!("redis = '{store}'\n{replicated}")).expect_err(store);
+            assert!(error.contains("a port of its own"), "{error}");
+        }
     }
 
     #[test]

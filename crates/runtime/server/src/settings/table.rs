@@ -61,6 +61,8 @@ settings! {
 
     /// Serve Redis clients on this address; needs --cache-cluster; "" disables it
     listen_redis: String = "0.0.0.0:6379", flag "ADDR";
+    /// Relay Redis clients from this address to the cache's primary; needs the mode single with replicas
+    listen_redis_primary: String = "", flag "ADDR", shown "disabled";
     /// Run a cache for Redis clients on this node
     cache_cluster: CacheCluster = "off", flag "CACHE_CLUSTER";
     /// Run this many stores, each with a thread and a port; several need the mode auto or manual

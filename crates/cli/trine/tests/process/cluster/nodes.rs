@@ -83,7 +83,7 @@ impl Cluster {
         self
     }
 
-    /// Gives all nodes a cache with these flags. Its mode is `auto` unless they name one.
+    /// Gives all nodes a cache with these flags. Its mode is `auto` unless they name one. `{ip}` stands for the node's address.
     pub fn with_cache(mut self, flags: &'static str) -> Self {
         self.cache_flags = Some(flags);
         self
@@ -147,6 +147,7 @@ impl Cluster {
                 return format!("--name node{k}");
             }
             let mode = if flags.contains("--cache-cluster") { "" } else { "--cache-cluster auto" };
+            let flags = flags.replace("{ip}", &ip.to_string());
             // On a busy machine, a script that fills a large key can reach any time limit.
             let scripts = "--cache-script-time-limit 0";
             format!("{mode} --name node{k} --listen-redis {ip}:0 {scripts} {flags}")

@@ -2,6 +2,7 @@
 
 mod backup;
 mod busy;
+mod endpoint;
 mod faults;
 mod functions;
 mod runbooks;

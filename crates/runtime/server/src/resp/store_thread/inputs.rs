@@ -1,17 +1,16 @@
 //! Reads the mailbox and the sockets of a store.
 
 use super::{
-    super::{connection::Connection, socket::Socket},
+    super::{NEEDS_TLS, TOO_MANY_CLIENTS, connection::Connection, socket::Socket},
     LISTENER, Loop, Mail, PRIMARY, StoreSettings, TurnResult, WAKER,
 };
 use crate::{
     accept::{ACCEPT_BACKOFF, ConnectionPermit},
-    platform::{self, PolledLocalStream},
+    platform::{self, LocalStream, PolledLocalStream},
 };
 use base::RequestId;
 use keyspace::ClientId;
 use mio::{Events, Interest, Token, event::Event, net::TcpStream};
-use shards::StoreName;
 use std::{
     io::{self, ErrorKind, Read, Write},
     mem,
@@ -22,8 +21,6 @@ use store::{Input, Source};
 
 /// Maximum number of messages that one turn takes from the mailbox.
 const MAIL_MAX: usize = 1000;
-const REJECTION: &[u8] = b"-ERR max number of clients reached\r\n";
-const NEEDS_TLS: &[u8] = b"-ERR this server accepts only TLS: use rediss://\r\n";
 
 impl Loop {
     pub(super) fn read_mail(&mut self) -> TurnResult {
@@ -35,7 +32,17 @@ impl Loop {
             let from_node = || self.context.node.as_ref()?.take().map(Mail::Input);
             match self.inbox.try_recv().or_else(|error| from_node().ok_or(error)) {
                 Ok(Mail::Store(store, remote, socket)) => {
-                    self.open_store(store, remote, PolledLocalStream::from_std(socket));
+                    let client = self.store.connect_store(self.now, store, &remote.to_string());
+                    self.open_local(client, socket);
+                }
+                Ok(Mail::Relayed(addresses, socket, accept)) => {
+                    let remote = addresses.remote.to_string();
+                    let local = addresses.local.to_string();
+                    if let Some(client) = self.store.connect_relayed(self.now, &remote, &local) {
+                        self.open_local(client, socket);
+                        // If the relay has given up, the socket reports its end.
+                        let _ = accept.send(());
+                    }
                 }
                 Ok(Mail::Input(input)) => self.step(input),
                 Ok(Mail::Settings(settings)) => self.apply(settings),
@@ -119,7 +126,7 @@ impl Loop {
                     Err(limit) => {
                         self.context.host.counters.reject(limit);
                         self.step(Input::Rejected);
-                        let _ = (&socket).write(REJECTION);
+                        let _ = (&socket).write(TOO_MANY_CLIENTS);
                     }
                 },
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return,
@@ -149,13 +156,13 @@ impl Loop {
             .insert(client, Connection::new(Socket::New(socket), needs_tls, Some(permit)));
     }
 
-    fn open_store(&mut self, store: StoreName, remote: SocketAddr, mut socket: PolledLocalStream) {
-        let client = self.store.connect_store(self.now, store, &remote.to_string());
+    fn open_local(&mut self, client: ClientId, socket: LocalStream) {
+        let mut socket = PolledLocalStream::from_std(socket);
         let interest = Interest::READABLE | Interest::WRITABLE;
         if self.poll.registry().register(&mut socket, Token(client.0 as usize), interest).is_err() {
             return self.step(Input::Closed { client, is_too_slow: false });
         }
-        self.connections.insert(client, Connection::new(Socket::Store(socket), false, None));
+        self.connections.insert(client, Connection::new(Socket::Local(socket), false, None));
     }
 
     /// Reads from a connection once. `reads_all` is true if the client has closed its side. The socket then reports no more

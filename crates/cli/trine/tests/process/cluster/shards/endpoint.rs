@@ -1,0 +1,159 @@
+//! The primary endpoint.
+
+use super::{Cluster, Connection, await_sync, json, node_of, run, started};
+use crate::harness::{connect, http, wait_for, wait_until};
+use std::{
+    io::{BufRead, BufReader, Read, Write},
+    net::SocketAddr,
+    thread,
+};
+
+const FLAGS: &str = "--cache-cluster single --cache-replicas 1 --listen-redis-primary {ip}:6380";
+
+fn health(cluster: &Cluster, node: usize) -> Option<u16> {
+    http::exchange(cluster.api(node), "GET", "/primaryz", "").map(|it| it.status)
+}
+
+fn address(cluster: &Cluster, node: usize) -> SocketAddr {
+    SocketAddr::new(cluster.api(node).ip(), 6380)
+}
+
+fn open(cluster: &Cluster, node: usize) -> Connection {
+    wait_until("the endpoint is up", || health(cluster, node) == Some(200));
+    Connection::open(address(cluster, node))
+}
+
+/// The nodes of the primary, of its replica and of the spare store, once the replica is in sync.
+fn roles(cluster: &Cluster) -> [usize; 3] {
+    let shard = wait_for("the replica is in sync", || {
+        let shard = json(cluster, 0, "cache shards")["shards"][0].clone();
+        (shard["replicas"][0]["in_sync"] == true).then_some(shard)
+    });
+    let (primary, _) = node_of(cluster, &shard["primary"]["store"]);
+    let (replica, _) = node_of(cluster, &shard["replicas"][0]["store"]);
+    [primary, replica, 3 - primary - replica]
+}
+
+/// Keeps commands in flight until the connection closes. Returns the last value of the counter that it has received.
+fn count_until_closed(mut client: Connection, key: &str) -> String {
+    let command = format!("incr {key}");
+    for _ in 0..50 {
+        client.send(&command);
+    }
+    let mut last = ":0".to_owned();
+    while let Some(reply) = client.receive() {
+        assert!(reply.starts_with(':'), "{reply}");
+        last = reply;
+        client.send(&command);
+    }
+    last
+}
+
+/// Counts through each of `nodes` while `event` closes the connections. Checks at `witness` that every increment was answered.
+fn assert_all_answered(
+    cluster: &mut Cluster,
+    nodes: &[usize],
+    witness: usize,
+    event: impl FnOnce(&mut Cluster),
+) {
+    let mut observer = open(cluster, witness);
+    assert_eq!(observer.ask("flushall").as_deref(), Some("+OK"));
+    let mut counters = Vec::new();
+    for &node in nodes {
+        let client = open(cluster, node);
+        counters.push(thread::spawn(move || count_until_closed(client, &format!("n{node}"))));
+        wait_until("it counts", || {
+            observer.ask(&format!("exists n{node}")).as_deref() == Some(":1")
+        });
+    }
+    drop(observer);
+    event(cluster);
+    wait_until("the connections close", || counters.iter().all(|it| it.is_finished()));
+    for (node, counter) in nodes.iter().zip(counters) {
+        let answered = counter.join().expect("no error reply");
+        assert_eq!(open(cluster, witness).ask(&format!("incrby n{node} 0")), Some(answered));
+    }
+}
+
+#[test]
+fn every_node_behaves_like_the_primary() {
+    let cluster = started(FLAGS);
+    for node in 0..3 {
+        let mut blocked = open(&cluster, node);
+        assert_eq!(blocked.ask("select 3").as_deref(), Some("+OK"));
+        blocked.send("blmove jobs done left left 0");
+        let job = "j".repeat(8 << 20);
+        let mut producer = open(&cluster, (node + 1) % 3);
+        let push = format!("*3\r\n$5\r\nrpush\r\n$4\r\njobs\r\n${}\r\n{job}", job.len());
+        let replies =
+            ["select 3", "multi", &push, "exec"].map(|it| producer.ask(it).expect("a reply"));
+        assert_eq!(replies, ["+OK", "+OK", "+QUEUED", "*1"]);
+        assert_eq!(blocked.receive(), Some(format!("${}", job.len())));
+        assert!(blocked.receive() == Some(job));
+    }
+}
+
+#[test]
+fn handover_and_stops_answer_every_executed_command() {
+    let mut cluster = started(FLAGS);
+    let [_, _, spare] = roles(&cluster);
+    assert_all_answered(&mut cluster, &[0, 1, 2], spare, |it| {
+        drop(json(it, 0, "cache failover 0"))
+    });
+    let [primary, replica, spare] = roles(&cluster);
+    assert_all_answered(&mut cluster, &[spare], replica, |it| it.terminate(spare));
+    cluster.start(spare);
+    await_sync(&mut cluster);
+    assert_all_answered(&mut cluster, &[0, 1, 2], spare, |it| it.terminate(primary));
+}
+
+#[test]
+fn silent_primary_is_left_and_a_lone_node_turns_clients_away() {
+    let mut cluster = started(FLAGS);
+    let [primary, replica, spare] = roles(&cluster);
+    let mut old = open(&cluster, spare);
+    assert_eq!(old.ask("ping").as_deref(), Some("+PONG"));
+    cluster.signal(primary, "STOP");
+    assert_eq!(old.receive(), None);
+    let metrics = http::exchange(cluster.api(spare), "GET", "/metrics", "").expect("a page");
+    assert!(metrics.body.contains("\"primary_silence\"} 1"), "the endpoint has closed it");
+    assert_eq!(open(&cluster, spare).ask("incr a").as_deref(), Some(":1"));
+
+    cluster.kill(primary);
+    cluster.kill(replica);
+    wait_until("the endpoint is down", || health(&cluster, spare) == Some(503));
+    let reply = Connection::open(address(&cluster, spare)).ask("ping").expect("a reply");
+    assert!(reply.starts_with("-MASTERDOWN This node cannot reach a primary"), "{reply}");
+    let ready = http::exchange(cluster.api(spare), "GET", "/readyz", "");
+    assert_eq!(ready.map(|it| it.status), Some(200));
+}
+
+#[test]
+fn relayed_client_logs_in_under_its_own_address() {
+    let password = "Pa55-of-this-test-only";
+    let cluster = Cluster::on_loopback(3).with_cache(FLAGS).with_login(password).started();
+    for node in 0..3 {
+        let mut stranger = open(&cluster, node);
+        for command in ["get a", "psync ? -1"] {
+            assert!(stranger.ask(command).is_some_and(|it| it.starts_with("-NOAUTH")));
+        }
+        let mut socket = connect(address(&cluster, node));
+        write!(socket, "auth nacos {password}\r\nclient info\r\n").expect("sent");
+        let own = socket.local_addr().expect("an address");
+        let mut replies = BufReader::new(socket);
+        let info = replies.by_ref().lines().nth(2).expect("a reply").expect("text");
+        assert!(
+            info.contains(&format!(" addr={own} laddr={} ", address(&cluster, node))),
+            "{info}"
+        );
+
+        let mut operator = open(&cluster, (node + 1) % 3);
+        operator.ask(&format!("auth nacos {password}"));
+        assert_eq!(operator.ask(&format!("client kill addr {own}")).as_deref(), Some(":1"));
+        replies.read_to_end(&mut Vec::new()).expect("it is closed");
+    }
+    assert_eq!(run(&cluster, 0, "login --password-file password").0, 0);
+    wait_until("the audit log has the command", || {
+        run(&cluster, 0, "audit --export").1.to_lowercase().contains("kill")
+    });
+}

@@ -1,0 +1,162 @@
+//! One client of the primary endpoint, on the node that it has connected to.
+
+use super::{Addresses, Declined, Duplex, Endpoint, pump};
+use crate::{
+    Plaintext, limits,
+    resp::{NEEDS_TLS, TLS_HANDSHAKE, TOO_MANY_CLIENTS},
+};
+use std::{
+    io::Write,
+    net::{IpAddr, SocketAddr},
+    pin::pin,
+    sync::Arc,
+};
+use store::{
+    LOGIN_TIMEOUT,
+    endpoint::{PROBE_INTERVAL, Route, Target},
+};
+use tokio::{net::TcpStream, time::sleep};
+
+/// A store that has accepted the client.
+struct Upstream {
+    target: Target,
+    stream: Box<dyn Duplex>,
+}
+
+impl Endpoint {
+    /// Returns the task that serves a new connection, unless it exceeds a limit.
+    pub(super) fn admit(
+        self: &Arc<Self>,
+        socket: TcpStream,
+        remote: SocketAddr,
+    ) -> Option<impl Future<Output = ()> + use<>> {
+        let Ok(permit) = self.peers.gate.permit(remote.ip()) else {
+            let _ = socket.into_std().and_then(|mut socket| socket.write_all(TOO_MANY_CLIENTS));
+            return None;
+        };
+        let addresses = Addresses { remote, local: socket.local_addr().ok()? };
+        // Small replies must be sent immediately.
+        let _ = socket.set_nodelay(true);
+        let endpoint = self.clone();
+        Some(async move {
+            endpoint.serve(socket, addresses).await;
+            drop(permit);
+        })
+    }
+
+    async fn serve(&self, socket: TcpStream, addresses: Addresses) {
+        let plaintext = self.settings.borrow().plaintext;
+        let mut must_leave = pin!(self.must_leave(plaintext));
+        let connected = tokio::select! {
+            biased;
+            () = &mut must_leave => None,
+            connected = Box::pin(self.connect(socket, addresses, plaintext)) => connected,
+        };
+        let Some((client, upstream)) = connected else { return };
+        tokio::select! {
+            biased;
+            () = self.peers.gate.relay(client, upstream.stream, must_leave) => {}
+            () = self.given_up(upstream.target) => self.host.counters.reject(limits::PRIMARY_SILENCE),
+        }
+    }
+
+    /// Returns both ends of the relay, or turns the client away.
+    async fn connect(
+        &self,
+        socket: TcpStream,
+        addresses: Addresses,
+        plaintext: Plaintext,
+    ) -> Option<(Box<dyn Duplex>, Upstream)> {
+        let needs_login = self.settings.borrow().store.login;
+        let client = tokio::select! {
+            biased;
+            client = self.negotiate_tls(socket, addresses.remote.ip(), plaintext) => client?,
+            () = sleep(LOGIN_TIMEOUT), if needs_login => return None,
+        };
+        match self.find_primary(addresses).await {
+            Ok(upstream) => Some((client, upstream)),
+            Err(error) => {
+                pump::close(client, &error).await;
+                None
+            }
+        }
+    }
+
+    /// Applies the TLS rules of a store's own port.
+    async fn negotiate_tls(
+        &self,
+        socket: TcpStream,
+        from: IpAddr,
+        plaintext: Plaintext,
+    ) -> Option<Box<dyn Duplex>> {
+        let Some(tls) = &self.tls else { return Some(Box::new(socket)) };
+        let mut first = [0];
+        socket.peek(&mut first).await.ok()?;
+        if first == [TLS_HANDSHAKE] {
+            let stream = tls.acceptor().accept(socket).await;
+            return Some(Box::new(
+                stream.inspect_err(|error| tls.record_failure(from, error)).ok()?,
+            ));
+        }
+        if plaintext.accepts(from) {
+            return Some(Box::new(socket));
+        }
+        pump::close(Box::new(socket), NEEDS_TLS).await;
+        None
+    }
+
+    /// Offers the client until a store accepts it, or returns its error reply. No command has been read yet, so it is safe
+    /// to abandon or repeat an offer.
+    async fn find_primary(&self, addresses: Addresses) -> Result<Upstream, Vec<u8>> {
+        let arrived = self.clock.instant();
+        let mut router = self.router.subscribe();
+        loop {
+            let route = router.borrow().route(self.clock.instant(), arrived);
+            let rerouted = async {
+                let _ =
+                    router.wait_for(|it| it.route(self.clock.instant(), arrived) != route).await;
+            };
+            let target = match route {
+                Route::Connect(target) => target,
+                Route::Wait => {
+                    rerouted.await;
+                    continue;
+                }
+                Route::Reject => {
+                    self.host.counters.reject(limits::PRIMARY_WAIT);
+                    return Err(format!("-MASTERDOWN {}\r\n", self.problem()).into_bytes());
+                }
+            };
+            let offered = tokio::select! {
+                biased;
+                offered = self.offer(target.store, addresses) => offered,
+                () = rerouted => continue,
+            };
+            match offered {
+                Ok(stream) => return Ok(Upstream { target, stream }),
+                Err(Declined::Full) => return Err(TOO_MANY_CLIENTS.to_vec()),
+                Err(declined) => self.note_obstacle(&declined.to_string()),
+            }
+            sleep(PROBE_INTERVAL).await;
+        }
+    }
+
+    /// Completes when the node shuts down, or the TLS rule that has admitted the client changes.
+    async fn must_leave(&self, admitted: Plaintext) {
+        let mut settings = self.settings.clone();
+        tokio::select! {
+            biased;
+            () = self.peers.gate.closing() => {}
+            _ = settings.wait_for(|it| it.plaintext != admitted) => {}
+        }
+    }
+
+    /// Completes when the router no longer keeps the connections to `target`.
+    async fn given_up(&self, target: Target) {
+        loop {
+            let now = self.clock.instant();
+            let Some(until) = self.router.borrow().keeps_until(now, target) else { return };
+            sleep(until.since(now)).await;
+        }
+    }
+}

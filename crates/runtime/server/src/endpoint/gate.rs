@@ -1,0 +1,131 @@
+//! The way of relayed clients into this node's stores. Every node has one, even without an endpoint of its own.
+
+use super::{Duplex, pump};
+use crate::{
+    accept::{ConnectionPermit, ConnectionPermits},
+    clock::Clock,
+    limits,
+    peer::{
+        PeerError,
+        stores::{LocalStores, socket_pair},
+    },
+    phase::Phase,
+    resp::Mail,
+};
+use host::Host;
+use shards::StoreName;
+use std::{
+    net::{IpAddr, SocketAddr},
+    sync::Arc,
+    time::Duration,
+};
+use tokio::sync::{oneshot, watch};
+
+/// A relayed client needs a TCP socket and a socket pair, and the connection limit exists to save file descriptors.
+const DESCRIPTORS: u32 = 3;
+
+/// The two ends of a client's connection to an endpoint.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Addresses {
+    pub(crate) remote: SocketAddr,
+    pub(crate) local: SocketAddr,
+}
+
+/// Why a probe or a client did not get through. Clients without a login see the text, so it names no address.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Declined {
+    #[error("the primary has no lease, or is handing over")]
+    NotServing,
+    #[error("the primary's node has too many connections")]
+    Full,
+    #[error("relaying begins once the upgrade is finalized")]
+    NotFinalized,
+    #[error("no connection to the primary's peer port: {}", .0.label())]
+    Unreachable(#[from] PeerError),
+}
+
+pub(crate) struct Gate {
+    host: Arc<Host>,
+    clock: Clock,
+    stores: Arc<LocalStores>,
+    permits: Arc<ConnectionPermits>,
+    stall_timeout: Duration,
+    /// Whether the node shuts down. Each running relay holds a receiver, so the sender also knows when all have ended.
+    is_closing: watch::Sender<bool>,
+}
+
+impl Gate {
+    pub(crate) fn new(
+        host: Arc<Host>,
+        clock: Clock,
+        stores: Arc<LocalStores>,
+        permits: Arc<ConnectionPermits>,
+        stall_timeout: Duration,
+    ) -> Self {
+        Self { host, clock, stores, permits, stall_timeout, is_closing: watch::Sender::new(false) }
+    }
+
+    /// Counts a client against the connection limits of this node.
+    pub(crate) fn permit(&self, client: IpAddr) -> Result<ConnectionPermit, Declined> {
+        self.permits.acquire_many(client, DESCRIPTORS).map_err(|limit| {
+            self.host.counters.reject(limit);
+            Declined::Full
+        })
+    }
+
+    /// Checks that a store runs on this node, and serves as the primary.
+    pub(crate) fn probe(&self, store: StoreName) -> Result<(), Declined> {
+        let status = self.stores.status(store.number).filter(|_| store.node == self.host.id());
+        let is_serving =
+            status.is_some_and(|it| store::endpoint::is_serving(&it, self.clock.instant()));
+        if is_serving { Ok(()) } else { Err(Declined::NotServing) }
+    }
+
+    /// Offers a client to a store of this node.
+    pub(crate) async fn open(
+        &self,
+        store: StoreName,
+        addresses: Addresses,
+    ) -> Result<Box<dyn Duplex>, Declined> {
+        // Otherwise sockets would pile up in the mailbox of a store that hangs.
+        self.probe(store)?;
+        if *self.is_closing.borrow() {
+            return Err(Declined::NotServing);
+        }
+        let mailbox = self.stores.mailbox(store.number).ok_or(Declined::NotServing)?;
+        let (near, far) = socket_pair().map_err(|_| Declined::Full)?;
+        let (accept, accepted) = oneshot::channel();
+        mailbox.send(Mail::Relayed(addresses, far, accept));
+        accepted.await.map_err(|_| Declined::NotServing)?;
+        Ok(Box::new(near))
+    }
+
+    /// Runs [`pump::run`]. A graceful shutdown waits for it.
+    pub(crate) async fn relay(
+        &self,
+        client: Box<dyn Duplex>,
+        store: Box<dyn Duplex>,
+        must_leave: impl Future<Output = ()>,
+    ) {
+        let _running = self.is_closing.subscribe();
+        if pump::run(client, store, must_leave, self.stall_timeout).await.is_err() {
+            self.host.counters.reject(limits::RELAY_STALL);
+        }
+    }
+
+    /// Completes when the node shuts down.
+    pub(crate) async fn closing(&self) {
+        let _ = self.is_closing.subscribe().wait_for(|is_closing| *is_closing).await;
+    }
+
+    /// Ends all relays once the server drains, and waits until they have delivered their replies.
+    pub(crate) async fn drain(self: Arc<Self>, mut phase: watch::Receiver<Phase>) {
+        Phase::Draining.reached(&mut phase).await;
+        self.is_closing.send_replace(true);
+        tokio::select! {
+            biased;
+            () = Phase::Stopped.reached(&mut phase) => {}
+            () = self.is_closing.closed() => {}
+        }
+    }
+}

@@ -333,6 +333,16 @@ tests:
         eval_time: 18m
         exp_samples: [{ labels: '{alertname="TrineCacheDown"}', value: 1 }]
 
+  - name: one node cannot reach the primary
+    interval: 30s
+    input_series:
+      - { series: 'trine_cache_endpoint_down{job="trine", instance="n1"}', values: "1x40" }
+      - { series: 'trine_cache_shards_down{job="trine", instance="n1"}', values: "0x40" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="TrineCacheEndpointDown"}', value: 1 }]
+
   - name: a store was promoted with loss
     interval: 30s
     input_series:

@@ -357,6 +357,17 @@ groups:
           command: trine cluster warnings
           runbook: docs/operate/runbooks/shard-down.md
 
+      - alert: TrineCacheEndpointDown
+        expr: trine_cache_endpoint_down{job="trine"} == 1 unless on (job) quantile by (job) (0.5, trine_cache_shards_down{job="trine"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The primary endpoint of {{ $labels.instance }} turns clients away
+          description: The cache has a primary, but this node cannot reach it. Its /primaryz gives the reason.
+          command: trine cache shards
+          runbook: docs/operate/runbooks/shard-down.md
+
       - alert: TrineCacheDataLoss
         expr: max by (job) (trine_cache_unacknowledged_losses{job="trine"}) > 0
         labels:

@@ -175,6 +175,22 @@ fn written_settings_pass_the_check_without_warnings() {
 }
 
 #[test]
+fn only_a_single_cache_gets_a_primary_endpoint() {
+    for (arguments, expected) in [
+        ("single n1 n2 n3", Some(r#""0.0.0.0:6380""#)),
+        ("single fd00::1 fd00::2 fd00::3", Some(r#""[::]:6380""#)),
+        ("auto n1 n2 n3", None),
+        ("off n1 n2 n3", None),
+    ] {
+        let home = Home::new();
+        run(&home, 0, &format!("init --dir c --cache {arguments}"));
+        let settings = fs::read_to_string(home.path("c/n1/trine.toml")).expect("the settings");
+        let address = settings.lines().find_map(|line| line.strip_prefix("redis_primary = "));
+        assert_eq!(address, expected, "{arguments}");
+    }
+}
+
+#[test]
 fn check_and_server_warn_of_uncovered_addresses() {
     let home = Home::new();
     run(&home, 0, "init --dir c --install-dir c/n1 --tls --cache auto 127.0.0.2 127.0.0.3");

@@ -24,7 +24,7 @@ pub(super) struct Plan {
 pub(super) enum Cache {
     /// No cache.
     Off,
-    /// One primary with a replica, for clients without cluster support.
+    /// One primary with a replica, which any Redis client reaches on port 6380 of every node.
     Single,
     /// Shards with a replica each, for Redis Cluster clients.
     Auto,

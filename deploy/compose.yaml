@@ -3,8 +3,8 @@
 #   openssl rand -hex 32 > cluster-secret
 #   docker compose up --build
 #
-# The nodes also run a cache with three shards. Clients of Redis Cluster in the network of these containers find it at
-# n1:6379. Its ports are not published, because clients are redirected to the addresses of the containers.
+# The nodes also run a replicated cache. Any Redis client reaches it through HAProxy: at 127.0.0.1:6379, or at
+# redis:6379 in the network of these containers.
 #
 # In production, run each node on a machine of its own.
 name: trine
@@ -12,9 +12,12 @@ name: trine
 x-node: &node
   build: .
   image: trine
-  command: [server, --join, n1, --join, n2, --join, n3, --expect, "3", --cache-cluster, auto]
+  command: [server, --join, n1, --join, n2, --join, n3, --expect, "3"]
   environment:
     TRINE_CLUSTER_SECRET_FILE: /run/secrets/cluster-secret
+    TRINE_CACHE_CLUSTER: single
+    TRINE_CACHE_REPLICAS: "1"
+    TRINE_LISTEN_REDIS_PRIMARY: 0.0.0.0:6380
   secrets: [cluster-secret]
   restart: on-failure
   read_only: true
@@ -43,6 +46,15 @@ services:
     hostname: n3
     ports: ["127.0.0.1:8868:8848", "127.0.0.1:9868:9848"]
     volumes: ["n3:/var/lib/trine"]
+  redis:
+    image: haproxy:3.2-alpine
+    environment: { FOLLOW_DNS: "yes" }
+    ports: ["127.0.0.1:6379:6379"]
+    volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
+    restart: on-failure
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: [no-new-privileges:true]
 
 volumes:
   n1:

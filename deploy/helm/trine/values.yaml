@@ -46,11 +46,14 @@ env: {}
 #  TRINE_LOG_LEVEL: debug
 #  TRINE_PRESERVE_HOLD_TIME: 3m  # how long the instances of a silent node stay listed
 
-# The cache for Redis clients, in the mode `auto`. Clients need support for Redis Cluster, and must reach the addresses of
-# the pods, which must be IPv4.
+# The cache for Redis clients, on port 6379 of the Service. The pods need IPv4 addresses.
 cache:
   enabled: false
-  # Stores of each node, on the ports from 6379 on. The first start fixes the number of shards.
+  # Choose `single` for a new cache that fits in one pod: any Redis client can then use the Service as one server.
+  # `auto` shards the keys. Its clients need support for Redis Cluster, and must reach the addresses of the pods.
+  # It is the default so that existing installations keep their mode; see docs/operate/cache/change-mode.md.
+  mode: auto
+  # Stores of each node in `auto` mode, on the ports from 6379 on. The first start fixes the number of shards.
   stores: 2
   # With `linearizable`, clients see only writes that are on the disks of at least two nodes. Leave `acks` unset then.
   consistency: eventual

@@ -9,6 +9,7 @@ const FILES: &[&str] = &[
     "deploy/README.md",
     "deploy/Dockerfile",
     "deploy/compose.yaml",
+    "deploy/haproxy.cfg",
     "deploy/trine.service",
     "deploy/trine-backup.service",
     "deploy/trine-backup.timer",

@@ -19,6 +19,11 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{ include "trine.name" . }}-nodes.{{ .Release.Namespace }}.svc
 {{- end }}
 
+{{/* Not empty in `single` mode. After `--reuse-values` from a chart without `cache.mode`, that value is missing. */}}
+{{- define "trine.hasPrimaryEndpoint" -}}
+{{- if and .Values.cache.enabled (eq (.Values.cache.mode | default "auto") "single") }}true{{ end }}
+{{- end }}
+
 {{- define "trine.container" -}}
 image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
 imagePullPolicy: {{ .Values.image.pullPolicy }}

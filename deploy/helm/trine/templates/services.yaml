@@ -13,7 +13,9 @@ spec:
   ports:
     - { name: api, port: 8848, targetPort: api }
     - { name: grpc, port: 9848, targetPort: grpc }
-    {{- if .Values.cache.enabled }}
+    {{- if include "trine.hasPrimaryEndpoint" . }}
+    - { name: redis, port: 6379, targetPort: redis-primary }
+    {{- else if .Values.cache.enabled }}
     # Clients learn the addresses of all stores here, and then connect to the pods.
     - { name: redis, port: 6379, targetPort: redis-1 }
     {{- end }}

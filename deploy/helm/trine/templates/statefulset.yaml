@@ -48,13 +48,23 @@ spec:
             - --tls-plaintext={{ .Values.tls.plaintext }}
             {{- end }}
             {{- if .Values.cache.enabled }}
+            {{- if include "trine.hasPrimaryEndpoint" . }}
+            {{- if eq (toString .Values.cache.replicas) "0" }}
+            {{- fail "cache.mode=single needs a replica: unset cache.replicas, or set it to 1 or more" }}
+            {{- end }}
+            - --cache-cluster=single
+            - --listen-redis-primary=0.0.0.0:6380
+            {{- else }}
             - --cache-cluster=auto
             - --cache-stores={{ .Values.cache.stores }}
+            {{- end }}
             {{- if eq .Values.cache.consistency "linearizable" }}
             - --cache-consistency=linearizable
             {{- end }}
             {{- if not (kindIs "invalid" .Values.cache.replicas) }}
             - --cache-replicas={{ .Values.cache.replicas }}
+            {{- else if and (include "trine.hasPrimaryEndpoint" .) (ne .Values.cache.consistency "linearizable") }}
+            - --cache-replicas=1
             {{- end }}
             {{- with .Values.cache.acks }}
             - --cache-acks={{ . }}
@@ -89,7 +99,10 @@ spec:
             - { name: api, containerPort: 8848 }
             - { name: grpc, containerPort: 9848 }
             - { name: peer, containerPort: 7848 }
-            {{- if .Values.cache.enabled }}
+            {{- if include "trine.hasPrimaryEndpoint" . }}
+            - { name: redis-1, containerPort: 6379 }
+            - { name: redis-primary, containerPort: 6380 }
+            {{- else if .Values.cache.enabled }}
             {{- range $index := until (int .Values.cache.stores) }}
             - { name: redis-{{ add 1 $index }}, containerPort: {{ add 6379 $index }} }
             {{- end }}

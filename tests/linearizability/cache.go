@@ -13,7 +13,10 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-const redisPort = 6379
+const (
+	redisPort           = 6379
+	primaryEndpointPort = 6380
+)
 
 const compareAndSetScript = `
 local old = redis.call('MGET', KEYS[1], KEYS[2])
@@ -26,11 +29,16 @@ return old`
 // The errors that promise that a command did not run.
 var rejections = []string{"MOVED", "TRYAGAIN", "CLUSTERDOWN", "READONLY", "MASTERDOWN", "NOREPLICAS", "LOADING", "EXECABORT"}
 
+// The errors that send a client to another server. The primary endpoint never returns them.
+var redirects = []string{"MOVED", "READONLY"}
+
 var errWatchFailed = errors.New("a watched key has changed")
 
-func cacheProtocol(mode string) protocol {
+func cacheProtocol(cache settings) protocol {
 	ports := []int{redisPort}
-	if mode == "auto" {
+	if cache.primaryEndpoint {
+		ports = []int{primaryEndpointPort}
+	} else if cache.mode == "auto" {
 		ports = append(ports, redisPort+1)
 	}
 	return protocol{
@@ -38,7 +46,7 @@ func cacheProtocol(mode string) protocol {
 		writes: []string{"MULTI", "SET", "GETSET", "WATCH", "EVAL"},
 		connect: func(node int, timeout time.Duration) (stores []connection) {
 			for _, port := range ports {
-				stores = append(stores, &cacheConnection{node: node, port: port, timeout: timeout, sharded: mode == "auto"})
+				stores = append(stores, &cacheConnection{node: node, port: port, timeout: timeout, cache: cache})
 			}
 			return stores
 		},
@@ -54,12 +62,12 @@ type cacheConnection struct {
 	redis.Conn
 	node, port int
 	timeout    time.Duration
-	sharded    bool
+	cache      settings
 }
 
 // key names a register. Without shards, an object's two keys are in different hash slots.
 func (c *cacheConnection) key(object string, index int) string {
-	if c.sharded {
+	if c.cache.mode == "auto" {
 		tag, _, _ := strings.Cut(object, ".")
 		return fmt.Sprintf("{%s}%s:%d", tag, object, index)
 	}
@@ -82,6 +90,9 @@ func (c *cacheConnection) execute(op *operation, fresh string, last registers) (
 	code, _, _ := strings.Cut(err.Error(), " ")
 	_, isNetworkError := errors.AsType[net.Error](err)
 	switch {
+	case c.cache.primaryEndpoint && slices.Contains(redirects, code):
+		op.outcome = rejected
+		return err
 	case slices.Contains(rejections, code) || errors.Is(err, errWatchFailed):
 		op.outcome = rejected
 	case isNetworkError || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):

@@ -27,6 +27,8 @@ type cluster struct {
 // settings configure the cache. With an empty mode, there is no cache.
 type settings struct {
 	mode, consistency, acks string
+	// Whether clients use the primary endpoint instead of the stores' own ports.
+	primaryEndpoint bool
 }
 
 type shard struct {
@@ -60,6 +62,9 @@ func (c *cluster) start(node int) {
 	}
 	if c.mode != "" {
 		command = append(command, "--cache-cluster", c.mode, "--cache-consistency", c.consistency, "--cache-replicas", "2")
+	}
+	if c.primaryEndpoint {
+		command = append(command, "--listen-redis-primary", fmt.Sprintf("0.0.0.0:%d", primaryEndpointPort))
 	}
 	if c.acks != "" {
 		command = append(command, "--cache-acks", c.acks)

@@ -61,6 +61,14 @@ var handover = fault{"hand the shard over", func(w *workload, _ int) {
 	w.cli("cache failover %d", w.targetShard(0).ID)
 }}
 
+// Only relayed writes count as progress here, so the test fails if the primary's node alone serves the endpoint.
+var relayKill = fault{"kill a relaying node", func(w *workload, primary int) {
+	relay := nextNode(primary)
+	kill(w.processes[relay])
+	w.awaitProgress(primary)
+	w.start(relay)
+}}
+
 var slotMove = fault{"move a slot", func(w *workload, _ int) { w.moveTargetSlot() }}
 
 var slotMoveAndKill = fault{"move a slot and kill its new primary", func(w *workload, _ int) {

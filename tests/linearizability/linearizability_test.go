@@ -12,12 +12,17 @@ const controlPartitionsMax = 10
 
 func TestAuto(t *testing.T) {
 	c := startCluster(t, settings{mode: "auto", consistency: "linearizable"})
-	expectLinearizable(startWorkload(c, cacheProtocol(c.mode)), handover, slotMove, slotMoveAndKill)
+	expectLinearizable(startWorkload(c, cacheProtocol(c.settings)), handover, slotMove, slotMoveAndKill)
 }
 
 func TestSingle(t *testing.T) {
 	c := startCluster(t, settings{mode: "single", consistency: "linearizable"})
-	expectLinearizable(startWorkload(c, cacheProtocol(c.mode)), handover)
+	expectLinearizable(startWorkload(c, cacheProtocol(c.settings)), handover)
+}
+
+func TestPrimaryEndpoint(t *testing.T) {
+	c := startCluster(t, settings{mode: "single", consistency: "linearizable", primaryEndpoint: true})
+	expectLinearizable(startWorkload(c, cacheProtocol(c.settings)), handover, relayKill)
 }
 
 func TestConfigs(t *testing.T) {
@@ -28,13 +33,13 @@ func TestConfigs(t *testing.T) {
 // A partitioned primary acknowledges writes that its successor does not have.
 func TestControlDefaultCache(t *testing.T) {
 	c := startCluster(t, settings{mode: "auto", consistency: "eventual"})
-	expectViolation(startWorkload(c, cacheProtocol(c.mode)))
+	expectViolation(startWorkload(c, cacheProtocol(c.settings)))
 }
 
 // No acknowledged write is lost, but a reader sees a write that the failover undoes.
 func TestControlReplicaAcks(t *testing.T) {
 	c := startCluster(t, settings{mode: "auto", consistency: "eventual", acks: "replica"})
-	expectViolation(startWorkload(c, cacheProtocol(c.mode)))
+	expectViolation(startWorkload(c, cacheProtocol(c.settings)))
 }
 
 func TestControlStaleConfigs(t *testing.T) {

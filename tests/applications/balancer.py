@@ -1,14 +1,17 @@
-"""HAProxy in front of the nodes. It forwards the gRPC port as plain TCP."""
+"""HAProxy in front of the nodes."""
 
 import csv
 import socket
 
 from cluster import REQUEST_TIMEOUT_S, Host, Node, until
 
-SETTINGS = """\
+ADMIN_SETTINGS = """\
+global
+    stats socket unix@admin.sock level admin
+"""
+GRPC_SETTINGS = """\
 global
     maxconn 100
-    stats socket unix@admin.sock level admin
 listen grpc
     mode tcp
     bind :9848
@@ -21,11 +24,9 @@ listen grpc
 
 
 class Balancer(Host):
-    def __init__(self, nodes: list[Node]):
+    def __init__(self, settings: str):
         super().__init__("haproxy", 10)
-        self.nodes = nodes
-        servers = "".join(f"    server {node.name} {node.ip}:9848 check port 8848\n" for node in nodes)
-        (self.directory / "haproxy.cfg").write_text(SETTINGS + servers)
+        (self.directory / "haproxy.cfg").write_text(ADMIN_SETTINGS + settings)
         self.spawn(["haproxy", "-db", "-f", "haproxy.cfg"], {})
         until("HAProxy runs", lambda: self.command("show info"))
 
@@ -36,9 +37,21 @@ class Balancer(Host):
             admin.sendall(f"{text}\n".encode())
             return admin.makefile().read()
 
-    def accepted_connections(self) -> int:
+    def statistics(self, server: str) -> dict[str, str]:
         rows = csv.DictReader(self.command("show stat").splitlines())
-        return next(int(row["stot"]) for row in rows if row["svname"] == "FRONTEND")
+        return next(row for row in rows if row["svname"] == server)
+
+
+class GrpcBalancer(Balancer):
+    """Forwards the gRPC port as plain TCP."""
+
+    def __init__(self, nodes: list[Node]):
+        servers = "".join(f"    server {node.name} {node.ip}:9848 check port 8848\n" for node in nodes)
+        super().__init__(GRPC_SETTINGS + servers)
+        self.nodes = nodes
+
+    def accepted_connections(self) -> int:
+        return int(self.statistics("FRONTEND")["stot"])
 
     def close_connections(self) -> None:
         self.command("; ".join(f"shutdown sessions server grpc/{node.name}" for node in self.nodes))

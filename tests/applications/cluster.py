@@ -96,18 +96,20 @@ def stop(hosts: list[Host], stop_signal: int = signal.SIGKILL) -> None:
 
 
 class Node(Host):
-    def __init__(self, number: int, cluster_size: int):
+    def __init__(self, number: int, cluster_size: int, options: str = "--auth off", disk_mib: int = DISK_MIB):
         super().__init__(f"n{number}", number)
         self.cluster_size = cluster_size
+        self.options = options.split()
+        self.disk_mib = disk_mib
         self.peer_ip = f"10.0.1.{number}"
         self.attach("peers", self.peer_ip)
         self.filler = self.directory / "disk/filler"
         self.filler.parent.mkdir()
-        run(f"mount -t tmpfs -o size={DISK_MIB}m tmpfs {self.name}/disk")
+        run(f"mount -t tmpfs -o size={disk_mib}m tmpfs {self.name}/disk")
         (self.directory / "secret").write_text(SECRET)
 
     def start(self) -> None:
-        command = [os.environ["TRINE_BIN"], "server", "--name", self.name, "--data", "disk/data", "--auth", "off"]
+        command = [os.environ["TRINE_BIN"], "server", "--name", self.name, "--data", "disk/data", *self.options]
         command += ["--advertise", self.peer_ip, "--listen-dns", self.ip, "--metrics-token-file", "secret"]
         command += ["--expect", str(self.cluster_size), "--cluster-secret-file", "secret"]
         for number in range(1, self.cluster_size + 1):
@@ -153,7 +155,7 @@ class Node(Host):
         """Takes all free space, and returns whether the node reports a full disk."""
         try:
             with open(self.filler, "ab", buffering=0) as filler:
-                for _ in range(DISK_MIB):
+                for _ in range(self.disk_mib):
                     filler.write(bytes(1 << 20))
         except OSError as error:
             if error.errno != errno.ENOSPC:

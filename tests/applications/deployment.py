@@ -4,7 +4,7 @@ import dataclasses
 import itertools
 import time
 
-from balancer import Balancer
+from balancer import GrpcBalancer
 from clients import Application, HttpInstance, Publisher, enable, query_http, start_persistent_instance, watch
 from cluster import Node, Unmet, await_sides, create_network, until
 from judge import Judge
@@ -39,7 +39,7 @@ class Deployment:
         for node in self.nodes:
             node.start()
         self.await_cluster()
-        self.balancer = Balancer(self.nodes) if setup.balancer else None
+        self.balancer = GrpcBalancer(self.nodes) if setup.balancer else None
         self.publisher = Publisher(self.nodes[0])
         self.start_http_instances(setup)
         self.start_persistent_instances(setup)

@@ -1,6 +1,9 @@
 # Builds an image from the folder of a release: `docker build --tag trine .`
 FROM scratch
 COPY trine /usr/bin/trine
+# `trine backup` runs it to encrypt and decrypt.
+COPY age/age /usr/bin/age
+COPY age/LICENSES /usr/share/licenses/age/LICENSES
 # An empty folder. It gives the data directory its owner.
 COPY --chown=65532:65532 data /var/lib/trine
 ENV PATH=/usr/bin TRINE_DATA=/var/lib/trine

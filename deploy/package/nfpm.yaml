@@ -16,6 +16,7 @@ contents:
   - { src: '${TREE}/trine.service', expand: true, dst: /usr/lib/systemd/system/trine.service }
   - { src: '${TREE}/trine-backup.service', expand: true, dst: /usr/lib/systemd/system/trine-backup.service }
   - { src: '${TREE}/trine-backup.timer', expand: true, dst: /usr/lib/systemd/system/trine-backup.timer }
+  - { src: '${TREE}/trine-backup-follow.service', expand: true, dst: /usr/lib/systemd/system/trine-backup-follow.service }
   - { dst: /etc/trine, type: dir }
   - { src: '${TREE}/trine.toml', expand: true, dst: /etc/trine/trine.toml, type: config|noreplace, packager: rpm }
   # Not a conffile, because dpkg would stop an upgrade to ask about it. `postinstall` copies it to /etc/trine.
@@ -27,6 +28,9 @@ contents:
   - { src: '${TREE}/completions/_trine', expand: true, dst: /usr/share/zsh/site-functions/_trine, packager: rpm }
   - { src: '${TREE}/LICENSE', expand: true, dst: /usr/share/doc/trine/copyright, packager: deb }
   - { src: '${TREE}/LICENSE', expand: true, dst: /usr/share/licenses/trine/LICENSE, packager: rpm }
+
+# For encrypted backups.
+suggests: [age]
 
 overrides:
   deb:

@@ -366,6 +366,38 @@ tests:
         eval_time: 30h
         exp_samples: [{ labels: '{alertname="TrineBackupOverdue"}', value: 1 }]
 
+  - name: the continuous backup keeps up, and then stops
+    interval: 1m
+    input_series:
+      - { series: 'trine_backup_unsaved_age_seconds{job="trine", instance="n1"}', values: "0x10 60x9 60+60x10" }
+      - { series: 'trine_backup_unsaved_age_seconds{job="trine", instance="n2"}', values: "0x31" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{alertname="TrineBackupBehind"}', value: 1 }]
+
+  - name: a cluster gets a continuous backup, and then loses all disks
+    interval: 1m
+    input_series:
+      - { series: 'trine_backup_saved_index{job="trine", instance="n1"}', values: "0x10 70x9 0x10" }
+      - { series: 'trine_backup_saved_index{job="trine", instance="n2"}', values: "0x31" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{alertname="TrineBackupClusterReplaced"}', value: 1 }]
+
   - name: a short burst of password guesses
     interval: 30s
     input_series:

@@ -302,6 +302,29 @@ groups:
           command: journalctl -u trine-backup
           runbook: docs/operate/runbooks/backup-overdue.md
 
+      - alert: TrineBackupBehind
+        expr: max by (job) (trine_backup_unsaved_age_seconds{job="trine"}) > 300
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The continuous backup lacks a change that is {{ $value | humanizeDuration }} old
+          description: If the cluster is lost, so are all changes since then.
+          command: journalctl -u trine-backup-follow
+          runbook: docs/operate/runbooks/backup-behind.md
+
+      # An empty cluster knows neither the backup nor its token, so only Prometheus can remember that there was one.
+      - alert: TrineBackupClusterReplaced
+        expr: max by (job) (trine_backup_saved_index{job="trine"}) == 0 and max by (job) (max_over_time(trine_backup_saved_index{job="trine"}[7d])) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: The cluster that had a continuous backup has been replaced by another one
+          description: It may have started with empty disks. The backup keeps its files, and saves nothing of this cluster.
+          command: journalctl -u trine-backup-follow
+          runbook: docs/operate/runbooks/backup-behind.md
+
       - alert: TrineCacheRestarted
         expr: increase(trine_cache_restarts_total{job="trine"}[10m]) > 0
         labels:

@@ -92,6 +92,16 @@ backup:
   secretName: ""
   # Existing PersistentVolumeClaim, with the same default. It is not part of the release, so it survives `helm uninstall`.
   claimName: ""
+  # age public keys to which scheduled and continuous backups are encrypted.
+  encryptTo: []
+  # Continuous backup of everything but cache keys. It does not depend on `backup.enabled`.
+  follow:
+    enabled: false
+    interval: 1m
+    # Existing PersistentVolumeClaim with room for 54 backups. By default `trine-backup-follow` for the release `trine`.
+    claimName: ""
+    # Directory on that volume. Choose a new one after a restore or recovery.
+    directory: follow
 
 resources:
   requests: { cpu: 100m, memory: 128Mi }

@@ -13,6 +13,7 @@ const FILES: &[&str] = &[
     "deploy/trine.service",
     "deploy/trine-backup.service",
     "deploy/trine-backup.timer",
+    "deploy/trine-backup-follow.service",
     "deploy/trine.toml",
 ];
 
@@ -46,6 +47,9 @@ pub(super) fn write(release: &Release, binaries: &Binaries) -> Result<(), String
             .map_err(|error| format!("{}: {error}", directory.display()))?;
     }
     copy(&binaries.trine, &tree)?;
+    let mut build_age = Command::new(release.root.join("deploy/age/build"));
+    run_command(build_age.arg(release.architecture.package_name()).arg(tree.join("age")))
+        .map_err(|problem| format!("{problem}\n  building `age` needs Go"))?;
     for file in FILES {
         copy(&release.root.join(file), &tree)?;
     }

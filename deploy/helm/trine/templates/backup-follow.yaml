@@ -1,0 +1,37 @@
+{{- /* After `helm upgrade --reuse-values` from 0.1.0, these values have no defaults. */}}
+{{- $follow := .Values.backup.follow | default dict }}
+{{- if $follow.enabled }}
+{{- $name := print (include "trine.name" .) "-backup-follow" }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}
+  labels: {{- include "trine.labels" . | nindent 4 }}
+spec:
+  replicas: 1
+  # One writer for the directory.
+  strategy: { type: Recreate }
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: trine-backup-follow
+      app.kubernetes.io/instance: {{ .Release.Name }}
+  template:
+    metadata:
+      # The Services must not select this pod.
+      labels:
+        app.kubernetes.io/name: trine-backup-follow
+        app.kubernetes.io/instance: {{ .Release.Name }}
+    spec:
+      {{- include "trine.pod" . | nindent 6 }}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {{- include "trine.selector" . | nindent 20 }}
+      {{- $directory := print "/backups/" ($follow.directory | default "follow") }}
+      {{- $args := list $directory "--follow" (print "--interval=" ($follow.interval | default "1m")) }}
+      {{- include "trine.backupPod" (dict "root" . "args" $args "claim" ($follow.claimName | default $name)) | nindent 6 }}
+{{- end }}

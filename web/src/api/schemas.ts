@@ -56,6 +56,11 @@ export interface components {
             items: components["schemas"]["AuditRecord"][];
             next: number | null;
         };
+        BackupPosition: {
+            applied: number;
+            cluster: string;
+            last_change: number;
+        };
         BeatResult: {
             interval_ms: number;
             known: boolean;
@@ -1606,6 +1611,7 @@ export type ApiToken = components['schemas']['ApiToken'];
 export type ApiTokenList = components['schemas']['ApiTokenList'];
 export type AuditRecord = components['schemas']['AuditRecord'];
 export type AuditRecords = components['schemas']['AuditRecords'];
+export type BackupPosition = components['schemas']['BackupPosition'];
 export type BeatResult = components['schemas']['BeatResult'];
 export type CacheBatchResult = components['schemas']['CacheBatchResult'];
 export type CacheElement = components['schemas']['CacheElement'];

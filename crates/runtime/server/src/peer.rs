@@ -90,8 +90,7 @@ impl PeerContext {
         limits: &Limits,
     ) -> Self {
         let stores = Arc::new(stores::LocalStores::default());
-        let gate =
-            Gate::new(host.clone(), clock, stores.clone(), permits, limits.peer_stall_timeout);
+        let gate = Gate::new(host.clone(), clock, stores.clone(), permits);
         Self {
             host,
             clock,

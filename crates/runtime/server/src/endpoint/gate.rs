@@ -23,6 +23,9 @@ use tokio::sync::{oneshot, watch};
 
 /// A relayed client needs a TCP socket and a socket pair, and the connection limit exists to save file descriptors.
 const DESCRIPTORS: u32 = 3;
+/// Time for a client to accept more of its replies. It is long, because some libraries read nothing until their pipeline is
+/// complete, and because TCP reports the progress of a slow subscriber only in large steps.
+const STALL_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The two ends of a client's connection to an endpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,7 +52,6 @@ pub(crate) struct Gate {
     clock: Clock,
     stores: Arc<LocalStores>,
     permits: Arc<ConnectionPermits>,
-    stall_timeout: Duration,
     /// Whether the node shuts down. Each running relay holds a receiver, so the sender also knows when all have ended.
     is_closing: watch::Sender<bool>,
 }
@@ -60,9 +62,8 @@ impl Gate {
         clock: Clock,
         stores: Arc<LocalStores>,
         permits: Arc<ConnectionPermits>,
-        stall_timeout: Duration,
     ) -> Self {
-        Self { host, clock, stores, permits, stall_timeout, is_closing: watch::Sender::new(false) }
+        Self { host, clock, stores, permits, is_closing: watch::Sender::new(false) }
     }
 
     /// Counts a client against the connection limits of this node.
@@ -108,7 +109,7 @@ impl Gate {
         must_leave: impl Future<Output = ()>,
     ) {
         let _running = self.is_closing.subscribe();
-        if pump::run(client, store, must_leave, self.stall_timeout).await.is_err() {
+        if pump::run(client, store, must_leave, STALL_TIMEOUT).await.is_err() {
             self.host.counters.reject(limits::RELAY_STALL);
         }
     }

@@ -192,6 +192,7 @@ async fn serve(peers: PeerContext, socket: TcpStream, from: SocketAddr, mut hand
     let (stream, inbound) = match authenticated {
         Ok((stream, Authenticated::Link(inbound))) => (stream, inbound),
         Ok((stream, Authenticated::Relay)) => {
+            socket::allow_slow_reader(stream.get_ref().0);
             return Box::pin(relay::serve(&peers, Box::new(stream), from.ip())).await;
         }
         Ok((stream, Authenticated::Stores)) => return stores::serve(&peers, stream, from).await,

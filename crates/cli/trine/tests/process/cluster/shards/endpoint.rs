@@ -6,6 +6,7 @@ use std::{
     io::{BufRead, BufReader, Read, Write},
     net::SocketAddr,
     thread,
+    time::{Duration, Instant},
 };
 
 const FLAGS: &str = "--cache-cluster single --cache-replicas 1 --listen-redis-primary {ip}:6380";
@@ -156,4 +157,26 @@ fn relayed_client_logs_in_under_its_own_address() {
     wait_until("the audit log has the command", || {
         run(&cluster, 0, "audit --export").1.to_lowercase().contains("kill")
     });
+}
+
+#[test]
+fn client_may_read_its_replies_late() {
+    const GETS: usize = 32;
+    let cluster = started(FLAGS);
+    let clients = [0, 1, 2].map(|node| {
+        let mut client = open(&cluster, node);
+        assert_eq!(client.ask("setrange large 999999 x").as_deref(), Some(":1000000"));
+        for _ in 0..GETS {
+            client.send("get large");
+        }
+        client
+    });
+    let sent = Instant::now();
+    wait_until("a link would count as stalled", || sent.elapsed() > Duration::from_secs(15));
+    for mut client in clients {
+        for _ in 0..GETS {
+            assert_eq!(client.receive().as_deref(), Some("$1000000"));
+            assert_eq!(client.receive().map(|value| value.len()), Some(1_000_000));
+        }
+    }
 }

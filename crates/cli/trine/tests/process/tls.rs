@@ -2,7 +2,13 @@
 
 use crate::harness::{Home, Server, http, redis::Connection, wait_until};
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
-use std::{fs, os::unix::fs::symlink, path::Path, process::Command};
+use std::{
+    fs,
+    os::unix::fs::symlink,
+    path::Path,
+    process::Command,
+    time::{Duration, Instant},
+};
 
 /// A certificate authority.
 struct Authority(Issuer<'static, KeyPair>);
@@ -83,6 +89,19 @@ fn primary_endpoint_follows_the_tls_rules() {
         .output()
         .expect("this test needs redis-cli");
     assert_eq!(output.stdout, b"1\n", "{output:?}");
+}
+
+#[test]
+fn primary_endpoint_keeps_a_silent_anonymous_client() {
+    let (server, _) = start(
+        "--cache-anonymous-from 127.0.0.1 --cache-cluster single --cache-replicas 1 \
+         --listen-redis 127.0.0.1:0 --listen-redis-primary 127.0.0.1:0",
+    );
+    wait_until("the endpoint is up", || server.request("GET", "/primaryz", "").status == 200);
+    let mut pooled = Connection::open(server.addresses("primary")[0]);
+    let opened = Instant::now();
+    wait_until("the time for a login is over", || opened.elapsed() > Duration::from_secs(6));
+    assert_eq!(pooled.ask("incr a").as_deref(), Some(":1"));
 }
 
 #[test]

@@ -67,7 +67,7 @@ impl Endpoint {
         addresses: Addresses,
         plaintext: Plaintext,
     ) -> Option<(Box<dyn Duplex>, Upstream)> {
-        let needs_login = self.settings.borrow().store.login;
+        let needs_login = self.needs_login(addresses.remote.ip());
         let client = tokio::select! {
             biased;
             client = self.negotiate_tls(socket, addresses.remote.ip(), plaintext) => client?,
@@ -80,6 +80,12 @@ impl Endpoint {
                 None
             }
         }
+    }
+
+    fn needs_login(&self, from: IpAddr) -> bool {
+        let settings = self.settings.borrow();
+        let networks = &settings.store.anonymous_from;
+        settings.store.login && !networks.iter().any(|it| it.contains(from.to_canonical()))
     }
 
     /// Applies the TLS rules of a store's own port.

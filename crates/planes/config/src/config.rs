@@ -322,6 +322,7 @@ impl Config {
             }
             Request::PatchGray { patch, author } => self.patch_gray(*patch, author, at_ms),
             Request::PromoteGray { key, name, cas_md5, author } => check_gray(&key, &name, &author)
+                .and_then(|()| self.check_promoted_key(&key, &name))
                 .map(|()| Command::PromoteGray { key, name, cas_md5, author, at_ms }),
             _ => unreachable!("`answer` handles the other requests"),
         }

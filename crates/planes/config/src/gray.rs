@@ -23,6 +23,10 @@ use std::{
 /// every node.
 pub const GRAY_VERSIONS_MAX: usize = 10;
 
+fn has_key(entry: &Entry) -> bool {
+    !entry.details.encrypted_data_key.is_empty()
+}
+
 impl Config {
     pub(crate) fn publish_gray(
         &self,
@@ -55,10 +59,21 @@ impl Config {
     /// Whether a gray version may take the place of an encrypted content. The data id counts as well, because this node
     /// may not have applied the encryption yet.
     fn may_be_encrypted(&self, key: &ConfigKey, name: &GrayName) -> bool {
-        let has_key = |entry: &Entry| !entry.details.encrypted_data_key.is_empty();
         key.has_cipher_prefix()
             || self.entry(key).is_some_and(|formal| has_key(formal))
             || self.gray(key, name).is_some_and(|gray| has_key(&gray.entry))
+    }
+
+    /// Keeps a version in plain text from replacing an encrypted config. This is not decided in `apply`, because
+    /// `Command::PromoteGray` must have the same effect in every release.
+    pub(crate) fn check_promoted_key(
+        &self,
+        key: &ConfigKey,
+        name: &GrayName,
+    ) -> Result<(), Refusal> {
+        let is_encrypted = self.entry(key).is_some_and(|formal| has_key(formal));
+        let is_plain = self.gray(key, name).is_some_and(|gray| !has_key(&gray.entry));
+        if is_encrypted && is_plain { Err(Refusal::GrayKeyMissing) } else { Ok(()) }
     }
 
     pub(crate) fn gray(&self, key: &ConfigKey, name: &GrayName) -> Option<&Arc<Gray>> {

@@ -397,6 +397,10 @@ pub enum Refusal {
     InvalidLabelRule(LabelRuleError),
     #[error("the gray version of a rollout changes only with the rollout")]
     RolloutVersion,
+    #[error(
+        "the config is encrypted, and this gray version has no data key: publish the version again with its key"
+    )]
+    GrayKeyMissing,
     #[error("invalid rollout: {0}")]
     InvalidRollout(&'static str),
     #[error("invalid retention: {0}")]
@@ -474,6 +478,7 @@ impl Refusal {
             | Self::AddressesBlank
             | Self::InvalidLabelRule(_)
             | Self::RolloutVersion
+            | Self::GrayKeyMissing
             | Self::InvalidRollout(_)
             | Self::InvalidRetention(_)
             | Self::Unreadable(_)

@@ -164,6 +164,7 @@ pub(crate) fn config_error(refusal: &Refusal) -> ApiError {
         | Refusal::ChangedTwice { .. }
         | Refusal::AddressesBlank
         | Refusal::RolloutVersion
+        | Refusal::GrayKeyMissing
         | Refusal::InvalidRollout(_)
         | Refusal::InvalidRetention(_)
         | Refusal::TooManyPatterns { .. }

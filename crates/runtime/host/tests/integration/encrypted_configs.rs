@@ -91,3 +91,14 @@ fn cipher_config_in_plain_text_is_named_in_a_warning() {
     ok(&mut server, &format!("PUT {CONFIG}?encrypted_data_key="), "plain");
     assert_eq!(named(&mut server), Some(json!("public/DEFAULT_GROUP/cipher-db")));
 }
+
+#[test]
+fn gray_version_from_before_the_encryption_is_not_promoted() {
+    let mut server = Server::start();
+    ok(&mut server, &format!("POST /nacos/v1/cs/configs?{NAMES}&content=plain&tag=blue"), "");
+    ok(&mut server, &format!("PUT {CONFIG}?encrypted_data_key=k"), "c2VjcmV0");
+    let promote = Call::http(format!("POST {CONFIG}/gray/tag_blue/publish"), "");
+    let error = send(&mut server, promote).expect_err("the key is missing");
+    assert!(error.contains("has no data key"), "{error}");
+    assert_encrypted(&mut server);
+}

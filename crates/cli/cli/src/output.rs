@@ -113,10 +113,15 @@ pub(crate) fn text(text: &str) {
 /// `{"message": …}` on one line.
 pub(crate) fn message(text: &str) {
     if format() == Format::Json {
-        return eprintln!("{}", serde_json::json!({ "message": text }));
+        return to_stderr(&format!("{}\n", serde_json::json!({ "message": text })));
     }
     let lines: Vec<String> = text.split('\n').map(replace_control_characters).collect();
-    progress::suspend(|| eprintln!("{}", lines.join("\n")));
+    progress::suspend(|| to_stderr(&format!("{}\n", lines.join("\n"))));
+}
+
+/// Unlike `eprint!`, this does not panic if the log is on a full disk, or its reader has gone.
+pub(crate) fn to_stderr(text: &str) {
+    let _ = io::stderr().write_all(text.as_bytes());
 }
 
 /// Tells the user if this system could not make newly written secrets private.
@@ -141,7 +146,7 @@ pub(crate) fn result(data: &impl Serialize, text: &str) {
 pub(crate) fn prompt(text: &str) {
     match format() {
         Format::Json => message(text),
-        Format::Table => eprint!("{text} "),
+        Format::Table => to_stderr(&format!("{text} ")),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Errors of commands, and exit codes.
 
-use crate::output::{Format, replace_control_characters};
+use crate::output::{Format, replace_control_characters, to_stderr};
 use api_types::Problem;
 use std::process::ExitCode;
 
@@ -153,12 +153,12 @@ impl Failure {
 
     pub(crate) fn print(&self, format: Format) {
         match format {
-            Format::Table => eprint!("{self}"),
-            Format::Json => eprintln!(
-                "{}",
-                serde_json::to_string_pretty(&self.problem)
-                    .expect("a problem is texts and numbers")
-            ),
+            Format::Table => to_stderr(&self.to_string()),
+            Format::Json => {
+                let json = serde_json::to_string_pretty(&self.problem)
+                    .expect("a problem is texts and numbers");
+                to_stderr(&format!("{json}\n"));
+            }
         }
     }
 }

@@ -221,3 +221,12 @@ fn encrypted_backup_needs_its_key_and_all_its_bytes() {
     home.write("short", &bytes[..bytes.len() - 1]);
     fails("backup verify short --identity key", "error[damaged]");
 }
+
+#[test]
+fn log_on_a_full_disk_does_not_end_the_backup() {
+    let cluster = Cluster::on_loopback(1).started();
+    let full = fs::File::options().write(true).open("/dev/full").expect("a device");
+    let line = format!("backup create saved --follow {QUICK} --server {}", server(&cluster, 0));
+    let _follower = Process::spawn(cluster.home.command(&line).stderr(full));
+    wait_rounds(&cluster, 2);
+}

@@ -36,6 +36,11 @@ struct Staged<'a> {
 pub(super) async fn prepare(settings: &Settings) -> Result<PreparedDisk, ExitCode> {
     let location = location(settings);
     if needs_survey(settings, &location) {
+        // The surveyor opens no port of the cache. A start that fails after the import never shows the generated password.
+        Box::pin(server::bind(settings.clone()))
+            .await
+            .map(drop)
+            .map_err(|error| fail_start(&error))?;
         let surveyor = Box::pin(start_surveyor(settings)).await?;
         let staged = Box::pin(survey(&surveyor, settings)).await;
         surveyor.kill().await;

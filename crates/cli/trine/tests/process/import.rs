@@ -1,7 +1,7 @@
 //! `--import`, and the refusal to found an empty cluster, on one machine. `cluster::import` has several.
 
 use crate::harness::{Home, Server};
-use std::fs;
+use std::{fs, net::TcpListener};
 
 pub const DUMP: &str = include_str!("../../../migrate/tests/nacos-2.5.sql");
 /// An SDK's request for a config in the dump, and its content.
@@ -119,4 +119,15 @@ fn dev_imports_a_dump_and_server_an_export() {
     drop(dev);
     let server = start(&home, "--import public.zip --import-options --namespace=shop");
     assert_eq!(server.request("GET", &format!("{APP}&tenant=shop"), "").body, APP_CONTENT);
+}
+
+#[test]
+fn occupied_cache_port_is_reported_before_the_import() {
+    let home = home();
+    let old_redis = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = old_redis.local_addr().expect("an address");
+    let cache = format!("--cache-cluster single --listen-redis {address}");
+    let (code, _, errors) = home.run(&format!("{SERVER} --import dump.sql {cache}"));
+    assert!(code != 0 && errors.contains(&address.to_string()), "{errors}");
+    assert!(!home.path("data").exists());
 }

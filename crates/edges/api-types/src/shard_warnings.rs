@@ -314,6 +314,10 @@ impl Layout<'_> {
     }
 
     fn check_spares(&self, cache: &str) -> Option<Warning> {
+        // It can have no further shard, and three nodes with one replica always leave a spare.
+        if self.view.map.shards_of(cache).any(|(_, it)| self.view.map.policy(it).is_single) {
+            return None;
+        }
         let idle: Vec<StoreName> =
             spares(self.view).filter(|it| self.is_idle(*it, cache)).collect();
         let text = format!(

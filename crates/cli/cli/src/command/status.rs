@@ -41,7 +41,7 @@ async fn describe_cache(client: &Client, status: &Status) -> String {
     match client.call(Call::get(&["v1", "cache"])).await {
         Ok(CacheStatus { stores, .. }) => {
             let unit = if stores.len() == 1 { "store" } else { "stores" };
-            format!("Redis Cluster of {} {unit}", stores.len())
+            format!("{} {unit}", stores.len())
         }
         Err(failure) if failure.code() == "no-cache" => "none".to_owned(),
         Err(failure) => format!("unknown: {}", failure.why()),

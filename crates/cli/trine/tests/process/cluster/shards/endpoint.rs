@@ -92,6 +92,8 @@ fn every_node_behaves_like_the_primary() {
         assert_eq!(blocked.receive(), Some(format!("${}", job.len())));
         assert!(blocked.receive() == Some(job));
     }
+    let (_, warnings, _) = run(&cluster, 0, "cluster warnings -o json");
+    assert!(warnings.contains("items") && !warnings.contains("spare-stores"), "{warnings}");
 }
 
 #[test]

@@ -26,7 +26,7 @@ fn start(home: &Home, flags: &str) -> Server {
 }
 
 #[test]
-fn mysql_settings_refuse_an_empty_cluster_but_not_a_restored_one() {
+fn mysql_settings_refuse_an_empty_cluster_but_not_a_restore() {
     let home = home();
     let (code, _, errors) = home.run(SERVER);
     assert!(code == 1 && errors.contains("--import FILE"), "{errors}");

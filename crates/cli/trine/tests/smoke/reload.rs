@@ -44,7 +44,7 @@ fn reload_switches_login_without_restart() {
 }
 
 #[test]
-fn anonymous_cache_clients_are_listed_until_a_reload_locks_them_out() {
+fn anonymous_cache_clients_are_listed_until_locked_out() {
     let home = Home::new();
     home.write("password", "Pa55-of-this-test");
     home.write("trine.toml", format!("{SETTINGS}[cache]\nanonymous_from = [\"127.0.0.0/8\"]\n"));

@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn fallback_is_excused_only_after_a_mass_loss_and_without_a_live_instance() {
+    fn fallback_is_excused_only_if_needed_after_a_mass_loss() {
         let ends = |end, others: usize| {
             let lost = (1..=others).map(|it| Event::ConnectionLost { client: 10 + it, machine: 0 });
             let mut events: Vec<TimedEvent> = lost.map(|event| (at(10), event)).collect();

@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn only_an_unanswered_opposite_request_leaves_an_instance_uncertain() {
+    fn only_an_unanswered_opposite_request_leaves_doubt() {
         use PersistentStep::{DeregisterSent, Deregistered, RegisterSent, Registered};
         // Machine 0 is paused from 5 s to 10 s. Each step has its time and its machine.
         let is_uncertain = |steps: &[(u64, usize, PersistentStep)]| {

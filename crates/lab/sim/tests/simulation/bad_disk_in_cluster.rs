@@ -96,7 +96,7 @@ fn leader_without_acknowledged_entries_is_replaced() {
 }
 
 #[test]
-fn quorum_with_slow_disks_confirms_reads_while_a_node_is_replaced() {
+fn quorum_with_slow_disks_confirms_reads_during_a_replacement() {
     for seed in testkit::seeds(0..6) {
         let engine = Engine::ALL[seed as usize % 3];
         let up_to = |millis| (Duration::from_micros(50), Duration::from_millis(millis));

@@ -204,13 +204,13 @@ fn assert_fallbacks_end_soon_after(seconds: u64, silent: bool) {
 }
 
 #[test]
-fn providers_that_crash_together_are_fallbacks_for_three_minutes() {
+fn mass_crash_leaves_fallbacks_for_three_minutes() {
     assert_fallbacks_end_soon_after(175, false);
 }
 
 #[test]
 #[ignore = "simulates an hour"]
-fn providers_that_fall_silent_together_are_fallbacks_for_an_hour() {
+fn mass_silence_leaves_fallbacks_for_an_hour() {
     assert_fallbacks_end_soon_after(3615, true);
 }
 

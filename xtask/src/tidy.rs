@@ -14,6 +14,7 @@ mod files;
 mod layers;
 mod limits;
 mod lints;
+mod locks;
 mod machine;
 mod manifest;
 mod module_tree;
@@ -56,6 +57,7 @@ const CHECKS: &[Check] = &[
     engines::check,
     crate_roots::check,
     lints::check,
+    locks::check,
     limits::check,
     size::check,
     architecture::check,

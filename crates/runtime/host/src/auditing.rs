@@ -1,7 +1,11 @@
 //! Audit records of events that the node does not see, and the queue of all records for the server log.
 
 use crate::{
-    HostCounters, Signal, Timers, ViewStore, lanes::Lanes, limits, mutex::lock, timers::Timer,
+    HostCounters, Signal, Timers, ViewStore,
+    lanes::Lanes,
+    limits,
+    mutex::{Mutex, lock, rank},
+    timers::Timer,
     wiring::Shared,
 };
 use access::{Denial, DeniedRequest, Origin};
@@ -9,7 +13,7 @@ use audit::{Category, Event, Outcome, Record, Repeats};
 use base::{Instant, NodeId, Now};
 use edge::Views;
 use node::Input;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use store::Audited;
 
 /// Maximum size of the records that wait for the server log. Further ones are only counted.
@@ -30,7 +34,7 @@ pub struct AuditLines {
 /// Creates audit records, and passes them to the node and to the server log.
 pub struct Auditor {
     id: NodeId,
-    repeats: Mutex<Repeats>,
+    repeats: Mutex<Repeats, { rank::TABLE }>,
     lines: Mutex<AuditLines>,
     /// Raised when `take_lines` has records.
     pub signal: Signal,

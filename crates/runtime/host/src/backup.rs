@@ -5,13 +5,16 @@
 //! for only a few parts, and delays no write to the Raft log.
 
 use crate::{
-    DiskJobs, HostCounters, QueuedJob, Settings, ViewStore, limits, mutex::lock, random::Random,
-    token_keys::Sealer, wiring::Shared,
+    DiskJobs, HostCounters, QueuedJob, Settings, ViewStore, limits,
+    mutex::{Mutex, lock},
+    random::Random,
+    token_keys::Sealer,
+    wiring::Shared,
 };
 use base::{ConnectionId, HybridTime, NodeId, Now, RequestId};
 use bytes::Bytes;
 use edge::{Backup, BackupParts, BackupRefusal};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use storage::{BackupHeader, BackupWriter, Error, SnapshotReader};
 
 /// Maximum number of backups that run on a node at once. The number is limited because the disk must keep the old versions

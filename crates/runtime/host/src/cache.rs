@@ -1,13 +1,14 @@
 //! Queue of client requests to the cache. The `server` crate owns the stores, so the host only passes the requests on.
 
-use crate::{Signal, mutex::lock, session::AnySlot};
+use crate::{
+    Signal,
+    mutex::{Mutex, lock},
+    session::AnySlot,
+};
 use base::{ConnectionId, RequestId};
 use edge::{CacheRequest, HostReply, SessionEvent};
 use std::{
-    sync::{
-        Mutex,
-        atomic::{AtomicBool, Ordering},
-    },
+    sync::atomic::{AtomicBool, Ordering},
     task::Waker,
 };
 

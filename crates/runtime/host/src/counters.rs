@@ -1,13 +1,13 @@
 //! Counters of a host. Successful requests are not counted here, because counting would slow them down.
 
-use crate::mutex::lock;
+use crate::mutex::{Mutex, lock};
 use access::Denial;
 use base::{Duration, Limit};
 use nacos::PushKind;
 use std::{
     collections::BTreeMap,
     sync::{
-        Arc, Mutex,
+        Arc,
         atomic::{AtomicU64, AtomicUsize, Ordering},
     },
 };

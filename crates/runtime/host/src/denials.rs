@@ -2,8 +2,11 @@
 //! that an attacker cannot fill the log.
 
 use crate::{
-    Auditor, HostCounters, Signal, ViewStore, anonymous_clients::AnonymousClients, lanes::Lanes,
-    mutex::lock, wiring::Shared,
+    Auditor, HostCounters, Signal, ViewStore,
+    anonymous_clients::AnonymousClients,
+    lanes::Lanes,
+    mutex::{Mutex, lock},
+    wiring::Shared,
 };
 use access::{Denial, DeniedRequest};
 use base::{ConnectionId, Now};
@@ -12,7 +15,7 @@ use nacos::DeniedInstance;
 use node::Input;
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Arc, Mutex, atomic::Ordering},
+    sync::{Arc, atomic::Ordering},
 };
 
 /// Maximum number of different denied requests that wait for the log. Further ones are only counted.

@@ -1,19 +1,23 @@
 //! The host's side of the disk: it queues jobs for the two workers, and tells the node about the condition of the disk.
 
 use crate::{
-    DiskLane, Notices, QueuedJob, Settings, Signal, Timers, disk_queue::DiskQueues, lanes::Lanes,
-    mutex::lock, timers::Timer, wiring::Shared,
+    DiskLane, Notices, QueuedJob, Settings, Signal, Timers,
+    disk_queue::DiskQueues,
+    lanes::Lanes,
+    mutex::{Mutex, lock, rank},
+    timers::Timer,
+    wiring::Shared,
 };
 use base::{Instant, NodeId, Now, Row};
 use node::{DiskJob, Input, Notice, RESTORED_TABLES};
 use std::sync::{
-    Arc, Mutex,
+    Arc,
     atomic::{AtomicBool, Ordering},
 };
 
 /// The jobs that wait for the disk workers.
 pub struct DiskJobs {
-    queues: Mutex<DiskQueues>,
+    queues: Mutex<DiskQueues, { rank::DISK }>,
     /// One for each `DiskLane`.
     signals: [Signal; 2],
     /// Data that is passed to the node once the state tables are loaded. Empty afterwards.

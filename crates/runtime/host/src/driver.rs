@@ -8,7 +8,7 @@ use crate::{
     clock::ClockCeiling,
     interceptor::PassThrough,
     lanes::Lanes,
-    mutex::lock,
+    mutex::{Mutex, lock, rank, try_lock},
     session::Ready,
     timers::Timer,
     wiring::{Components, Shared},
@@ -20,7 +20,7 @@ use node::{Halt, Input, LargeWrite, Node, Output};
 use outputs::OutputRouter;
 use std::{
     panic::{AssertUnwindSafe, catch_unwind},
-    sync::{Arc, Mutex, TryLockError},
+    sync::Arc,
 };
 
 /// A thread steps the inputs of other threads for this long, and then leaves the rest to the timer. Its own task waits
@@ -54,7 +54,7 @@ impl NodeCell {
 /// * Sessions are stepped only after the lock is released.
 /// * A halted node is never stepped with another batch.
 pub(crate) struct Driver {
-    node: Mutex<NodeCell>,
+    node: Mutex<NodeCell, { rank::MACHINE }>,
     outputs: OutputRouter,
 
     sessions: Arc<Sessions>,
@@ -191,17 +191,13 @@ impl Driver {
     /// Holds the node's lock, as a busy thread does.
     #[cfg(test)]
     pub(crate) fn hold(&self) -> std::sync::MutexGuard<'_, NodeCell> {
-        lock(&self.node)
+        self.node.hold()
     }
 
     /// Steps the node with one batch, after which the caller must check the lanes again. Returns `false` if the node has
     /// halted, or if another thread holds its lock and so will process the queued inputs.
     fn try_drive(&self, now: Now, ready: &mut Ready) -> bool {
-        let mut cell = match self.node.try_lock() {
-            Ok(cell) => cell,
-            Err(TryLockError::WouldBlock) => return false,
-            Err(TryLockError::Poisoned(poisoned)) => poisoned.into_inner(),
-        };
+        let Some(mut cell) = try_lock(&self.node) else { return false };
         if self.lifecycle.halted().is_some() {
             self.lanes.clear();
             return false;

@@ -1,9 +1,14 @@
 //! Secrets for the first start of a cluster.
 
-use crate::{Settings, ViewStore, WorkQueue, mutex::lock, wiring::Shared, work::Task};
+use crate::{
+    Settings, ViewStore, WorkQueue,
+    mutex::{Mutex, lock},
+    wiring::Shared,
+    work::Task,
+};
 use base::Rng;
 use edge::Views;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 /// Password that this node has proposed for the first administrator.
 struct GeneratedPassword {

@@ -4,12 +4,16 @@
 
 mod queue;
 
-use crate::{Signal, mutex::lock, session::AnySlot};
+use crate::{
+    Signal,
+    mutex::{Mutex, lock},
+    session::AnySlot,
+};
 use access::{ClientNetwork, Provider};
 use base::{ConnectionId, Instant, Limit, RequestId};
 use edge::IdentityRequest;
 use queue::Queue;
-use std::{collections::BTreeMap, sync::Mutex};
+use std::collections::BTreeMap;
 
 /// Identifies a request until it is answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,11 +1,14 @@
 //! Lanes: the queues in which inputs wait for the node, one per priority. A flood of inputs in one lane never delays the
 //! inputs of a more urgent lane.
 
-use crate::{PUBLISHED_BYTES_MAX, mutex::lock};
+use crate::{
+    PUBLISHED_BYTES_MAX,
+    mutex::{Mutex, lock},
+};
 use base::Now;
 use edge::RequestKind;
 use node::Input;
-use std::{collections::VecDeque, sync::Mutex};
+use std::collections::VecDeque;
 
 /// Default maximum length of a lane. If a lane is full, further requests are rejected as overloaded. The rejection does not
 /// need the node's lock.

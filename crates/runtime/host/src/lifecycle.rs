@@ -1,11 +1,14 @@
 //! Whether the node is ready, has left its cluster, or has halted.
 
-use crate::{Signal, ViewStore, mutex::lock};
+use crate::{
+    Signal, ViewStore,
+    mutex::{Mutex, lock},
+};
 use base::NodeId;
 use edge::Views;
 use node::Halt;
 use std::sync::{
-    Arc, Mutex,
+    Arc,
     atomic::{AtomicBool, Ordering},
 };
 

@@ -50,7 +50,7 @@ use crate::{
     DiskJobs, HostCounters, Lifecycle, Limits, Notices, Settings, Signal, Timers, ViewStore,
     disk::{QueuedJob, SnapshotDone},
     lanes::Lanes,
-    mutex::lock,
+    mutex::{Mutex, lock, rank},
     timers::Timer,
     wiring::Shared,
 };
@@ -68,7 +68,7 @@ use std::{
     collections::{BTreeMap, VecDeque},
     net::IpAddr,
     sync::{
-        Arc, Mutex,
+        Arc,
         atomic::{AtomicBool, Ordering},
     },
 };
@@ -318,7 +318,7 @@ pub(crate) fn offers_snapshot(input: &Input) -> bool {
 
 /// All links of a node, in both directions.
 pub struct Links {
-    table: Mutex<LinkTable>,
+    table: Mutex<LinkTable, { rank::TABLE }>,
     /// Whether reading is paused on any connection from a peer.
     inbounds_paused: AtomicBool,
     token: Option<JoinToken>,

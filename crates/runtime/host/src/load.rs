@@ -3,10 +3,10 @@
 //! The counters of a node are totals since its start. `server` regularly calls `record_load`, which adds their increase
 //! since the previous call to the current minute.
 
-use crate::mutex::lock;
+use crate::mutex::{Mutex, lock};
 use base::Now;
 use edge::{Load, LoadMinute};
-use std::{collections::VecDeque, sync::Mutex};
+use std::collections::VecDeque;
 
 /// Number of minutes that are kept: one day.
 const MINUTES_MAX: usize = 24 * 60;

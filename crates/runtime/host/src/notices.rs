@@ -1,11 +1,14 @@
 //! Queue of notices for the server log. A notice is either emitted by the node, or reports a change of another cluster
 //! member.
 
-use crate::{Signal, mutex::lock};
+use crate::{
+    Signal,
+    mutex::{Mutex, lock},
+};
 use base::NodeId;
 use membership::{Member, Role, State, View};
 use node::{MemberNotice, Notice};
-use std::{collections::VecDeque, sync::Mutex};
+use std::collections::VecDeque;
 
 /// Maximum number of notices that wait for the log. Further ones are dropped.
 const NOTICES_MAX: usize = 256;
@@ -23,6 +26,7 @@ impl Notices {
         let mut notices = lock(&self.waiting);
         if notices.len() < NOTICES_MAX {
             notices.push_back(notice);
+            drop(notices);
             self.signal.raise();
         }
     }

@@ -1,8 +1,10 @@
 //! Calls to other systems: health checks and webhooks. The host opens no sockets, so its caller makes them and reports the
 //! results.
 
-use crate::{Signal, mutex::lock};
-use std::sync::Mutex;
+use crate::{
+    Signal,
+    mutex::{Mutex, lock},
+};
 
 /// Health checks of persistent instances. `Host::checked` completes each. At most `naming::CHECKS_AT_ONCE_MAX` are pending.
 pub type Checks = OutboundCalls<naming::Check>;

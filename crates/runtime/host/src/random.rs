@@ -1,8 +1,7 @@
 //! Random source for salts, ids, keys and pauses.
 
-use crate::mutex::lock;
+use crate::mutex::{Mutex, lock};
 use base::Rng;
-use std::sync::Mutex;
 
 /// It has its own lock, so that sessions need not wait for the node.
 pub(crate) struct Random(Mutex<Rng>);

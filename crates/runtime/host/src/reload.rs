@@ -1,8 +1,10 @@
 //! Queue of client requests to reload the settings. The `server` crate owns the settings and performs the reload.
 
-use crate::{Signal, mutex::lock};
+use crate::{
+    Signal,
+    mutex::{Mutex, lock},
+};
 use base::{ConnectionId, RequestId};
-use std::sync::Mutex;
 
 /// Requests that wait for a reload.
 #[derive(Default)]

@@ -43,7 +43,7 @@ pub(crate) use slots::Slots;
 use crate::{
     Auditor, DenialLog, HostCounters, Settings, Signal, Timers, ViewStore,
     lanes::Lanes,
-    mutex::lock,
+    mutex::{Mutex, lock},
     timers::DueForSessions,
     wiring::{Components, Shared},
 };
@@ -54,7 +54,7 @@ use shedding::Shedding;
 use slot::{HostedSession, SessionState, Slot};
 use slow_clients::SlowClients;
 use std::sync::{
-    Arc, Mutex,
+    Arc,
     atomic::{AtomicU64, Ordering},
 };
 

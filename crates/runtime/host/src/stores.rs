@@ -1,14 +1,16 @@
 //! Mail between the node and its stores in the mode `auto`. Neither waits for the other.
 
-use crate::{HostCounters, Settings, Signal, lanes::Lanes, limits, mutex::lock, wiring::Shared};
+use crate::{
+    HostCounters, Settings, Signal,
+    lanes::Lanes,
+    limits,
+    mutex::{Mutex, lock},
+    wiring::Shared,
+};
 use base::{Budget, RequestId, Reservation};
 use node::{Input, NO_CLIENT};
 use shards::{Order, Publication};
-use std::{
-    collections::VecDeque,
-    sync::{Arc, Mutex},
-    task::Waker,
-};
+use std::{collections::VecDeque, sync::Arc, task::Waker};
 use store::ToNode;
 
 /// Maximum size of the published messages that wait for one store, or that one store has sent to its node.

@@ -2,9 +2,12 @@
 //!
 //! The timers form two groups, which different threads process: those that consensus depends on, and those that step sessions.
 
-use crate::{Signal, mutex::lock};
+use crate::{
+    Signal,
+    mutex::{Mutex, lock},
+};
 use base::{ConnectionId, Instant};
-use std::{collections::BTreeSet, sync::Mutex};
+use std::collections::BTreeSet;
 
 /// A task with at most one due time.
 #[derive(Clone, Copy)]

@@ -12,7 +12,10 @@ mod tokens;
 
 pub(crate) use credentials::Credentials;
 
-use crate::{Limits, NamespaceCounts, Settings, mutex::lock};
+use crate::{
+    Limits, NamespaceCounts, Settings,
+    mutex::{Mutex, RwLock, lock, rank, read, write},
+};
 use access::{PasswordDigest, Provider, View as AccessView};
 use base::{Budget, Consistency, Duration, Freshness, HybridTime, LogIndex, Network, NodeId, Now};
 use bytes::Bytes;
@@ -27,7 +30,7 @@ use std::{
     collections::{BTreeMap, BTreeSet, btree_map},
     ops::Bound,
     sync::{
-        Arc, Mutex, PoisonError, RwLock,
+        Arc,
         atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering},
     },
 };
@@ -60,7 +63,7 @@ struct PlaneViews {
     services: RwLock<BTreeMap<ServiceKey, Arc<ServiceView>>>,
     /// Past changes of `services`. This lock is taken before that of `services`, so that a reader sees changes and current
     /// lists that are consistent with each other.
-    past_lists: Mutex<PastLists>,
+    past_lists: Mutex<PastLists, { rank::TABLE }>,
     names: RwLock<ServiceNames>,
     switches: RwLock<Switches>,
     configs: RwLock<BTreeMap<ConfigKey, Arc<Entry>>>,
@@ -241,7 +244,8 @@ impl ViewStore {
                 }
             }
             config::ViewUpdate::Removed(key) => {
-                if write(&self.planes.configs).remove(&key).is_some()
+                let existed = write(&self.planes.configs).remove(&key).is_some();
+                if existed
                     && let btree_map::Entry::Occupied(mut count) =
                         write(&self.planes.config_counts).entry(key.namespace)
                 {
@@ -637,14 +641,4 @@ fn page<'a, T: 'a>(
         }
     }
     page
-}
-
-/// Locks for reading, even if a thread panicked while it held the lock. Each value is replaced as a whole, so it is
-/// always consistent.
-fn read<T>(lock: &RwLock<T>) -> std::sync::RwLockReadGuard<'_, T> {
-    lock.read().unwrap_or_else(PoisonError::into_inner)
-}
-
-fn write<T>(lock: &RwLock<T>) -> std::sync::RwLockWriteGuard<'_, T> {
-    lock.write().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,7 +1,12 @@
 //! Jobs for worker threads: bcrypt, config archives, searches and comparisons, parts of backups, computations of the
 //! node, and reads that other nodes have forwarded. Each job can take tens of milliseconds.
 
-use crate::{Settings, Signal, mutex::lock, session::Slots, view::ViewStore};
+use crate::{
+    Settings, Signal,
+    mutex::{Mutex, lock},
+    session::Slots,
+    view::ViewStore,
+};
 use base::{ConnectionId, Deferred, Instant, NodeId, RequestId};
 use bytes::Bytes;
 use edge::{Backup, HostReply, Job};
@@ -9,7 +14,7 @@ use node::{Computed, InitialSecrets, QueryId};
 use std::{
     collections::{BTreeMap, VecDeque},
     net::IpAddr,
-    sync::{Arc, Mutex},
+    sync::Arc,
 };
 
 /// Default maximum number of jobs per client address that wait for a worker. Further jobs are rejected as overloaded. With

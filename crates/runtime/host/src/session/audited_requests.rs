@@ -1,10 +1,12 @@
 //! Audited requests whose replies come from the host, such as exports and backups. The node records all others.
 
-use crate::{Auditor, mutex::lock};
+use crate::{
+    Auditor,
+    mutex::{Mutex, lock},
+};
 use audit::{Event, Outcome};
 use base::{Now, RequestId};
 use edge::Reply;
-use std::sync::Mutex;
 
 /// The requests of one session. Its limit of pending calls bounds their number.
 #[derive(Default)]

@@ -11,7 +11,12 @@ use super::{
     slot::{AnySlot, Ready, Slot},
 };
 use crate::{
-    Timers, ViewStore, lanes::Lanes, mutex::lock, random::Random, timers::Timer, wiring::Shared,
+    Timers, ViewStore,
+    lanes::Lanes,
+    mutex::{Mutex, lock},
+    random::Random,
+    timers::Timer,
+    wiring::Shared,
 };
 use base::{ConnectionId, Duration, NodeId, Now, RequestId};
 use edge::{ConnectedClient, HostPort, HostReply, MoveClients, NodePhase, Views};
@@ -20,7 +25,7 @@ use nacos::Session;
 use node::{ClientsQuery, Input, QueryId, QueryReply};
 use std::{
     collections::{BTreeSet, VecDeque},
-    sync::{Arc, Mutex},
+    sync::Arc,
 };
 
 /// Maximum number of clients in a batch.

@@ -1,7 +1,10 @@
 //! Transport side of a client connection.
 
 use super::streams::{StreamLimits, Streams};
-use crate::{Signal, mutex::lock};
+use crate::{
+    Signal,
+    mutex::{Mutex, MutexGuard, lock},
+};
 use base::{Budget, NodeId, Now};
 use bytes::Bytes;
 use edge::{CallId, Login};
@@ -13,7 +16,7 @@ use std::{
     fmt,
     net::{IpAddr, SocketAddr},
     sync::{
-        Arc, Mutex, MutexGuard, OnceLock,
+        Arc, OnceLock,
         atomic::{AtomicBool, Ordering},
     },
 };

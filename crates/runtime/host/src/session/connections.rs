@@ -5,14 +5,18 @@ use super::{
     connection::ConnectionFacts,
     slot::{EdgeSessions, HostedSession, Slot},
 };
-use crate::{Settings, mutex::lock, wiring::Shared};
+use crate::{
+    Settings,
+    mutex::{Mutex, lock, rank},
+    wiring::Shared,
+};
 use base::Now;
 use edge::Login;
 use std::{
     collections::BTreeMap,
     net::SocketAddr,
     sync::{
-        Arc, Mutex,
+        Arc,
         atomic::{AtomicU64, AtomicUsize, Ordering},
     },
     task::Waker,
@@ -37,7 +41,7 @@ impl OpenConnection {
 /// All open connections, with the data that waits to be sent on them.
 pub struct Connections {
     limits: StreamLimits,
-    by_id: Mutex<BTreeMap<TransportId, OpenConnection>>,
+    by_id: Mutex<BTreeMap<TransportId, OpenConnection>, { rank::TABLE }>,
     /// Number of connections since the start, which is also the last `TransportId`.
     opened_count: AtomicU64,
     /// Number of entries in `by_id` that belong to clients. The views show it, too.

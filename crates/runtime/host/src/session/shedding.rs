@@ -9,11 +9,16 @@
 mod backoff;
 
 use super::{Connections, TransportId};
-use crate::{Timers, ViewStore, mutex::lock, timers::Timer, wiring::Shared};
+use crate::{
+    Timers, ViewStore,
+    mutex::{Mutex, lock, rank},
+    timers::Timer,
+    wiring::Shared,
+};
 use backoff::Backoff;
 use base::{Duration, Instant, Now};
 use edge::Views;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 /// Time from the end of a lagging node's round to the next, even if the node recovers in between.
 const LAG_PAUSE: Duration = Duration::from_secs(60);
@@ -34,7 +39,7 @@ struct Round {
 
 /// Chooses the clients that the node asks to move, and when.
 pub(super) struct Shedding {
-    round: Mutex<Round>,
+    round: Mutex<Round, { rank::SHEDDING }>,
 
     connections: Arc<Connections>,
     views: Arc<ViewStore>,

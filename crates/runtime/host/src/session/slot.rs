@@ -5,13 +5,16 @@ use super::{
     audited_requests::AuditedRequests,
     connection::{Connection, take},
 };
-use crate::{HostCounters, Limits, mutex::lock};
+use crate::{
+    HostCounters, Limits,
+    mutex::{Mutex, MutexGuard, lock, rank},
+};
 use base::{ConnectionId, Instant, Now};
 use edge::{Session, SessionEvent};
 use std::{
     collections::{BTreeMap, VecDeque},
     panic::{AssertUnwindSafe, catch_unwind},
-    sync::{Arc, Mutex, MutexGuard, atomic::Ordering},
+    sync::{Arc, atomic::Ordering},
 };
 
 /// Integration of the sessions of one edge into the host.
@@ -54,7 +57,7 @@ pub(crate) struct Slot<S: HostedSession> {
     id: ConnectionId,
     connection: Arc<Connection>,
     inbox: Mutex<VecDeque<S::Input>>,
-    state: Mutex<SessionState<S>>,
+    state: Mutex<SessionState<S>, { rank::MACHINE }>,
     audited: AuditedRequests,
 }
 
@@ -120,7 +123,7 @@ impl<S: HostedSession> Slot<S> {
         take(&mut lock(&self.inbox))
     }
 
-    pub(crate) fn state(&self) -> MutexGuard<'_, SessionState<S>> {
+    pub(crate) fn state(&self) -> MutexGuard<'_, SessionState<S>, { rank::MACHINE }> {
         lock(&self.state)
     }
 }

@@ -4,14 +4,18 @@ use super::{
     AnySlot, Connection, Ready, Udp,
     slot::{HostedSession, Slot},
 };
-use crate::{Limits, Settings, mutex::lock, wiring::Shared};
+use crate::{
+    Limits, Settings,
+    mutex::{Mutex, lock, rank},
+    wiring::Shared,
+};
 use base::{ConnectionId, HybridTime, NodeId, RequestId};
 use edge::{Notification, Reply, SessionEvent};
 use nacos::{UdpInput, UdpSubscription};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
-        Arc, Mutex,
+        Arc,
         atomic::{AtomicU64, Ordering},
     },
 };
@@ -23,7 +27,7 @@ pub(crate) struct Slots {
     limits: Limits,
     by_id: Mutex<BTreeMap<ConnectionId, Arc<dyn AnySlot>>>,
     /// Sessions that are notified about changes of the access tables.
-    access_watchers: Mutex<BTreeSet<ConnectionId>>,
+    access_watchers: Mutex<BTreeSet<ConnectionId>, { rank::TABLE }>,
     /// Value of `ConnectionId::counter` in the most recently issued id.
     last_counter: AtomicU64,
 

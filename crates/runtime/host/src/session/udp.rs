@@ -1,8 +1,12 @@
 //! Pushes by UDP. One `UdpSession` serves all UDP subscribers of the node.
 
 use crate::{
-    HostCounters, Settings, Signal, Timers, ViewStore, lanes::Lanes, limits, mutex::lock,
-    timers::Timer, wiring::Shared,
+    HostCounters, Settings, Signal, Timers, ViewStore,
+    lanes::Lanes,
+    limits,
+    mutex::{Mutex, lock, rank},
+    timers::Timer,
+    wiring::Shared,
 };
 use base::{Instant, Limit, Now};
 use bytes::Bytes;
@@ -12,7 +16,7 @@ use node::Input;
 use std::{
     collections::{BTreeSet, VecDeque},
     net::{IpAddr, SocketAddr},
-    sync::{Arc, Mutex},
+    sync::Arc,
 };
 
 /// Default maximum number of datagrams that wait to be sent. Further datagrams are dropped, as a congested network would
@@ -49,7 +53,7 @@ impl Outbox {
 /// The UDP session with its queues.
 pub struct Udp {
     /// The session, and its deadline in the timers.
-    session: Mutex<(UdpSession, Option<Instant>)>,
+    session: Mutex<(UdpSession, Option<Instant>), { rank::MACHINE }>,
     inbox: Mutex<VecDeque<UdpInput>>,
     outbox: Mutex<Outbox>,
     /// Raised when there is a datagram to send.

@@ -31,11 +31,12 @@ impl PlaneViews {
             views.push(ViewUpdate::Naming(naming::ViewUpdate::Service(view)));
         }
         views.push(ViewUpdate::Naming(naming::ViewUpdate::Switches(*read(&self.switches))));
-        let (configs, grays, locks) = (read(&self.configs), read(&self.grays), read(&self.locks));
-        let configs = configs.values().cloned().map(config::ViewUpdate::Entry);
-        let grays = grays.values().cloned().map(config::ViewUpdate::Grays);
-        views.extend(configs.chain(grays).map(ViewUpdate::Config));
-        views.push(ViewUpdate::Config(config::ViewUpdate::Retention(*read(&self.retention))));
+        let mut configs = Vec::new();
+        configs.extend(read(&self.configs).values().cloned().map(config::ViewUpdate::Entry));
+        configs.extend(read(&self.grays).values().cloned().map(config::ViewUpdate::Grays));
+        configs.push(config::ViewUpdate::Retention(*read(&self.retention)));
+        views.extend(configs.into_iter().map(ViewUpdate::Config));
+        let locks = read(&self.locks);
         views.extend(locks.values().cloned().map(lock::ViewUpdate::Held).map(ViewUpdate::Lock));
         views
     }

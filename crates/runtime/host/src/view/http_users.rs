@@ -1,11 +1,11 @@
 //! The users of the HTTP instances whose requests have reached this node. The registry itself knows no users.
 
-use crate::mutex::lock;
+use crate::mutex::{Mutex, lock, rank};
 use edge::{HttpRegistration, Views};
 use naming::{ClientId, Request, ServiceKey};
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Arc, Mutex},
+    sync::Arc,
 };
 
 /// Entries of instances that are not listed are removed when there are this many more than twice the listed ones.
@@ -22,7 +22,7 @@ struct InstanceUsers {
 }
 
 #[derive(Default)]
-pub(crate) struct HttpUsers(Mutex<Table>);
+pub(crate) struct HttpUsers(Mutex<Table, { rank::TABLE }>);
 
 #[derive(Default)]
 struct Table {

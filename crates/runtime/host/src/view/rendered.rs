@@ -1,12 +1,10 @@
 //! Cache of serialized service lists, shared by all readers and subscribers.
 
+use crate::mutex::{Mutex, lock};
 use bytes::Bytes;
 use edge::Format;
 use naming::{ClusterNames, ServiceKey, ServiceView};
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, PoisonError},
-};
+use std::{collections::BTreeMap, sync::Arc};
 
 type Key = (ServiceKey, Format, ClusterNames);
 
@@ -95,13 +93,13 @@ impl RenderedBytes {
         make: &mut dyn FnMut() -> Bytes,
     ) -> Bytes {
         let key = (view.key.clone(), format, clusters.clone());
-        if let Some((version, bytes)) = self.lock().find(&key, self.generation_bytes_max)
+        if let Some((version, bytes)) = lock(&self.cache).find(&key, self.generation_bytes_max)
             && version == view.version
         {
             return bytes;
         }
         let made = make();
-        let mut cache = self.lock();
+        let mut cache = lock(&self.cache);
         if let Some((version, _)) = cache.find(&key, self.generation_bytes_max) {
             if version > view.version {
                 return made; // a reader that holds an older view must not replace the newer bytes
@@ -114,13 +112,9 @@ impl RenderedBytes {
 
     /// Drops all serialized lists of a removed service.
     pub(crate) fn forget(&self, service: &ServiceKey) {
-        let mut cache = self.lock();
+        let mut cache = lock(&self.cache);
         cache.young.forget(service);
         cache.old.forget(service);
-    }
-
-    fn lock(&self) -> std::sync::MutexGuard<'_, Cache> {
-        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -158,7 +152,7 @@ mod tests {
         assert_eq!(get(3, "longer than the limit"), "longer than the limit");
         assert_eq!(made, 4);
         cache.forget(&view("a", 3).key);
-        assert_eq!(cache.lock().young.bytes, 0);
+        assert_eq!(lock(&cache.cache).young.bytes, 0);
     }
 
     #[test]
@@ -175,7 +169,7 @@ mod tests {
         for number in 0..100 {
             get("used");
             get(&format!("once-{number}"));
-            let cache = cache.lock();
+            let cache = lock(&cache.cache);
             for generation in [&cache.young, &cache.old] {
                 assert!(generation.bytes <= 4 * (ENTRY_BYTES + 4));
                 assert_eq!(generation.bytes, generation.entries.len() * (ENTRY_BYTES + 4));

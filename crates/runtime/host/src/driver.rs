@@ -1,6 +1,8 @@
 //! Processing of queued inputs by the node, on the thread that delivered them.
 
 mod outputs;
+#[cfg(test)]
+mod tests;
 
 use crate::{
     DiskJobs, FirstSecrets, Interceptor, Lifecycle, Links, QueuedJob, Sessions, Settings, Timers,

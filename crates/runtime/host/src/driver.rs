@@ -205,9 +205,9 @@ impl Driver {
             return false;
         }
         let stepped = catch_unwind(AssertUnwindSafe(|| self.drive(now, &mut cell, ready)));
-        drop(cell);
         match stepped {
             Ok(large_writes) => {
+                drop(cell);
                 for write in large_writes {
                     let input = write.encode(&|key, md5| self.views.published_content(key, md5));
                     self.lanes.push(input);
@@ -218,6 +218,7 @@ impl Driver {
             Err(panic) => {
                 // The replies of a broken step must not leave.
                 ready.clear();
+                // Still under the lock, or another thread could step the broken node first.
                 self.halt(Halt::transient(panic_text(panic.as_ref())));
                 false
             }

@@ -170,3 +170,21 @@ fn racing_clients_get_one_response_each_after_the_view() {
     });
     assert_eq!(take(&received), [(200, true); (THREADS * EACH) as usize]);
 }
+
+/// Several batches wait, and the other threads keep trying to take the node.
+#[test]
+fn node_that_panicked_is_stepped_by_no_other_thread() {
+    for _ in 0..10 {
+        let (host, now, markers) = start(|_, _| panic!("planted"));
+        for id in 0..1000 {
+            host.lanes.push(marker(id));
+        }
+        race(|_| {
+            while !host.lanes.is_empty() {
+                host.driver.run(now);
+            }
+        });
+        assert_eq!(take(&markers), [0]);
+        assert_eq!(host.lifecycle.halted().expect("a halt").reason, "broken invariant: planted");
+    }
+}

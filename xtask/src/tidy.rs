@@ -11,6 +11,7 @@ mod dead_files;
 mod documents;
 mod engines;
 mod files;
+mod guarantees;
 mod layers;
 mod limits;
 mod lints;
@@ -66,6 +67,7 @@ const CHECKS: &[Check] = &[
     machine::check,
     mutations::check,
     documents::check,
+    guarantees::check,
     dead_files::check,
 ];
 

@@ -1,0 +1,91 @@
+//! Checks that each guarantee of the manual has a number of its own, and a row with its tests.
+
+use super::{Finding, workspace::Workspace};
+use std::collections::BTreeSet;
+
+const GUARANTEES: &str = "docs/reference/guarantees.md";
+const PROOFS: &str = "docs/contributing/proofs.md";
+
+/// A line number, and a title such as `D1. Durability`.
+type Title<'a> = (usize, &'a str);
+
+pub fn check(workspace: &Workspace) -> Vec<Finding> {
+    let page = |path: &str| workspace.files.get(path).map_or("", String::as_str);
+    let guarantees = titles(page(GUARANTEES), guarantee);
+    let proofs = titles(page(PROOFS), proof);
+    let mut findings = Vec::new();
+    if guarantees.is_empty() {
+        findings.push(finding(GUARANTEES, 1, "no guarantee was found".to_owned()));
+    }
+    for (path, own, other_path, other) in
+        [(GUARANTEES, &guarantees, PROOFS, &proofs), (PROOFS, &proofs, GUARANTEES, &guarantees)]
+    {
+        let mut numbers = BTreeSet::new();
+        for &(line, title) in own {
+            if !number(title).is_some_and(|number| numbers.insert(number)) {
+                findings.push(finding(path, line, format!("\"{title}\" has no number of its own")));
+            } else if !other.iter().any(|(_, it)| *it == title) {
+                findings.push(finding(path, line, format!("{other_path} lacks \"{title}\"")));
+            }
+        }
+    }
+    findings
+}
+
+fn titles(page: &str, title: fn(&str) -> Option<&str>) -> Vec<Title<'_>> {
+    (1..).zip(page.lines()).filter_map(|(line, text)| Some((line, title(text)?))).collect()
+}
+
+/// Every list item is a guarantee, unless it is indented, as exceptions are.
+fn guarantee(line: &str) -> Option<&str> {
+    line.strip_prefix("- ")?.trim_start_matches('*').split(".**").next()
+}
+
+/// A row counts if it has a number and a command.
+fn proof(line: &str) -> Option<&str> {
+    let (title, tests) = line.strip_prefix("| ")?.split_once(" | ")?;
+    (number(title).is_some() && tests.contains('`')).then_some(title)
+}
+
+fn number(title: &str) -> Option<&str> {
+    let (number, _) = title.split_once(". ")?;
+    let digits = number.strip_prefix(|section: char| section.is_ascii_uppercase())?;
+    digits.parse::<u8>().is_ok().then_some(number)
+}
+
+fn finding(path: &str, line: usize, what: String) -> Finding {
+    Finding {
+        path: path.to_owned(),
+        line,
+        what,
+        why: "readers must be able to cite a guarantee and to run its tests",
+        what_to_do: "pair each `- **D1. Name.**` with one row `| D1. Name | commands |`",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tidy::found;
+
+    const ITEM: &str = "- **D1. Durability.** Text.\n  - Exception: text.\n";
+    const ROW: &str = "| guarantee | tests |\n| D1. Durability | `cargo test` |\n";
+
+    fn count(guarantees: &str, proofs: &str) -> usize {
+        found(check, &[(GUARANTEES, guarantees), (PROOFS, proofs)]).len()
+    }
+
+    #[test]
+    fn guarantee_or_row_without_its_partner_is_found() {
+        assert_eq!(count(ITEM, ROW), 0);
+        assert_eq!(count(ITEM, "| D1. Durability | none yet |"), 1);
+        assert_eq!(count(ITEM, "| D1. Audit | `cargo test` |"), 2);
+        assert_eq!(count("", ""), 1);
+    }
+
+    #[test]
+    fn missing_or_repeated_number_is_found() {
+        assert_eq!(count(&format!("{ITEM}- **Audit.** Text."), ROW), 1);
+        assert_eq!(count(&ITEM.repeat(2), ROW), 1);
+    }
+}

@@ -76,7 +76,7 @@ impl Node {
             *request.event = request.event.summarized();
         }
         let record = request.into_record(self.id, outcome);
-        self.outputs.push_back(Output::Audited(Arc::clone(&record)));
+        self.outbox.push(Output::Audited(Arc::clone(&record)));
         self.planes.audit.step(self.now, audit::Input::Submit(record));
     }
 
@@ -93,7 +93,7 @@ impl Node {
         let outcome = reply.map_or(Outcome::Begun, Reply::audit_outcome);
         let record = request.into_record(origin.node, outcome);
         if self.proposals.is_own(origin) {
-            self.outputs.push_back(Output::Audited(Arc::clone(&record)));
+            self.outbox.push(Output::Audited(Arc::clone(&record)));
         }
         self.announce_change(&record);
         let rows = self.planes.audit.append(record);

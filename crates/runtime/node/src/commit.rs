@@ -56,7 +56,7 @@ impl Node {
                 // Flush first: if this write installs a snapshot, older rows must not be written over it.
                 self.flush_tables();
                 self.disk_latency.write_started(id, self.now.instant);
-                self.disk(DiskJob::Persist { id, write });
+                self.outbox.disk(DiskJob::Persist { id, write });
             }
             consensus::Output::Send { to, message } => {
                 self.send(to, PeerPayload::Consensus(message));
@@ -64,11 +64,11 @@ impl Node {
             consensus::Output::SnapshotWanted { to } => {
                 // Flush first, because the snapshot must contain the rows of all applied entries.
                 self.flush_tables();
-                self.disk(DiskJob::OpenSnapshot { to });
+                self.outbox.disk(DiskJob::OpenSnapshot { to });
             }
             consensus::Output::SendSnapshot { to, index: through, message } => {
                 let message = PeerMessage::unsent(PeerPayload::Consensus(message));
-                self.outputs.push_back(Output::SendSnapshot { to, through, message });
+                self.outbox.push(Output::SendSnapshot { to, through, message });
             }
             consensus::Output::Restore { index } => self.reload(index),
             consensus::Output::Apply { index, term, proposal, data } => {
@@ -99,7 +99,7 @@ impl Node {
             }
             consensus::Output::Checkpoint => {
                 self.flush_tables();
-                self.disk(DiskJob::Checkpoint);
+                self.outbox.disk(DiskJob::Checkpoint);
             }
             consensus::Output::MessageRefused { from, why } => {
                 let from = self.planes.membership.view().names.of(from);
@@ -135,7 +135,7 @@ impl Node {
             && self.last_leader != Some((term, leader))
         {
             let previous = self.last_leader.replace((term, leader)).map(|(_, previous)| previous);
-            self.notice(Notice::LeaderChanged { term, leader, previous });
+            self.outbox.notice(Notice::LeaderChanged { term, leader, previous });
         }
         self.leader = leader;
         self.term = term;
@@ -160,7 +160,7 @@ impl Node {
         self.reloading = Some(Reload::default());
         let now = self.now;
         each_plane!(P => P::of_mut(self).step(now, P::RESET));
-        self.disk(DiskJob::Restore { table: RESTORED_TABLES.start, after: None });
+        self.outbox.disk(DiskJob::Restore { table: RESTORED_TABLES.start, after: None });
     }
 
     /// Ends the reload once the views show the whole snapshot. The backlog is applied from then on.
@@ -247,9 +247,9 @@ impl Node {
         if self.applied > self.rows_flushed {
             self.rows_flushed = self.applied;
             let rows = std::mem::take(&mut self.rows);
-            self.disk(DiskJob::Tables { applied: self.applied, rows });
+            self.outbox.disk(DiskJob::Tables { applied: self.applied, rows });
             if std::mem::take(&mut self.needs_checkpoint) {
-                self.disk(DiskJob::Checkpoint);
+                self.outbox.disk(DiskJob::Checkpoint);
             }
         }
     }
@@ -265,7 +265,7 @@ impl Node {
             Initialization::NeedSecrets if self.disk_full => {}
             Initialization::NeedSecrets => {
                 self.secrets = SecretsRequest::Sent;
-                self.outputs.push_back(Output::NeedSecrets);
+                self.outbox.push(Output::NeedSecrets);
             }
             Initialization::Done => {
                 if let Err(halt) = self.check_cache_settings() {

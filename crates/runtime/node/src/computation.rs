@@ -2,8 +2,7 @@
 //!
 //! The planes limit its amount: one computation for each rollout, and one for each reply to a running comparison of nodes.
 
-use crate::{Node, Output};
-use base::Deferred;
+use crate::Node;
 
 /// Result of `Output::Compute`.
 #[derive(Clone, Debug, PartialEq)]
@@ -13,10 +12,6 @@ pub enum Computed {
 }
 
 impl Node {
-    pub(crate) fn compute(&mut self, computation: Deferred<Computed>) {
-        self.outputs.push_back(Output::Compute(computation.map(Box::new)));
-    }
-
     pub(crate) fn computed(&mut self, result: Computed) {
         let (now, planes) = (self.now, &mut self.planes);
         match result {

@@ -137,14 +137,15 @@ impl Node {
             commit: self.own_commit(),
             applied: self.published_index(),
         };
-        let report = self.health.review(self.now.instant, &observation);
-        self.outputs.extend(report.map(Output::ReportHealth));
+        if let Some(report) = self.health.review(self.now.instant, &observation) {
+            self.outbox.push(Output::ReportHealth(report));
+        }
         let health = Arc::clone(self.health());
         if health == before {
             return false;
         }
         if is_noteworthy(&before, &health) {
-            self.notice(Notice::Health(Arc::clone(&health)));
+            self.outbox.notice(Notice::Health(Arc::clone(&health)));
         }
         self.step_membership(membership::Input::ServingPeers(health.serving_peers.clone()));
         if health.sheds_load() {
@@ -152,7 +153,7 @@ impl Node {
         } else if before.sheds_load() {
             self.step_shards(shards::Input::Evacuate(BTreeSet::new()));
         }
-        self.outputs.push_back(Output::Publish(ViewUpdate::Health(health)));
+        self.outbox.push(Output::Publish(ViewUpdate::Health(health)));
         true
     }
 }

@@ -90,6 +90,7 @@ mod inspect;
 mod large_entries;
 mod notice;
 mod offline;
+mod outbox;
 mod peers;
 mod planes;
 mod proposals;
@@ -123,14 +124,15 @@ pub use start::{NO_CLIENT, Recovered, Settings};
 pub use surface::{Halt, HaltKind, InitialSecrets, Input, Output, ReadStatus};
 
 use base::{ConnectionId, Deferred, Freshness, Instant, LogIndex, NodeId, Now, RequestId, Row};
-use edge::{Notification, Reply, Unavailable};
+use edge::{Reply, Unavailable};
 use journal::{Cause, Journal, Kind, Subject};
+use outbox::Outbox;
 use planes::{ListedPlane, NodeEvent, Planes, each_plane};
 use proposals::Proposals;
 use reads::Reads;
 use requests::Waiter;
 use std::{
-    collections::{BTreeMap, BTreeSet, VecDeque},
+    collections::{BTreeMap, BTreeSet},
     sync::Arc,
 };
 
@@ -228,7 +230,7 @@ pub struct Node {
     has_damaged_tables: bool,
     rows: Vec<Deferred<Row>>,
     unsaved: unsaved_changes::UnsavedChanges,
-    outputs: VecDeque<Output>,
+    outbox: Outbox,
 }
 
 impl Node {
@@ -334,10 +336,10 @@ impl Node {
 
     /// Next output, in order. Inputs since the last call are batched: many proposals become one `Persist`.
     pub fn poll(&mut self) -> Option<Output> {
-        if self.outputs.is_empty() && self.phase != Phase::Halted {
+        if self.outbox.is_empty() && self.phase != Phase::Halted {
             self.pump();
         }
-        self.outputs.pop_front().map(|output| self.stamp(output))
+        self.outbox.pop().map(|output| self.stamp(output))
     }
 
     /// Time at which the node needs `Input::Wake`, if nothing else happens before.
@@ -388,7 +390,7 @@ impl Node {
 
     fn left(&mut self, done: LeaveStep) {
         if self.left.insert(done) && self.left.len() == LeaveStep::ALL.len() {
-            self.outputs.push_back(Output::Left);
+            self.outbox.push(Output::Left);
         }
     }
 
@@ -459,7 +461,7 @@ impl Node {
                 proposals::Output::Propose(id, data) => {
                     self.step_consensus(consensus::Input::Propose { id, data });
                 }
-                proposals::Output::Encode(write) => self.outputs.push_back(Output::Encode(write)),
+                proposals::Output::Encode(write) => self.outbox.push(Output::Encode(write)),
                 proposals::Output::Send(to, message) => {
                     self.send(to, PeerPayload::Proposal(message))
                 }
@@ -519,28 +521,15 @@ impl Node {
                 self.notify_planes(NodeEvent::Unanswered { connection: to, id, maybe_written });
             }
             self.counters.count(&reply);
-            self.outputs.push_back(Output::Reply { to, id, reply });
+            self.outbox.push(Output::Reply { to, id, reply });
         }
     }
 
     fn file(&mut self, kind: Kind, subject: Subject) {
         if let (Kind::Refused(why), Subject::Node) = (&kind, &subject) {
-            self.notice(Notice::Warning(Arc::clone(why)));
+            self.outbox.notice(Notice::Warning(Arc::clone(why)));
         }
         self.record(kind, subject);
-    }
-
-    fn notify(&mut self, to: ConnectionId, notification: Notification) {
-        self.outputs.push_back(Output::Notify { to, notification });
-    }
-
-    fn disk(&mut self, job: DiskJob) {
-        self.outputs.push_back(Output::Disk(job));
-    }
-
-    /// Writes an event to the log that operators read.
-    fn notice(&mut self, notice: Notice) {
-        self.outputs.push_back(Output::Notice(notice));
     }
 
     /// Writes an event to the journal only.
@@ -604,7 +593,7 @@ impl Node {
     fn halt(&mut self, halt: Halt) {
         self.file(Kind::Halted(halt.reason.as_str().into()), Subject::Node);
         self.phase = Phase::Halted;
-        self.outputs.push_back(Output::Halt(halt));
+        self.outbox.push(Output::Halt(halt));
     }
 }
 

@@ -208,7 +208,7 @@ impl Node {
         if self.planes.membership.protocol_of(to) < payload.protocol() {
             return;
         }
-        self.outputs.push_back(Output::Peer { to, message: PeerMessage::unsent(payload) });
+        self.outbox.push(Output::Peer { to, message: PeerMessage::unsent(payload) });
     }
 
     /// Stamps an outgoing message with the hybrid clock. The stamp is later than every event of
@@ -257,7 +257,7 @@ impl Node {
                 let notice =
                     sent_ms.and_then(|sent_ms| self.clocks.observe(self.now, from, sent_ms));
                 if let Some(notice) = notice {
-                    self.notice(notice);
+                    self.outbox.notice(notice);
                 }
                 self.step_membership(membership::Input::Peer { from, message });
                 self.follow_cluster_time();

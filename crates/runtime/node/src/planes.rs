@@ -184,7 +184,7 @@ impl Node {
                 }
                 plane::Output::Reply { to, id, reply } => self.reply(to, id, P::REPLY(reply)),
                 plane::Output::Publish(view) => {
-                    self.outputs.push_back(Output::Publish(P::VIEW(view)));
+                    self.outbox.push(Output::Publish(P::VIEW(view)));
                 }
                 plane::Output::Event(kind, subject) => self.file(kind, subject),
                 plane::Output::Halt(reason) => self.halt(Halt::permanent(reason)),

@@ -273,21 +273,13 @@ impl Node {
                 if let ClientsQuery::Move(moves) = &mut query {
                     moves.truncate(MOVES_MAX);
                 }
-                self.outputs.push_back(Output::QueryClients { from, id, query });
+                self.outbox.push(Output::QueryClients { from, id, query });
             }
             NodeQuery::Read(read) => {
-                self.outputs.push_back(Output::Forwarded {
-                    from,
-                    id,
-                    request: Forwarded::Read(read),
-                });
+                self.outbox.push(Output::Forwarded { from, id, request: Forwarded::Read(read) });
             }
             NodeQuery::Write(write) => {
-                self.outputs.push_back(Output::Forwarded {
-                    from,
-                    id,
-                    request: Forwarded::Write(write),
-                });
+                self.outbox.push(Output::Forwarded { from, id, request: Forwarded::Write(write) });
             }
             NodeQuery::Listeners(key) => {
                 let mut buckets = self.planes.config.listener_buckets(&key);

@@ -86,7 +86,7 @@ impl Node {
                 // Flush first, because the backup must contain the rows of all applied entries.
                 self.flush_tables();
                 let clock = self.clock_high_water();
-                self.disk(DiskJob::OpenBackup { to: from, id, clock });
+                self.outbox.disk(DiskJob::OpenBackup { to: from, id, clock });
             }
             Request::Host(_) => unreachable!("the host carries these out"),
         }
@@ -226,7 +226,7 @@ impl Node {
             self.read_status = read_status;
             self.step_proposals(proposals::Input::SoleVoter(read_status.sole_voter));
             self.step_reads(reads::Input::SoleVoter(read_status.sole_voter));
-            self.outputs.push_back(Output::Publish(ViewUpdate::ReadStatus(read_status)));
+            self.outbox.push(Output::Publish(ViewUpdate::ReadStatus(read_status)));
         }
         // The status is published first, because the edges read it when they handle the notifications.
         if has_just_caught_up {

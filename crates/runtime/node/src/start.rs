@@ -7,6 +7,7 @@ use crate::{
     cache_settings::CacheSettings,
     disk_latency::DiskLatency,
     health::{Certificates, Monitor, Rejections},
+    outbox::Outbox,
     planes::{Command, NodeEvent, PlaneStart, Planes},
     proposals::Proposals,
     reads::Reads,
@@ -17,7 +18,7 @@ use base::{
 };
 use edge::Counters;
 use journal::{Cause, Journal, Kind, Subject};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
 /// Placeholder for the client in proposals that the node makes itself. No real connection has this
 /// id, because connection counters begin at 1.
@@ -158,7 +159,7 @@ impl Node {
             has_damaged_tables: false,
             rows: Vec::new(),
             unsaved: crate::unsaved_changes::UnsavedChanges::new(now.instant, applied),
-            outputs: VecDeque::new(),
+            outbox: Outbox::default(),
         };
         node.file(Kind::Started, Subject::Node);
         node
@@ -248,9 +249,9 @@ impl Node {
         if self.phase == Phase::Halted {
             return None;
         }
-        self.outputs.clear();
+        self.outbox.clear();
         self.halt(Halt::transient(reason.to_owned()));
-        self.outputs.pop_front()
+        self.outbox.pop()
     }
 
     /// Upper bound of the hybrid times issued so far, to be stored on disk.

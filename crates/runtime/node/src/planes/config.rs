@@ -57,15 +57,15 @@ impl Plane for Config {
     fn carry_out(node: &mut Node, effect: Effect) {
         match effect {
             Effect::Notify { to, listener, key, md5: _ } => {
-                node.notify(to, Notification::Config { listener, key });
+                node.outbox.notify(to, Notification::Config { listener, key });
             }
             Effect::Existence { to, key, exists } => {
-                node.notify(to, Notification::ConfigExistence { key, exists });
+                node.outbox.notify(to, Notification::ConfigExistence { key, exists });
             }
             Effect::Load { id, read } => {
-                node.disk(DiskJob::Load { id, first_table: Self::table_on_disk(0), read });
+                node.outbox.disk(DiskJob::Load { id, first_table: Self::table_on_disk(0), read });
             }
-            Effect::Decide(it) => node.compute(it.map(Computed::Rollout)),
+            Effect::Decide(it) => node.outbox.compute(it.map(Computed::Rollout)),
             Effect::Observe { rollout, started, guard, needs_listeners } => {
                 let observation = Observation { rollout, started, guard };
                 if needs_listeners {

@@ -49,9 +49,11 @@ impl Plane for Cluster {
     fn carry_out(node: &mut Node, effect: Effect) {
         let now = node.now;
         match effect {
-            Effect::KeepIdentity(identity) => node.disk(DiskJob::Identity(identity.encode())),
+            Effect::KeepIdentity(identity) => {
+                node.outbox.disk(DiskJob::Identity(identity.encode()))
+            }
             Effect::StartConsensus { voters } => node.begin(voters),
-            Effect::Links(addresses) => node.outputs.push_back(crate::Output::Links(addresses)),
+            Effect::Links(addresses) => node.outbox.push(crate::Output::Links(addresses)),
             Effect::Peer { to, message } => node.send(to, PeerPayload::Cluster(message)),
             Effect::NodeAlive { node: peer, generation } => {
                 let alive = naming::Input::NodeAlive { node: peer, generation };

@@ -52,15 +52,15 @@ impl Plane for Naming {
     fn carry_out(node: &mut Node, effect: Effect) {
         match effect {
             Effect::Push { to, clusters, view } => {
-                node.notify(to, Notification::Service { clusters, view });
+                node.outbox.notify(to, Notification::Service { clusters, view });
             }
             Effect::Watched { to, service } => {
-                node.notify(to, Notification::ServiceExistence(service));
+                node.outbox.notify(to, Notification::ServiceExistence(service));
             }
             Effect::Peer { to, message } => node.send(to, PeerPayload::Naming(message)),
-            Effect::Check(check) => node.outputs.push_back(crate::Output::Check(check)),
-            Effect::WarmStart(piece) => node.disk(DiskJob::WarmStart(piece)),
-            Effect::Compare(it) => node.compute(it.map(Computed::Comparison)),
+            Effect::Check(check) => node.outbox.push(crate::Output::Check(check)),
+            Effect::WarmStart(piece) => node.outbox.disk(DiskJob::WarmStart(piece)),
+            Effect::Compare(it) => node.outbox.compute(it.map(Computed::Comparison)),
             Effect::Left => node.left(LeaveStep::Registry),
         }
     }

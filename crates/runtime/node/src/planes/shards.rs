@@ -62,13 +62,13 @@ impl Plane for Shards {
             Effect::Peer(to, message) => node.send(to, PeerPayload::Shards(message)),
             Effect::Announce(bytes) => node.step_membership(membership::Input::Announce(bytes)),
             Effect::YieldCache => node.step_membership(membership::Input::YieldCache),
-            Effect::Order(store, order) => node.outputs.push_back(Output::Order(store, order)),
+            Effect::Order(store, order) => node.outbox.push(Output::Order(store, order)),
             Effect::Deliver { except, publications } => {
-                node.outputs.push_back(Output::Published { except, publications });
+                node.outbox.push(Output::Published { except, publications });
             }
             Effect::Notice(notice) => {
                 node.record_shards(&notice);
-                node.notice(Notice::Shards(notice));
+                node.outbox.notice(Notice::Shards(notice));
             }
             // The handovers needed this node as a voter, and perhaps as the leader.
             Effect::Left => node.step_membership(membership::Input::Leave),

@@ -35,7 +35,7 @@ impl Plane for Webhooks {
     }
 
     fn carry_out(node: &mut Node, delivery: Delivery) {
-        node.outputs.push_back(Output::Deliver(delivery));
+        node.outbox.push(Output::Deliver(delivery));
     }
 }
 

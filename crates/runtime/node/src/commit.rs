@@ -1,7 +1,7 @@
 //! Carries out the outputs of consensus, and applies committed entries to the planes.
 
 use crate::{
-    DiskJob, Halt, Node, Notice, Output, PeerMessage, PeerPayload, Phase, RESTORED_TABLES,
+    DiskJob, Halt, Node, Output, PeerMessage, PeerPayload, Phase, RESTORED_TABLES,
     planes::{Command, ListedPlane, NodeEvent, each_plane},
     proposals::{self, ProposalRefusal},
     reads,
@@ -19,7 +19,7 @@ pub(crate) struct Reload {
 impl Node {
     /// Handles the next output of consensus. Returns whether there was one.
     pub(crate) fn pump_engine(&mut self) -> bool {
-        let Some(output) = self.consensus.as_mut().and_then(consensus::Consensus::poll) else {
+        let Some(output) = self.log.poll() else {
             return self.pump_backlog();
         };
         let mut must_wait = self.reloading.is_some();
@@ -131,14 +131,9 @@ impl Node {
     }
 
     fn leader_changed(&mut self, leader: Option<NodeId>, term: Term, is_self: bool) {
-        if let Some(leader) = leader
-            && self.last_leader != Some((term, leader))
-        {
-            let previous = self.last_leader.replace((term, leader)).map(|(_, previous)| previous);
-            self.outbox.notice(Notice::LeaderChanged { term, leader, previous });
+        if let Some(notice) = self.log.set_leader(leader, term) {
+            self.outbox.notice(notice);
         }
-        self.leader = leader;
-        self.term = term;
         self.health.report_now();
         if is_self {
             self.file(Kind::BecameLeader { term: term.0 }, Subject::Node);

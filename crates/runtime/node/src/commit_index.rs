@@ -35,7 +35,7 @@ impl Node {
     /// Schedules the write, after an entry was applied.
     pub(crate) fn schedule_commit_index(&mut self) {
         let delay = if self.commit_index.is_leaving { Duration::ZERO } else { IDLE_TIME };
-        let is_needed = self.must_persist_commit(self.applied);
+        let is_needed = self.log.must_persist_commit(self.applied);
         self.commit_index.write_at = is_needed.then(|| self.now.instant.after(delay));
     }
 
@@ -52,21 +52,14 @@ impl Node {
     pub(crate) fn review_commit_index(&mut self) {
         let now = self.now.instant;
         let is_due = self.commit_index.write_at.take_if(|at| *at <= now).is_some();
-        if is_due && self.must_persist_commit(self.applied) {
+        if is_due && self.log.must_persist_commit(self.applied) {
             self.step_consensus(consensus::Input::PersistCommit);
         }
         if let Some(wait) = self.commit_index.leave_wait
-            && (wait.until <= now || !self.must_persist_commit(wait.index))
+            && (wait.until <= now || !self.log.must_persist_commit(wait.index))
         {
             self.commit_index.leave_wait = None;
             self.left(LeaveStep::CommitIndex);
         }
-    }
-
-    /// A sole voter needs no stored commit index, because it commits its whole log before it serves clients.
-    fn must_persist_commit(&self, index: LogIndex) -> bool {
-        self.consensus.as_ref().is_some_and(|engine| {
-            engine.durable_commit() < index && !engine.members().is_sole_voter(self.id)
-        })
     }
 }

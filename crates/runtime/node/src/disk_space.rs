@@ -36,7 +36,7 @@ impl Node {
     }
 
     pub(crate) fn is_quorum_low_on_space(&self) -> bool {
-        let voters = self.consensus.iter().flat_map(|engine| &engine.members().voters);
+        let voters = self.log.voters().iter();
         let are_low: Vec<_> = voters.map(|voter| self.health.is_disk_low(*voter)).collect();
         quorum_needs_low_disk(&are_low)
     }

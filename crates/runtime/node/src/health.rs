@@ -97,21 +97,6 @@ impl Node {
         self.health.receive(self.now.instant, from, report);
     }
 
-    /// Last index that this node itself knows to be committed. Applied entries are committed, even if the hard state on disk
-    /// does not say so yet.
-    pub(crate) fn own_commit(&self) -> LogIndex {
-        let durable = self.consensus.as_ref().map(consensus::Consensus::durable_commit);
-        durable.unwrap_or_default().max(self.applied)
-    }
-
-    fn known_voters(&self) -> impl Iterator<Item = NodeId> {
-        self.consensus.iter().flat_map(|engine| &engine.members().voters).copied()
-    }
-
-    pub(crate) fn unreachable_voters(&self) -> Vec<NodeId> {
-        self.known_voters().filter(|voter| !self.health.hears(*voter)).collect()
-    }
-
     pub(crate) fn health_deadline(&self) -> Option<Instant> {
         let is_alone = self.planes.membership.view().members.len() <= 1 && self.peers.is_empty();
         self.health.deadline(is_alone)
@@ -132,9 +117,9 @@ impl Node {
             startup: Startup::of(self),
             is_disk_full: self.disk_full,
             has_damaged_tables: self.has_damaged_tables,
-            leader: self.leader,
-            voters: self.known_voters().collect(),
-            commit: self.own_commit(),
+            leader: self.log.leader(),
+            voters: self.log.voters().to_vec(),
+            commit: self.log.own_commit(self.applied),
             applied: self.published_index(),
         };
         if let Some(report) = self.health.review(self.now.instant, &observation) {

@@ -16,7 +16,7 @@ impl Node {
     #[must_use]
     pub fn inspect(&self, from: LogIndex) -> Inspection {
         Inspection {
-            consensus: self.consensus.as_ref().map(|consensus| consensus.inspect(from)),
+            consensus: self.log.engine().map(|consensus| consensus.inspect(from)),
             registry: self.planes.naming.inspect(),
         }
     }
@@ -26,7 +26,7 @@ impl Node {
     /// # Panics
     /// If an invariant is broken.
     pub fn check_invariants(&self) {
-        if let Some(consensus) = &self.consensus {
+        if let Some(consensus) = self.log.engine() {
             consensus.check_invariants();
         }
         self.planes.shards.check_invariants();

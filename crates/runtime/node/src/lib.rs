@@ -88,6 +88,7 @@ mod explain;
 mod health;
 mod inspect;
 mod large_entries;
+mod log;
 mod notice;
 mod offline;
 mod outbox;
@@ -126,6 +127,7 @@ pub use surface::{Halt, HaltKind, InitialSecrets, Input, Output, ReadStatus};
 use base::{ConnectionId, Deferred, Freshness, Instant, LogIndex, NodeId, Now, RequestId, Row};
 use edge::{Reply, Unavailable};
 use journal::{Cause, Journal, Kind, Subject};
+use log::Log;
 use outbox::Outbox;
 use planes::{ListedPlane, NodeEvent, Planes, each_plane};
 use proposals::Proposals;
@@ -184,11 +186,7 @@ pub struct Node {
     cache_settings: cache_settings::CacheSettings,
     /// The last view of the members that the other planes have received.
     shown_members: Option<Arc<membership::View>>,
-    /// `None` until the state tables are restored and the node belongs to a cluster, because consensus replays the log
-    /// onto these tables.
-    consensus: Option<consensus::Consensus>,
-    /// Settings and recovered state for consensus, until it starts.
-    unstarted: Option<start::ConsensusStart>,
+    log: Log,
     secrets: start::SecretsRequest,
     journal: Journal,
     /// Connections reported by `Input::Opened`.
@@ -216,11 +214,7 @@ pub struct Node {
     left: BTreeSet<LeaveStep>,
     read_status: ReadStatus,
     started: Instant,
-    leader: Option<NodeId>,
-    /// Last known leader and its term; kept while there is no leader.
-    last_leader: Option<(base::Term, NodeId)>,
     counters: edge::Counters,
-    term: base::Term,
     applied: LogIndex,
     /// Last log index whose rows were handed to the disk.
     rows_flushed: LogIndex,
@@ -349,7 +343,7 @@ impl Node {
             return None;
         }
         let own = [
-            self.consensus.as_ref().and_then(consensus::Consensus::deadline),
+            self.log.deadline(),
             self.proposals.deadline(),
             self.queries.deadline(),
             self.reads.deadline(),
@@ -365,8 +359,7 @@ impl Node {
     /// tables yet, or the planes are still reading them.
     #[must_use]
     pub fn installs(&self) -> bool {
-        self.reloading.is_some()
-            || self.consensus.as_ref().is_some_and(consensus::Consensus::installs)
+        self.reloading.is_some() || self.log.engine().is_some_and(consensus::Consensus::installs)
     }
 
     fn warm_start(&mut self, pieces: Vec<Vec<u8>>) {
@@ -448,9 +441,7 @@ impl Node {
 
     /// Steps consensus, if it runs already.
     fn step_consensus(&mut self, input: consensus::Input) {
-        if let Some(consensus) = &mut self.consensus {
-            consensus.step(self.now, input);
-        }
+        self.log.step(self.now, input);
     }
 
     /// Steps the write protocol, and carries out its outputs.
@@ -545,9 +536,7 @@ impl Node {
             Kind::OrphanHidden => &mut self.counters.orphans_hidden,
             Kind::Pushed { .. } => &mut self.counters.pushed,
             // All nodes apply the registration of a persistent instance. Only the leader counts it.
-            Kind::Registered
-                if !matches!(self.cause, Cause::Log(_)) || self.leader == Some(self.id) =>
-            {
+            Kind::Registered if !matches!(self.cause, Cause::Log(_)) || self.log.is_leader() => {
                 &mut self.counters.registered
             }
             Kind::BecameLeader { .. } => &mut self.counters.leader_changes,

@@ -369,7 +369,7 @@ impl Node {
 
     /// This node, its peers, and Raft members without a link.
     fn all_nodes(&self) -> impl Iterator<Item = NodeId> {
-        let members = self.consensus.as_ref().map(|consensus| consensus.members());
+        let members = self.log.members();
         let members =
             members.iter().flat_map(|all| all.voters.iter().chain(&all.learners).copied());
         let all: BTreeSet<NodeId> =

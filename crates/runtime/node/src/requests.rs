@@ -97,7 +97,7 @@ impl Node {
     /// the upgrade is finalized.
     pub(crate) fn propose(&mut self, to: ConnectionId, id: RequestId, command: Command) {
         // The shards learn results from other nodes, too. So a follower can hand over its primaries without its own disk.
-        let needs_disk = self.leader == Some(self.id) || !matches!(command, Command::Shards(_));
+        let needs_disk = self.log.is_leader() || !matches!(command, Command::Shards(_));
         if needs_disk && self.lacks_space_for(&command) {
             return self.reply(to, id, Reply::Unavailable(Unavailable::DiskFull));
         }
@@ -130,22 +130,23 @@ impl Node {
     /// Status of the node. It is available in every phase.
     #[must_use]
     pub fn status(&self) -> Status {
+        let voters = self.log.voters();
         Status {
             node: self.id,
             ready: self.serves,
             cluster: self.planes.membership.view().clone(),
-            term: self.term,
-            leader: self.leader,
-            commit: self.own_commit().max(self.health.reported_commit()),
+            term: self.log.term(),
+            leader: self.log.leader(),
+            commit: self.log.own_commit(self.applied).max(self.health.reported_commit()),
             applied: self.applied,
             last_change: self.unsaved.last(),
             uptime: self.now.instant.since(self.started),
-            voters: self.consensus.as_ref().map_or_else(Vec::new, |e| e.members().voters.to_vec()),
+            voters: voters.to_vec(),
             disk_full: self.disk_full || self.needs_disk_space(),
             disk_filling: self.health.is_disk_filling(),
             certificates: self.certificates.all().to_vec(),
             peers: self.peers.iter().copied().collect(),
-            unreachable: self.unreachable_voters(),
+            unreachable: voters.iter().copied().filter(|it| !self.health.hears(*it)).collect(),
             lags: self
                 .peers
                 .iter()
@@ -154,7 +155,7 @@ impl Node {
             silences: self.planes.naming.silences(),
             lost_instances: self.planes.naming.lost_instances(),
             round_trips: self.planes.membership.round_trips().collect(),
-            behind: self.consensus.as_ref().map_or_else(Vec::new, consensus::Consensus::behind),
+            behind: self.log.engine().map_or_else(Vec::new, consensus::Consensus::behind),
             counts: self.planes.naming.counts(),
             unreachable_instances: self.planes.naming.unreachable_instances(),
             proposals_pending: self.proposals.len(),
@@ -247,7 +248,7 @@ impl Node {
     /// Whether the registry can be served. A sole voter must have caught up. In a cluster, the access tables must be
     /// initialized, and the registry must have caught up with the reachable peers.
     pub(crate) fn may_serve(&self) -> bool {
-        let Some(members) = self.consensus.as_ref().map(consensus::Consensus::members) else {
+        let Some(members) = self.log.members() else {
             return false;
         };
         let caught_up = self.phase == Phase::Ready;
@@ -264,10 +265,10 @@ impl Node {
     }
 
     fn is_sole_voter(&self) -> bool {
-        let Some(members) = self.consensus.as_ref().map(consensus::Consensus::members) else {
+        let Some(members) = self.log.members() else {
             return false;
         };
-        self.leader == Some(self.id)
+        self.log.is_leader()
             && members.is_sole_voter(self.id)
             && !self.backlog.may_hide_writes(self.read_status.sole_voter, &members.learners)
     }

@@ -7,6 +7,7 @@ use crate::{
     cache_settings::CacheSettings,
     disk_latency::DiskLatency,
     health::{Certificates, Monitor, Rejections},
+    log::Log,
     outbox::Outbox,
     planes::{Command, NodeEvent, PlaneStart, Planes},
     proposals::Proposals,
@@ -14,7 +15,6 @@ use crate::{
 };
 use base::{
     ConnectionId, Duration, HybridClock, HybridTime, NodeId, Now, RecoveredLog, RequestId, Rng,
-    Term,
 };
 use edge::Counters;
 use journal::{Cause, Journal, Kind, Subject};
@@ -60,12 +60,6 @@ pub struct Recovered {
     pub log: RecoveredLog,
     /// Upper bound of the hybrid times that earlier runs may have issued.
     pub clock_high_water: HybridTime,
-}
-
-/// Settings and recovered state of consensus, kept until the state tables are restored.
-pub(crate) struct ConsensusStart {
-    pub(crate) settings: consensus::Settings,
-    pub(crate) log: RecoveredLog,
 }
 
 /// Whether this node has requested the initial secrets of a new cluster from the `host` crate (`Output::NeedSecrets`).
@@ -127,8 +121,7 @@ impl Node {
             planes: Planes::new(&start),
             cache_settings: CacheSettings::of(&settings),
             shown_members: None,
-            consensus: None,
-            unstarted: Some(ConsensusStart { settings: consensus, log: recovered.log }),
+            log: Log::new(id, consensus, recovered.log),
             secrets: SecretsRequest::NotSent,
             journal: Journal::new(id, settings.journal_bytes_max),
             clients: BTreeSet::new(),
@@ -148,10 +141,7 @@ impl Node {
             left: BTreeSet::new(),
             read_status: ReadStatus::default(),
             started: now.instant,
-            leader: None,
-            last_leader: None,
             counters: Counters::default(),
-            term: Term(0),
             applied,
             rows_flushed: applied,
             needs_checkpoint: false,
@@ -190,17 +180,11 @@ impl Node {
 
     /// Starts consensus, because the node now belongs to a cluster.
     pub(crate) fn begin(&mut self, voters: Vec<NodeId>) {
-        let ConsensusStart { settings, log } =
-            self.unstarted.take().expect("the plane says so once, after `Restored`");
-        let settings = consensus::Settings { voters, ..settings };
-        if consensus::is_newly_restored(settings.engine, &log, self.id) {
+        if self.log.is_newly_restored() {
             self.health.set_restored();
         }
-        match consensus::Consensus::recover(settings, self.now, log) {
-            Ok(consensus) => {
-                self.consensus = Some(consensus);
-                self.phase = Phase::Joining;
-            }
+        match self.log.start(self.now, voters) {
+            Ok(()) => self.phase = Phase::Joining,
             Err(error) => {
                 self.halt(Halt::permanent(format!("the log on disk cannot be used: {error}")));
             }
@@ -215,7 +199,7 @@ impl Node {
             return Initialization::Done;
         }
         // A follower waits for the leader's secrets. A leader proposes them once.
-        if self.leader != Some(self.id) {
+        if !self.log.is_leader() {
             return Initialization::Waits;
         }
         match self.secrets {

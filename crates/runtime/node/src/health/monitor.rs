@@ -196,7 +196,7 @@ impl Monitor {
     }
 
     /// Whether this is the node itself, or a peer with a recent report.
-    pub(super) fn hears(&self, node: NodeId) -> bool {
+    pub(crate) fn hears(&self, node: NodeId) -> bool {
         node == self.me || self.reports.contains_key(&node)
     }
 

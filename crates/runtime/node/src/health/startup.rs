@@ -39,9 +39,9 @@ impl Startup {
         let voters = || view.members.iter().filter(|member| member.role == Role::Voter);
         // Until a replacement is complete, the lost node still counts towards the quorum.
         let is_replacing = node.planes.membership.is_removing_voter()
-            || node.consensus.as_ref().is_some_and(|engine| engine.members().is_joint());
+            || node.log.engine().is_some_and(|engine| engine.members().is_joint());
         Self {
-            is_member: node.consensus.is_some(),
+            is_member: node.log.engine().is_some(),
             obstacle: (node.phase == Phase::Forming).then(|| obstacle(view)),
             is_secret_rejected: node.rejections.is_secret_rejected(node.now.instant, view),
             is_certificate_expired: !node.serves

@@ -90,7 +90,7 @@ impl Node {
     /// config, and a late expiry does no harm.
     pub(crate) fn maintain_history(&mut self) {
         // Until a restarted node has caught up, its log may hold a longer retention than the one that it knows.
-        if self.leader == Some(self.id) && self.phase == Phase::Ready {
+        if self.log.is_leader() && self.phase == Phase::Ready {
             let reached_ms = self.planes.membership.time(self.now).reached_ms;
             let disks = self.voter_disks();
             self.planes.config.step(self.now, Input::MaintainHistory { reached_ms, disks });
@@ -104,7 +104,7 @@ impl Node {
 
     /// `None` if no voter has reported a capacity.
     fn voter_disks(&self) -> Option<VoterDisks> {
-        let voters = &self.consensus.as_ref()?.members().voters;
+        let voters = self.log.voters();
         let known = voters.iter().filter_map(|voter| self.health.disk_capacity(*voter));
         let is_complete = known.clone().count() == voters.len();
         Some(VoterDisks { smallest_bytes: known.min()?, is_complete })

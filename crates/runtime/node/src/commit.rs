@@ -1,11 +1,10 @@
 //! Carries out the outputs of consensus, and applies committed entries to the planes.
 
 use crate::{
-    DiskJob, Halt, Node, Output, PeerMessage, PeerPayload, Phase, RESTORED_TABLES,
+    DiskJob, Halt, Node, Output, PeerMessage, PeerPayload, RESTORED_TABLES,
     planes::{Command, ListedPlane, NodeEvent, each_plane},
     proposals::{self, ProposalRefusal},
     reads,
-    start::{Initialization, SecretsRequest},
 };
 use base::{LogIndex, NodeId, ProposalId, Term};
 use journal::{Cause, Kind, Subject};
@@ -245,33 +244,6 @@ impl Node {
             self.outbox.disk(DiskJob::Tables { applied: self.applied, rows });
             if std::mem::take(&mut self.needs_checkpoint) {
                 self.outbox.disk(DiskJob::Checkpoint);
-            }
-        }
-    }
-
-    /// Marks the node as ready once it has caught up and the log contains the initial secrets of the cluster
-    /// (`InitialSecrets`). If the secrets are missing and this node leads, requests them from the `host` crate.
-    pub(crate) fn initialize(&mut self) {
-        if self.phase != Phase::Joining || self.planes.naming.is_restoring() {
-            return;
-        }
-        match self.initialization() {
-            Initialization::Waits => {}
-            Initialization::NeedSecrets if self.disk_full => {}
-            Initialization::NeedSecrets => {
-                self.secrets = SecretsRequest::Sent;
-                self.outbox.push(Output::NeedSecrets);
-            }
-            Initialization::Done => {
-                if let Err(halt) = self.check_cache_settings() {
-                    return self.halt(halt);
-                }
-                self.step_membership(membership::Input::CacheSettingsAccepted);
-                self.phase = Phase::Ready;
-                self.file(Kind::Ready, Subject::Node);
-                self.step_reads(reads::Input::CaughtUp);
-                self.step_shards(shards::Input::CaughtUp);
-                self.step_webhooks(webhook::Input::CaughtUp);
             }
         }
     }

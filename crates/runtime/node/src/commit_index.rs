@@ -3,7 +3,7 @@
 //! Consensus writes the commit index together with the next entry, which saves an fsync for each write. But a node that
 //! restarts without a quorum applies its log only up to the stored index. It would serve the state before the last write.
 
-use crate::{LeaveStep, Node};
+use crate::{Node, lifecycle::LeaveStep};
 use base::{Duration, Instant, LogIndex};
 
 /// The log counts as idle after this time without an applied entry.
@@ -59,7 +59,7 @@ impl Node {
             && (wait.until <= now || !self.log.must_persist_commit(wait.index))
         {
             self.commit_index.leave_wait = None;
-            self.left(LeaveStep::CommitIndex);
+            self.lifecycle.left(LeaveStep::CommitIndex, &mut self.outbox);
         }
     }
 }

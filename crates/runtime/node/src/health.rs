@@ -26,7 +26,7 @@ pub(crate) use certificates::Certificates;
 pub(crate) use monitor::Monitor;
 pub(crate) use rejections::Rejections;
 
-use crate::{Node, Notice, Output, Phase, ViewUpdate};
+use crate::{Node, Notice, Output, ViewUpdate};
 use base::{HybridTime, Instant, LogIndex, NodeId};
 use edge::{Health, HealthState};
 use monitor::Observation;
@@ -91,7 +91,7 @@ impl Node {
 
     pub(crate) fn peer_health(&mut self, from: NodeId, report: HealthReport) {
         self.rejections.record_authenticated_peer();
-        if report.serves_registry && !self.serves {
+        if report.serves_registry && !self.lifecycle.serves() {
             self.planes.naming.step(self.now, naming::Input::PeerServes(from));
         }
         self.health.receive(self.now.instant, from, report);
@@ -108,7 +108,7 @@ impl Node {
 
     /// Assesses the health if that is due, and acts on the result. Returns whether the planes may have new outputs.
     pub(crate) fn review_health(&mut self) -> bool {
-        if self.phase == Phase::Halted || !self.health.is_due(self.now.instant) {
+        if self.lifecycle.is_halted() || !self.health.is_due(self.now.instant) {
             return false;
         }
         self.follow_cluster_time();

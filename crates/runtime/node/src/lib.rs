@@ -88,6 +88,7 @@ mod explain;
 mod health;
 mod inspect;
 mod large_entries;
+mod lifecycle;
 mod log;
 mod notice;
 mod offline;
@@ -127,6 +128,7 @@ pub use surface::{Halt, HaltKind, InitialSecrets, Input, Output, ReadStatus};
 use base::{ConnectionId, Deferred, Freshness, Instant, LogIndex, NodeId, Now, RequestId, Row};
 use edge::{Reply, Unavailable};
 use journal::{Cause, Journal, Kind, Subject};
+use lifecycle::{Lifecycle, Phase};
 use log::Log;
 use outbox::Outbox;
 use planes::{ListedPlane, NodeEvent, Planes, each_plane};
@@ -138,43 +140,10 @@ use std::{
     sync::Arc,
 };
 
-/// Startup phase of the node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Phase {
-    /// Reads its state tables.
-    Restoring,
-    /// Belongs to no cluster yet; consensus does not run.
-    Forming,
-    /// Consensus runs; the replicated state is not yet known to be current and initialized.
-    Joining,
-    /// The node has caught up: it has applied the log up to the read index that it requested while joining.
-    Ready,
-    /// Stopped by `Output::Halt`. Further inputs are ignored.
-    Halted,
-}
-
-/// Steps that must be done before a leaving node may stop.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum LeaveStep {
-    /// The registry has handed off its registrations and written the warm-start snapshot, or has
-    /// timed out.
-    Registry,
-    /// The other members know that this node leaves.
-    Cluster,
-    /// The commit index is durable, or its write has timed out.
-    CommitIndex,
-}
-
-impl LeaveStep {
-    const ALL: [Self; 3] = [Self::Registry, Self::Cluster, Self::CommitIndex];
-}
-
 /// One node, as a state machine with `step`, `poll` and `deadline`.
 pub struct Node {
     id: NodeId,
-    phase: Phase,
-    /// Whether the registry is served. Once true, it stays true.
-    serves: bool,
+    lifecycle: Lifecycle,
     disk_latency: disk_latency::DiskLatency,
     health: health::Monitor,
     rejections: health::Rejections,
@@ -187,7 +156,6 @@ pub struct Node {
     /// The last view of the members that the other planes have received.
     shown_members: Option<Arc<membership::View>>,
     log: Log,
-    secrets: start::SecretsRequest,
     journal: Journal,
     /// Connections reported by `Input::Opened`.
     clients: BTreeSet<ConnectionId>,
@@ -210,10 +178,7 @@ pub struct Node {
     /// Requests that wait for replies of other nodes.
     queries: queries::Queries,
     agreements: agreement::Agreements,
-    /// Shutdown steps that were completed since `Input::Leave`.
-    left: BTreeSet<LeaveStep>,
     read_status: ReadStatus,
-    started: Instant,
     counters: edge::Counters,
     applied: LogIndex,
     /// Last log index whose rows were handed to the disk.
@@ -232,8 +197,8 @@ impl Node {
     pub fn step(&mut self, now: Now, input: Input) {
         // Handles the outputs of the previous input first, so that their events are recorded with the right cause. This
         // is needed because the host may pass several inputs before it polls.
-        while self.phase != Phase::Halted && self.pump_planes() {}
-        if self.phase == Phase::Halted {
+        while !self.lifecycle.is_halted() && self.pump_planes() {}
+        if self.lifecycle.is_halted() {
             return;
         }
         self.now = now;
@@ -330,7 +295,7 @@ impl Node {
 
     /// Next output, in order. Inputs since the last call are batched: many proposals become one `Persist`.
     pub fn poll(&mut self) -> Option<Output> {
-        if self.outbox.is_empty() && self.phase != Phase::Halted {
+        if self.outbox.is_empty() && !self.lifecycle.is_halted() {
             self.pump();
         }
         self.outbox.pop().map(|output| self.stamp(output))
@@ -339,7 +304,7 @@ impl Node {
     /// Time at which the node needs `Input::Wake`, if nothing else happens before.
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
-        if self.phase == Phase::Halted {
+        if self.lifecycle.is_halted() {
             return None;
         }
         let own = [
@@ -379,12 +344,6 @@ impl Node {
         self.planes.naming.step(self.now, naming::Input::Leave);
         self.step_shards(shards::Input::Leave);
         self.persist_commit_index_to_leave();
-    }
-
-    fn left(&mut self, done: LeaveStep) {
-        if self.left.insert(done) && self.left.len() == LeaveStep::ALL.len() {
-            self.outbox.push(Output::Left);
-        }
     }
 
     fn registration_denied(
@@ -489,7 +448,9 @@ impl Node {
         loop {
             while self.pump_planes() || self.pump_engine() {}
             self.flush_tables();
-            self.serves |= self.may_serve();
+            if self.may_serve() {
+                self.lifecycle.begin_serving();
+            }
             // The health goes first, so that whoever sees the node serve also sees the health that follows from it.
             let has_changed = self.review_health();
             self.publish_read_status();
@@ -581,7 +542,7 @@ impl Node {
 
     fn halt(&mut self, halt: Halt) {
         self.file(Kind::Halted(halt.reason.as_str().into()), Subject::Node);
-        self.phase = Phase::Halted;
+        self.lifecycle.enter(Phase::Halted);
         self.outbox.push(Output::Halt(halt));
     }
 }

@@ -1,10 +1,11 @@
 //! Passes requests to their planes, and reports the status of the node.
 
 use crate::{
-    DiskJob, Node, Phase, ViewUpdate,
+    DiskJob, Node, ViewUpdate,
     agreement::Member,
     backlog::EXPENSIVE_BYTES_MIN,
     command::Requester,
+    lifecycle::Phase,
     planes::Command,
     proposals, reads,
     surface::{Output, ReadStatus},
@@ -40,7 +41,7 @@ impl Node {
 
     pub(crate) fn request(&mut self, from: ConnectionId, id: RequestId, request: Request) {
         self.cause = Cause::Connection(from);
-        if !self.serves && needs_ready(&request) {
+        if !self.lifecycle.serves() && needs_ready(&request) {
             return self.reply(from, id, Reply::Unavailable(Unavailable::Starting));
         }
         let now = self.now;
@@ -133,14 +134,14 @@ impl Node {
         let voters = self.log.voters();
         Status {
             node: self.id,
-            ready: self.serves,
+            ready: self.lifecycle.serves(),
             cluster: self.planes.membership.view().clone(),
             term: self.log.term(),
             leader: self.log.leader(),
             commit: self.log.own_commit(self.applied).max(self.health.reported_commit()),
             applied: self.applied,
             last_change: self.unsaved.last(),
-            uptime: self.now.instant.since(self.started),
+            uptime: self.lifecycle.uptime(self.now.instant),
             voters: voters.to_vec(),
             disk_full: self.disk_full || self.needs_disk_space(),
             disk_filling: self.health.is_disk_filling(),
@@ -185,7 +186,7 @@ impl Node {
     /// Whether the planes have the complete applied state: their tables are read, and no snapshot is being loaded.
     #[must_use]
     pub fn is_whole(&self) -> bool {
-        self.phase != Phase::Restoring && self.reloading.is_none()
+        self.lifecycle.phase() != Phase::Restoring && self.reloading.is_none()
     }
 
     /// Counters since the start of the node.
@@ -212,8 +213,8 @@ impl Node {
     pub(crate) fn publish_read_status(&mut self) {
         let read_status = ReadStatus {
             loaded: self.read_status.loaded || self.has_loaded(),
-            ready: self.serves && self.phase != Phase::Halted,
-            caught_up: self.phase == Phase::Ready,
+            ready: self.lifecycle.serves() && !self.lifecycle.is_halted(),
+            caught_up: self.lifecycle.is_caught_up(),
             sole_voter: self.is_sole_voter(),
             applied: self.published_index(),
             confirmed: self.reads.confirmed(),
@@ -251,11 +252,11 @@ impl Node {
         let Some(members) = self.log.members() else {
             return false;
         };
-        let caught_up = self.phase == Phase::Ready;
+        let caught_up = self.lifecycle.is_caught_up();
         if members.is_sole_voter(self.id) {
             return caught_up;
         }
-        let known = caught_up || self.phase == Phase::Joining;
+        let known = caught_up || self.lifecycle.phase() == Phase::Joining;
         known
             && self.certificates.allow_serving(self.now)
             && self.reloading.is_none()

@@ -50,7 +50,8 @@ impl Node {
         let is_outdated = |peer: &NodeId| {
             !is_down(*peer) && self.registry_lag(*peer).0.is_none_or(|lag| lag > REGISTRY_LAG_MAX)
         };
-        let is_complete = self.serves && self.is_whole() && !self.planes.naming.is_restoring();
+        let is_complete =
+            self.lifecycle.serves() && self.is_whole() && !self.planes.naming.is_restoring();
         if !is_complete || self.peers.iter().any(is_outdated) {
             return GuardedInstances::Unknown;
         }

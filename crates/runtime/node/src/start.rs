@@ -2,16 +2,17 @@
 //! cluster.
 
 use crate::{
-    Halt, InitialSecrets, Node, Output, Phase, ReadStatus, RestoredPiece,
+    Halt, InitialSecrets, Node, Output, ReadStatus, RestoredPiece,
     backlog::Backlog,
     cache_settings::CacheSettings,
     disk_latency::DiskLatency,
     health::{Certificates, Monitor, Rejections},
+    lifecycle::{Lifecycle, Phase},
     log::Log,
     outbox::Outbox,
     planes::{Command, NodeEvent, PlaneStart, Planes},
     proposals::Proposals,
-    reads::Reads,
+    reads::{self, Reads},
 };
 use base::{
     ConnectionId, Duration, HybridClock, HybridTime, NodeId, Now, RecoveredLog, RequestId, Rng,
@@ -62,22 +63,6 @@ pub struct Recovered {
     pub clock_high_water: HybridTime,
 }
 
-/// Whether this node has requested the initial secrets of a new cluster from the `host` crate (`Output::NeedSecrets`).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum SecretsRequest {
-    NotSent,
-    Sent,
-}
-
-/// Next step of a joining node towards `Phase::Ready`.
-pub(crate) enum Initialization {
-    /// Wait for a leader or a log entry.
-    Waits,
-    /// Request the secrets from the `host` crate.
-    NeedSecrets,
-    Done,
-}
-
 /// Issues the generation of this run: the current hybrid time plus a random part below one
 /// millisecond. The random part tells apart two nodes that run on copies of one data directory.
 /// Their clocks continue from the same stored time, so they could otherwise get the same
@@ -109,8 +94,7 @@ impl Node {
         let start = PlaneStart { settings: &settings, now, generation, clock, cluster_rng };
         let mut node = Self {
             id,
-            phase: Phase::Restoring,
-            serves: false,
+            lifecycle: Lifecycle::new(now.instant),
             disk_latency: DiskLatency::default(),
             health: Monitor::new(id, generation, now.instant),
             certificates: Certificates::default(),
@@ -122,7 +106,6 @@ impl Node {
             cache_settings: CacheSettings::of(&settings),
             shown_members: None,
             log: Log::new(id, consensus, recovered.log),
-            secrets: SecretsRequest::NotSent,
             journal: Journal::new(id, settings.journal_bytes_max),
             clients: BTreeSet::new(),
             peers: BTreeSet::new(),
@@ -138,9 +121,7 @@ impl Node {
             reads: Reads::new(now.instant, applied),
             queries: crate::queries::Queries::default(),
             agreements: crate::agreement::Agreements::new(now),
-            left: BTreeSet::new(),
             read_status: ReadStatus::default(),
-            started: now.instant,
             counters: Counters::default(),
             applied,
             rows_flushed: applied,
@@ -156,7 +137,7 @@ impl Node {
     }
 
     pub(crate) fn restore(&mut self, piece: RestoredPiece) {
-        let expected = self.phase == Phase::Restoring || self.reloading.is_some();
+        let expected = self.lifecycle.phase() == Phase::Restoring || self.reloading.is_some();
         assert!(expected, "rows come before `Restored`, or after a snapshot");
         self.cause = Cause::Start;
         self.restore_planes(piece);
@@ -168,14 +149,14 @@ impl Node {
             reload.has_all_rows = true;
             return self.finish_reload();
         }
-        self.phase = Phase::Forming;
+        self.lifecycle.enter(Phase::Forming);
         self.step_membership(membership::Input::Restored);
     }
 
     /// Whether the state tables are restored, and the replay of the log has gone as far as the disk allows.
     pub(crate) fn has_loaded(&self) -> bool {
         let is_replaying = self.backlog.is_blocking() && !self.disk_full;
-        !matches!(self.phase, Phase::Restoring | Phase::Halted) && !is_replaying
+        !matches!(self.lifecycle.phase(), Phase::Restoring | Phase::Halted) && !is_replaying
     }
 
     /// Starts consensus, because the node now belongs to a cluster.
@@ -184,27 +165,10 @@ impl Node {
             self.health.set_restored();
         }
         match self.log.start(self.now, voters) {
-            Ok(()) => self.phase = Phase::Joining,
+            Ok(()) => self.lifecycle.enter(Phase::Joining),
             Err(error) => {
                 self.halt(Halt::permanent(format!("the log on disk cannot be used: {error}")));
             }
-        }
-    }
-
-    pub(crate) fn initialization(&mut self) -> Initialization {
-        if self.reads.catch_up_index().is_none_or(|index| index > self.applied) {
-            return Initialization::Waits;
-        }
-        if self.planes.access.view().token_key.is_some() {
-            return Initialization::Done;
-        }
-        // A follower waits for the leader's secrets. A leader proposes them once.
-        if !self.log.is_leader() {
-            return Initialization::Waits;
-        }
-        match self.secrets {
-            SecretsRequest::Sent => Initialization::Waits,
-            SecretsRequest::NotSent => Initialization::NeedSecrets,
         }
     }
 
@@ -212,7 +176,7 @@ impl Node {
     /// the cluster, so no crash can leave a new cluster looking like an upgraded one.
     pub(crate) fn secrets(&mut self, initial: InitialSecrets) {
         if self.disk_full {
-            self.secrets = SecretsRequest::NotSent; // requested again when there is room
+            self.lifecycle.secrets_discarded(); // requested again when there is room
             return;
         }
         let InitialSecrets { token_key, password_hash } = initial;
@@ -230,7 +194,7 @@ impl Node {
     /// `Output::Halt`, or `None` if the node had halted already.
     pub fn stop(&mut self, now: Now, reason: &str) -> Option<Output> {
         self.now = now;
-        if self.phase == Phase::Halted {
+        if self.lifecycle.is_halted() {
             return None;
         }
         self.outbox.clear();
@@ -241,5 +205,32 @@ impl Node {
     /// Upper bound of the hybrid times issued so far, to be stored on disk.
     pub fn clock_high_water(&mut self) -> HybridTime {
         self.planes.naming.clock_high_water()
+    }
+
+    /// Marks the node as ready once it has caught up and the log contains the initial secrets of the cluster
+    /// (`InitialSecrets`). If the secrets are missing and this node leads, requests them from the `host` crate.
+    pub(crate) fn initialize(&mut self) {
+        if self.lifecycle.phase() != Phase::Joining || self.planes.naming.is_restoring() {
+            return;
+        }
+        if self.reads.catch_up_index().is_none_or(|index| index > self.applied) {
+            return;
+        }
+        if self.planes.access.view().token_key.is_none() {
+            // A follower waits for the leader's secrets.
+            if self.log.is_leader() && !self.disk_full {
+                self.lifecycle.request_secrets(&mut self.outbox);
+            }
+            return;
+        }
+        if let Err(halt) = self.check_cache_settings() {
+            return self.halt(halt);
+        }
+        self.step_membership(membership::Input::CacheSettingsAccepted);
+        self.lifecycle.enter(Phase::Ready);
+        self.file(Kind::Ready, Subject::Node);
+        self.step_reads(reads::Input::CaughtUp);
+        self.step_shards(shards::Input::CaughtUp);
+        self.step_webhooks(webhook::Input::CaughtUp);
     }
 }

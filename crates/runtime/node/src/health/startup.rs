@@ -2,7 +2,7 @@
 //! redundancy is restored.
 
 use super::assess::check;
-use crate::{Node, Phase};
+use crate::{Node, lifecycle::Phase};
 use base::Duration;
 use edge::HealthCheck;
 use membership::{EMPTY_CLUSTER_REFUSAL, Formation, InitialData, Role, Stranger, VOTERS_MAX, View};
@@ -42,17 +42,17 @@ impl Startup {
             || node.log.engine().is_some_and(|engine| engine.members().is_joint());
         Self {
             is_member: node.log.engine().is_some(),
-            obstacle: (node.phase == Phase::Forming).then(|| obstacle(view)),
+            obstacle: (node.lifecycle.phase() == Phase::Forming).then(|| obstacle(view)),
             is_secret_rejected: node.rejections.is_secret_rejected(node.now.instant, view),
-            is_certificate_expired: !node.serves
+            is_certificate_expired: !node.lifecycle.serves()
                 && node.certificates.is_expired_for_peers(node.now),
-            serves_registry: node.serves,
+            serves_registry: node.lifecycle.serves(),
             awaits_registry: awaits_registry(node),
-            has_log: node.phase == Phase::Ready,
+            has_log: node.lifecycle.is_caught_up(),
             has_vote: voters().any(|voter| voter.is_self) && !is_replacing
                 || node.planes.membership.voters_elsewhere() >= VOTERS_MAX,
             has_links: is_linked_to_running_voters(view)
-                || node.now.instant.since(node.started) >= LINKS_WAIT_MAX,
+                || node.lifecycle.uptime(node.now.instant) >= LINKS_WAIT_MAX,
             has_stores: !node.planes.shards.is_starting(),
         }
     }

@@ -1,7 +1,7 @@
 //! Connects the config center to the node.
 
 use super::{AppliedCommand, ListedPlane, NodeEvent, Plane, PlaneStart};
-use crate::{Computed, DiskJob, Node, Phase, rollouts::Observation};
+use crate::{Computed, DiskJob, Node, rollouts::Observation};
 use base::{LogIndex, Now};
 use config::{Command, Config, Effect, Input, Reply, VoterDisks};
 use edge::Notification;
@@ -90,7 +90,7 @@ impl Node {
     /// config, and a late expiry does no harm.
     pub(crate) fn maintain_history(&mut self) {
         // Until a restarted node has caught up, its log may hold a longer retention than the one that it knows.
-        if self.log.is_leader() && self.phase == Phase::Ready {
+        if self.log.is_leader() && self.lifecycle.is_caught_up() {
             let reached_ms = self.planes.membership.time(self.now).reached_ms;
             let disks = self.voter_disks();
             self.planes.config.step(self.now, Input::MaintainHistory { reached_ms, disks });

@@ -1,7 +1,7 @@
 //! Connects the cluster membership to the node.
 
 use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
-use crate::{DiskJob, Halt, HaltKind, LeaveStep, Node, PeerPayload};
+use crate::{DiskJob, Halt, HaltKind, Node, PeerPayload, lifecycle::LeaveStep};
 use base::{LogIndex, MemberChange};
 use membership::{Cluster, Command, Effect, Input, Reply};
 use std::sync::Arc;
@@ -69,7 +69,7 @@ impl Plane for Cluster {
             Effect::TransferLeader(to) => {
                 node.step_consensus(consensus::Input::TransferLeader { to })
             }
-            Effect::Left => node.left(LeaveStep::Cluster),
+            Effect::Left => node.lifecycle.left(LeaveStep::Cluster, &mut node.outbox),
             Effect::Restart(reason) => node.halt(Halt::transient(reason)),
             Effect::Removed(reason) => node.halt(Halt { reason, kind: HaltKind::Removed }),
         }

@@ -1,7 +1,7 @@
 //! Connects the registry to the node.
 
 use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
-use crate::{Computed, DiskJob, LeaveStep, Node, PeerPayload};
+use crate::{Computed, DiskJob, Node, PeerPayload, lifecycle::LeaveStep};
 use base::LogIndex;
 use edge::Notification;
 use membership::{Role, State};
@@ -61,7 +61,7 @@ impl Plane for Naming {
             Effect::Check(check) => node.outbox.push(crate::Output::Check(check)),
             Effect::WarmStart(piece) => node.outbox.disk(DiskJob::WarmStart(piece)),
             Effect::Compare(it) => node.outbox.compute(it.map(Computed::Comparison)),
-            Effect::Left => node.left(LeaveStep::Registry),
+            Effect::Left => node.lifecycle.left(LeaveStep::Registry, &mut node.outbox),
         }
     }
 }

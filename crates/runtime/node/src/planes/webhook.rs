@@ -1,7 +1,7 @@
 //! Connects the webhooks to the node. `announcements.rs` creates their events.
 
 use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
-use crate::{Node, Output, Phase};
+use crate::{Node, Output};
 use base::LogIndex;
 use membership::Role;
 use std::sync::Arc;
@@ -46,7 +46,7 @@ impl Node {
 
     /// Empty until the node has caught up. Counters that rise while it loads them would look like new losses.
     pub(crate) fn webhook_status(&self) -> Vec<Status> {
-        let is_current = self.phase == Phase::Ready && self.is_whole();
+        let is_current = self.lifecycle.is_caught_up() && self.is_whole();
         if is_current { self.planes.webhook.status(self.now) } else { Vec::new() }
     }
 

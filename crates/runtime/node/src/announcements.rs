@@ -18,7 +18,7 @@ impl Node {
             && EVENT_TYPES.contains(&&*event.action)
         {
             self.announce(Event {
-                index: self.applied,
+                index: self.applied.index(),
                 at_ms: record.at_ms,
                 kind: event.action.clone(),
                 actor: event.actor.clone(),
@@ -32,7 +32,9 @@ impl Node {
     /// Announces the entry that was just applied, if it has ended the rollout of this config.
     pub(crate) fn announce_rollout_end(&mut self, key: &ConfigKey) {
         let rollout = self.planes.config.latest_rollout(key);
-        let Some(rollout) = rollout.filter(|it| it.changed.0 == self.applied.0) else { return };
+        let Some(rollout) = rollout.filter(|it| it.changed.0 == self.applied.index().0) else {
+            return;
+        };
         let (kind, detail) = match rollout.state {
             RolloutState::Published => ("config.rollout.complete", String::new()),
             RolloutState::GuardFailed => (
@@ -45,7 +47,7 @@ impl Node {
             | RolloutState::Replaced => return,
         };
         self.announce(Event {
-            index: self.applied,
+            index: self.applied.index(),
             at_ms: rollout.changed_ms,
             kind: kind.into(),
             actor: (*rollout.started_by.user).into(),
@@ -57,7 +59,7 @@ impl Node {
 
     fn announce(&mut self, event: Event) {
         let rows = self.planes.webhook.announce(event);
-        self.add_rows::<Webhooks>(rows);
+        self.applied.add_rows::<Webhooks>(rows);
     }
 }
 

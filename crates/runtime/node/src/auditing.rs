@@ -97,7 +97,7 @@ impl Node {
         }
         self.announce_change(&record);
         let rows = self.planes.audit.append(record);
-        self.add_rows::<Audit>(rows);
+        self.applied.add_rows::<Audit>(rows);
     }
 
     pub(crate) fn search_audit(&mut self, Waiter { to, id }: Waiter, request: audit::Request) {

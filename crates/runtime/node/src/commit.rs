@@ -9,19 +9,13 @@ use crate::{
 use base::{LogIndex, NodeId, ProposalId, Term};
 use journal::{Cause, Kind, Subject};
 
-/// Progress of the planes in reading a snapshot.
-#[derive(Default)]
-pub(crate) struct Reload {
-    pub(crate) has_all_rows: bool,
-}
-
 impl Node {
     /// Handles the next output of consensus. Returns whether there was one.
     pub(crate) fn pump_engine(&mut self) -> bool {
         let Some(output) = self.log.poll() else {
             return self.pump_backlog();
         };
-        let mut must_wait = self.reloading.is_some();
+        let mut must_wait = self.applied.is_reloading();
         if matches!(output, consensus::Output::Restore { .. }) {
             for id in self.backlog.skip_entries() {
                 self.step_proposals(proposals::Input::Unknown(id));
@@ -53,7 +47,7 @@ impl Node {
         match output {
             consensus::Output::Persist { id, write } => {
                 // Flush first: if this write installs a snapshot, older rows must not be written over it.
-                self.flush_tables();
+                self.applied.flush(&mut self.outbox);
                 self.disk_latency.write_started(id, self.now.instant);
                 self.outbox.disk(DiskJob::Persist { id, write });
             }
@@ -62,7 +56,7 @@ impl Node {
             }
             consensus::Output::SnapshotWanted { to } => {
                 // Flush first, because the snapshot must contain the rows of all applied entries.
-                self.flush_tables();
+                self.applied.flush(&mut self.outbox);
                 self.outbox.disk(DiskJob::OpenSnapshot { to });
             }
             consensus::Output::SendSnapshot { to, index: through, message } => {
@@ -97,7 +91,7 @@ impl Node {
                 self.step_membership(membership::Input::Members { voters, learners, is_joint });
             }
             consensus::Output::Checkpoint => {
-                self.flush_tables();
+                self.applied.flush(&mut self.outbox);
                 self.outbox.disk(DiskJob::Checkpoint);
             }
             consensus::Output::MessageRefused { from, why } => {
@@ -146,12 +140,9 @@ impl Node {
     /// Resets the planes after a snapshot has replaced the state tables, and starts to read the new
     /// tables from disk.
     fn reload(&mut self, index: LogIndex) {
-        self.rows.clear();
         self.step_proposals(proposals::Input::SnapshotInstalled);
-        self.applied = index;
-        self.rows_flushed = index;
+        self.applied.begin_reload(index);
         self.note_unsaved_change(index);
-        self.reloading = Some(Reload::default());
         let now = self.now;
         each_plane!(P => P::of_mut(self).step(now, P::RESET));
         self.outbox.disk(DiskJob::Restore { table: RESTORED_TABLES.start, after: None });
@@ -159,14 +150,16 @@ impl Node {
 
     /// Ends the reload once the views show the whole snapshot. The backlog is applied from then on.
     pub(crate) fn finish_reload(&mut self) {
-        let is_switching = self.planes.naming.is_switching();
-        let finished = self.reloading.take_if(|reload| reload.has_all_rows && !is_switching);
-        if finished.is_none() {
+        if self.planes.naming.is_switching() {
+            return;
+        }
+        let has_finished = self.applied.finish_reload();
+        if !has_finished {
             return;
         }
         // The last views must be published before a waiting read is confirmed.
         self.pump_planes();
-        self.advanced(self.applied);
+        self.advanced(self.applied.index());
     }
 
     pub(crate) fn snapshot_opened(&mut self, to: NodeId, through: Option<LogIndex>) {
@@ -177,14 +170,15 @@ impl Node {
     }
 
     fn apply(&mut self, index: LogIndex, proposal: Option<ProposalId>, data: &consensus::Data) {
-        assert!(index > self.applied, "entry {index} applied after {}", self.applied);
+        self.applied.begin_entry(index);
         self.cause = Cause::Log(index);
-        self.applied = index;
         let entry = match self.proposals.large.take(data) {
             Ok(entry) => entry,
             Err(reason) => return self.halt(Halt::permanent(reason)),
         };
-        self.needs_checkpoint |= must_survive_restart(&entry.command);
+        if must_survive_restart(&entry.command) {
+            self.applied.require_checkpoint();
+        }
         let copied_bytes = entry.command.copied_bytes(self);
         let origin = entry.origin;
         let is_of_config = matches!(entry.command, Command::Config(_));
@@ -202,15 +196,14 @@ impl Node {
             self.maintain_history();
         }
         if self.backlog.count(index, copied_bytes) {
-            self.needs_checkpoint = true;
-            self.flush_tables();
+            self.applied.require_checkpoint();
+            self.applied.flush(&mut self.outbox);
         }
     }
 
     /// Marks all entries up to this index as applied.
     fn advanced(&mut self, index: LogIndex) {
-        assert!(index >= self.applied, "the log went back from {} to {index}", self.applied);
-        self.applied = index;
+        self.applied.advance(index);
         self.schedule_commit_index();
         self.notify_planes(NodeEvent::Applied(index));
         self.step_reads(reads::Input::Applied(index));
@@ -234,18 +227,6 @@ impl Node {
             }
         };
         self.step_proposals(proposals::Input::Failed(id, why));
-    }
-
-    /// Hands the rows of all entries applied since the last call to the disk, in one output.
-    pub(crate) fn flush_tables(&mut self) {
-        if self.applied > self.rows_flushed {
-            self.rows_flushed = self.applied;
-            let rows = std::mem::take(&mut self.rows);
-            self.outbox.disk(DiskJob::Tables { applied: self.applied, rows });
-            if std::mem::take(&mut self.needs_checkpoint) {
-                self.outbox.disk(DiskJob::Checkpoint);
-            }
-        }
     }
 }
 

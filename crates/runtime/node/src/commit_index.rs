@@ -35,7 +35,7 @@ impl Node {
     /// Schedules the write, after an entry was applied.
     pub(crate) fn schedule_commit_index(&mut self) {
         let delay = if self.commit_index.is_leaving { Duration::ZERO } else { IDLE_TIME };
-        let is_needed = self.log.must_persist_commit(self.applied);
+        let is_needed = self.log.must_persist_commit(self.applied.index());
         self.commit_index.write_at = is_needed.then(|| self.now.instant.after(delay));
     }
 
@@ -43,7 +43,7 @@ impl Node {
     pub(crate) fn persist_commit_index_to_leave(&mut self) {
         let until = self.now.instant.after(LEAVE_WAIT_MAX);
         self.commit_index.is_leaving = true;
-        self.commit_index.leave_wait = Some(LeaveWait { index: self.applied, until });
+        self.commit_index.leave_wait = Some(LeaveWait { index: self.applied.index(), until });
         self.schedule_commit_index();
         self.review_commit_index();
     }
@@ -52,7 +52,7 @@ impl Node {
     pub(crate) fn review_commit_index(&mut self) {
         let now = self.now.instant;
         let is_due = self.commit_index.write_at.take_if(|at| *at <= now).is_some();
-        if is_due && self.log.must_persist_commit(self.applied) {
+        if is_due && self.log.must_persist_commit(self.applied.index()) {
             self.step_consensus(consensus::Input::PersistCommit);
         }
         if let Some(wait) = self.commit_index.leave_wait

@@ -119,7 +119,7 @@ impl Node {
             has_damaged_tables: self.has_damaged_tables,
             leader: self.log.leader(),
             voters: self.log.voters().to_vec(),
-            commit: self.log.own_commit(self.applied),
+            commit: self.log.own_commit(self.applied.index()),
             applied: self.published_index(),
         };
         if let Some(report) = self.health.review(self.now.instant, &observation) {

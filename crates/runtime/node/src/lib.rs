@@ -71,6 +71,7 @@
 
 mod agreement;
 mod announcements;
+mod applied;
 mod auditing;
 mod authorization;
 mod backlog;
@@ -125,7 +126,8 @@ pub use queries::{
 pub use start::{NO_CLIENT, Recovered, Settings};
 pub use surface::{Halt, HaltKind, InitialSecrets, Input, Output, ReadStatus};
 
-use base::{ConnectionId, Deferred, Freshness, Instant, LogIndex, NodeId, Now, RequestId, Row};
+use applied::AppliedState;
+use base::{ConnectionId, Freshness, Instant, LogIndex, NodeId, Now, RequestId};
 use edge::{Reply, Unavailable};
 use journal::{Cause, Journal, Kind, Subject};
 use lifecycle::{Lifecycle, Phase};
@@ -171,8 +173,6 @@ pub struct Node {
     audited: BTreeMap<Waiter, auditing::AuditedRequest>,
     /// Changes of the cache that wait until their audit record is committed. `Proposals` limits their number and their time.
     announced: BTreeMap<Waiter, shards::Request>,
-    /// Set while the tables are read again after a snapshot.
-    reloading: Option<commit::Reload>,
     backlog: backlog::Backlog,
     commit_index: commit_index::CommitIndexTimers,
     /// Requests that wait for replies of other nodes.
@@ -180,14 +180,9 @@ pub struct Node {
     agreements: agreement::Agreements,
     read_status: ReadStatus,
     counters: edge::Counters,
-    applied: LogIndex,
-    /// Last log index whose rows were handed to the disk.
-    rows_flushed: LogIndex,
-    /// Whether the next rows for the disk must become durable at once.
-    needs_checkpoint: bool,
+    applied: AppliedState,
     disk_full: bool,
     has_damaged_tables: bool,
-    rows: Vec<Deferred<Row>>,
     unsaved: unsaved_changes::UnsavedChanges,
     outbox: Outbox,
 }
@@ -324,7 +319,7 @@ impl Node {
     /// tables yet, or the planes are still reading them.
     #[must_use]
     pub fn installs(&self) -> bool {
-        self.reloading.is_some() || self.log.engine().is_some_and(consensus::Consensus::installs)
+        self.applied.is_reloading() || self.log.engine().is_some_and(consensus::Consensus::installs)
     }
 
     fn warm_start(&mut self, pieces: Vec<Vec<u8>>) {
@@ -447,7 +442,7 @@ impl Node {
     fn pump(&mut self) {
         loop {
             while self.pump_planes() || self.pump_engine() {}
-            self.flush_tables();
+            self.applied.flush(&mut self.outbox);
             if self.may_serve() {
                 self.lifecycle.begin_serving();
             }

@@ -1,7 +1,7 @@
 //! The replicated state of a node that is not running.
 
 use crate::{Input, Node, Output, Recovered, Settings, command::Entry, planes::Command};
-use base::{Deferred, LogIndex, NodeId, Now, Rng, Row};
+use base::{LogIndex, NodeId, Now, Rng, Row};
 use std::collections::BTreeSet;
 
 /// The planes of a node without a disk, peers or clients. It receives all rows first, and then log entries.
@@ -55,7 +55,7 @@ impl OfflineState {
     /// If this build cannot read the entry.
     pub fn apply(&mut self, index: LogIndex, entry: &[u8]) -> Result<Vec<Row>, String> {
         self.node.apply_entry(index, Entry::decode(entry)?);
-        let rows = self.take_rows();
+        let rows = self.node.applied.take_rows();
         self.discard_outputs()?;
         Ok(rows)
     }
@@ -70,11 +70,7 @@ impl OfflineState {
             }
         }
         Command::Shards(shards::Command::Recover(lost)).apply(&mut self.node, index);
-        self.take_rows()
-    }
-
-    fn take_rows(&mut self) -> Vec<Row> {
-        self.node.rows.drain(..).map(Deferred::into_value).collect()
+        self.node.applied.take_rows()
     }
 
     fn discard_outputs(&mut self) -> Result<(), String> {

@@ -197,9 +197,9 @@ impl Node {
     /// Applies a committed entry. Returns the reply for the client, unless the client has to wait.
     pub(crate) fn apply_entry(&mut self, index: LogIndex, entry: Entry) -> Option<Reply> {
         let needs_backup = entry.command.needs_backup();
-        let rows_before = self.rows.len();
+        let rows_before = self.applied.rows_len();
         let rows = self.planes.membership.use_protocol(entry.command.protocol());
-        self.add_rows::<::membership::Cluster>(rows);
+        self.applied.add_rows::<::membership::Cluster>(rows);
         if self.planes.membership.may_write(config::DELETED_NAMES_PROTOCOL) {
             self.planes.config.store_deleted_names();
         }
@@ -208,7 +208,7 @@ impl Node {
             None => entry.command.apply(self, index),
             denial => denial,
         };
-        if needs_backup && self.rows.len() > rows_before {
+        if needs_backup && self.applied.rows_len() > rows_before {
             self.note_unsaved_change(index);
         }
         if let Some(request) = entry.requester.audit {
@@ -221,14 +221,8 @@ impl Node {
 
     fn apply_to<P: Plane>(&mut self, index: LogIndex, command: P::Command) -> Option<Reply> {
         let plane::Applied { outcome, rows } = P::of_mut(self).apply_command(index, command);
-        self.add_rows::<P>(rows);
+        self.applied.add_rows::<P>(rows);
         outcome.map(P::REPLY)
-    }
-
-    /// Adds changed rows of a plane to those that the next flush writes.
-    pub(crate) fn add_rows<P: Plane>(&mut self, rows: Vec<impl Into<Deferred<Row>>>) {
-        let on_disk = |row: Row| Row { table: P::table_on_disk(row.table), ..row };
-        self.rows.extend(rows.into_iter().map(|row| row.into().map(on_disk)));
     }
 
     /// Passes rows of the state tables to their planes.

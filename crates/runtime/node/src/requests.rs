@@ -85,7 +85,7 @@ impl Node {
             }
             Request::Backup => {
                 // Flush first, because the backup must contain the rows of all applied entries.
-                self.flush_tables();
+                self.applied.flush(&mut self.outbox);
                 let clock = self.clock_high_water();
                 self.outbox.disk(DiskJob::OpenBackup { to: from, id, clock });
             }
@@ -138,8 +138,8 @@ impl Node {
             cluster: self.planes.membership.view().clone(),
             term: self.log.term(),
             leader: self.log.leader(),
-            commit: self.log.own_commit(self.applied).max(self.health.reported_commit()),
-            applied: self.applied,
+            commit: self.log.own_commit(self.applied.index()).max(self.health.reported_commit()),
+            applied: self.applied.index(),
             last_change: self.unsaved.last(),
             uptime: self.lifecycle.uptime(self.now.instant),
             voters: voters.to_vec(),
@@ -186,7 +186,7 @@ impl Node {
     /// Whether the planes have the complete applied state: their tables are read, and no snapshot is being loaded.
     #[must_use]
     pub fn is_whole(&self) -> bool {
-        self.lifecycle.phase() != Phase::Restoring && self.reloading.is_none()
+        self.lifecycle.phase() != Phase::Restoring && !self.applied.is_reloading()
     }
 
     /// Counters since the start of the node.
@@ -243,7 +243,7 @@ impl Node {
 
     /// Last log index that the views contain. While the planes read a snapshot, the views still lack its entries.
     pub(crate) fn published_index(&self) -> LogIndex {
-        if self.reloading.is_some() { self.read_status.applied } else { self.applied }
+        if self.applied.is_reloading() { self.read_status.applied } else { self.applied.index() }
     }
 
     /// Whether the registry can be served. A sole voter must have caught up. In a cluster, the access tables must be
@@ -259,7 +259,7 @@ impl Node {
         let known = caught_up || self.lifecycle.phase() == Phase::Joining;
         known
             && self.certificates.allow_serving(self.now)
-            && self.reloading.is_none()
+            && !self.applied.is_reloading()
             && self.planes.access.view().token_key.is_some()
             && !self.planes.naming.is_restoring()
             && self.planes.naming.is_ready(members.voters.len() + members.learners.len())

@@ -3,6 +3,7 @@
 
 use crate::{
     Halt, InitialSecrets, Node, Output, ReadStatus, RestoredPiece,
+    applied::AppliedState,
     backlog::Backlog,
     cache_settings::CacheSettings,
     disk_latency::DiskLatency,
@@ -115,7 +116,6 @@ impl Node {
             audited: Default::default(),
             announced: Default::default(),
             authorizations: crate::authorization::Authorizations::default(),
-            reloading: None,
             backlog: Backlog::default(),
             commit_index: crate::commit_index::CommitIndexTimers::default(),
             reads: Reads::new(now.instant, applied),
@@ -123,12 +123,9 @@ impl Node {
             agreements: crate::agreement::Agreements::new(now),
             read_status: ReadStatus::default(),
             counters: Counters::default(),
-            applied,
-            rows_flushed: applied,
-            needs_checkpoint: false,
+            applied: AppliedState::new(applied),
             disk_full: false,
             has_damaged_tables: false,
-            rows: Vec::new(),
             unsaved: crate::unsaved_changes::UnsavedChanges::new(now.instant, applied),
             outbox: Outbox::default(),
         };
@@ -137,7 +134,7 @@ impl Node {
     }
 
     pub(crate) fn restore(&mut self, piece: RestoredPiece) {
-        let expected = self.lifecycle.phase() == Phase::Restoring || self.reloading.is_some();
+        let expected = self.lifecycle.phase() == Phase::Restoring || self.applied.is_reloading();
         assert!(expected, "rows come before `Restored`, or after a snapshot");
         self.cause = Cause::Start;
         self.restore_planes(piece);
@@ -145,8 +142,8 @@ impl Node {
 
     pub(crate) fn restored(&mut self) {
         self.notify_planes(NodeEvent::Restored);
-        if let Some(reload) = &mut self.reloading {
-            reload.has_all_rows = true;
+        if self.applied.is_reloading() {
+            self.applied.all_rows_reloaded();
             return self.finish_reload();
         }
         self.lifecycle.enter(Phase::Forming);
@@ -213,7 +210,7 @@ impl Node {
         if self.lifecycle.phase() != Phase::Joining || self.planes.naming.is_restoring() {
             return;
         }
-        if self.reads.catch_up_index().is_none_or(|index| index > self.applied) {
+        if self.reads.catch_up_index().is_none_or(|index| index > self.applied.index()) {
             return;
         }
         if self.planes.access.view().token_key.is_none() {

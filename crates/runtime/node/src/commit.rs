@@ -2,6 +2,7 @@
 
 use crate::{
     DiskJob, Halt, Node, Output, PeerMessage, PeerPayload, RESTORED_TABLES,
+    lifecycle::LeaveStep,
     planes::{Command, ListedPlane, NodeEvent, each_plane},
     proposals::{self, ProposalRefusal},
     reads,
@@ -204,7 +205,7 @@ impl Node {
     /// Marks all entries up to this index as applied.
     fn advanced(&mut self, index: LogIndex) {
         self.applied.advance(index);
-        self.schedule_commit_index();
+        self.commit_index.schedule(self.now.instant, index, &self.log);
         self.notify_planes(NodeEvent::Applied(index));
         self.step_reads(reads::Input::Applied(index));
         self.initialize();
@@ -227,6 +228,13 @@ impl Node {
             }
         };
         self.step_proposals(proposals::Input::Failed(id, why));
+    }
+
+    pub(crate) fn review_commit_index(&mut self) {
+        self.commit_index.write_if_due(self.now, self.applied.index(), &mut self.log);
+        if self.commit_index.finish_leaving(self.now.instant, &self.log) {
+            self.lifecycle.left(LeaveStep::CommitIndex, &mut self.outbox);
+        }
     }
 }
 

@@ -3,8 +3,8 @@
 //! Consensus writes the commit index together with the next entry, which saves an fsync for each write. But a node that
 //! restarts without a quorum applies its log only up to the stored index. It would serve the state before the last write.
 
-use crate::{Node, lifecycle::LeaveStep};
-use base::{Duration, Instant, LogIndex};
+use crate::log::Log;
+use base::{Duration, Instant, LogIndex, Now};
 
 /// The log counts as idle after this time without an applied entry.
 const IDLE_TIME: Duration = Duration::from_millis(200);
@@ -29,37 +29,31 @@ impl CommitIndexTimers {
     pub(crate) fn deadline(&self) -> Option<Instant> {
         self.write_at.into_iter().chain(self.leave_wait.map(|wait| wait.until)).min()
     }
-}
 
-impl Node {
     /// Schedules the write, after an entry was applied.
-    pub(crate) fn schedule_commit_index(&mut self) {
-        let delay = if self.commit_index.is_leaving { Duration::ZERO } else { IDLE_TIME };
-        let is_needed = self.log.must_persist_commit(self.applied.index());
-        self.commit_index.write_at = is_needed.then(|| self.now.instant.after(delay));
+    pub(crate) fn schedule(&mut self, now: Instant, applied: LogIndex, log: &Log) {
+        let delay = if self.is_leaving { Duration::ZERO } else { IDLE_TIME };
+        self.write_at = log.must_persist_commit(applied).then(|| now.after(delay));
     }
 
-    /// Starts the write at once. `LeaveStep::CommitIndex` follows.
-    pub(crate) fn persist_commit_index_to_leave(&mut self) {
-        let until = self.now.instant.after(LEAVE_WAIT_MAX);
-        self.commit_index.is_leaving = true;
-        self.commit_index.leave_wait = Some(LeaveWait { index: self.applied.index(), until });
-        self.schedule_commit_index();
-        self.review_commit_index();
+    /// Makes the write due at once, and begins to wait for it.
+    pub(crate) fn leave(&mut self, now: Instant, applied: LogIndex, log: &Log) {
+        self.is_leaving = true;
+        self.leave_wait = Some(LeaveWait { index: applied, until: now.after(LEAVE_WAIT_MAX) });
+        self.schedule(now, applied, log);
     }
 
-    /// Starts the write if it is due, and ends the wait of a leaving node.
-    pub(crate) fn review_commit_index(&mut self) {
-        let now = self.now.instant;
-        let is_due = self.commit_index.write_at.take_if(|at| *at <= now).is_some();
-        if is_due && self.log.must_persist_commit(self.applied.index()) {
-            self.step_consensus(consensus::Input::PersistCommit);
+    pub(crate) fn write_if_due(&mut self, now: Now, applied: LogIndex, log: &mut Log) {
+        let is_due = self.write_at.take_if(|at| *at <= now.instant).is_some();
+        if is_due && log.must_persist_commit(applied) {
+            log.step(now, consensus::Input::PersistCommit);
         }
-        if let Some(wait) = self.commit_index.leave_wait
-            && (wait.until <= now || !self.log.must_persist_commit(wait.index))
-        {
-            self.commit_index.leave_wait = None;
-            self.lifecycle.left(LeaveStep::CommitIndex, &mut self.outbox);
-        }
+    }
+
+    /// Ends the wait of a leaving node if the write is done or has timed out. Returns whether it has just ended.
+    pub(crate) fn finish_leaving(&mut self, now: Instant, log: &Log) -> bool {
+        self.leave_wait
+            .take_if(|wait| wait.until <= now || !log.must_persist_commit(wait.index))
+            .is_some()
     }
 }

@@ -338,7 +338,8 @@ impl Node {
         self.health.set_stopping();
         self.planes.naming.step(self.now, naming::Input::Leave);
         self.step_shards(shards::Input::Leave);
-        self.persist_commit_index_to_leave();
+        self.commit_index.leave(self.now.instant, self.applied.index(), &self.log);
+        self.review_commit_index();
     }
 
     fn registration_denied(

@@ -172,7 +172,7 @@ impl Node {
 
     fn apply(&mut self, index: LogIndex, proposal: Option<ProposalId>, data: &consensus::Data) {
         self.applied.begin_entry(index);
-        self.cause = Cause::Log(index);
+        self.recorder.set_cause(Cause::Log(index));
         let entry = match self.proposals.large.take(data) {
             Ok(entry) => entry,
             Err(reason) => return self.halt(Halt::permanent(reason)),

@@ -40,7 +40,7 @@ impl Node {
     /// Reads the events about a subject in the journal of this node, oldest first.
     #[must_use]
     pub fn events_of(&self, subject: &journal::Subject) -> Vec<journal::Event> {
-        self.journal.select(usize::MAX, |event| event.subject == *subject)
+        self.recorder.journal().select(usize::MAX, |event| event.subject == *subject)
     }
 }
 

@@ -100,6 +100,7 @@ mod proposals;
 mod protocol;
 mod queries;
 mod reads;
+mod recorder;
 mod requests;
 mod rollouts;
 mod start;
@@ -129,13 +130,14 @@ pub use surface::{Halt, HaltKind, InitialSecrets, Input, Output, ReadStatus};
 use applied::AppliedState;
 use base::{ConnectionId, Freshness, Instant, LogIndex, NodeId, Now, RequestId};
 use edge::{Reply, Unavailable};
-use journal::{Cause, Journal, Kind, Subject};
+use journal::{Cause, Kind, Subject};
 use lifecycle::{Lifecycle, Phase};
 use log::Log;
 use outbox::Outbox;
 use planes::{ListedPlane, NodeEvent, Planes, each_plane};
 use proposals::Proposals;
 use reads::Reads;
+use recorder::Recorder;
 use requests::Waiter;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -152,13 +154,12 @@ pub struct Node {
     certificates: health::Certificates,
     agreed_clock: membership::AgreedClock,
     now: Now,
-    cause: Cause,
     planes: Planes,
     cache_settings: cache_settings::CacheSettings,
     /// The last view of the members that the other planes have received.
     shown_members: Option<Arc<membership::View>>,
     log: Log,
-    journal: Journal,
+    recorder: Recorder,
     /// Connections reported by `Input::Opened`.
     clients: BTreeSet<ConnectionId>,
     /// Nodes with a link to this one.
@@ -179,7 +180,6 @@ pub struct Node {
     queries: queries::Queries,
     agreements: agreement::Agreements,
     read_status: ReadStatus,
-    counters: edge::Counters,
     applied: AppliedState,
     disk_full: bool,
     has_damaged_tables: bool,
@@ -208,7 +208,7 @@ impl Node {
             Input::SlowClient(it) => self.step_naming(naming::Input::SlowClient(it)),
             Input::Closed { connection, reason } => self.closed(connection, reason),
             Input::Acknowledged { connection, service, version } => {
-                self.cause = Cause::Connection(connection);
+                self.recorder.set_cause(Cause::Connection(connection));
                 self.step_naming(naming::Input::Acknowledged { connection, service, version });
             }
             Input::RegistrationDenied { client, service, address, why } => {
@@ -323,7 +323,7 @@ impl Node {
     }
 
     fn warm_start(&mut self, pieces: Vec<Vec<u8>>) {
-        self.cause = Cause::Start;
+        self.recorder.set_cause(Cause::Start);
         self.planes.naming.step(self.now, naming::Input::WarmStart(pieces));
     }
 
@@ -349,14 +349,14 @@ impl Node {
         address: Arc<str>,
         why: access::Denial,
     ) {
-        self.cause = Cause::Connection(client);
+        self.recorder.set_cause(Cause::Connection(client));
         let (namespace, service) = (service.namespace.clone(), service.grouped_name().into());
         let subject = Subject::Instance { namespace, service, address };
         self.file(Kind::Refused(why.text().into()), subject);
     }
 
     fn opened(&mut self, connection: ConnectionId) {
-        self.cause = Cause::Connection(connection);
+        self.recorder.set_cause(Cause::Connection(connection));
         if self.clients.insert(connection) {
             self.file(Kind::Opened, Subject::Connection(connection));
         }
@@ -364,7 +364,7 @@ impl Node {
     }
 
     fn closed(&mut self, connection: ConnectionId, reason: &'static str) {
-        self.cause = Cause::Connection(connection);
+        self.recorder.set_cause(Cause::Connection(connection));
         // Only connections from `Input::Opened` are recorded in the journal. Other connections are short-lived and too
         // numerous.
         if self.clients.remove(&connection) {
@@ -375,7 +375,7 @@ impl Node {
     }
 
     fn wake(&mut self) {
-        self.cause = Cause::Timer;
+        self.recorder.set_cause(Cause::Timer);
         let now = self.now;
         // Proposals expire before the planes wake up, so that the lock plane does not answer a request a second time.
         self.step_proposals(proposals::Input::Wake);
@@ -468,7 +468,7 @@ impl Node {
                 let maybe_written = why == Unavailable::OutcomeUnknown;
                 self.notify_planes(NodeEvent::Unanswered { connection: to, id, maybe_written });
             }
-            self.counters.count(&reply);
+            self.recorder.count_reply(&reply);
             self.outbox.push(Output::Reply { to, id, reply });
         }
     }
@@ -482,58 +482,8 @@ impl Node {
 
     /// Writes an event to the journal only.
     fn record(&mut self, kind: Kind, subject: Subject) {
-        self.count(&kind);
-        self.journal.record(self.now, self.planes.naming.clock(), self.cause, kind, subject);
-    }
-
-    fn count(&mut self, kind: &Kind) {
-        let counter = match kind {
-            Kind::ConnectionLost => &mut self.counters.lost_connections,
-            Kind::Expired => &mut self.counters.expired,
-            Kind::OrphanHidden => &mut self.counters.orphans_hidden,
-            Kind::Pushed { .. } => &mut self.counters.pushed,
-            // All nodes apply the registration of a persistent instance. Only the leader counts it.
-            Kind::Registered if !matches!(self.cause, Cause::Log(_)) || self.log.is_leader() => {
-                &mut self.counters.registered
-            }
-            Kind::BecameLeader { .. } => &mut self.counters.leader_changes,
-            Kind::Registered
-            | Kind::Deregistered
-            | Kind::BecameUnhealthy
-            | Kind::BecameHealthy
-            | Kind::Orphaned
-            | Kind::Adopted
-            | Kind::Listed { .. }
-            | Kind::Subscribed(_)
-            | Kind::Unsubscribed(_)
-            | Kind::Refused(_)
-            | Kind::Notified(_)
-            | Kind::AccessChanged
-            | Kind::Opened
-            | Kind::Closed(_)
-            | Kind::Published { .. }
-            | Kind::Removed { .. }
-            | Kind::Started
-            | Kind::Ready
-            | Kind::Halted(_)
-            | Kind::Edited
-            | Kind::Replaced(_)
-            | Kind::Granted { .. }
-            | Kind::Queued(_)
-            | Kind::WaitEnded(_)
-            | Kind::Released { .. }
-            | Kind::LeaseEnded { .. }
-            | Kind::LeaseAbandoned { .. }
-            | Kind::GrayPublished { .. }
-            | Kind::GrayRemoved { .. }
-            | Kind::RolloutStarted { .. }
-            | Kind::RolloutPublished { .. }
-            | Kind::RolloutReplaced { .. }
-            | Kind::RolledBack { .. }
-            | Kind::Shard(_)
-            | Kind::InstanceEdited { .. } => return,
-        };
-        *counter += 1;
+        let clock = self.planes.naming.clock();
+        self.recorder.record(self.now, clock, self.log.is_leader(), kind, subject);
     }
 
     fn halt(&mut self, halt: Halt) {

@@ -230,7 +230,7 @@ impl Node {
         if self.planes.naming.observe(self.now, at) {
             return;
         }
-        self.counters.clock_skew_rejected += 1;
+        self.recorder.count_rejected_time();
         if self.clocks_ahead.insert(from) {
             let from = self.planes.membership.view().names.of(from);
             let ahead = Duration::from_millis(at.unix_ms().saturating_sub(self.now.unix_ms));
@@ -247,7 +247,7 @@ impl Node {
         from: NodeId,
         PeerMessage { time, payload }: PeerMessage,
     ) {
-        self.cause = Cause::Peer(from);
+        self.recorder.set_cause(Cause::Peer(from));
         self.advance_clock(from, time);
         self.step_proposals(proposals::Input::Received(from, time));
         self.peer_activity(from, payload.lane());

@@ -4,7 +4,7 @@
 //! itself, and merges the replies. The merged reply names the nodes that did not reply in time, because their part is
 //! missing.
 
-use crate::{Node, Output, PeerPayload, rollouts::Observation};
+use crate::{Node, Output, PeerPayload, explain::explain, rollouts::Observation};
 use base::{ConnectionId, Duration, Instant, NodeId, RequestId};
 use config::ConfigKey;
 use edge::{NodeRead, NodeResponse, NodeWrite, QuotaOwner, Reply, Unavailable};
@@ -266,7 +266,8 @@ impl Node {
         match query {
             NodeQuery::Journal { subject, limit, until_ms } => {
                 let limit = (limit as usize).min(EVENTS_MAX);
-                let (events, dropped) = self.explain(&subject, limit, until_ms.unwrap_or(u64::MAX));
+                let (events, dropped) =
+                    explain(self.recorder.journal(), &subject, limit, until_ms.unwrap_or(u64::MAX));
                 self.send_query_reply(from, id, QueryReply::Journal { events, dropped });
             }
             NodeQuery::Clients(mut query) => {

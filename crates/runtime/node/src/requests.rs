@@ -40,7 +40,7 @@ impl Node {
     }
 
     pub(crate) fn request(&mut self, from: ConnectionId, id: RequestId, request: Request) {
-        self.cause = Cause::Connection(from);
+        self.recorder.set_cause(Cause::Connection(from));
         if !self.lifecycle.serves() && needs_ready(&request) {
             return self.reply(from, id, Reply::Unavailable(Unavailable::Starting));
         }
@@ -71,7 +71,7 @@ impl Node {
                 self.query_events((from, id, by), subject, limit, until_ms);
             }
             Request::Journal { after, limit } => {
-                let (events, has_gap) = self.journal.after(after, limit);
+                let (events, has_gap) = self.recorder.journal().after(after, limit);
                 self.reply(from, id, Reply::Journal { events, has_gap });
             }
             Request::Read { by, from: node, read } => self.query_read((from, id, by), node, &read),
@@ -201,11 +201,7 @@ impl Node {
             config_listeners: self.planes.config.listeners_len(),
             kept_configs: self.planes.config.kept_configs(),
             clock_skew_ms: self.planes.membership.time(self.now).skew_ms,
-            journal_bytes: self.journal.bytes(),
-            journal_events: self.journal.len(),
-            journal_dropped: self.journal.dropped(),
-            journal_oldest_unix_ms: self.journal.oldest().map(|event| event.unix_ms),
-            ..self.counters.clone()
+            ..self.recorder.counters()
         }
     }
 

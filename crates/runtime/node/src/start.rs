@@ -14,12 +14,12 @@ use crate::{
     planes::{Command, NodeEvent, PlaneStart, Planes},
     proposals::Proposals,
     reads::{self, Reads},
+    recorder::Recorder,
 };
 use base::{
     ConnectionId, Duration, HybridClock, HybridTime, NodeId, Now, RecoveredLog, RequestId, Rng,
 };
-use edge::Counters;
-use journal::{Cause, Journal, Kind, Subject};
+use journal::{Cause, Kind, Subject};
 use std::collections::BTreeSet;
 
 /// Placeholder for the client in proposals that the node makes itself. No real connection has this
@@ -102,12 +102,11 @@ impl Node {
             agreed_clock: membership::AgreedClock::default(),
             rejections: Rejections::default(),
             now,
-            cause: Cause::Start,
             planes: Planes::new(&start),
             cache_settings: CacheSettings::of(&settings),
             shown_members: None,
             log: Log::new(id, consensus, recovered.log),
-            journal: Journal::new(id, settings.journal_bytes_max),
+            recorder: Recorder::new(id, settings.journal_bytes_max),
             clients: BTreeSet::new(),
             peers: BTreeSet::new(),
             clocks_ahead: BTreeSet::new(),
@@ -122,7 +121,6 @@ impl Node {
             queries: crate::queries::Queries::default(),
             agreements: crate::agreement::Agreements::new(now),
             read_status: ReadStatus::default(),
-            counters: Counters::default(),
             applied: AppliedState::new(applied),
             disk_full: false,
             has_damaged_tables: false,
@@ -136,7 +134,7 @@ impl Node {
     pub(crate) fn restore(&mut self, piece: RestoredPiece) {
         let expected = self.lifecycle.phase() == Phase::Restoring || self.applied.is_reloading();
         assert!(expected, "rows come before `Restored`, or after a snapshot");
-        self.cause = Cause::Start;
+        self.recorder.set_cause(Cause::Start);
         self.restore_planes(piece);
     }
 

@@ -9,7 +9,7 @@ use shards::{
     Cause, Command, Effect, EndedMove, Input, Member, Members, PromotionEvent, Reply, ShardChange,
     ShardId, Shards, StoreName,
 };
-use std::{collections::BTreeMap, mem};
+use std::collections::BTreeMap;
 
 const _: () = assert!(shards::ANNOUNCEMENT_BYTES_MAX <= membership::ANNOUNCEMENT_BYTES_MAX);
 
@@ -88,11 +88,12 @@ impl Node {
         };
         let whole = shards.is_empty().then_some(Subject::Cache);
         // The plane reacts to many inputs that have nothing to do with the event.
-        let input = mem::replace(&mut self.cause, journal_cause(notice));
+        let input = self.recorder.cause();
+        self.recorder.set_cause(journal_cause(notice));
         for subject in shards.into_iter().map(Subject::Shard).chain(whole) {
             self.record(Kind::Shard(Box::new(event.clone())), subject);
         }
-        self.cause = input;
+        self.recorder.set_cause(input);
     }
 
     pub(super) fn pass_members_to_shards(&mut self, view: &membership::View) {

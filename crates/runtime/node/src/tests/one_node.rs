@@ -269,7 +269,8 @@ fn events_of_batched_inputs_have_their_own_causes() {
         one.ask(Request::Status);
         one.output();
     }
-    let missed_beat = one.node.journal.select(9, |event| event.kind == Kind::BecameUnhealthy);
+    let missed_beat =
+        one.node.recorder.journal().select(9, |event| event.kind == Kind::BecameUnhealthy);
     let causes: Vec<Cause> = missed_beat.iter().map(|event| event.cause).collect();
     assert_eq!(causes, [Cause::Timer]);
 }
@@ -284,7 +285,7 @@ fn invalid_change_of_members_is_in_the_journal() {
     one.output();
     let is_refusal =
         |kind: &Kind| matches!(kind, Kind::Refused(why) if why.contains("members is invalid"));
-    assert_eq!(one.node.journal.select(9, |event| is_refusal(&event.kind)).len(), 1);
+    assert_eq!(one.node.recorder.journal().select(9, |event| is_refusal(&event.kind)).len(), 1);
 }
 
 /// One batch of inputs can both apply entries and install a snapshot. Rows that followed its log write would overwrite it.

@@ -49,7 +49,7 @@ impl Node {
             consensus::Output::Persist { id, write } => {
                 // Flush first: if this write installs a snapshot, older rows must not be written over it.
                 self.applied.flush(&mut self.outbox);
-                self.disk_latency.write_started(id, self.now.instant);
+                self.disk.write_started(id, self.now.instant);
                 self.outbox.disk(DiskJob::Persist { id, write });
             }
             consensus::Output::Send { to, message } => {

@@ -1,6 +1,5 @@
 //! Disk latency of the Raft log. A leader with a full or slow disk delays all writes, so another node should lead.
 
-use crate::Node;
 use base::{Duration, Instant};
 use consensus::WriteId;
 use std::collections::VecDeque;
@@ -62,24 +61,6 @@ impl DiskLatency {
         let mut sorted: Vec<Duration> = self.took.iter().copied().collect();
         sorted.sort_unstable();
         took > sorted[sorted.len() / 2] * SLOW_FACTOR
-    }
-}
-
-impl Node {
-    /// Asks the cluster plane to move the leadership if the disk is damaged, full or slow, or the node lags.
-    pub(crate) fn report_disk_health(&mut self) {
-        let why = if self.has_damaged_tables {
-            "its state tables are damaged"
-        } else if self.disk_full {
-            "its disk is full"
-        } else if self.disk_latency.is_degraded(self.now.instant) {
-            "its disk is slow"
-        } else if self.health().sheds_load() {
-            "it is lagging"
-        } else {
-            return;
-        };
-        self.planes.membership.step(self.now, membership::Input::DiskDegraded(why));
     }
 }
 

@@ -2,8 +2,6 @@
 //!
 //! Only the quorum matters. A minority may fill up: such a node then rejects writes itself, and gives up the leadership.
 
-use crate::Node;
-
 /// A quarter of a disk is kept free, but no more than this. It takes the writes that are already accepted, and the deletes.
 const HEADROOM_BYTES_MAX: u64 = 256 << 20;
 
@@ -23,23 +21,9 @@ pub(crate) fn is_filling(free_bytes: u64, capacity_bytes: u64) -> bool {
 }
 
 /// Whether every quorum needs a disk that is low on space. Takes one item per voter, which is `None` if it is silent.
-fn quorum_needs_low_disk(are_low: &[Option<bool>]) -> bool {
+pub(crate) fn quorum_needs_low_disk(are_low: &[Option<bool>]) -> bool {
     let with_room = are_low.iter().filter(|is_low| **is_low == Some(false)).count();
     are_low.contains(&Some(true)) && with_room <= are_low.len() / 2
-}
-
-impl Node {
-    /// Whether publishes are rejected for low space, and the disk of this node is among the low ones.
-    #[must_use]
-    pub fn needs_disk_space(&self) -> bool {
-        self.health.is_disk_low(self.id) == Some(true) && self.is_quorum_low_on_space()
-    }
-
-    pub(crate) fn is_quorum_low_on_space(&self) -> bool {
-        let voters = self.log.voters().iter();
-        let are_low: Vec<_> = voters.map(|voter| self.health.is_disk_low(*voter)).collect();
-        quorum_needs_low_disk(&are_low)
-    }
 }
 
 #[cfg(test)]

@@ -84,7 +84,7 @@ impl Node {
     }
 
     pub(crate) fn set_tables_damaged(&mut self) {
-        self.has_damaged_tables = true;
+        self.disk.set_tables_damaged();
         self.health.report_now();
         self.report_disk_health();
     }
@@ -115,8 +115,8 @@ impl Node {
         let before = Arc::clone(self.health());
         let observation = Observation {
             startup: Startup::of(self),
-            is_disk_full: self.disk_full,
-            has_damaged_tables: self.has_damaged_tables,
+            is_disk_full: self.disk.is_full(),
+            has_damaged_tables: self.disk.has_damaged_tables(),
             leader: self.log.leader(),
             voters: self.log.voters().to_vec(),
             commit: self.log.own_commit(self.applied.index()),
@@ -140,6 +140,28 @@ impl Node {
         }
         self.outbox.push(Output::Publish(ViewUpdate::Health(health)));
         true
+    }
+
+    pub(crate) fn set_disk_full(&mut self, full: bool) {
+        self.disk.set_full(full);
+        self.health.report_now();
+        self.report_disk_health();
+        self.initialize();
+    }
+
+    /// Asks the cluster plane to move the leadership if the disk is damaged, full or slow, or the node lags.
+    pub(crate) fn report_disk_health(&mut self) {
+        let lag = self.health().sheds_load().then_some("it is lagging");
+        if let Some(why) = self.disk.fault(self.now.instant).or(lag) {
+            self.step_membership(membership::Input::DiskDegraded(why));
+        }
+    }
+
+    /// Whether publishes are rejected for low space, and the disk of this node is among the low ones.
+    #[must_use]
+    pub fn needs_disk_space(&self) -> bool {
+        self.health.is_disk_low(self.id) == Some(true)
+            && self.health.is_quorum_low_on_space(self.log.voters())
     }
 }
 

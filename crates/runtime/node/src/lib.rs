@@ -82,6 +82,7 @@ mod command;
 mod commit;
 mod commit_index;
 mod computation;
+mod disk_health;
 mod disk_job;
 mod disk_latency;
 mod disk_space;
@@ -129,6 +130,7 @@ pub use surface::{Halt, HaltKind, InitialSecrets, Input, Output, ReadStatus};
 
 use applied::AppliedState;
 use base::{ConnectionId, Freshness, Instant, LogIndex, NodeId, Now, RequestId};
+use disk_health::DiskHealth;
 use edge::{Reply, Unavailable};
 use journal::{Cause, Kind, Subject};
 use lifecycle::{Lifecycle, Phase};
@@ -148,7 +150,7 @@ use std::{
 pub struct Node {
     id: NodeId,
     lifecycle: Lifecycle,
-    disk_latency: disk_latency::DiskLatency,
+    disk: DiskHealth,
     health: health::Monitor,
     rejections: health::Rejections,
     certificates: health::Certificates,
@@ -181,8 +183,6 @@ pub struct Node {
     agreements: agreement::Agreements,
     read_status: ReadStatus,
     applied: AppliedState,
-    disk_full: bool,
-    has_damaged_tables: bool,
     unsaved: unsaved_changes::UnsavedChanges,
     outbox: Outbox,
 }
@@ -283,7 +283,7 @@ impl Node {
     }
 
     fn persisted(&mut self, id: consensus::WriteId) {
-        self.disk_latency.write_finished(id, self.now.instant);
+        self.disk.write_finished(id, self.now.instant);
         self.step_consensus(consensus::Input::Persisted(id));
         self.review_commit_index();
     }
@@ -325,13 +325,6 @@ impl Node {
     fn warm_start(&mut self, pieces: Vec<Vec<u8>>) {
         self.recorder.set_cause(Cause::Start);
         self.planes.naming.step(self.now, naming::Input::WarmStart(pieces));
-    }
-
-    fn set_disk_full(&mut self, full: bool) {
-        self.disk_full = full;
-        self.health.report_now();
-        self.report_disk_health();
-        self.initialize();
     }
 
     fn leave(&mut self) {

@@ -124,8 +124,9 @@ impl Node {
     /// A full disk has released its reserve, which is left to the commands that free space.
     pub(crate) fn lacks_space_for(&self, command: &Command) -> bool {
         // Locks, failovers and changes of members are small, and must go on for as long as they can.
-        let Command::Config(command) = command else { return self.disk_full };
-        !command.frees_space() && (self.disk_full || self.is_quorum_low_on_space())
+        let Command::Config(command) = command else { return self.disk.is_full() };
+        !command.frees_space()
+            && (self.disk.is_full() || self.health.is_quorum_low_on_space(self.log.voters()))
     }
 
     /// Status of the node. It is available in every phase.
@@ -143,7 +144,7 @@ impl Node {
             last_change: self.unsaved.last(),
             uptime: self.lifecycle.uptime(self.now.instant),
             voters: voters.to_vec(),
-            disk_full: self.disk_full || self.needs_disk_space(),
+            disk_full: self.disk.is_full() || self.needs_disk_space(),
             disk_filling: self.health.is_disk_filling(),
             certificates: self.certificates.all().to_vec(),
             peers: self.peers.iter().copied().collect(),

@@ -6,7 +6,7 @@ use crate::{
     applied::AppliedState,
     backlog::Backlog,
     cache_settings::CacheSettings,
-    disk_latency::DiskLatency,
+    disk_health::DiskHealth,
     health::{Certificates, Monitor, Rejections},
     lifecycle::{Lifecycle, Phase},
     log::Log,
@@ -96,7 +96,7 @@ impl Node {
         let mut node = Self {
             id,
             lifecycle: Lifecycle::new(now.instant),
-            disk_latency: DiskLatency::default(),
+            disk: DiskHealth::default(),
             health: Monitor::new(id, generation, now.instant),
             certificates: Certificates::default(),
             agreed_clock: membership::AgreedClock::default(),
@@ -122,8 +122,6 @@ impl Node {
             agreements: crate::agreement::Agreements::new(now),
             read_status: ReadStatus::default(),
             applied: AppliedState::new(applied),
-            disk_full: false,
-            has_damaged_tables: false,
             unsaved: crate::unsaved_changes::UnsavedChanges::new(now.instant, applied),
             outbox: Outbox::default(),
         };
@@ -150,7 +148,7 @@ impl Node {
 
     /// Whether the state tables are restored, and the replay of the log has gone as far as the disk allows.
     pub(crate) fn has_loaded(&self) -> bool {
-        let is_replaying = self.backlog.is_blocking() && !self.disk_full;
+        let is_replaying = self.backlog.is_blocking() && !self.disk.is_full();
         !matches!(self.lifecycle.phase(), Phase::Restoring | Phase::Halted) && !is_replaying
     }
 
@@ -170,7 +168,7 @@ impl Node {
     /// Proposes the initial secrets of a new cluster. Unless a founder runs the previous release, the same entry finalizes
     /// the cluster, so no crash can leave a new cluster looking like an upgraded one.
     pub(crate) fn secrets(&mut self, initial: InitialSecrets) {
-        if self.disk_full {
+        if self.disk.is_full() {
             self.lifecycle.secrets_discarded(); // requested again when there is room
             return;
         }
@@ -213,7 +211,7 @@ impl Node {
         }
         if self.planes.access.view().token_key.is_none() {
             // A follower waits for the leader's secrets.
-            if self.log.is_leader() && !self.disk_full {
+            if self.log.is_leader() && !self.disk.is_full() {
                 self.lifecycle.request_secrets(&mut self.outbox);
             }
             return;

@@ -7,6 +7,7 @@ use super::{
     startup::Startup,
 };
 use base::{Duration, HybridTime, Instant, LogIndex, NodeId};
+use config::VoterDisks;
 use edge::{Health, HealthState};
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -191,8 +192,20 @@ impl Monitor {
     }
 
     /// Size in bytes of the disk of this node, or of a peer with a recent report.
-    pub(crate) fn disk_capacity(&self, node: NodeId) -> Option<u64> {
+    fn disk_capacity(&self, node: NodeId) -> Option<u64> {
         if node == self.me { self.disk_capacity } else { self.reports.get(&node)?.0.disk_capacity }
+    }
+
+    /// `None` if no voter has reported a capacity.
+    pub(crate) fn voter_disks(&self, voters: &[NodeId]) -> Option<VoterDisks> {
+        let known = voters.iter().filter_map(|voter| self.disk_capacity(*voter));
+        let is_complete = known.clone().count() == voters.len();
+        Some(VoterDisks { smallest_bytes: known.min()?, is_complete })
+    }
+
+    pub(crate) fn is_quorum_low_on_space(&self, voters: &[NodeId]) -> bool {
+        let are_low: Vec<_> = voters.iter().map(|voter| self.is_disk_low(*voter)).collect();
+        crate::disk_space::quorum_needs_low_disk(&are_low)
     }
 
     /// Whether this is the node itself, or a peer with a recent report.

@@ -3,7 +3,7 @@
 use super::{AppliedCommand, ListedPlane, NodeEvent, Plane, PlaneStart};
 use crate::{Computed, DiskJob, Node, rollouts::Observation};
 use base::{LogIndex, Now};
-use config::{Command, Config, Effect, Input, Reply, VoterDisks};
+use config::{Command, Config, Effect, Input, Reply};
 use edge::Notification;
 
 /// Protocol version that introduced the rows of [`config::DeletedNames`].
@@ -92,7 +92,7 @@ impl Node {
         // Until a restarted node has caught up, its log may hold a longer retention than the one that it knows.
         if self.log.is_leader() && self.lifecycle.is_caught_up() {
             let reached_ms = self.planes.membership.time(self.now).reached_ms;
-            let disks = self.voter_disks();
+            let disks = self.health.voter_disks(self.log.voters());
             self.planes.config.step(self.now, Input::MaintainHistory { reached_ms, disks });
         }
     }
@@ -100,13 +100,5 @@ impl Node {
     pub(crate) fn set_disk_capacity(&mut self, bytes: u64) {
         self.health.set_disk_capacity(bytes);
         self.maintain_history();
-    }
-
-    /// `None` if no voter has reported a capacity.
-    fn voter_disks(&self) -> Option<VoterDisks> {
-        let voters = self.log.voters();
-        let known = voters.iter().filter_map(|voter| self.health.disk_capacity(*voter));
-        let is_complete = known.clone().count() == voters.len();
-        Some(VoterDisks { smallest_bytes: known.min()?, is_complete })
     }
 }

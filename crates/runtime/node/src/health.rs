@@ -102,16 +102,12 @@ impl Node {
         self.health.deadline(is_alone)
     }
 
-    pub(crate) fn follow_cluster_time(&mut self) {
-        self.agreed_clock.follow(self.now, self.planes.membership.time(self.now));
-    }
-
     /// Assesses the health if that is due, and acts on the result. Returns whether the planes may have new outputs.
     pub(crate) fn review_health(&mut self) -> bool {
         if self.lifecycle.is_halted() || !self.health.is_due(self.now.instant) {
             return false;
         }
-        self.follow_cluster_time();
+        self.clocks.follow(self.now, &self.planes.membership);
         let before = Arc::clone(self.health());
         let observation = Observation {
             startup: Startup::of(self),

@@ -78,6 +78,7 @@ mod backlog;
 mod backup;
 mod cache_settings;
 mod clock_watch;
+mod clocks;
 mod command;
 mod commit;
 mod commit_index;
@@ -130,6 +131,7 @@ pub use surface::{Halt, HaltKind, InitialSecrets, Input, Output, ReadStatus};
 
 use applied::AppliedState;
 use base::{ConnectionId, Freshness, Instant, LogIndex, NodeId, Now, RequestId};
+use clocks::Clocks;
 use disk_health::DiskHealth;
 use edge::{Reply, Unavailable};
 use journal::{Cause, Kind, Subject};
@@ -154,7 +156,6 @@ pub struct Node {
     health: health::Monitor,
     rejections: health::Rejections,
     certificates: health::Certificates,
-    agreed_clock: membership::AgreedClock,
     now: Now,
     planes: Planes,
     cache_settings: cache_settings::CacheSettings,
@@ -166,9 +167,7 @@ pub struct Node {
     clients: BTreeSet<ConnectionId>,
     /// Nodes with a link to this one.
     peers: BTreeSet<NodeId>,
-    /// Linked nodes whose hybrid time was ignored, because it was too far ahead. Each one is reported once.
-    clocks_ahead: BTreeSet<NodeId>,
-    clocks: clock_watch::ClockWatch,
+    clocks: Clocks,
     proposals: Proposals,
     reads: Reads,
     authorizations: authorization::Authorizations,

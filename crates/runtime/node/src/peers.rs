@@ -187,7 +187,7 @@ impl Node {
             self.planes.naming.step(self.now, naming::Input::PeerDown(peer));
             self.step_consensus(consensus::Input::Unreachable { peer });
             self.give_up_replies(peer);
-            self.clocks_ahead.remove(&peer);
+            self.clocks.peer_down(peer);
             self.step_proposals(proposals::Input::PeerDown(peer));
         }
     }
@@ -231,7 +231,7 @@ impl Node {
             return;
         }
         self.recorder.count_rejected_time();
-        if self.clocks_ahead.insert(from) {
+        if self.clocks.note_ahead(from) {
             let from = self.planes.membership.view().names.of(from);
             let ahead = Duration::from_millis(at.unix_ms().saturating_sub(self.now.unix_ms));
             let why = format!(
@@ -253,14 +253,11 @@ impl Node {
         self.peer_activity(from, payload.lane());
         match payload {
             PeerPayload::Cluster(message) => {
-                let sent_ms = message.sent_ms;
-                let notice =
-                    sent_ms.and_then(|sent_ms| self.clocks.observe(self.now, from, sent_ms));
-                if let Some(notice) = notice {
-                    self.outbox.notice(notice);
+                if let Some(sent_ms) = message.sent_ms {
+                    self.clocks.compare(self.now, from, sent_ms, &mut self.outbox);
                 }
                 self.step_membership(membership::Input::Peer { from, message });
-                self.follow_cluster_time();
+                self.clocks.follow(self.now, &self.planes.membership);
             }
             PeerPayload::Consensus(message) => {
                 self.step_consensus(consensus::Input::Message { from, message });

@@ -53,7 +53,7 @@ impl Node {
                 self.step_config(config::Input::Request { from, id, request });
             }
             Request::Access(request) => {
-                let now = self.agreed_clock.correct(now);
+                let now = self.clocks.agreed().correct(now);
                 self.planes.access.step(now, access::Input::Request { from, id, request });
             }
             Request::Cluster(request) => {
@@ -216,7 +216,7 @@ impl Node {
             applied: self.published_index(),
             confirmed: self.reads.confirmed(),
             awaits_providers: self.health.awaits_providers(),
-            clock: self.agreed_clock,
+            clock: self.clocks.agreed(),
         };
         let has_just_caught_up = read_status.caught_up && !self.read_status.caught_up;
         let is_confirmed = read_status.confirmed != self.read_status.confirmed

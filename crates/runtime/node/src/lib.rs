@@ -101,6 +101,7 @@ mod planes;
 mod proposals;
 mod protocol;
 mod queries;
+mod querying;
 mod reads;
 mod recorder;
 mod requests;
@@ -377,7 +378,7 @@ impl Node {
         self.review_commit_index();
         self.initialize();
         self.step_reads(reads::Input::Wake);
-        self.expire_queries();
+        self.step_queries(queries::Input::Wake);
         self.maintain_history();
         self.finish_reload();
     }

@@ -14,7 +14,7 @@
 use crate::{
     Node, Output,
     proposals::{self, ForwardedWrite, ProposalMessage},
-    queries::QueryMessage,
+    queries::{self, QueryMessage},
 };
 use base::{Duration, HybridTime, Lane, NodeId};
 use journal::{Cause, Kind, Subject};
@@ -186,7 +186,7 @@ impl Node {
             self.step_membership(membership::Input::PeerDown(peer));
             self.planes.naming.step(self.now, naming::Input::PeerDown(peer));
             self.step_consensus(consensus::Input::Unreachable { peer });
-            self.give_up_replies(peer);
+            self.step_queries(queries::Input::PeerDown(peer));
             self.clocks.peer_down(peer);
             self.step_proposals(proposals::Input::PeerDown(peer));
         }
@@ -263,7 +263,9 @@ impl Node {
                 self.step_consensus(consensus::Input::Message { from, message });
             }
             PeerPayload::Shards(message) => self.step_shards(shards::Input::Peer(from, message)),
-            PeerPayload::Query(message) => self.query_message(from, message),
+            PeerPayload::Query(message) => {
+                self.step_queries(queries::Input::Message(from, message))
+            }
             PeerPayload::Naming(message) => {
                 self.planes.naming.step(self.now, naming::Input::Peer { from, message });
                 if let (Some(agreed_at), _) = self.planes.naming.replication_status(from) {

@@ -4,14 +4,14 @@
 //! itself, and merges the replies. The merged reply names the nodes that did not reply in time, because their part is
 //! missing.
 
-use crate::{Node, Output, PeerPayload, explain::explain, rollouts::Observation};
-use base::{ConnectionId, Duration, Instant, NodeId, RequestId};
+use crate::{requests::Waiter, rollouts::Observation};
+use base::{Duration, Instant, NodeId};
 use config::ConfigKey;
 use edge::{NodeRead, NodeResponse, NodeWrite, QuotaOwner, Reply, Unavailable};
 use journal::{Event, Subject};
-use membership::{ClientCount, ClientMove, State};
+use membership::{ClientCount, ClientMove};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Maximum number of client requests that wait for other nodes. A request is accepted only if its sender has fewer
 /// waiting requests than there are free slots. So one sender can use at most half of the slots. A sender is a user, or
@@ -20,11 +20,7 @@ pub const QUERIES_MAX: usize = 128;
 /// Maximum wait for the replies of other nodes.
 pub const REPLY_TIMEOUT: Duration = Duration::from_secs(1);
 /// Maximum number of events in the reply of one node.
-const EVENTS_MAX: usize = 1000;
-/// Maximum number of `ClientMove`s that a node accepts in one rebalance query.
-const MOVES_MAX: usize = 1000;
-/// Maximum number of listeners in the reply of one node. Beyond that, the reply is a sample.
-const LISTENERS_MAX: usize = 100_000;
+pub(crate) const EVENTS_MAX: usize = 1000;
 
 /// Identifies a query of one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -101,11 +97,56 @@ pub enum QueryReply {
     Buckets(Vec<u64>),
 }
 
+/// A client's request that other nodes must answer.
+pub(crate) enum Question {
+    /// The newest journal events about a subject, up to a time, from all nodes.
+    Events { subject: Subject, limit: usize, until_ms: Option<u64> },
+    /// A read that `node` answers. With `None`, all nodes except stopped ones answer.
+    Read { node: Option<NodeId>, read: NodeRead },
+    /// The write of a cache key.
+    Write { node: NodeId, write: Box<NodeWrite> },
+    /// The number of clients of each node.
+    CountClients,
+    /// Makes nodes ask some of their clients to connect to other nodes.
+    Rebalance(Vec<ClientMove>),
+}
+
+/// The nodes that can be queried at one moment.
+pub(crate) struct Audience {
+    /// This node, its peers, and Raft members without a link.
+    pub(crate) all: BTreeSet<NodeId>,
+    /// This node and its peers.
+    pub(crate) reachable: BTreeSet<NodeId>,
+    /// Nodes that have announced a planned stop. They have no clients.
+    pub(crate) stopped: BTreeSet<NodeId>,
+}
+
+pub(crate) enum Input {
+    Ask(Waiter, QuotaOwner, Question, Audience),
+    /// Requests the listeners of a config from all nodes, for its rollout.
+    AskListeners(Observation, Audience),
+    Message(NodeId, QueryMessage),
+    /// The result of `Output::Answer`.
+    Answered(NodeId, QueryId, QueryReply),
+    PeerDown(NodeId),
+    Wake,
+}
+
+pub(crate) enum Output {
+    Send(NodeId, QueryMessage),
+    /// Answer the query of a node, which may be this one. `Input::Answered` follows.
+    Answer(NodeId, QueryId, NodeQuery),
+    Reply(Waiter, Reply),
+    /// The result of `Input::AskListeners`: the rollout buckets of each node that has replied.
+    Listeners(Observation, Vec<Vec<u64>>),
+}
+
 /// Queries that wait for replies of other nodes.
-#[derive(Debug, Default)]
 pub(crate) struct Queries {
+    me: NodeId,
     last: u64,
     pending: BTreeMap<QueryId, PendingQuery>,
+    outputs: VecDeque<Output>,
 }
 
 #[derive(Debug)]
@@ -119,13 +160,10 @@ struct PendingQuery {
     replies: BTreeMap<NodeId, QueryReply>,
 }
 
-/// Connection, id and sender of a client's request.
-type ClientRequest = (ConnectionId, RequestId, QuotaOwner);
-
 /// Requester of a query, which receives the merged reply.
 #[derive(Debug)]
 enum QueryOrigin {
-    Client { to: ConnectionId, request: RequestId, kind: QueryKind, by: QuotaOwner },
+    Client { waiter: Waiter, kind: QueryKind, by: QuotaOwner },
     Rollout(Observation),
 }
 
@@ -139,6 +177,44 @@ enum QueryKind {
 }
 
 impl Queries {
+    pub(crate) fn new(me: NodeId) -> Self {
+        Self { me, last: 0, pending: BTreeMap::new(), outputs: VecDeque::new() }
+    }
+
+    pub(crate) fn step(&mut self, now: Instant, input: Input) {
+        match input {
+            Input::Ask(waiter, by, ..) if !self.has_room(&by) => {
+                let reply = Reply::Unavailable(Unavailable::TooManyQueries);
+                self.outputs.push_back(Output::Reply(waiter, reply));
+            }
+            Input::Ask(waiter, by, question, audience) => {
+                let (kind, queries) = question.into_queries(&audience);
+                self.start(now, QueryOrigin::Client { waiter, kind, by }, queries, &audience);
+            }
+            Input::AskListeners(observation, audience) => {
+                let queries =
+                    to_each(&audience.all, &NodeQuery::Listeners(observation.rollout.clone()));
+                self.start(now, QueryOrigin::Rollout(observation), queries, &audience);
+            }
+            Input::Message(from, QueryMessage::Query { id, query }) => {
+                self.outputs.push_back(Output::Answer(from, id, query));
+            }
+            Input::Message(from, QueryMessage::Reply { id, reply }) => {
+                self.replied(from, id, reply)
+            }
+            Input::Answered(to, id, reply) if to == self.me => self.replied(to, id, reply),
+            Input::Answered(to, id, reply) => {
+                self.outputs.push_back(Output::Send(to, QueryMessage::Reply { id, reply }));
+            }
+            Input::PeerDown(peer) => self.give_up_replies(peer),
+            Input::Wake => self.expire(now),
+        }
+    }
+
+    pub(crate) fn poll(&mut self) -> Option<Output> {
+        self.outputs.pop_front()
+    }
+
     pub(crate) fn deadline(&self) -> Option<Instant> {
         self.pending.values().map(|pending| pending.deadline).min()
     }
@@ -154,229 +230,122 @@ impl Queries {
         }
         own < QUERIES_MAX.saturating_sub(all)
     }
-}
 
-impl Node {
-    /// Requests the newest journal events about a subject, up to a time, from all nodes.
-    pub(crate) fn query_events(
+    fn start(
         &mut self,
-        request: ClientRequest,
-        subject: Subject,
-        limit: usize,
-        until_ms: Option<u64>,
-    ) {
-        let wire_limit = u32::try_from(limit.min(EVENTS_MAX)).expect("a small number");
-        let query = NodeQuery::Journal { subject, limit: wire_limit, until_ms };
-        let queries = self.all_nodes().map(|node| (node, query.clone())).collect();
-        self.send_queries(request, QueryKind::Events { limit }, queries);
-    }
-
-    /// Forwards a client's read. `from` names the node that answers it; with `None`, all nodes except stopped ones
-    /// answer.
-    pub(crate) fn query_read(
-        &mut self,
-        request: ClientRequest,
-        from: Option<NodeId>,
-        read: &NodeRead,
-    ) {
-        let nodes: Vec<NodeId> = match from {
-            Some(node) => vec![node],
-            None => self.all_nodes().filter(|node| !self.was_stopped(*node)).collect(),
-        };
-        let query = |node| (node, NodeQuery::Read(read.clone()));
-        let queries = nodes.into_iter().map(query).collect();
-        self.send_queries(request, QueryKind::Read, queries);
-    }
-
-    /// Forwards a client's write of a cache key.
-    pub(crate) fn query_write(
-        &mut self,
-        request: ClientRequest,
-        node: NodeId,
-        write: Box<NodeWrite>,
-    ) {
-        self.send_queries(request, QueryKind::Read, [(node, NodeQuery::Write(write))].into());
-    }
-
-    /// Requests the number of clients from all nodes.
-    pub(crate) fn count_clients(&mut self, request: ClientRequest) {
-        let query = NodeQuery::Clients(ClientsQuery::Count);
-        let queries = self.all_nodes().map(|node| (node, query.clone())).collect();
-        self.send_queries(request, QueryKind::CountClients, queries);
-    }
-
-    /// Makes nodes ask some of their clients to connect to other nodes.
-    pub(crate) fn rebalance(&mut self, request: ClientRequest, moves: &[ClientMove]) {
-        let mut by_node: BTreeMap<NodeId, Vec<ClientMove>> = BTreeMap::new();
-        for each in moves {
-            by_node.entry(each.from).or_default().push(*each);
-        }
-        let query = |moves| NodeQuery::Clients(ClientsQuery::Move(moves));
-        let queries = by_node.into_iter().map(|(node, moves)| (node, query(moves))).collect();
-        self.send_queries(request, QueryKind::MoveClients, queries);
-    }
-
-    /// Requests the listeners of a config from all nodes, for its rollout.
-    pub(crate) fn query_listeners(&mut self, observation: Observation) {
-        let query = NodeQuery::Listeners(observation.rollout.clone());
-        let queries = self.all_nodes().map(|node| (node, query.clone())).collect();
-        self.send_queries_of(QueryOrigin::Rollout(observation), queries);
-    }
-
-    fn send_queries(
-        &mut self,
-        (to, request, by): ClientRequest,
-        kind: QueryKind,
+        now: Instant,
+        origin: QueryOrigin,
         queries: BTreeMap<NodeId, NodeQuery>,
+        audience: &Audience,
     ) {
-        if !self.queries.has_room(&by) {
-            return self.reply(to, request, Reply::Unavailable(Unavailable::TooManyQueries));
-        }
-        self.send_queries_of(QueryOrigin::Client { to, request, kind, by }, queries);
-    }
-
-    fn send_queries_of(&mut self, origin: QueryOrigin, queries: BTreeMap<NodeId, NodeQuery>) {
-        let is_reachable = |node: &NodeId| *node == self.id || self.peers.contains(node);
-        let (awaited, silent) = queries.keys().partition(|node| is_reachable(node));
-        let deadline = self.now.instant.after(REPLY_TIMEOUT);
-        self.queries.last += 1;
-        let id = QueryId(self.queries.last);
+        let (awaited, silent) =
+            queries.keys().copied().partition(|node| audience.reachable.contains(node));
+        let deadline = now.after(REPLY_TIMEOUT);
+        self.last += 1;
+        let id = QueryId(self.last);
         let replies = BTreeMap::new();
-        let pending = PendingQuery { origin, deadline, awaited, silent, replies };
-        self.queries.pending.insert(id, pending);
+        self.pending.insert(id, PendingQuery { origin, deadline, awaited, silent, replies });
         for (node, query) in queries {
-            if node == self.id {
-                self.answer_query(node, id, query);
-            } else if self.peers.contains(&node) {
-                self.send(node, PeerPayload::Query(QueryMessage::Query { id, query }));
+            if node == self.me {
+                self.outputs.push_back(Output::Answer(node, id, query));
+            } else if audience.reachable.contains(&node) {
+                self.outputs.push_back(Output::Send(node, QueryMessage::Query { id, query }));
             }
         }
-        self.finish_query(id);
+        self.finish(id);
     }
 
-    pub(crate) fn query_message(&mut self, from: NodeId, message: QueryMessage) {
-        match message {
-            QueryMessage::Query { id, query } => self.answer_query(from, id, query),
-            QueryMessage::Reply { id, reply } => self.query_replied(from, id, reply),
-        }
-    }
-
-    /// Answers a query of a node, which may be this one. The `host` crate answers reads, and queries about clients.
-    fn answer_query(&mut self, from: NodeId, id: QueryId, query: NodeQuery) {
-        match query {
-            NodeQuery::Journal { subject, limit, until_ms } => {
-                let limit = (limit as usize).min(EVENTS_MAX);
-                let (events, dropped) =
-                    explain(self.recorder.journal(), &subject, limit, until_ms.unwrap_or(u64::MAX));
-                self.send_query_reply(from, id, QueryReply::Journal { events, dropped });
-            }
-            NodeQuery::Clients(mut query) => {
-                if let ClientsQuery::Move(moves) = &mut query {
-                    moves.truncate(MOVES_MAX);
-                }
-                self.outbox.push(Output::QueryClients { from, id, query });
-            }
-            NodeQuery::Read(read) => {
-                self.outbox.push(Output::Forwarded { from, id, request: Forwarded::Read(read) });
-            }
-            NodeQuery::Write(write) => {
-                self.outbox.push(Output::Forwarded { from, id, request: Forwarded::Write(write) });
-            }
-            NodeQuery::Listeners(key) => {
-                let mut buckets = self.planes.config.listener_buckets(&key);
-                buckets.truncate(LISTENERS_MAX);
-                self.send_query_reply(from, id, QueryReply::Buckets(buckets));
-            }
-        }
-    }
-
-    /// Sends a reply of the `host` crate. Adds the number of subscriptions, which only the registry knows.
-    pub(crate) fn clients_reply(&mut self, to: NodeId, id: QueryId, mut reply: QueryReply) {
-        if let QueryReply::ClientCount(count) = &mut reply {
-            let subscriptions = self.planes.naming.counts().subscriptions;
-            count.subscriptions = u32::try_from(subscriptions).unwrap_or(u32::MAX);
-        }
-        self.send_query_reply(to, id, reply);
-    }
-
-    fn send_query_reply(&mut self, to: NodeId, id: QueryId, reply: QueryReply) {
-        if to == self.id {
-            return self.query_replied(to, id, reply);
-        }
-        self.send(to, PeerPayload::Query(QueryMessage::Reply { id, reply }));
-    }
-
-    fn query_replied(&mut self, from: NodeId, id: QueryId, reply: QueryReply) {
-        let Some(pending) = self.queries.pending.get_mut(&id) else { return };
+    fn replied(&mut self, from: NodeId, id: QueryId, reply: QueryReply) {
+        let Some(pending) = self.pending.get_mut(&id) else { return };
         if pending.awaited.remove(&from) {
             pending.replies.insert(from, reply);
-            self.finish_query(id);
+            self.finish(id);
         }
     }
 
     /// Stops waiting for a node whose link is down.
-    pub(crate) fn give_up_replies(&mut self, peer: NodeId) {
-        let ids: Vec<QueryId> = self.queries.pending.keys().copied().collect();
+    fn give_up_replies(&mut self, peer: NodeId) {
+        let ids: Vec<QueryId> = self.pending.keys().copied().collect();
         for id in ids {
-            let pending = self.queries.pending.get_mut(&id).expect("listed above");
+            let pending = self.pending.get_mut(&id).expect("listed above");
             if pending.awaited.remove(&peer) {
                 pending.silent.insert(peer);
-                self.finish_query(id);
+                self.finish(id);
             }
         }
     }
 
     /// Replies to requests whose queries have timed out, with the replies received so far.
-    pub(crate) fn expire_queries(&mut self) {
-        let now = self.now.instant;
-        let expired = self.queries.pending.iter().filter(|(_, pending)| pending.deadline <= now);
+    fn expire(&mut self, now: Instant) {
+        let expired = self.pending.iter().filter(|(_, pending)| pending.deadline <= now);
         let expired: Vec<QueryId> = expired.map(|(id, _)| *id).collect();
         for id in expired {
-            let pending = self.queries.pending.get_mut(&id).expect("listed above");
+            let pending = self.pending.get_mut(&id).expect("listed above");
             let awaited = std::mem::take(&mut pending.awaited);
             pending.silent.extend(awaited);
-            self.finish_query(id);
+            self.finish(id);
         }
     }
 
     /// Sends the merged reply if no node is awaited any more.
-    fn finish_query(&mut self, id: QueryId) {
-        let pending = &mut self.queries.pending;
+    fn finish(&mut self, id: QueryId) {
+        let pending = &mut self.pending;
         if pending.get(&id).is_none_or(|pending| !pending.awaited.is_empty()) {
             return;
         }
         let PendingQuery { origin, silent, replies, .. } =
             pending.remove(&id).expect("looked at above");
         match origin {
-            QueryOrigin::Client { to, request, kind, by: _ } => {
-                self.reply(to, request, kind.merge(replies, silent));
+            QueryOrigin::Client { waiter, kind, by: _ } => {
+                self.outputs.push_back(Output::Reply(waiter, kind.merge(replies, silent)));
             }
             QueryOrigin::Rollout(observation) => {
                 let buckets = replies.into_values().map(|reply| match reply {
                     QueryReply::Buckets(buckets) => buckets,
                     _ => Vec::new(),
                 });
-                self.report_rollout(observation, Some(buckets.collect()));
+                self.outputs.push_back(Output::Listeners(observation, buckets.collect()));
             }
         }
     }
+}
 
-    /// Whether a node has announced a planned stop. Such a node has no clients, so queries for
-    /// client data can skip it.
-    pub(crate) fn was_stopped(&self, node: NodeId) -> bool {
-        let mut members = self.planes.membership.view().members.iter();
-        members.any(|member| member.node == node && member.state == State::Left)
+impl Question {
+    fn into_queries(self, audience: &Audience) -> (QueryKind, BTreeMap<NodeId, NodeQuery>) {
+        match self {
+            Self::Events { subject, limit, until_ms } => {
+                let wire_limit = u32::try_from(limit.min(EVENTS_MAX)).expect("a small number");
+                let query = NodeQuery::Journal { subject, limit: wire_limit, until_ms };
+                (QueryKind::Events { limit }, to_each(&audience.all, &query))
+            }
+            Self::Read { node: Some(node), read } => {
+                (QueryKind::Read, [(node, NodeQuery::Read(read))].into())
+            }
+            Self::Read { node: None, read } => {
+                let running = &audience.all - &audience.stopped;
+                (QueryKind::Read, to_each(&running, &NodeQuery::Read(read)))
+            }
+            Self::Write { node, write } => {
+                (QueryKind::Read, [(node, NodeQuery::Write(write))].into())
+            }
+            Self::CountClients => {
+                let query = NodeQuery::Clients(ClientsQuery::Count);
+                (QueryKind::CountClients, to_each(&audience.all, &query))
+            }
+            Self::Rebalance(moves) => {
+                let mut by_node: BTreeMap<NodeId, Vec<ClientMove>> = BTreeMap::new();
+                for each in moves {
+                    by_node.entry(each.from).or_default().push(each);
+                }
+                let query = |(node, moves)| (node, NodeQuery::Clients(ClientsQuery::Move(moves)));
+                (QueryKind::MoveClients, by_node.into_iter().map(query).collect())
+            }
+        }
     }
+}
 
-    /// This node, its peers, and Raft members without a link.
-    fn all_nodes(&self) -> impl Iterator<Item = NodeId> {
-        let members = self.log.members();
-        let members =
-            members.iter().flat_map(|all| all.voters.iter().chain(&all.learners).copied());
-        let all: BTreeSet<NodeId> =
-            self.peers.iter().copied().chain([self.id]).chain(members).collect();
-        all.into_iter()
-    }
+fn to_each(nodes: &BTreeSet<NodeId>, query: &NodeQuery) -> BTreeMap<NodeId, NodeQuery> {
+    nodes.iter().map(|node| (*node, query.clone())).collect()
 }
 
 impl QueryKind {
@@ -433,9 +402,9 @@ mod tests {
         let mut accepted = 0;
         while queries.has_room(&by) {
             queries.last += 1;
-            let (to, request) = (crate::NO_CLIENT, RequestId(queries.last));
+            let waiter = Waiter { to: crate::NO_CLIENT, id: base::RequestId(queries.last) };
             let (kind, by) = (QueryKind::Events { limit: 1 }, by.clone());
-            let origin = QueryOrigin::Client { to, request, kind, by };
+            let origin = QueryOrigin::Client { waiter, kind, by };
             let (awaited, silent, replies) = (BTreeSet::new(), BTreeSet::new(), BTreeMap::new());
             let deadline = Instant::START;
             let pending = PendingQuery { origin, deadline, awaited, silent, replies };
@@ -449,11 +418,11 @@ mod tests {
     fn client_at_query_limit_leaves_room_for_others() {
         let user = |name: &str| Principal::User(name.into());
         let expected = [QUERIES_MAX / 2, 0, QUERIES_MAX / 4, QUERIES_MAX / 8];
-        let mut queries = Queries::default();
+        let mut queries = Queries::new(NodeId(1));
         // The limit is per user, so `ann` gets no further slots from a second address.
         let users = [("ann", "a"), ("ann", "b"), ("bob", "a"), ("eve", "a")];
         assert_eq!(users.map(|(name, from)| fill(&mut queries, &user(name), from)), expected);
-        let mut queries = Queries::default();
+        let mut queries = Queries::new(NodeId(1));
         let addresses = ["10.0.0.1", "10.0.0.1", "10.0.0.2", "10.0.0.3"];
         assert_eq!(addresses.map(|from| fill(&mut queries, &Principal::Open, from)), expected);
     }

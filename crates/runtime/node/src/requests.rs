@@ -7,7 +7,9 @@ use crate::{
     command::Requester,
     lifecycle::Phase,
     planes::Command,
-    proposals, reads,
+    proposals,
+    queries::Question,
+    reads,
     surface::{Output, ReadStatus},
 };
 use base::{ConnectionId, LogIndex, RequestId};
@@ -45,6 +47,7 @@ impl Node {
             return self.reply(from, id, Reply::Unavailable(Unavailable::Starting));
         }
         let now = self.now;
+        let waiter = Waiter { to: from, id };
         match request {
             Request::Naming(request) => {
                 self.planes.naming.step(now, naming::Input::Request { from, id, request });
@@ -62,23 +65,25 @@ impl Node {
             Request::Lock(request) => {
                 self.planes.lock.step(now, lock::Input::Request { from, id, request });
             }
-            Request::Shards(request) => self.request_shards(Waiter { to: from, id }, request),
-            Request::Audit(request) => self.search_audit(Waiter { to: from, id }, request),
-            Request::Fresh(demand) => {
-                self.step_reads(reads::Input::Read(Waiter { to: from, id }, demand))
-            }
+            Request::Shards(request) => self.request_shards(waiter, request),
+            Request::Audit(request) => self.search_audit(waiter, request),
+            Request::Fresh(demand) => self.step_reads(reads::Input::Read(waiter, demand)),
             Request::Explain { by, subject, limit, until_ms } => {
-                self.query_events((from, id, by), subject, limit, until_ms);
+                self.ask(waiter, by, Question::Events { subject, limit, until_ms });
             }
             Request::Journal { after, limit } => {
                 let (events, has_gap) = self.recorder.journal().after(after, limit);
                 self.reply(from, id, Reply::Journal { events, has_gap });
             }
-            Request::Read { by, from: node, read } => self.query_read((from, id, by), node, &read),
-            Request::Write { by, to, write } => self.query_write((from, id, by), to, write),
+            Request::Read { by, from: node, read } => {
+                self.ask(waiter, by, Question::Read { node, read })
+            }
+            Request::Write { by, to, write } => {
+                self.ask(waiter, by, Question::Write { node: to, write })
+            }
             Request::Agreement => self.report_agreement(from, id),
-            Request::CountClients { by } => self.count_clients((from, id, by)),
-            Request::Rebalance { by, moves } => self.rebalance((from, id, by), &moves),
+            Request::CountClients { by } => self.ask(waiter, by, Question::CountClients),
+            Request::Rebalance { by, moves } => self.ask(waiter, by, Question::Rebalance(moves)),
             Request::Status => {
                 let status = self.status();
                 self.reply(from, id, Reply::Status(Box::new(status)));

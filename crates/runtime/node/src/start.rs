@@ -117,7 +117,7 @@ impl Node {
             backlog: Backlog::default(),
             commit_index: crate::commit_index::CommitIndexTimers::default(),
             reads: Reads::new(now.instant, applied),
-            queries: crate::queries::Queries::default(),
+            queries: crate::queries::Queries::new(id),
             agreements: crate::agreement::Agreements::new(now),
             read_status: ReadStatus::default(),
             applied: AppliedState::new(applied),

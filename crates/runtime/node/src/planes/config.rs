@@ -1,7 +1,7 @@
 //! Connects the config center to the node.
 
 use super::{AppliedCommand, ListedPlane, NodeEvent, Plane, PlaneStart};
-use crate::{Computed, DiskJob, Node, rollouts::Observation};
+use crate::{Computed, DiskJob, Node, queries, rollouts::Observation};
 use base::{LogIndex, Now};
 use config::{Command, Config, Effect, Input, Reply};
 use edge::Notification;
@@ -69,7 +69,7 @@ impl Plane for Config {
             Effect::Observe { rollout, started, guard, needs_listeners } => {
                 let observation = Observation { rollout, started, guard };
                 if needs_listeners {
-                    node.query_listeners(observation);
+                    node.step_queries(queries::Input::AskListeners(observation, node.audience()));
                 } else {
                     node.report_rollout(observation, None);
                 }

@@ -2,8 +2,8 @@
 
 use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
 use crate::{DiskJob, Halt, HaltKind, Node, PeerPayload, lifecycle::LeaveStep};
-use base::{LogIndex, MemberChange};
-use membership::{Cluster, Command, Effect, Input, Reply};
+use base::{LogIndex, MemberChange, NodeId};
+use membership::{Cluster, Command, Effect, Input, Reply, State};
 use std::sync::Arc;
 
 impl Plane for Cluster {
@@ -97,5 +97,11 @@ impl Node {
     #[must_use]
     pub fn introduction(&self) -> &membership::Introduction {
         self.planes.membership.introduction()
+    }
+
+    /// Whether a node has announced a planned stop.
+    pub(crate) fn was_stopped(&self, node: NodeId) -> bool {
+        let mut members = self.planes.membership.view().members.iter();
+        members.any(|member| member.node == node && member.state == State::Left)
     }
 }

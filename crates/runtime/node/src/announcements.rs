@@ -3,36 +3,42 @@
 //! A requested change carries its audit event in its log entry, whichever route it took. That event is announced before the
 //! audit log stores it, so the log's retention does not matter. Only rollouts change a config without a request.
 
-use crate::{Node, planes::Command};
+use crate::{
+    applied::AppliedState,
+    planes::{Command, Planes},
+};
 use audit::{Outcome, Record};
 use config::{ConfigKey, RolloutCommand, RolloutState};
 use std::collections::BTreeSet;
 use webhook::{EVENT_TYPES, Event, Webhooks};
 
-impl Node {
+impl Planes {
     /// Announces the entry that was just applied, if it has changed something.
-    pub(crate) fn announce_change(&mut self, record: &Record) {
+    pub(crate) fn announce_change(&mut self, applied: &mut AppliedState, record: &Record) {
         let event = &record.event;
-        if self.planes.webhook.has_subscriptions()
+        if self.webhook.has_subscriptions()
             && record.outcome == Outcome::Ok
             && EVENT_TYPES.contains(&&*event.action)
         {
-            self.announce(Event {
-                index: self.applied.index(),
-                at_ms: record.at_ms,
-                kind: event.action.clone(),
-                actor: event.actor.clone(),
-                namespaces: namespaces_of(&event.resource),
-                resource: event.resource.clone(),
-                detail: event.detail.clone(),
-            });
+            self.announce(
+                applied,
+                Event {
+                    index: applied.index(),
+                    at_ms: record.at_ms,
+                    kind: event.action.clone(),
+                    actor: event.actor.clone(),
+                    namespaces: namespaces_of(&event.resource),
+                    resource: event.resource.clone(),
+                    detail: event.detail.clone(),
+                },
+            );
         }
     }
 
     /// Announces the entry that was just applied, if it has ended the rollout of this config.
-    pub(crate) fn announce_rollout_end(&mut self, key: &ConfigKey) {
-        let rollout = self.planes.config.latest_rollout(key);
-        let Some(rollout) = rollout.filter(|it| it.changed.0 == self.applied.index().0) else {
+    pub(crate) fn announce_rollout_end(&mut self, applied: &mut AppliedState, key: &ConfigKey) {
+        let rollout = self.config.latest_rollout(key);
+        let Some(rollout) = rollout.filter(|it| it.changed.0 == applied.index().0) else {
             return;
         };
         let (kind, detail) = match rollout.state {
@@ -46,20 +52,23 @@ impl Node {
             | RolloutState::Stopped
             | RolloutState::Replaced => return,
         };
-        self.announce(Event {
-            index: self.applied.index(),
-            at_ms: rollout.changed_ms,
-            kind: kind.into(),
-            actor: (*rollout.started_by.user).into(),
-            namespaces: [(*key.namespace).into()].into(),
-            resource: key.to_string().into(),
-            detail: detail.into(),
-        });
+        self.announce(
+            applied,
+            Event {
+                index: applied.index(),
+                at_ms: rollout.changed_ms,
+                kind: kind.into(),
+                actor: (*rollout.started_by.user).into(),
+                namespaces: [(*key.namespace).into()].into(),
+                resource: key.to_string().into(),
+                detail: detail.into(),
+            },
+        );
     }
 
-    fn announce(&mut self, event: Event) {
-        let rows = self.planes.webhook.announce(event);
-        self.applied.add_rows::<Webhooks>(rows);
+    fn announce(&mut self, applied: &mut AppliedState, event: Event) {
+        let rows = self.webhook.announce(event);
+        applied.add_rows::<Webhooks>(rows);
     }
 }
 

@@ -95,7 +95,7 @@ impl Node {
         if self.proposals.is_own(origin) {
             self.outbox.push(Output::Audited(Arc::clone(&record)));
         }
-        self.announce_change(&record);
+        self.planes.announce_change(&mut self.applied, &record);
         let rows = self.planes.audit.append(record);
         self.applied.add_rows::<Audit>(rows);
     }

@@ -3,7 +3,7 @@
 use crate::{
     DiskJob, Halt, Node, Output, PeerMessage, PeerPayload, RESTORED_TABLES,
     lifecycle::LeaveStep,
-    planes::{Command, ListedPlane, NodeEvent, each_plane},
+    planes::{Command, NodeEvent},
     proposals::{self, ProposalRefusal},
     reads,
 };
@@ -132,7 +132,7 @@ impl Node {
         if is_self {
             self.file(Kind::BecameLeader { term: term.0 }, Subject::Node);
         }
-        self.notify_planes(NodeEvent::Leader { leader, is_self });
+        self.planes.notify(self.now, NodeEvent::Leader { leader, is_self });
         self.step_proposals(proposals::Input::Leader(leader, term));
         self.step_reads(reads::Input::Leader { is_known: leader.is_some() });
         self.initialize();
@@ -144,8 +144,7 @@ impl Node {
         self.step_proposals(proposals::Input::SnapshotInstalled);
         self.applied.begin_reload(index);
         self.note_unsaved_change(index);
-        let now = self.now;
-        each_plane!(P => P::of_mut(self).step(now, P::RESET));
+        self.planes.reset(self.now);
         self.outbox.disk(DiskJob::Restore { table: RESTORED_TABLES.start, after: None });
     }
 
@@ -180,7 +179,7 @@ impl Node {
         if must_survive_restart(&entry.command) {
             self.applied.require_checkpoint();
         }
-        let copied_bytes = entry.command.copied_bytes(self);
+        let copied_bytes = entry.command.copied_bytes(&self.planes);
         let origin = entry.origin;
         let is_of_config = matches!(entry.command, Command::Config(_));
         let outcome = self.apply_entry(index, entry);
@@ -206,7 +205,7 @@ impl Node {
     fn advanced(&mut self, index: LogIndex) {
         self.applied.advance(index);
         self.commit_index.schedule(self.now.instant, index, &self.log);
-        self.notify_planes(NodeEvent::Applied(index));
+        self.planes.notify(self.now, NodeEvent::Applied(index));
         self.step_reads(reads::Input::Applied(index));
         self.initialize();
     }

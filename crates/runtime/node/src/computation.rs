@@ -2,7 +2,8 @@
 //!
 //! The planes limit its amount: one computation for each rollout, and one for each reply to a running comparison of nodes.
 
-use crate::Node;
+use crate::planes::Planes;
+use base::Now;
 
 /// Result of `Output::Compute`.
 #[derive(Clone, Debug, PartialEq)]
@@ -11,12 +12,11 @@ pub enum Computed {
     Rollout(config::RolloutDecision),
 }
 
-impl Node {
-    pub(crate) fn computed(&mut self, result: Computed) {
-        let (now, planes) = (self.now, &mut self.planes);
+impl Planes {
+    pub(crate) fn computed(&mut self, now: Now, result: Computed) {
         match result {
-            Computed::Comparison(it) => planes.naming.step(now, naming::Input::Compared(it)),
-            Computed::Rollout(it) => planes.config.step(now, config::Input::Decided(it)),
+            Computed::Comparison(it) => self.naming.step(now, naming::Input::Compared(it)),
+            Computed::Rollout(it) => self.config.step(now, config::Input::Decided(it)),
         }
     }
 }

@@ -139,7 +139,7 @@ use journal::{Cause, Kind, Subject};
 use lifecycle::{Lifecycle, Phase};
 use log::Log;
 use outbox::Outbox;
-use planes::{ListedPlane, NodeEvent, Planes, each_plane};
+use planes::{NodeEvent, Planes};
 use proposals::Proposals;
 use reads::Reads;
 use recorder::Recorder;
@@ -160,8 +160,6 @@ pub struct Node {
     now: Now,
     planes: Planes,
     cache_settings: cache_settings::CacheSettings,
-    /// The last view of the members that the other planes have received.
-    shown_members: Option<Arc<membership::View>>,
     log: Log,
     recorder: Recorder,
     /// Connections reported by `Input::Opened`.
@@ -253,7 +251,7 @@ impl Node {
             Input::Loaded { id, rows } => self.step_config(config::Input::Loaded { id, rows }),
             Input::Encoded(it) => self.step_proposals(proposals::Input::Encoded(it)),
             Input::Decoded(entries) => self.proposals.large.keep(entries),
-            Input::Computed(result) => self.computed(*result),
+            Input::Computed(result) => self.planes.computed(self.now, *result),
             Input::Secrets(initial) => self.secrets(initial),
             Input::StoreReport(store, it) => self.step_shards(shards::Input::Report(store, *it)),
             Input::StoreLoad(store, it) => self.step_shards(shards::Input::Load(store, *it)),
@@ -302,7 +300,8 @@ impl Node {
         if self.lifecycle.is_halted() {
             return None;
         }
-        let own = [
+        let deadlines = [
+            self.planes.deadline(),
             self.log.deadline(),
             self.proposals.deadline(),
             self.queries.deadline(),
@@ -310,9 +309,7 @@ impl Node {
             self.health_deadline(),
             self.commit_index.deadline(),
         ];
-        let mut first = own.into_iter().flatten().min();
-        each_plane!(P => first = first.into_iter().chain(P::of(self).deadline()).min());
-        first
+        deadlines.into_iter().flatten().min()
     }
 
     /// Whether a snapshot from the leader is being installed: its rows have not replaced the state
@@ -364,15 +361,14 @@ impl Node {
             self.file(Kind::Closed(reason.into()), Subject::Connection(connection));
             self.planes.naming.step(self.now, naming::Input::Closed(connection));
         }
-        self.notify_planes(NodeEvent::Closed(connection));
+        self.planes.notify(self.now, NodeEvent::Closed(connection));
     }
 
     fn wake(&mut self) {
         self.recorder.set_cause(Cause::Timer);
-        let now = self.now;
         // Proposals expire before the planes wake up, so that the lock plane does not answer a request a second time.
         self.step_proposals(proposals::Input::Wake);
-        each_plane!(P => P::of_mut(self).step(now, P::WAKE));
+        self.planes.wake(self.now);
         self.report_disk_health();
         self.step_consensus(consensus::Input::Wake);
         self.review_commit_index();
@@ -459,7 +455,8 @@ impl Node {
         if to != NO_CLIENT {
             if let Reply::Unavailable(why) = reply {
                 let maybe_written = why == Unavailable::OutcomeUnknown;
-                self.notify_planes(NodeEvent::Unanswered { connection: to, id, maybe_written });
+                self.planes
+                    .notify(self.now, NodeEvent::Unanswered { connection: to, id, maybe_written });
             }
             self.recorder.count_reply(&reply);
             self.outbox.push(Output::Reply { to, id, reply });

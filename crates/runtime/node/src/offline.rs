@@ -62,15 +62,16 @@ impl OfflineState {
 
     /// Permanently removes the nodes of a lost majority, and returns the changed rows.
     pub fn continue_without(&mut self, index: LogIndex, nodes: &[NodeId]) -> Vec<Row> {
+        let Node { planes, applied, .. } = &mut self.node;
         let mut lost = BTreeSet::new();
         for &node in nodes {
-            if !self.node.planes.membership.is_banned(node) {
-                Command::Cluster(membership::Command::Remove(node)).apply(&mut self.node, index);
+            if !planes.membership.is_banned(node) {
+                Command::Cluster(membership::Command::Remove(node)).apply(planes, applied, index);
                 lost.insert(node);
             }
         }
-        Command::Shards(shards::Command::Recover(lost)).apply(&mut self.node, index);
-        self.node.applied.take_rows()
+        Command::Shards(shards::Command::Recover(lost)).apply(planes, applied, index);
+        applied.take_rows()
     }
 
     fn discard_outputs(&mut self) -> Result<(), String> {

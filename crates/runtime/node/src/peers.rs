@@ -284,7 +284,8 @@ impl Node {
             ProposalMessage::Propose { proposal, term, leader_time, entry } => {
                 let decoded = self.proposals.large.decode(&entry);
                 let command = decoded.as_ref().map(|entry| &entry.command);
-                let is_readable = command.is_ok_and(|command| self.refusal_of(command).is_none());
+                let is_readable =
+                    command.is_ok_and(|command| self.planes.refusal_of(command).is_none());
                 let is_disk_full = command.is_ok_and(|command| self.lacks_space_for(command));
                 proposals::Input::Forwarded(ForwardedWrite {
                     from,

@@ -13,14 +13,16 @@ mod naming;
 mod shards;
 mod webhook;
 
-pub(crate) use list::{Command, Planes, each_plane};
+pub(crate) use list::{Command, Planes};
 pub use list::{RestoredPiece, ViewUpdate};
 
-use crate::{Halt, NO_CLIENT, Node, Output, Settings, command::Entry};
+use crate::{Halt, NO_CLIENT, Node, Output, Settings, applied::AppliedState, command::Entry};
 use base::{
-    ConnectionId, Deferred, HybridClock, HybridTime, LogIndex, NodeId, Now, RequestId, Rng, Row,
+    ConnectionId, Deferred, HybridClock, HybridTime, Instant, LogIndex, NodeId, Now, RequestId,
+    Rng, Row,
 };
 use edge::Reply;
+use list::each_plane;
 use std::ops::Range;
 
 /// Maximum number of tables per plane. Table `t` of plane `p` has the number `16 * p + t` on disk.
@@ -105,8 +107,8 @@ pub(crate) trait ListedPlane: Sized {
     const WAKE: Self::Input;
     const RESET: Self::Input;
 
-    fn of(node: &Node) -> &Self;
-    fn of_mut(node: &mut Node) -> &mut Self;
+    fn of(planes: &Planes) -> &Self;
+    fn of_mut(planes: &mut Planes) -> &mut Self;
 
     fn next_output(&mut self) -> Option<PlaneOutput<Self>>
     where
@@ -129,13 +131,57 @@ pub(crate) fn table_of(on_disk: u8) -> (u8, u8) {
     (on_disk / TABLES_PER_PLANE, on_disk % TABLES_PER_PLANE)
 }
 
+impl Planes {
+    pub(crate) fn wake(&mut self, now: Now) {
+        each_plane!(P => P::of_mut(self).step(now, P::WAKE));
+    }
+
+    /// Drops the replicated state, before the rows of a snapshot are read.
+    pub(crate) fn reset(&mut self, now: Now) {
+        each_plane!(P => P::of_mut(self).step(now, P::RESET));
+    }
+
+    pub(crate) fn deadline(&self) -> Option<Instant> {
+        let mut first: Option<Instant> = None;
+        each_plane!(P => first = first.into_iter().chain(P::of(self).deadline()).min());
+        first
+    }
+
+    /// Steps the planes that need this event. Their order does not matter, because a step changes only its own plane.
+    pub(crate) fn notify(&mut self, now: Now, event: NodeEvent) {
+        each_plane!(P => if let Some(input) = P::input_for(event) {
+            P::of_mut(self).step(now, input);
+        });
+    }
+
+    fn apply_to<P: Plane>(
+        &mut self,
+        applied: &mut AppliedState,
+        index: LogIndex,
+        command: P::Command,
+    ) -> Option<Reply> {
+        let plane::Applied { outcome, rows } = P::of_mut(self).apply_command(index, command);
+        applied.add_rows::<P>(rows);
+        outcome.map(P::REPLY)
+    }
+}
+
 impl Node {
     /// Builds the views of all planes from their current state, without using any earlier view. While the node is idle and
     /// [whole](Self::is_whole), the published views must equal them. This is for checkers: its time grows with the data.
     #[must_use]
     pub fn views_from_scratch(&self) -> Vec<ViewUpdate> {
-        let Planes { config, access, naming, membership, lock, shards, audit: _, webhook: _ } =
-            &self.planes;
+        let Planes {
+            config,
+            access,
+            naming,
+            membership,
+            lock,
+            shards,
+            audit: _,
+            webhook: _,
+            shown_members: _,
+        } = &self.planes;
         let mut views = vec![
             ViewUpdate::Access(access.view().clone()),
             ViewUpdate::Cluster(membership.view_from_scratch().into()),
@@ -154,7 +200,7 @@ impl Node {
         let first = [::membership::Cluster::NUMBER, ::naming::Naming::NUMBER];
         let mut pumped = self.pump_plane::<::membership::Cluster>();
         if pumped {
-            self.pass_members();
+            self.planes.pass_members(self.now);
         }
         pumped |= self.pump_plane::<::naming::Naming>();
         each_plane!(P => if !first.contains(&P::NUMBER) {
@@ -163,17 +209,9 @@ impl Node {
         pumped
     }
 
-    /// Steps the planes that need this event. Their order does not matter, because a step changes only its own plane.
-    pub(crate) fn notify_planes(&mut self, event: NodeEvent) {
-        let now = self.now;
-        each_plane!(P => if let Some(input) = P::input_for(event) {
-            P::of_mut(self).step(now, input);
-        });
-    }
-
     fn pump_plane<P: Plane>(&mut self) -> bool {
         let mut pumped = false;
-        while let Some(output) = P::of_mut(self).next_output() {
+        while let Some(output) = P::of_mut(&mut self.planes).next_output() {
             pumped = true;
             match output {
                 plane::Output::Propose { to, id, command } => {
@@ -205,7 +243,7 @@ impl Node {
         }
         let rollout = crate::announcements::steered_rollout(&entry.command);
         let reply = match self.denial_of(&entry) {
-            None => entry.command.apply(self, index),
+            None => entry.command.apply(&mut self.planes, &mut self.applied, index),
             denial => denial,
         };
         if needs_backup && self.applied.rows_len() > rows_before {
@@ -214,15 +252,9 @@ impl Node {
         if let Some(request) = entry.requester.audit {
             self.audit_entry(entry.origin, request, reply.as_ref());
         } else if let Some(key) = rollout {
-            self.announce_rollout_end(&key);
+            self.planes.announce_rollout_end(&mut self.applied, &key);
         }
         reply
-    }
-
-    fn apply_to<P: Plane>(&mut self, index: LogIndex, command: P::Command) -> Option<Reply> {
-        let plane::Applied { outcome, rows } = P::of_mut(self).apply_command(index, command);
-        self.applied.add_rows::<P>(rows);
-        outcome.map(P::REPLY)
     }
 
     /// Passes rows of the state tables to their planes.

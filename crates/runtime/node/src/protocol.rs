@@ -3,7 +3,10 @@
 //! A new variant gets the newest version, `PROTOCOLS.max`. If that version is already part of a release, increase it
 //! first. The versions of commands are in the files of the planes (`Plane::command_protocol`).
 
-use crate::{Node, PeerPayload, planes::Command};
+use crate::{
+    PeerPayload,
+    planes::{Command, Planes},
+};
 use edge::Unavailable;
 use membership::PROTOCOLS;
 
@@ -34,10 +37,10 @@ impl Command {
     }
 }
 
-impl Node {
+impl Planes {
     /// Returns the reason for refusing a command that the previous release cannot read, while the cluster may return to it.
     pub(crate) fn refusal_of(&self, command: &Command) -> Option<Unavailable> {
-        let cluster = &self.planes.membership;
+        let cluster = &self.membership;
         let is_allowed = cluster.may_write(command.protocol())
             || command.finalizes() && cluster.outdated_nodes().is_empty();
         (!is_allowed).then_some(Unavailable::NotFinalized)

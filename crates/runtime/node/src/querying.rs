@@ -44,7 +44,7 @@ impl Node {
         if let Some(members) = self.log.members() {
             all.extend(members.voters.iter().chain(&members.learners));
         }
-        let stopped = all.iter().copied().filter(|node| self.was_stopped(*node)).collect();
+        let stopped = all.iter().copied().filter(|node| self.planes.was_stopped(*node)).collect();
         Audience { all, reachable, stopped }
     }
 

@@ -107,13 +107,13 @@ impl Node {
         if needs_disk && self.lacks_space_for(&command) {
             return self.reply(to, id, Reply::Unavailable(Unavailable::DiskFull));
         }
-        if let Some(why) = self.refusal_of(&command) {
+        if let Some(why) = self.planes.refusal_of(&command) {
             return self.reply(to, id, Reply::Unavailable(why));
         }
         // Changes of users pass, so that an administrator can stop whoever causes the backlog.
         if self.backlog.is_long()
             && !matches!(command, Command::Access(_))
-            && command.copied_bytes(self) >= EXPENSIVE_BYTES_MIN
+            && command.copied_bytes(&self.planes) >= EXPENSIVE_BYTES_MIN
         {
             return self.reply(to, id, Reply::Unavailable(Unavailable::Overloaded));
         }

@@ -104,7 +104,6 @@ impl Node {
             now,
             planes: Planes::new(&start),
             cache_settings: CacheSettings::of(&settings),
-            shown_members: None,
             log: Log::new(id, consensus, recovered.log),
             recorder: Recorder::new(id, settings.journal_bytes_max),
             clients: BTreeSet::new(),
@@ -136,7 +135,7 @@ impl Node {
     }
 
     pub(crate) fn restored(&mut self) {
-        self.notify_planes(NodeEvent::Restored);
+        self.planes.notify(self.now, NodeEvent::Restored);
         if self.applied.is_reloading() {
             self.applied.all_rows_reloaded();
             return self.finish_reload();

@@ -1,7 +1,7 @@
 //! The list of all planes, and the code that is generated from the list.
 
 use super::{ListedPlane, Plane, PlaneOutput, PlaneStart, TABLES_PER_PLANE, table_of};
-use crate::{Node, ReadStatus};
+use crate::{ReadStatus, applied::AppliedState};
 use base::{LogIndex, Now, Row};
 use edge::Reply;
 use serde::{Deserialize, Serialize};
@@ -13,11 +13,13 @@ macro_rules! planes {
         /// All planes of a node. Each field is named after its crate.
         pub(crate) struct Planes {
             $(pub(crate) $name: $name::$Type,)*
+            /// The last view of the members that the other planes have received.
+            pub(super) shown_members: Option<Arc<membership::View>>,
         }
 
         impl Planes {
             pub(crate) fn new(start: &PlaneStart<'_>) -> Self {
-                Self { $($name: Plane::create(start),)* }
+                Self { $($name: Plane::create(start),)* shown_members: None }
             }
 
             pub(super) fn restore(&mut self, now: Now, piece: RestoredPiece) {
@@ -70,16 +72,21 @@ macro_rules! planes {
             }
 
             /// See `Plane::apply_cost`.
-            pub(crate) fn copied_bytes(&self, node: &Node) -> u64 {
+            pub(crate) fn copied_bytes(&self, planes: &Planes) -> u64 {
                 match self {
-                    $(Self::$Type(command) => node.planes.$name.apply_cost(command),)*
+                    $(Self::$Type(command) => planes.$name.apply_cost(command),)*
                 }
             }
 
             /// Applies the command to its plane.
-            pub(crate) fn apply(self, node: &mut Node, index: LogIndex) -> Option<Reply> {
+            pub(crate) fn apply(
+                self,
+                planes: &mut Planes,
+                applied: &mut AppliedState,
+                index: LogIndex,
+            ) -> Option<Reply> {
                 match self {
-                    $(Self::$Type(command) => node.apply_to::<$name::$Type>(index, command),)*
+                    $(Self::$Type(command) => planes.apply_to::<$name::$Type>(applied, index, command),)*
                 }
             }
         }
@@ -98,12 +105,12 @@ macro_rules! planes {
             const WAKE: Self::Input = $name::Input::Wake;
             const RESET: Self::Input = $name::Input::Reset;
 
-            fn of(node: &Node) -> &Self {
-                &node.planes.$name
+            fn of(planes: &Planes) -> &Self {
+                &planes.$name
             }
 
-            fn of_mut(node: &mut Node) -> &mut Self {
-                &mut node.planes.$name
+            fn of_mut(planes: &mut Planes) -> &mut Self {
+                &mut planes.$name
             }
 
             fn next_output(&mut self) -> Option<PlaneOutput<Self>> {

@@ -1,8 +1,8 @@
 //! Connects the cluster membership to the node.
 
-use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
+use super::{AppliedCommand, NodeEvent, Plane, PlaneStart, Planes};
 use crate::{DiskJob, Halt, HaltKind, Node, PeerPayload, lifecycle::LeaveStep};
-use base::{LogIndex, MemberChange, NodeId};
+use base::{LogIndex, MemberChange, NodeId, Now};
 use membership::{Cluster, Command, Effect, Input, Reply, State};
 use std::sync::Arc;
 
@@ -60,7 +60,7 @@ impl Plane for Cluster {
                 node.planes.naming.step(now, alive);
             }
             Effect::NodeGone { node: peer, last_seen } => {
-                if node.was_stopped(peer) {
+                if node.planes.was_stopped(peer) {
                     node.agreements.stopped(peer);
                 }
                 node.planes.naming.step(now, naming::Input::NodeGone { node: peer, last_seen });
@@ -76,17 +76,25 @@ impl Plane for Cluster {
     }
 }
 
-impl Node {
+impl Planes {
     /// Passes the members to the planes that follow them, if they have changed.
-    pub(super) fn pass_members(&mut self) {
-        let view = self.planes.membership.view().clone();
+    pub(super) fn pass_members(&mut self, now: Now) {
+        let view = self.membership.view().clone();
         if self.shown_members.replace(view.clone()).is_none_or(|it| !Arc::ptr_eq(&it, &view)) {
-            self.pass_members_to_registry(&view);
-            self.pass_members_to_shards(&view);
-            self.pass_members_to_webhooks(&view);
+            self.pass_members_to_registry(now, &view);
+            self.pass_members_to_shards(now, &view);
+            self.pass_members_to_webhooks(now, &view);
         }
     }
 
+    /// Whether a node has announced a planned stop.
+    pub(crate) fn was_stopped(&self, node: NodeId) -> bool {
+        let mut members = self.membership.view().members.iter();
+        members.any(|member| member.node == node && member.state == State::Left)
+    }
+}
+
+impl Node {
     /// Proposes a membership change. No reply is needed: the cluster plane observes the members and tries again.
     fn change_members(&mut self, changes: Vec<MemberChange>) {
         let id = self.proposals.next_id();
@@ -97,11 +105,5 @@ impl Node {
     #[must_use]
     pub fn introduction(&self) -> &membership::Introduction {
         self.planes.membership.introduction()
-    }
-
-    /// Whether a node has announced a planned stop.
-    pub(crate) fn was_stopped(&self, node: NodeId) -> bool {
-        let mut members = self.planes.membership.view().members.iter();
-        members.any(|member| member.node == node && member.state == State::Left)
     }
 }

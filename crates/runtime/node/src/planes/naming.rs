@@ -1,8 +1,8 @@
 //! Connects the registry to the node.
 
-use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
+use super::{AppliedCommand, NodeEvent, Plane, PlaneStart, Planes};
 use crate::{Computed, DiskJob, Node, PeerPayload, lifecycle::LeaveStep};
-use base::LogIndex;
+use base::{LogIndex, Now};
 use edge::Notification;
 use membership::{Role, State};
 use naming::{Command, Effect, Input, Member, Naming, Presence, Reply};
@@ -66,9 +66,9 @@ impl Plane for Naming {
     }
 }
 
-impl Node {
-    pub(super) fn pass_members_to_registry(&mut self, view: &membership::View) {
-        self.step_naming(Input::Protocol(view.protocol));
+impl Planes {
+    pub(super) fn pass_members_to_registry(&mut self, now: Now, view: &membership::View) {
+        self.naming.step(now, Input::Protocol(view.protocol));
         let members = || view.members.iter().filter(|member| member.role != Role::None);
         // Before consensus has started, an empty list does not mean that the members were removed.
         if members().next().is_none() {
@@ -82,8 +82,8 @@ impl Node {
             };
             (member.node, Member { generation: member.generation, presence })
         });
-        self.step_naming(Input::Members(others.collect()));
+        self.naming.step(now, Input::Members(others.collect()));
         let voters = members().filter(|member| member.role == Role::Voter);
-        self.step_naming(Input::Voters(voters.map(|member| member.node).collect()));
+        self.naming.step(now, Input::Voters(voters.map(|member| member.node).collect()));
     }
 }

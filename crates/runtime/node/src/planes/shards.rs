@@ -1,8 +1,8 @@
 //! Connects the shards of the cache to the node.
 
-use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
+use super::{AppliedCommand, NodeEvent, Plane, PlaneStart, Planes};
 use crate::{Node, Notice, Output, PeerPayload};
-use base::{LogIndex, NodeId, Rng};
+use base::{LogIndex, NodeId, Now, Rng};
 use journal::{Kind, Promotion, ShardEvent, Subject};
 use membership::{Names, Role};
 use shards::{
@@ -76,6 +76,25 @@ impl Plane for Shards {
     }
 }
 
+impl Planes {
+    pub(super) fn pass_members_to_shards(&mut self, now: Now, view: &membership::View) {
+        let mut members = Members {
+            removed: view.removed.clone(),
+            successors: successors(view),
+            has_standalone_cache: view.cache.is_some(),
+            ..Members::default()
+        };
+        for member in view.members.iter().filter(|it| it.is_self || it.role != Role::None) {
+            let (generation, announcement) = (member.generation, member.announcement.clone());
+            let is_up = member.state.is_present();
+            members.nodes.insert(member.node, Member { generation, is_up, announcement });
+            members.voters.extend((member.role == Role::Voter).then_some(member.node));
+        }
+        members.has_all_voters = members.voters.len() >= membership::VOTERS_MAX;
+        self.shards.step(now, Input::Members(members));
+    }
+}
+
 impl Node {
     pub(crate) fn step_shards(&mut self, input: Input) {
         self.planes.shards.step(self.now, input);
@@ -94,23 +113,6 @@ impl Node {
             self.record(Kind::Shard(Box::new(event.clone())), subject);
         }
         self.recorder.set_cause(input);
-    }
-
-    pub(super) fn pass_members_to_shards(&mut self, view: &membership::View) {
-        let mut members = Members {
-            removed: view.removed.clone(),
-            successors: successors(view),
-            has_standalone_cache: view.cache.is_some(),
-            ..Members::default()
-        };
-        for member in view.members.iter().filter(|it| it.is_self || it.role != Role::None) {
-            let (generation, announcement) = (member.generation, member.announcement.clone());
-            let is_up = member.state.is_present();
-            members.nodes.insert(member.node, Member { generation, is_up, announcement });
-            members.voters.extend((member.role == Role::Voter).then_some(member.node));
-        }
-        members.has_all_voters = members.voters.len() >= membership::VOTERS_MAX;
-        self.step_shards(Input::Members(members));
     }
 }
 

@@ -1,8 +1,8 @@
 //! Connects the webhooks to the node. `announcements.rs` creates their events.
 
-use super::{AppliedCommand, NodeEvent, Plane, PlaneStart};
+use super::{AppliedCommand, NodeEvent, Plane, PlaneStart, Planes};
 use crate::{Node, Output};
-use base::LogIndex;
+use base::{LogIndex, Now};
 use membership::Role;
 use std::sync::Arc;
 use webhook::{Command, Delivery, Input, Reply, Status, Webhooks};
@@ -39,6 +39,13 @@ impl Plane for Webhooks {
     }
 }
 
+impl Planes {
+    pub(super) fn pass_members_to_webhooks(&mut self, now: Now, view: &membership::View) {
+        let members = view.members.iter().filter(|member| member.role != Role::None);
+        self.webhook.step(now, Input::Members(members.map(|member| member.node).collect()));
+    }
+}
+
 impl Node {
     pub(crate) fn step_webhooks(&mut self, input: Input) {
         self.planes.webhook.step(self.now, input);
@@ -52,10 +59,5 @@ impl Node {
 
     pub(crate) fn delivered(&mut self, webhook: Arc<str>, result: Result<(), Arc<str>>) {
         self.step_webhooks(Input::Delivered { webhook, result });
-    }
-
-    pub(super) fn pass_members_to_webhooks(&mut self, view: &membership::View) {
-        let members = view.members.iter().filter(|member| member.role != Role::None);
-        self.step_webhooks(Input::Members(members.map(|member| member.node).collect()));
     }
 }

@@ -131,6 +131,7 @@ pub use start::{NO_CLIENT, Recovered, Settings};
 pub use surface::{Halt, HaltKind, InitialSecrets, Input, Output, ReadStatus};
 
 use applied::AppliedState;
+use auditing::AuditedRequests;
 use base::{ConnectionId, Freshness, Instant, LogIndex, NodeId, Now, RequestId};
 use clocks::Clocks;
 use disk_health::DiskHealth;
@@ -144,10 +145,7 @@ use proposals::Proposals;
 use reads::Reads;
 use recorder::Recorder;
 use requests::Waiter;
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::{collections::BTreeSet, sync::Arc};
 
 /// One node, as a state machine with `step`, `poll` and `deadline`.
 pub struct Node {
@@ -170,10 +168,7 @@ pub struct Node {
     proposals: Proposals,
     reads: Reads,
     authorizations: authorization::Authorizations,
-    /// Audited requests that are neither proposed nor answered yet. Their planes limit their number.
-    audited: BTreeMap<Waiter, auditing::AuditedRequest>,
-    /// Changes of the cache that wait until their audit record is committed. `Proposals` limits their number and their time.
-    announced: BTreeMap<Waiter, shards::Request>,
+    audited: AuditedRequests,
     backlog: backlog::Backlog,
     commit_index: commit_index::CommitIndexTimers,
     /// Requests that wait for replies of other nodes.
@@ -446,12 +441,14 @@ impl Node {
     }
 
     fn reply(&mut self, to: ConnectionId, id: RequestId, reply: Reply) {
-        if let Some(request) = self.announced.remove(&Waiter { to, id })
-            && matches!(reply, Reply::Audit(_))
-        {
+        let waiter = Waiter { to, id };
+        if let Some(request) = self.audited.release(waiter, &reply) {
             return self.step_shards(shards::Input::Request { from: to, id, request });
         }
-        self.audit_reply(Waiter { to, id }, &reply);
+        if let Some(record) = self.audited.finish(self.id, waiter, &reply) {
+            self.outbox.push(Output::Audited(Arc::clone(&record)));
+            self.planes.audit.step(self.now, audit::Input::Submit(record));
+        }
         if to != NO_CLIENT {
             if let Reply::Unavailable(why) = reply {
                 let maybe_written = why == Unavailable::OutcomeUnknown;

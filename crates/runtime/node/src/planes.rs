@@ -16,14 +16,19 @@ mod webhook;
 pub(crate) use list::{Command, Planes};
 pub use list::{RestoredPiece, ViewUpdate};
 
-use crate::{Halt, NO_CLIENT, Node, Output, Settings, applied::AppliedState, command::Entry};
+use crate::{
+    Halt, NO_CLIENT, Node, Output, Settings,
+    applied::AppliedState,
+    auditing::AuditedRequest,
+    command::{Entry, Origin},
+};
 use base::{
     ConnectionId, Deferred, HybridClock, HybridTime, Instant, LogIndex, NodeId, Now, RequestId,
     Rng, Row,
 };
 use edge::Reply;
 use list::each_plane;
-use std::ops::Range;
+use std::{ops::Range, sync::Arc};
 
 /// Maximum number of tables per plane. Table `t` of plane `p` has the number `16 * p + t` on disk.
 const TABLES_PER_PLANE: u8 = 16;
@@ -266,5 +271,16 @@ impl Node {
                 "state table {table} is unknown to this build: start the build that wrote it"
             )));
         }
+    }
+
+    /// Records a committed entry. Only its origin writes the log line, and not again when it replays the log.
+    fn audit_entry(&mut self, origin: Origin, request: AuditedRequest, reply: Option<&Reply>) {
+        let record = request.committed(origin.node, reply);
+        if self.proposals.is_own(origin) {
+            self.outbox.push(Output::Audited(Arc::clone(&record)));
+        }
+        self.planes.announce_change(&mut self.applied, &record);
+        let rows = self.planes.audit.append(record);
+        self.applied.add_rows::<::audit::Audit>(rows);
     }
 }

@@ -32,8 +32,11 @@ impl Node {
         authorization: Option<access::Authorization>,
         audit: Option<Box<audit::Event>>,
     ) {
-        if let Some(event) = audit {
-            self.audit_request(waiter, &request, event);
+        // Some clients repeat their whole instance in each heartbeat.
+        if let Some(event) = audit
+            && !matches!(&request, Request::Naming(it) if self.planes.naming.is_renewal(it))
+        {
+            self.audited.begin(self.now.unix_ms, waiter, event);
         }
         match authorization {
             Some(user) => self.user_request(waiter, request, user),
@@ -118,11 +121,12 @@ impl Node {
             return self.reply(to, id, Reply::Unavailable(Unavailable::Overloaded));
         }
         let waiter = Waiter { to, id };
-        if self.exceeds_audit_record(waiter) {
+        if self.audited.exceeds_record(waiter) {
             return self.reply(to, id, Reply::Unavailable(Unavailable::TooLarge));
         }
         let authorization = self.authorizations.take(waiter);
-        let requester = Requester { authorization, audit: self.take_audited(waiter, &command) };
+        let audit = self.audited.take(self.now.unix_ms, waiter, &command);
+        let requester = Requester { authorization, audit };
         self.step_proposals(proposals::Input::Write(waiter, command, requester));
     }
 
@@ -274,6 +278,33 @@ impl Node {
         self.log.is_leader()
             && members.is_sole_voter(self.id)
             && !self.backlog.may_hide_writes(self.read_status.sole_voter, &members.learners)
+    }
+
+    /// The shards propose their entries by themselves, often on another node. So the record of a change is committed first,
+    /// and `Node::reply` then passes the request on.
+    fn request_shards(&mut self, waiter: Waiter, request: shards::Request) {
+        let Waiter { to, id } = waiter;
+        if self.audited.contains(waiter) {
+            match self.planes.shards.has_effect(&request) {
+                Ok(true) => {
+                    self.audited.hold(waiter, request);
+                    return self.propose(to, id, Command::Audit(audit::Command::Announce));
+                }
+                // Clients follow a move or a drain by repeating their request ten times a second.
+                Ok(false) => self.audited.forget(waiter),
+                // The refusal is recorded with its reply.
+                Err(_) => {}
+            }
+        }
+        self.step_shards(shards::Input::Request { from: to, id, request });
+    }
+
+    fn search_audit(&mut self, Waiter { to, id }: Waiter, request: audit::Request) {
+        // While a snapshot is being read, records would be missing.
+        if !self.is_whole() {
+            return self.reply(to, id, Reply::Unavailable(Unavailable::Starting));
+        }
+        self.planes.audit.step(self.now, audit::Input::Request { from: to, id, request });
     }
 }
 

@@ -4,6 +4,7 @@
 use crate::{
     Halt, InitialSecrets, Node, Output, ReadStatus, RestoredPiece,
     applied::AppliedState,
+    auditing::AuditedRequests,
     backlog::Backlog,
     cache_settings::CacheSettings,
     clocks::Clocks,
@@ -110,8 +111,7 @@ impl Node {
             peers: BTreeSet::new(),
             clocks: Clocks::default(),
             proposals: Proposals::new(id, generation, settings.proposals_max, entry_bytes_max),
-            audited: Default::default(),
-            announced: Default::default(),
+            audited: AuditedRequests::default(),
             authorizations: crate::authorization::Authorizations::default(),
             backlog: Backlog::default(),
             commit_index: crate::commit_index::CommitIndexTimers::default(),

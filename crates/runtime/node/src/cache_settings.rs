@@ -5,7 +5,7 @@
 //!
 //! An operator who wants to give keys up moves their files away. `docs/operate/cache/change-mode.md` lists all changes.
 
-use crate::{Halt, Node, Settings};
+use crate::{Halt, Settings, planes::Planes};
 use base::NodeId;
 use shards::{Map, NodeStores, SLOTS, Shard};
 
@@ -57,6 +57,20 @@ impl CacheSettings {
         let name = cluster.names.of(owner);
         (owner != cluster.me.node || self.has_writes).then(|| format!("{name} has the keys of a `single` cache without replicas, and a cache with replicas or shards would start without them. \
                  To switch, take a backup, change {name} first with its directory `cache` moved away, and restore the keys at the end"))
+    }
+
+    /// # Errors
+    /// If the node must stop, because of its cache settings.
+    pub(crate) fn check(&self, planes: &Planes) -> Result<(), Halt> {
+        let cluster = planes.membership.view_from_scratch();
+        let map = planes.shards.view_from_scratch().map;
+        match self.conflict(&cluster, &map) {
+            Some(conflict) => Err(Halt::permanent(format!(
+                "the cache settings would hide keys: {conflict}. Nothing was changed: start the node with its former settings, \
+                 and see \"Change the cache's mode\" in the manual"
+            ))),
+            None => Ok(()),
+        }
     }
 }
 
@@ -116,20 +130,4 @@ fn last_copy(cluster: &membership::View, map: &Map) -> Option<String> {
         }
     };
     is_needed.then(|| "the cache is turned off, but this node has the only copy of some keys. To give them up, move the directories `cache*` away".to_owned())
-}
-
-impl Node {
-    /// # Errors
-    /// If the node must stop, because of its cache settings.
-    pub(crate) fn check_cache_settings(&self) -> Result<(), Halt> {
-        let cluster = self.planes.membership.view_from_scratch();
-        let map = self.planes.shards.view_from_scratch().map;
-        match self.cache_settings.conflict(&cluster, &map) {
-            Some(conflict) => Err(Halt::permanent(format!(
-                "the cache settings would hide keys: {conflict}. Nothing was changed: start the node with its former settings, \
-                 and see \"Change the cache's mode\" in the manual"
-            ))),
-            None => Ok(()),
-        }
-    }
 }

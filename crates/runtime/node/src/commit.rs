@@ -235,6 +235,11 @@ impl Node {
             self.lifecycle.left(LeaveStep::CommitIndex, &mut self.outbox);
         }
     }
+
+    pub(crate) fn note_unsaved_change(&mut self, index: LogIndex) {
+        let saved = self.planes.access.view().continuous_backup.saved;
+        self.unsaved.add(self.now.instant, index, saved);
+    }
 }
 
 /// After a crash, a node may not know that its last entries are committed, and applies them only when a leader says so. A node that

@@ -12,7 +12,7 @@ use crate::{
     reads,
     surface::{Output, ReadStatus},
 };
-use base::{ConnectionId, LogIndex, RequestId};
+use base::{ConnectionId, Instant, LogIndex, RequestId};
 use edge::{Counters, Reply, Request, RequestKind, Status, Unavailable};
 use journal::Cause;
 use membership::State;
@@ -305,6 +305,14 @@ impl Node {
             return self.reply(to, id, Reply::Unavailable(Unavailable::Starting));
         }
         self.planes.audit.step(self.now, audit::Input::Request { from: to, id, request });
+    }
+
+    /// When this node applied the oldest change that the continuous backup lacks. `None` if it lacks nothing, or the
+    /// cluster expects no such backup.
+    #[must_use]
+    pub fn unsaved_since(&self) -> Option<Instant> {
+        let backup = self.planes.access.view().continuous_backup;
+        self.unsaved.oldest_after(backup.saved).filter(|_| backup.is_expected)
     }
 }
 

@@ -214,7 +214,7 @@ impl Node {
             }
             return;
         }
-        if let Err(halt) = self.check_cache_settings() {
+        if let Err(halt) = self.cache_settings.check(&self.planes) {
             return self.halt(halt);
         }
         self.step_membership(membership::Input::CacheSettingsAccepted);

@@ -4,7 +4,7 @@
 //! write and compares no clocks. A node cannot know the history of the state that it loads at its start or from a snapshot,
 //! and counts that as one change. The backup's next report covers it.
 
-use crate::{Node, planes::Command};
+use crate::planes::Command;
 use base::{Duration, Instant, LogIndex};
 use std::collections::VecDeque;
 
@@ -34,7 +34,7 @@ impl UnsavedChanges {
         self.batches.back().expect("there is always a batch").last
     }
 
-    fn add(&mut self, now: Instant, index: LogIndex, saved: LogIndex) {
+    pub(crate) fn add(&mut self, now: Instant, index: LogIndex, saved: LogIndex) {
         while self.batches.front().is_some_and(|batch| batch.last <= saved) {
             self.batches.pop_front();
         }
@@ -48,7 +48,7 @@ impl UnsavedChanges {
         }
     }
 
-    fn oldest_after(&self, saved: LogIndex) -> Option<Instant> {
+    pub(crate) fn oldest_after(&self, saved: LogIndex) -> Option<Instant> {
         self.batches.iter().find(|batch| batch.last > saved).map(|batch| batch.began)
     }
 }
@@ -63,21 +63,6 @@ impl Command {
             Self::Cluster(_) => self.finalizes(),
             Self::Shards(_) | Self::Audit(_) | Self::Webhooks(_) => false,
         }
-    }
-}
-
-impl Node {
-    pub(crate) fn note_unsaved_change(&mut self, index: LogIndex) {
-        let saved = self.planes.access.view().continuous_backup.saved;
-        self.unsaved.add(self.now.instant, index, saved);
-    }
-
-    /// When this node applied the oldest change that the continuous backup lacks. `None` if it lacks nothing, or the
-    /// cluster expects no such backup.
-    #[must_use]
-    pub fn unsaved_since(&self) -> Option<Instant> {
-        let backup = self.planes.access.view().continuous_backup;
-        self.unsaved.oldest_after(backup.saved).filter(|_| backup.is_expected)
     }
 }
 

@@ -107,6 +107,7 @@ mod recorder;
 mod requests;
 mod rollouts;
 mod start;
+mod status;
 mod surface;
 mod unsaved_changes;
 

@@ -1,21 +1,12 @@
-//! Passes requests to their planes, and reports the status of the node.
+//! Passes requests to their planes, and proposes their commands.
 
 use crate::{
-    DiskJob, Node, ViewUpdate,
-    agreement::Member,
-    backlog::EXPENSIVE_BYTES_MIN,
-    command::Requester,
-    lifecycle::Phase,
-    planes::Command,
-    proposals,
-    queries::Question,
-    reads,
-    surface::{Output, ReadStatus},
+    DiskJob, Node, backlog::EXPENSIVE_BYTES_MIN, command::Requester, planes::Command, proposals,
+    queries::Question, reads,
 };
-use base::{ConnectionId, Instant, LogIndex, RequestId};
-use edge::{Counters, Reply, Request, RequestKind, Status, Unavailable};
+use base::{ConnectionId, RequestId};
+use edge::{Reply, Request, RequestKind, Unavailable};
 use journal::Cause;
-use membership::State;
 
 /// Request that waits for its reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -138,148 +129,6 @@ impl Node {
             && (self.disk.is_full() || self.health.is_quorum_low_on_space(self.log.voters()))
     }
 
-    /// Status of the node. It is available in every phase.
-    #[must_use]
-    pub fn status(&self) -> Status {
-        let voters = self.log.voters();
-        Status {
-            node: self.id,
-            ready: self.lifecycle.serves(),
-            cluster: self.planes.membership.view().clone(),
-            term: self.log.term(),
-            leader: self.log.leader(),
-            commit: self.log.own_commit(self.applied.index()).max(self.health.reported_commit()),
-            applied: self.applied.index(),
-            last_change: self.unsaved.last(),
-            uptime: self.lifecycle.uptime(self.now.instant),
-            voters: voters.to_vec(),
-            disk_full: self.disk.is_full() || self.needs_disk_space(),
-            disk_filling: self.health.is_disk_filling(),
-            certificates: self.certificates.all().to_vec(),
-            peers: self.peers.iter().copied().collect(),
-            unreachable: voters.iter().copied().filter(|it| !self.health.hears(*it)).collect(),
-            lags: self
-                .peers
-                .iter()
-                .filter_map(|peer| Some((*peer, self.registry_lag(*peer).0?)))
-                .collect(),
-            silences: self.planes.naming.silences(),
-            lost_instances: self.planes.naming.lost_instances(),
-            round_trips: self.planes.membership.round_trips().collect(),
-            behind: self.log.engine().map_or_else(Vec::new, consensus::Consensus::behind),
-            counts: self.planes.naming.counts(),
-            unreachable_instances: self.planes.naming.unreachable_instances(),
-            proposals_pending: self.proposals.len(),
-            counters: Box::new(self.counters()),
-        }
-    }
-
-    /// Lag of a linked node's registry: time since its records last matched the local ones (`None` if never), and
-    /// number of records still to be sent to it.
-    #[must_use]
-    pub fn registry_lag(&self, peer: base::NodeId) -> (Option<base::Duration>, usize) {
-        let (agreed_at, unsent) = self.planes.naming.replication_status(peer);
-        (agreed_at.map(|at| self.now.instant.since(at)), unsent)
-    }
-
-    fn report_agreement(&mut self, to: ConnectionId, id: RequestId) {
-        let members = self.planes.membership.view().members.iter().filter(|member| !member.is_self);
-        let others = members.map(|member| Member {
-            node: member.node,
-            started_ms: member.started_ms,
-            is_stopped: member.state == State::Left,
-        });
-        let agreement = self.agreements.with_members(self.now, others);
-        self.reply(to, id, Reply::Agreement(agreement));
-    }
-
-    /// Whether the planes have the complete applied state: their tables are read, and no snapshot is being loaded.
-    #[must_use]
-    pub fn is_whole(&self) -> bool {
-        self.lifecycle.phase() != Phase::Restoring && !self.applied.is_reloading()
-    }
-
-    /// Counters since the start of the node.
-    #[must_use]
-    pub fn counters(&self) -> Counters {
-        let retention = self.planes.config.retention();
-        Counters {
-            history_bytes: self.planes.config.history_bytes(),
-            history_bytes_max: retention.bytes_max(),
-            is_history_evicting: retention.is_evicting(self.now.unix_ms),
-            webhooks: self.webhook_status(),
-            config_listeners: self.planes.config.listeners_len(),
-            kept_configs: self.planes.config.kept_configs(),
-            clock_skew_ms: self.planes.membership.time(self.now).skew_ms,
-            ..self.recorder.counters()
-        }
-    }
-
-    /// Publishes the read status if it changed.
-    pub(crate) fn publish_read_status(&mut self) {
-        let read_status = ReadStatus {
-            loaded: self.read_status.loaded || self.has_loaded(),
-            ready: self.lifecycle.serves() && !self.lifecycle.is_halted(),
-            caught_up: self.lifecycle.is_caught_up(),
-            sole_voter: self.is_sole_voter(),
-            applied: self.published_index(),
-            confirmed: self.reads.confirmed(),
-            awaits_providers: self.health.awaits_providers(),
-            clock: self.clocks.agreed(),
-        };
-        let has_just_caught_up = read_status.caught_up && !self.read_status.caught_up;
-        let is_confirmed = read_status.confirmed != self.read_status.confirmed
-            || read_status.sole_voter && !self.read_status.sole_voter;
-        if read_status != self.read_status {
-            self.read_status = read_status;
-            self.step_proposals(proposals::Input::SoleVoter(read_status.sole_voter));
-            self.step_reads(reads::Input::SoleVoter(read_status.sole_voter));
-            self.outbox.push(Output::Publish(ViewUpdate::ReadStatus(read_status)));
-        }
-        // The status is published first, because the edges read it when they handle the notifications.
-        if has_just_caught_up {
-            self.step_config(config::Input::CaughtUp);
-            self.pump_planes();
-        }
-        if is_confirmed && self.planes.config.is_unconfirmed() {
-            self.step_config(config::Input::Confirmed);
-            self.pump_planes();
-        }
-    }
-
-    /// Last log index that the views contain. While the planes read a snapshot, the views still lack its entries.
-    pub(crate) fn published_index(&self) -> LogIndex {
-        if self.applied.is_reloading() { self.read_status.applied } else { self.applied.index() }
-    }
-
-    /// Whether the registry can be served. A sole voter must have caught up. In a cluster, the access tables must be
-    /// initialized, and the registry must have caught up with the reachable peers.
-    pub(crate) fn may_serve(&self) -> bool {
-        let Some(members) = self.log.members() else {
-            return false;
-        };
-        let caught_up = self.lifecycle.is_caught_up();
-        if members.is_sole_voter(self.id) {
-            return caught_up;
-        }
-        let known = caught_up || self.lifecycle.phase() == Phase::Joining;
-        known
-            && self.certificates.allow_serving(self.now)
-            && !self.applied.is_reloading()
-            && self.planes.access.view().token_key.is_some()
-            && !self.planes.naming.is_restoring()
-            && self.planes.naming.is_ready(members.voters.len() + members.learners.len())
-    }
-
-    fn is_sole_voter(&self) -> bool {
-        let Some(members) = self.log.members() else {
-            return false;
-        };
-        self.log.is_leader()
-            && members.is_sole_voter(self.id)
-            && !self.backlog.may_hide_writes(self.read_status.sole_voter, &members.learners)
-    }
-
     /// The shards propose their entries by themselves, often on another node. So the record of a change is committed first,
     /// and `Node::reply` then passes the request on.
     fn request_shards(&mut self, waiter: Waiter, request: shards::Request) {
@@ -305,14 +154,6 @@ impl Node {
             return self.reply(to, id, Reply::Unavailable(Unavailable::Starting));
         }
         self.planes.audit.step(self.now, audit::Input::Request { from: to, id, request });
-    }
-
-    /// When this node applied the oldest change that the continuous backup lacks. `None` if it lacks nothing, or the
-    /// cluster expects no such backup.
-    #[must_use]
-    pub fn unsaved_since(&self) -> Option<Instant> {
-        let backup = self.planes.access.view().continuous_backup;
-        self.unsaved.oldest_after(backup.saved).filter(|_| backup.is_expected)
     }
 }
 

@@ -13,7 +13,8 @@
 //!                 └──► Publish, then Reply(outcome), then Disk(Tables)
 //! ```
 //!
-//! `planes.rs` handles all planes with the same code.
+//! `planes.rs` handles all planes with the same code. The `README.md` of this crate lists the parts of a node, and what
+//! each owns.
 //!
 //! # Protocols
 //!
@@ -151,34 +152,43 @@ use std::{collections::BTreeSet, sync::Arc};
 /// One node, as a state machine with `step`, `poll` and `deadline`.
 pub struct Node {
     id: NodeId,
-    lifecycle: Lifecycle,
-    disk: DiskHealth,
-    health: health::Monitor,
-    rejections: health::Rejections,
-    certificates: health::Certificates,
+    /// Time of the last input.
     now: Now,
-    planes: Planes,
-    cache_settings: cache_settings::CacheSettings,
-    log: Log,
+    lifecycle: Lifecycle,
     recorder: Recorder,
+    outbox: Outbox,
+
+    // The log, and the state that it builds.
+    log: Log,
+    commit_index: commit_index::CommitIndexTimers,
+    backlog: backlog::Backlog,
+    applied: AppliedState,
+    planes: Planes,
+    unsaved: unsaved_changes::UnsavedChanges,
+
+    // Clients and their requests.
     /// Connections reported by `Input::Opened`.
     clients: BTreeSet<ConnectionId>,
+    authorizations: authorization::Authorizations,
+    audited: AuditedRequests,
+    proposals: Proposals,
+    reads: Reads,
+    queries: queries::Queries,
+    /// The status that was last published.
+    read_status: ReadStatus,
+
+    // Other nodes.
     /// Nodes with a link to this one.
     peers: BTreeSet<NodeId>,
     clocks: Clocks,
-    proposals: Proposals,
-    reads: Reads,
-    authorizations: authorization::Authorizations,
-    audited: AuditedRequests,
-    backlog: backlog::Backlog,
-    commit_index: commit_index::CommitIndexTimers,
-    /// Requests that wait for replies of other nodes.
-    queries: queries::Queries,
     agreements: agreement::Agreements,
-    read_status: ReadStatus,
-    applied: AppliedState,
-    unsaved: unsaved_changes::UnsavedChanges,
-    outbox: Outbox,
+
+    // Whether the node is fit to serve.
+    health: health::Monitor,
+    disk: DiskHealth,
+    rejections: health::Rejections,
+    certificates: health::Certificates,
+    cache_settings: cache_settings::CacheSettings,
 }
 
 impl Node {

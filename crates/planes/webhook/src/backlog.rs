@@ -1,6 +1,6 @@
 //! The events that one receiver has not accepted yet.
 
-use crate::Event;
+use crate::{Event, model::Position};
 use base::LogIndex;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, ops::Bound, sync::Arc};
@@ -20,7 +20,7 @@ pub(crate) struct Losses {
 
 #[derive(Debug, Default)]
 pub(crate) struct Backlog {
-    events: BTreeMap<LogIndex, Arc<Event>>,
+    events: BTreeMap<Position, Arc<Event>>,
     bytes: usize,
     losses: Losses,
 }
@@ -42,18 +42,21 @@ impl Backlog {
         self.events.values().next()
     }
 
-    pub(crate) fn first_after(&self, index: LogIndex) -> Option<&Arc<Event>> {
-        self.events.range((Bound::Excluded(index), Bound::Unbounded)).next().map(|(_, event)| event)
+    pub(crate) fn first_after(&self, position: Position) -> Option<&Arc<Event>> {
+        self.events
+            .range((Bound::Excluded(position), Bound::Unbounded))
+            .next()
+            .map(|(_, event)| event)
     }
 
     pub(crate) fn insert(&mut self, event: Arc<Event>) {
         self.bytes += event.bytes();
-        let replaced = self.events.insert(event.index, event);
-        assert!(replaced.is_none(), "a log entry has at most one event");
+        let replaced = self.events.insert(event.position(), event);
+        assert!(replaced.is_none(), "each event has its own position");
     }
 
-    /// Drops the oldest events until the rest fits. Returns their indexes.
-    pub(crate) fn trim(&mut self, now_ms: u64) -> Vec<LogIndex> {
+    /// Drops the oldest events until the rest fits. Returns their positions.
+    pub(crate) fn trim(&mut self, now_ms: u64) -> Vec<Position> {
         let mut dropped = Vec::new();
         while self.len() > BACKLOG_EVENTS_MAX || self.bytes > BACKLOG_BYTES_MAX {
             dropped.push(self.pop_oldest());
@@ -66,8 +69,8 @@ impl Backlog {
         self.oldest().is_some_and(|event| event.index <= index)
     }
 
-    /// Returns the indexes of the removed events.
-    pub(crate) fn remove_through(&mut self, index: LogIndex) -> Vec<LogIndex> {
+    /// Returns the positions of the removed events.
+    pub(crate) fn remove_through(&mut self, index: LogIndex) -> Vec<Position> {
         let mut removed = Vec::new();
         while self.has_events_through(index) {
             removed.push(self.pop_oldest());
@@ -75,9 +78,9 @@ impl Backlog {
         removed
     }
 
-    fn pop_oldest(&mut self) -> LogIndex {
-        let (index, event) = self.events.pop_first().expect("the caller has seen an event");
+    fn pop_oldest(&mut self) -> Position {
+        let (position, event) = self.events.pop_first().expect("the caller has seen an event");
         self.bytes -= event.bytes();
-        index
+        position
     }
 }

@@ -40,10 +40,12 @@ pub const EVENT_TYPES: &[&str] = &[
 pub type Subscriptions = BTreeMap<Arc<str>, Filter>;
 
 /// A committed change. It contains names, but never the content of a config.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Event {
     /// The log entry that has made the change.
     pub index: LogIndex,
+    /// Number of the event within its entry, from 0. Entries before protocol 5 have only one.
+    pub part: u8,
     /// Time of the change, in Unix milliseconds.
     pub at_ms: u64,
     /// One of [`EVENT_TYPES`].
@@ -58,11 +60,25 @@ pub struct Event {
     pub detail: Box<str>,
 }
 
+/// The place of an event in the order of delivery.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Position {
+    pub(crate) index: LogIndex,
+    pub(crate) part: u8,
+}
+
 impl Event {
     /// The same in each attempt and on each node. It includes the time, because a restored cluster reuses log indexes.
     #[must_use]
     pub fn id(&self) -> String {
-        format!("msg_{}_{}", self.at_ms, self.index.0)
+        match self.part {
+            0 => format!("msg_{}_{}", self.at_ms, self.index.0),
+            part => format!("msg_{}_{}_{part}", self.at_ms, self.index.0),
+        }
+    }
+
+    pub(crate) fn position(&self) -> Position {
+        Position { index: self.index, part: self.part }
     }
 
     pub(crate) fn bytes(&self) -> usize {

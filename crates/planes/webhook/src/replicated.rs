@@ -63,10 +63,15 @@ impl Replicated {
     pub(crate) fn restore(&mut self, row: &Row) -> Result<(), String> {
         match rows::read(row)? {
             Stored::Subscriptions(node, subscriptions) => self.subscribe(node, subscriptions),
-            Stored::Event(name, event) => self.backlogs.entry(name).or_default().insert(event),
+            Stored::Event(name, event) => self.restore_event(name, event.into_part(0)),
+            Stored::Part(name, event, part) => self.restore_event(name, event.into_part(part)),
             Stored::Losses(name, it) => self.backlogs.entry(name).or_default().restore_losses(it),
         }
         Ok(())
+    }
+
+    fn restore_event(&mut self, webhook: Arc<str>, event: Event) {
+        self.backlogs.entry(webhook).or_default().insert(Arc::new(event));
     }
 
     fn subscribe(&mut self, node: NodeId, subscriptions: Subscriptions) {

@@ -1,9 +1,9 @@
 //! Rows of the state tables. A value repeats what its key names, so keys are never decoded.
 
-use crate::{Event, Subscriptions, backlog::Losses};
+use crate::{Subscriptions, backlog::Losses, model::Position};
 use base::{LogIndex, NodeId, Row};
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 const SUBSCRIPTIONS: u8 = 0;
 const EVENTS: u8 = 1;
@@ -13,8 +13,30 @@ const VERSION: u8 = 1;
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Stored {
     Subscriptions(NodeId, Subscriptions),
-    Event(Arc<str>, Arc<Event>),
+    /// The first event of a log entry.
+    Event(Arc<str>, Event),
     Losses(Arc<str>, Losses),
+    /// A further event, with its number. Since protocol 5.
+    Part(Arc<str>, Event, u8),
+}
+
+/// The stored form of [`crate::Event`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Event {
+    index: LogIndex,
+    at_ms: u64,
+    kind: Box<str>,
+    actor: Box<str>,
+    namespaces: BTreeSet<Box<str>>,
+    resource: Box<str>,
+    detail: Box<str>,
+}
+
+impl Event {
+    pub(crate) fn into_part(self, part: u8) -> crate::Event {
+        let Self { index, at_ms, kind, actor, namespaces, resource, detail } = self;
+        crate::Event { index, part, at_ms, kind, actor, namespaces, resource, detail }
+    }
 }
 
 pub(crate) fn subscriptions(node: NodeId, subscriptions: &Subscriptions) -> Row {
@@ -23,13 +45,19 @@ pub(crate) fn subscriptions(node: NodeId, subscriptions: &Subscriptions) -> Row 
     row(SUBSCRIPTIONS, node.0.to_be_bytes().to_vec(), value)
 }
 
-pub(crate) fn event(webhook: &Arc<str>, event: &Arc<Event>) -> Row {
-    let value = Stored::Event(Arc::clone(webhook), Arc::clone(event));
-    row(EVENTS, event_key(webhook, event.index), Some(value))
+pub(crate) fn event(webhook: &Arc<str>, event: &crate::Event) -> Row {
+    let crate::Event { index, part, at_ms, kind, actor, namespaces, resource, detail } =
+        event.clone();
+    let stored = Event { index, at_ms, kind, actor, namespaces, resource, detail };
+    let value = match part {
+        0 => Stored::Event(Arc::clone(webhook), stored),
+        _ => Stored::Part(Arc::clone(webhook), stored, part),
+    };
+    row(EVENTS, event_key(webhook, event.position()), Some(value))
 }
 
-pub(crate) fn no_events(webhook: &str, indexes: Vec<LogIndex>) -> Vec<Row> {
-    indexes.into_iter().map(|index| row(EVENTS, event_key(webhook, index), None)).collect()
+pub(crate) fn no_events(webhook: &str, positions: Vec<Position>) -> Vec<Row> {
+    positions.into_iter().map(|position| row(EVENTS, event_key(webhook, position), None)).collect()
 }
 
 pub(crate) fn losses(webhook: &Arc<str>, losses: Option<Losses>) -> Row {
@@ -37,8 +65,13 @@ pub(crate) fn losses(webhook: &Arc<str>, losses: Option<Losses>) -> Row {
     row(LOSSES, webhook.as_bytes().to_vec(), value)
 }
 
-fn event_key(webhook: &str, index: LogIndex) -> Vec<u8> {
-    [&index.0.to_be_bytes(), webhook.as_bytes()].concat()
+fn event_key(webhook: &str, Position { index, part }: Position) -> Vec<u8> {
+    let mut key = [&index.0.to_be_bytes(), webhook.as_bytes()].concat();
+    if part > 0 {
+        // UTF-8 never contains this byte, so the key cannot be that of another name.
+        key.extend([0xff, part]);
+    }
+    key
 }
 
 fn row(table: u8, key: Vec<u8>, value: Option<Stored>) -> Row {

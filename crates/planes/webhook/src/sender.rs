@@ -1,6 +1,6 @@
 //! Sends the events of one webhook, one at a time.
 
-use crate::{Event, backlog::Backlog};
+use crate::{Event, backlog::Backlog, model::Position};
 use base::{Duration, Instant, LogIndex};
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ const BACKOFF_MAX: Duration = Duration::from_secs(60);
 pub(crate) struct Sender {
     phase: Phase,
     /// The last event that the receiver has accepted from this node. The log learns of it later.
-    accepted: LogIndex,
+    accepted: Position,
     /// Set if the last attempt has failed.
     failure: Option<Failure>,
 }
@@ -21,7 +21,7 @@ pub(crate) struct Sender {
 enum Phase {
     #[default]
     Idle,
-    Sending(LogIndex),
+    Sending(Position),
     PausedUntil(Instant),
 }
 
@@ -32,8 +32,11 @@ struct Failure {
 }
 
 impl Sender {
-    pub(crate) fn accepted(&self) -> LogIndex {
-        self.accepted
+    /// The log index up to which the receiver has accepted all events.
+    pub(crate) fn accepted(&self, backlog: &Backlog) -> LogIndex {
+        let index = self.accepted.index;
+        let is_partial = backlog.first_after(self.accepted).is_some_and(|next| next.index == index);
+        if is_partial { LogIndex(index.0 - 1) } else { index }
     }
 
     pub(crate) fn failure(&self) -> Option<&Arc<str>> {
@@ -59,16 +62,16 @@ impl Sender {
             return None;
         }
         let event = backlog.first_after(self.accepted)?;
-        self.phase = Phase::Sending(event.index);
+        self.phase = Phase::Sending(event.position());
         Some(Arc::clone(event))
     }
 
     pub(crate) fn finish(&mut self, now: Instant, result: Result<(), Arc<str>>) {
-        let Phase::Sending(index) = self.phase else { panic!("each delivery has one result") };
+        let Phase::Sending(position) = self.phase else { panic!("each delivery has one result") };
         let previous = self.failure.take();
         match result {
             Ok(()) => {
-                self.accepted = index;
+                self.accepted = position;
                 self.phase = Phase::Idle;
             }
             Err(reason) => {

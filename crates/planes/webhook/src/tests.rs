@@ -18,6 +18,7 @@ fn subscriptions(names: &[&str]) -> Subscriptions {
 fn event(index: u64) -> Event {
     Event {
         index: LogIndex(index),
+        part: 0,
         at_ms: Now::START.unix_ms,
         kind: "config.publish".into(),
         actor: "ann".into(),
@@ -132,6 +133,22 @@ fn silent_receiver_delays_no_other() {
 }
 
 #[test]
+fn entry_stays_until_all_its_events_are_accepted() {
+    let mut leader = Leader::new(&["chat"]);
+    leader.announce(event(1));
+    leader.announce(Event { part: 1, ..event(1) });
+    leader.wait();
+    assert_eq!(leader.answer("chat", Ok(())), ["chat 1"]);
+    assert_eq!(leader.restart(&["chat"]), ["chat 1"]);
+    assert_eq!(leader.status().pending, 2);
+    assert_eq!(leader.answer("chat", Ok(())), ["chat 1"]);
+    assert!(leader.answer("chat", Ok(())).is_empty());
+    leader.wait();
+    leader.restart(&["chat"]);
+    assert_eq!(leader.status().pending, 0);
+}
+
+#[test]
 fn full_backlog_drops_and_counts_the_oldest() {
     for (padding, kept) in [(0, BACKLOG_EVENTS_MAX), (BACKLOG_BYTES_MAX / 8, 7)] {
         let mut leader = Leader::new(&["chat"]);
@@ -181,7 +198,10 @@ fn rows_keep_their_encoding() {
                 Stored::Subscriptions(node, subscriptions) => {
                     rows::subscriptions(*node, subscriptions)
                 }
-                Stored::Event(name, event) => rows::event(name, event),
+                Stored::Event(name, event) => rows::event(name, &event.clone().into_part(0)),
+                Stored::Part(name, event, part) => {
+                    rows::event(name, &event.clone().into_part(*part))
+                }
                 Stored::Losses(name, losses) => rows::losses(name, Some(*losses)),
             })
         },

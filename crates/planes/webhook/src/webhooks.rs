@@ -103,7 +103,7 @@ impl Webhooks {
         !self.replicated.subscriptions().is_empty()
     }
 
-    /// Queues the event of a committed entry of another plane. Returns the changed rows.
+    /// Queues an event of a committed entry of another plane. Returns the changed rows.
     pub fn announce(&mut self, event: Event) -> Vec<Row> {
         self.replicated.announce(&Arc::new(event))
     }
@@ -167,9 +167,9 @@ impl Webhooks {
         }
         let mut commands = self.subscription_changes();
         for (name, sender) in &self.senders {
-            let through = sender.accepted();
-            if self.replicated.backlogs().get(name).is_some_and(|it| it.has_events_through(through))
-            {
+            let Some(backlog) = self.replicated.backlogs().get(name) else { continue };
+            let through = sender.accepted(backlog);
+            if backlog.has_events_through(through) {
                 commands.push(Command::Acknowledge { webhook: Arc::clone(name), through });
             }
         }

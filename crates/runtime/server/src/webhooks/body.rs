@@ -121,7 +121,12 @@ mod tests {
         let event = Event {
             detail: hostile.into(),
             resource: "订".repeat(9000).into(),
-            ..testkit::samples().remove(0)
+            index: base::LogIndex(1),
+            part: 0,
+            at_ms: 2,
+            kind: "config.publish".into(),
+            actor: "ann".into(),
+            namespaces: ["prod".into()].into(),
         };
         let template: Template =
             r#"{"a":{"b":"{{ detail }}"},"c":"{{resource}}"}"#.parse().expect("valid");

@@ -1,7 +1,8 @@
 //! State of the plane, with `step` and `poll`.
 
 use crate::{
-    Change, Command, Input, LoginAttempt, Output, Reply, Request, View, check, edit,
+    Change, Command, Input, LoginAttempt, Output, Reply, Request, View, check,
+    format::rows,
     logins::{FAILURES_MAX, KnownAddresses, Logins, Verifier},
 };
 use base::{ConnectionId, Instant, Now, RequestId, Revision, Row};
@@ -125,7 +126,7 @@ impl Access {
     fn restore(&mut self, piece: &[Row]) {
         let view = Arc::make_mut(&mut self.view);
         for row in piece {
-            match edit::read(row) {
+            match rows::read(row) {
                 Ok(edit) => edit.apply_to(view),
                 Err(why) => {
                     self.outputs.push_back(Output::Halt(why));

@@ -77,8 +77,7 @@ fn decide(view: &View, revision: Revision, command: &Command) -> Decision {
     let user = |hash: &Arc<str>| User { password_hash: Arc::clone(hash), tokens_since: revision };
     match change {
         _ if origin::forbids(view, change) => Err(Outcome::NotLocal),
-        Change::Initialize { token_key, password_hash }
-        | Change::InitializeV5 { token_key, password_hash } => {
+        Change::Initialize { token_key, password_hash, finalizes: _ } => {
             Ok(initialize(view, token_key, password_hash.as_ref().map(user)))
         }
         Change::CreateAdministrator { password_hash } => {
@@ -88,9 +87,6 @@ fn decide(view: &View, revision: Revision, command: &Command) -> Decision {
             Ok(first_administrator(user(password_hash)))
         }
         Change::CreateUser { name, password_hash } => create_user(view, name, user(password_hash)),
-        Change::SetPassword { name, password_hash } => {
-            set_password(view, name, user(password_hash))
-        }
         Change::ChangePassword { name, password_hash, keeps_tokens, authorized_at } => {
             change_password(view, name, user(password_hash), *keeps_tokens, *authorized_at)
         }
@@ -107,12 +103,11 @@ fn decide(view: &View, revision: Revision, command: &Command) -> Decision {
             session::end(view, revision, name, *session, *at_ms)
         }
         Change::SyncExternalUser(external) => external_user::sync(view, revision, external),
-        Change::CreateApiToken { name, role, token } => {
-            api_token::create(view, revision, name, role, token)
-        }
-        Change::CreateApiTokenBy { name, role, token, creator } => {
+        Change::CreateApiToken { name, role, token, creator } => {
             let mut edits = api_token::create(view, revision, name, role, token)?;
-            edits.extend(review::record_creator(view, name, creator));
+            if let Some(creator) = creator {
+                edits.extend(review::record_creator(view, name, creator));
+            }
             Ok(edits)
         }
         Change::RevokeApiToken { name } => remove_user(view, &api_token::user_of(name)),

@@ -55,14 +55,13 @@ impl Change {
     #[must_use]
     pub fn resource(&self) -> Resource {
         match self {
-            Self::SetPassword { name, .. }
-            | Self::ChangePassword { name, .. }
-            | Self::EndSession { name, .. } => Resource::Password(Arc::clone(name)),
+            Self::ChangePassword { name, .. } | Self::EndSession { name, .. } => {
+                Resource::Password(Arc::clone(name))
+            }
             Self::RecordBackup
             | Self::AdvanceContinuousBackup { .. }
             | Self::EndContinuousBackup => Resource::Backup,
             Self::Initialize { .. }
-            | Self::InitializeV5 { .. }
             | Self::RotateTokenKey { .. }
             | Self::CreateAdministrator { .. }
             | Self::CreateUser { .. }
@@ -70,7 +69,6 @@ impl Change {
             | Self::ReplaceCacheUser { .. }
             | Self::SyncExternalUser(_)
             | Self::CreateApiToken { .. }
-            | Self::CreateApiTokenBy { .. }
             | Self::RevokeApiToken { .. }
             | Self::Grant { .. }
             | Self::Revoke { .. }

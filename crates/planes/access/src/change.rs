@@ -1,7 +1,7 @@
 //! Describes a `Change`: `Debug` output that hides secrets, and the affected user, role or namespace for the journal.
 
 use crate::{Change, ExternalUser, PasswordDigest, User};
-use std::fmt;
+use std::{fmt, sync::Arc};
 
 struct Hidden;
 
@@ -30,15 +30,11 @@ impl fmt::Debug for PasswordDigest {
 impl fmt::Debug for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Initialize { token_key: _, password_hash } => f
+            Self::Initialize { token_key: _, password_hash, finalizes } => f
                 .debug_struct("Initialize")
                 .field("token_key", &Hidden)
                 .field("password_hash", &password_hash.as_ref().map(|_| Hidden))
-                .finish(),
-            Self::InitializeV5 { token_key: _, password_hash } => f
-                .debug_struct("InitializeV5")
-                .field("token_key", &Hidden)
-                .field("password_hash", &password_hash.as_ref().map(|_| Hidden))
+                .field("finalizes", finalizes)
                 .finish(),
             Self::CreateAdministrator { password_hash: _ } => {
                 f.debug_struct("CreateAdministrator").field("password_hash", &Hidden).finish()
@@ -54,13 +50,11 @@ impl fmt::Debug for Change {
             Self::EndSession { name, session } => {
                 fields(f, "EndSession", &[("name", name), ("session", session)])
             }
-            Self::CreateUser { name, password_hash: _ } => credential(f, "CreateUser", name),
-            Self::SetPassword { name, password_hash: _ } => credential(f, "SetPassword", name),
+            Self::CreateUser { name, password_hash: _ } => {
+                fields(f, "CreateUser", &[("name", name), ("password_hash", &Hidden)])
+            }
             Self::RemoveUser { name } => f.debug_struct("RemoveUser").field("name", name).finish(),
             Self::SyncExternalUser(user) => f.debug_tuple("SyncExternalUser").field(user).finish(),
-            Self::CreateApiToken { name, role, token } => {
-                fields(f, "CreateApiToken", &[("name", name), ("role", role), ("token", token)])
-            }
             Self::RevokeApiToken { name } => fields(f, "RevokeApiToken", &[("name", name)]),
             Self::Grant { user, role } => fields(f, "Grant", &[("user", user), ("role", role)]),
             Self::Revoke { user, role } => fields(f, "Revoke", &[("user", user), ("role", role)]),
@@ -89,9 +83,9 @@ impl fmt::Debug for Change {
             Self::SetProtection { id, protection } => {
                 fields(f, "SetProtection", &[("id", id), ("protection", protection)])
             }
-            Self::CreateApiTokenBy { name, role, token, creator: by } => fields(
+            Self::CreateApiToken { name, role, token, creator: by } => fields(
                 f,
-                "CreateApiTokenBy",
+                "CreateApiToken",
                 &[("name", name), ("role", role), ("token", token), ("creator", by)],
             ),
             Self::ReplaceCacheUser { name, before, after } => f
@@ -119,18 +113,19 @@ fn fields(f: &mut fmt::Formatter<'_>, what: &str, all: &[(&str, &dyn fmt::Debug)
     output.finish()
 }
 
-fn credential(f: &mut fmt::Formatter<'_>, what: &str, name: &str) -> fmt::Result {
-    f.debug_struct(what).field("name", &name).field("password_hash", &Hidden).finish()
-}
-
 impl Change {
+    /// Sets a password unconditionally, and ends the user's tokens.
+    #[must_use]
+    pub fn reset_password(name: Arc<str>, password_hash: Arc<str>) -> Self {
+        Self::ChangePassword { name, password_hash, keeps_tokens: false, authorized_at: None }
+    }
+
     /// Whether it can take access away from open connections.
     #[must_use]
     pub fn is_revocation(&self) -> bool {
         matches!(
             self,
-            Self::SetPassword { .. }
-                | Self::ChangePassword { keeps_tokens: false, .. }
+            Self::ChangePassword { keeps_tokens: false, .. }
                 | Self::RemoveUser { .. }
                 | Self::RevokeApiToken { .. }
                 | Self::Revoke { .. }
@@ -143,20 +138,16 @@ impl Change {
     /// Subject for the journal: the affected user, role or namespace.
     pub(crate) fn subject(&self) -> &str {
         match self {
-            Self::Initialize { .. }
-            | Self::InitializeV5 { .. }
-            | Self::CreateAdministrator { .. } => crate::ADMINISTRATOR,
+            Self::Initialize { .. } | Self::CreateAdministrator { .. } => crate::ADMINISTRATOR,
             Self::RotateTokenKey { .. } => "token key",
             Self::RecordBackup => "last backup",
             Self::AdvanceContinuousBackup { .. } | Self::EndContinuousBackup => "continuous backup",
             Self::CreateUser { name, .. }
-            | Self::SetPassword { name, .. }
             | Self::ChangePassword { name, .. }
             | Self::RemoveUser { name }
             | Self::EndSession { name, .. }
             | Self::SyncExternalUser(ExternalUser { name, .. })
             | Self::CreateApiToken { name, .. }
-            | Self::CreateApiTokenBy { name, .. }
             | Self::RevokeApiToken { name }
             | Self::ReplaceCacheUser { name, .. }
             | Self::Grant { user: name, .. }

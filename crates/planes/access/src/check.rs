@@ -22,8 +22,7 @@ const PATTERN_CHARS_MAX: usize = 1024;
 /// A message that describes the problem and how to fix it.
 pub fn change(change: &Change) -> Result<(), String> {
     match change {
-        Change::Initialize { token_key, password_hash }
-        | Change::InitializeV5 { token_key, password_hash } => {
+        Change::Initialize { token_key, password_hash, finalizes: _ } => {
             check_key(token_key)?;
             password_hash.as_deref().map_or(Ok(()), bcrypt_hash)
         }
@@ -34,16 +33,12 @@ pub fn change(change: &Change) -> Result<(), String> {
         | Change::EndSession { .. } => Ok(()),
         Change::CreateAdministrator { password_hash } => bcrypt_hash(password_hash),
         Change::CreateUser { name, password_hash }
-        | Change::SetPassword { name, password_hash }
         | Change::ChangePassword { name, password_hash, .. } => {
             user(name).and(bcrypt_hash(password_hash))
         }
         Change::RemoveUser { name } => external_user(name),
         Change::SyncExternalUser(external) => external.check(),
-        Change::CreateApiToken { name, role: of, .. }
-        | Change::CreateApiTokenBy { name, role: of, .. } => {
-            api_token::check_name(name).and(role(of))
-        }
+        Change::CreateApiToken { name, role: of, .. } => api_token::check_name(name).and(role(of)),
         Change::RevokeApiToken { name } => api_token::check_name(name),
         Change::Grant { user: name, role: given } => user(name).and(role(given)),
         Change::Revoke { user: name, role: taken } => {

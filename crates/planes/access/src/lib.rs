@@ -76,6 +76,7 @@ mod continuous_backup;
 mod denial;
 mod edit;
 mod external_user;
+pub mod format;
 pub mod limits;
 mod logins;
 mod model;

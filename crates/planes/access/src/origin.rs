@@ -39,8 +39,7 @@ impl View {
 pub(crate) fn forbids(view: &View, change: &Change) -> bool {
     matches!(
         change,
-        Change::SetPassword { name, .. }
-        | Change::ChangePassword { name, .. }
+        Change::ChangePassword { name, .. }
         | Change::ReplaceCacheUser { name, .. }
         | Change::Grant { user: name, .. }
         | Change::Revoke { user: Some(name), .. } if view.origins.contains_key(name)

@@ -5,7 +5,6 @@ use crate::{
     Secret, SessionId, limits,
 };
 use base::LogIndex;
-use serde::{Deserialize, Serialize};
 use std::{sync::Arc, time::Duration};
 
 /// Client request. Passwords are already hashed, because hashing takes tens of milliseconds and runs on a worker
@@ -41,8 +40,8 @@ pub struct LoginAttempt {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct PasswordDigest(pub [u8; 16]);
 
-/// Change of the replicated tables, as stored in the log. `Debug` does not print its secrets.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+/// Change of the replicated tables. `Debug` does not print its secrets.
+#[derive(Clone, PartialEq, Eq)]
 pub enum Change {
     /// Sets the token key and creates the first administrator at the first start. Skips what already exists.
     Initialize {
@@ -50,6 +49,8 @@ pub enum Change {
         token_key: Secret,
         /// Bcrypt hash of the first administrator's password. `None` creates no administrator.
         password_hash: Option<Arc<str>>,
+        /// Whether the cluster uses the newest formats from the start.
+        finalizes: bool,
     },
     /// Create the first administrator, if there is none (`users/admin` in Nacos).
     CreateAdministrator {
@@ -57,11 +58,6 @@ pub enum Change {
     },
     CreateUser {
         /// 1 to 64 characters of `[0-9A-Za-z._@-]`.
-        name: Arc<str>,
-        password_hash: Arc<str>,
-    },
-    /// Set a password. Unless the hash is the stored one, this ends the user's tokens.
-    SetPassword {
         name: Arc<str>,
         password_hash: Arc<str>,
     },
@@ -107,7 +103,7 @@ pub enum Change {
         /// New state of the user. `None` removes the user.
         after: Option<CacheUser>,
     },
-    /// Like `SetPassword`, with options.
+    /// Set a password. The stored hash changes nothing.
     ChangePassword {
         name: Arc<str>,
         password_hash: Arc<str>,
@@ -135,6 +131,8 @@ pub enum Change {
         name: Arc<str>,
         role: Arc<str>,
         token: ApiToken,
+        /// The user who has requested it. `None` without a login.
+        creator: Option<Arc<str>>,
     },
     RevokeApiToken {
         name: Arc<str>,
@@ -158,18 +156,6 @@ pub enum Change {
         id: Arc<str>,
         protection: Protection,
     },
-    /// Like `CreateApiToken`, and records the user who has requested it.
-    CreateApiTokenBy {
-        name: Arc<str>,
-        role: Arc<str>,
-        token: ApiToken,
-        creator: Arc<str>,
-    },
-    /// Like `Initialize`, for a cluster that uses protocol version 5 from the start.
-    InitializeV5 {
-        token_key: Secret,
-        password_hash: Option<Arc<str>>,
-    },
     /// Record that a continuous backup has all changes up to this log index.
     AdvanceContinuousBackup {
         saved: LogIndex,
@@ -178,7 +164,7 @@ pub enum Change {
     EndContinuousBackup,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Command {
     pub change: Change,
     /// Wall clock of the proposing node, in milliseconds since 1970.

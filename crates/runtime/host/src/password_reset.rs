@@ -56,7 +56,7 @@ impl PasswordReset {
             // An external user cannot have a password, so a local one replaces it.
             Some(_) if !access.is_local(user) => Change::RemoveUser { name },
             Some(current) if *current != *password_hash => {
-                Change::SetPassword { name, password_hash }
+                Change::reset_password(name, password_hash)
             }
             Some(_) if !access.is_administrator(user) => {
                 Change::Grant { user: name, role: ADMINISTRATOR_ROLE.into() }

@@ -16,11 +16,11 @@ fn of_change(change: &Change, actor: &str) -> Option<Event> {
     let event = |action: &str, name: &str| Event::new(Category::Access, action, name);
     let text = |it: &Permission| format!("{} {}", it.action, it.resource);
     Some(match change {
-        C::Initialize { .. } | C::InitializeV5 { .. } | C::CreateAdministrator { .. } => {
+        C::Initialize { .. } | C::CreateAdministrator { .. } => {
             event("user.create", access::ADMINISTRATOR)
         }
         C::CreateUser { name, .. } => event("user.create", name),
-        C::SetPassword { name, .. } | C::ChangePassword { name, .. } => {
+        C::ChangePassword { name, .. } => {
             let category = if **name == *actor { Category::Password } else { Category::Access };
             Event::new(category, "user.set_password", name)
         }
@@ -36,9 +36,7 @@ fn of_change(change: &Change, actor: &str) -> Option<Event> {
         C::SyncExternalUser(user) => Event::new(Category::Login, "user.sync", &user.name)
             .with(audit::list(user.roles.iter()))
             .with_identity(user.provider.label(), &user.subject),
-        C::CreateApiToken { name, role, .. } | C::CreateApiTokenBy { name, role, .. } => {
-            event("token.create", name).with(role)
-        }
+        C::CreateApiToken { name, role, .. } => event("token.create", name).with(role),
         C::RevokeApiToken { name } => event("token.revoke", name),
         C::RotateTokenKey { grace_ms, .. } => {
             event("token_key.rotate", "cluster").with(format_args!("grace={}s", grace_ms / 1000))

@@ -37,8 +37,7 @@ fn user_or_role_name_in_other_form_is_refused() {
 #[test]
 fn password_hash_in_other_form_is_refused() {
     let good = hash("x");
-    let with =
-        |hash: &str| refusal(Change::SetPassword { name: "a".into(), password_hash: hash.into() });
+    let with = |hash: &str| refusal(Change::reset_password("a".into(), hash.into()));
     for prefix in ["$2a$04$", "$2b$10$", "$2y$14$"] {
         assert_eq!(with(&format!("{prefix}{}", &good[7..])), None, "{prefix}");
     }
@@ -88,10 +87,16 @@ fn invalid_permission_or_key_is_refused() {
     }
     for bytes in [0, 31, 33] {
         let token_key = Secret::new(vec![0; bytes]);
-        assert!(refusal(Change::Initialize { token_key, password_hash: None }).is_some());
+        assert!(
+            refusal(Change::Initialize { token_key, password_hash: None, finalizes: false })
+                .is_some()
+        );
     }
     let bad = Some(Arc::from("secret"));
-    assert!(refusal(Change::Initialize { token_key: key(1), password_hash: bad }).is_some());
+    assert!(
+        refusal(Change::Initialize { token_key: key(1), password_hash: bad, finalizes: false })
+            .is_some()
+    );
 }
 
 #[test]
@@ -99,10 +104,14 @@ fn debug_output_contains_no_secrets() {
     let secret = hash("SECRET");
     let (name, password_hash): (Arc<str>, _) = ("ann".into(), Arc::clone(&secret));
     for change in [
-        Change::Initialize { token_key: key(123), password_hash: Some(secret.clone()) },
+        Change::Initialize {
+            token_key: key(123),
+            password_hash: Some(secret.clone()),
+            finalizes: false,
+        },
         Change::CreateAdministrator { password_hash: secret.clone() },
         Change::CreateUser { name: name.clone(), password_hash: secret.clone() },
-        Change::SetPassword { name, password_hash },
+        Change::reset_password(name, password_hash),
     ] {
         let mut access = Access::default();
         let asked = Request::Change(change.clone());

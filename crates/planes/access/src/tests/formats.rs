@@ -1,6 +1,10 @@
 //! Recorded rows of the state tables.
 
-use crate::edit::{self, Edit};
+use crate::{
+    Command,
+    edit::Edit,
+    format::{LoggedCommand, rows},
+};
 use testkit::{Format, decode_row, encode_row, samples};
 
 #[test]
@@ -9,7 +13,7 @@ fn rows_keep_their_encoding() {
         name: "rows",
         version_at: 0,
         encode: |edit| encode_row(edit.row()),
-        decode: |bytes| edit::read(&decode_row(bytes)),
+        decode: |bytes| rows::read(&decode_row(bytes)),
     };
     let mut edits: Vec<Edit> = samples().into_iter().map(Edit::SetRevision).collect();
     edits.extend(samples().into_iter().map(Edit::SetTokenKey));
@@ -27,4 +31,12 @@ fn rows_keep_their_encoding() {
     edits.extend(samples().into_iter().map(|(user, by)| Edit::SetTokenCreator(user, Some(by))));
     edits.extend(samples().into_iter().map(Edit::SetContinuousBackup));
     format.check(env!("CARGO_MANIFEST_DIR"), &edits);
+}
+
+#[test]
+fn every_layout_survives_its_conversion() {
+    for layout in samples::<LoggedCommand>() {
+        let command = Command::from(layout);
+        assert_eq!(Command::from(LoggedCommand::from(command.clone())), command);
+    }
 }

@@ -27,7 +27,7 @@ fn changes() -> impl Strategy<Value = Vec<Change>> {
     let cache_user = proptest::option::of(cache_user);
     let change = prop_oneof![
         (1..3u8, proptest::option::of(password_hash.clone())).prop_map(|(byte, password_hash)| {
-            Change::Initialize { token_key: key(byte), password_hash }
+            Change::Initialize { token_key: key(byte), password_hash, finalizes: false }
         }),
         password_hash
             .clone()
@@ -35,7 +35,7 @@ fn changes() -> impl Strategy<Value = Vec<Change>> {
         (user.clone(), password_hash.clone())
             .prop_map(|(name, password_hash)| Change::CreateUser { name, password_hash }),
         (user.clone(), password_hash)
-            .prop_map(|(name, password_hash)| Change::SetPassword { name, password_hash }),
+            .prop_map(|(name, password_hash)| Change::reset_password(name, password_hash)),
         user.clone().prop_map(|name| Change::RemoveUser { name }),
         (user.clone(), role.clone()).prop_map(|(user, role)| Change::Grant { user, role }),
         (proptest::option::weighted(0.8, user.clone()), role.clone())
@@ -105,8 +105,7 @@ impl Model {
     fn change(&mut self, change: &Change) -> Result<(), Outcome> {
         let unless = |wrong: bool, outcome| if wrong { Err(outcome) } else { Ok(()) };
         match change.clone() {
-            Change::Initialize { token_key, password_hash }
-            | Change::InitializeV5 { token_key, password_hash } => {
+            Change::Initialize { token_key, password_hash, finalizes: _ } => {
                 self.key.get_or_insert(token_key);
                 if let Some(hash) = password_hash
                     && !self.has_administrator()
@@ -122,8 +121,7 @@ impl Model {
                 unless(self.has_user(&name), Outcome::Exists("user"))?;
                 self.users.push((name, password_hash));
             }
-            Change::SetPassword { name, password_hash }
-            | Change::ChangePassword { name, password_hash, .. } => {
+            Change::ChangePassword { name, password_hash, .. } => {
                 let user = self.users.iter_mut().find(|(user, _)| *user == name);
                 user.ok_or(Outcome::Unknown("user"))?.1 = password_hash;
             }
@@ -176,7 +174,7 @@ impl Model {
             | Change::EndContinuousBackup
             | Change::EndSession { .. }
             | Change::SetProtection { .. }
-            | Change::CreateApiTokenBy { .. } => {
+            | Change::CreateApiToken { .. } => {
                 unreachable!("not generated")
             }
             Change::RemoveNamespace { id } => {
@@ -318,7 +316,7 @@ fn incomplete_restore_admits_nobody() {
     let applied = super::apply(
         &mut whole,
         1,
-        Change::Initialize { token_key: key(7), password_hash: Some(hash("x")) },
+        Change::Initialize { token_key: key(7), password_hash: Some(hash("x")), finalizes: false },
     );
     let token = whole.view().issue("nacos", 0, crate::TOKEN_TTL, "").expect("there is a key");
     let (users, rest): (Vec<Row>, Vec<Row>) =

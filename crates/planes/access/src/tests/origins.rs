@@ -3,7 +3,7 @@
 use super::{apply, company, hash, view};
 use crate::{
     ADMINISTRATOR_ROLE, Access, Action, ApiToken, Change, ExternalUser, GroupRole, Outcome,
-    Provider, Resource, TOKEN_TTL, TokenError, check_change, edit,
+    Provider, Resource, TOKEN_TTL, TokenError, check_change, format::rows,
 };
 
 fn sync(name: &str, subject: &str, roles: &[&str]) -> Change {
@@ -18,7 +18,7 @@ fn sync(name: &str, subject: &str, roles: &[&str]) -> Change {
 /// A token named `ci` that expires at 1000 ms, and the change that creates it.
 fn token(secret: &str, role: &str) -> (String, Change) {
     let (text, token) = ApiToken::generate("ci", secret, 0, Some(1000));
-    (text, Change::CreateApiToken { name: "ci".into(), role: role.into(), token })
+    (text, Change::CreateApiToken { name: "ci".into(), role: role.into(), token, creator: None })
 }
 
 fn commit(access: &mut Access, change: Change) -> Outcome {
@@ -68,7 +68,7 @@ fn external_user_gets_no_password_and_no_local_role() {
     let mut access = company();
     commit(&mut access, sync("ann", "1", &["devs"]));
     for change in [
-        Change::SetPassword { name: "ann".into(), password_hash: hash("ann") },
+        Change::reset_password("ann".into(), hash("ann")),
         Change::ReplaceCacheUser { name: "ann".into(), before: None, after: None },
         Change::Grant { user: "ann".into(), role: "ops".into() },
         Change::Revoke { user: Some("ann".into()), role: "devs".into() },
@@ -152,7 +152,7 @@ fn api_token_is_restored_from_rows_without_secret() {
     for row in apply(&mut company(), 9, create).rows {
         let value = row.value.as_deref().expect("a new row");
         assert_eq!(memchr::memmem::find(value, b"secret"), None);
-        edit::read(&row).expect("a valid row").apply_to(&mut restored);
+        rows::read(&row).expect("a valid row").apply_to(&mut restored);
     }
     assert!(restored.authenticate(&text, 0).is_ok());
 }

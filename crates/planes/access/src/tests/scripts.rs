@@ -111,17 +111,15 @@ fn change(words: &[&str]) -> Change {
     match *words {
         ["init", byte] => {
             let token_key = key(byte.parse().expect("a byte"));
-            Change::Initialize { token_key, password_hash: None }
+            Change::Initialize { token_key, password_hash: None, finalizes: false }
         }
         ["init", byte, seed] => {
             let token_key = key(byte.parse().expect("a byte"));
-            Change::Initialize { token_key, password_hash: Some(hash(seed)) }
+            Change::Initialize { token_key, password_hash: Some(hash(seed)), finalizes: false }
         }
         ["admin", seed] => Change::CreateAdministrator { password_hash: hash(seed) },
         ["user", name, seed] => Change::CreateUser { name: name.into(), password_hash: hash(seed) },
-        ["password", name, seed] => {
-            Change::SetPassword { name: name.into(), password_hash: hash(seed) }
-        }
+        ["password", name, seed] => Change::reset_password(name.into(), hash(seed)),
         ["remove", name] => Change::RemoveUser { name: name.into() },
         ["grant", user, role] => Change::Grant { user: user.into(), role: role.into() },
         ["revoke", "*", role] => Change::Revoke { user: None, role: role.into() },

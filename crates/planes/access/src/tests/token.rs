@@ -206,7 +206,7 @@ fn change_password(seed: &str, keeps_tokens: bool, authorized_at: Option<u64>) -
 
 #[test]
 fn reset_disabling_and_removal_end_tokens() {
-    let set = |seed| Change::SetPassword { name: "app".into(), password_hash: hash(seed) };
+    let set = |seed| Change::reset_password("app".into(), hash(seed));
     let user = |rules: &str| Some(CacheUser { password_hash: hash("app"), rules: rules.into() });
     let replace = |before, after| Change::ReplaceCacheUser { name: "app".into(), before, after };
     let remove = Change::RemoveUser { name: "app".into() };
@@ -221,7 +221,14 @@ fn reset_disabling_and_removal_end_tokens() {
         (vec![set("app")], true),
         (vec![change_password("new", true, None)], true),
         (vec![replace(user("on"), user("on +get"))], true),
-        (vec![Change::Initialize { token_key: super::key(8), password_hash: None }], true),
+        (
+            vec![Change::Initialize {
+                token_key: super::key(8),
+                password_hash: None,
+                finalizes: false,
+            }],
+            true,
+        ),
     ] {
         let mut access = company();
         apply(&mut access, 9, replace(None, user("on")));

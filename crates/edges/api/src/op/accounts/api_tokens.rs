@@ -45,14 +45,11 @@ fn store(cx: &Context<'_>, options: ApiTokenOptions, secret: &str) -> Next {
     let ApiTokenOptions { name, role, ttl_s } = options;
     let expires_ms = ttl_s.map(|ttl_s| cx.now.unix_ms + ttl_s * 1000);
     let (text, token) = access::ApiToken::generate(&name, secret, cx.now.unix_ms, expires_ms);
-    let change = match cx.principal.clone() {
-        Principal::User(creator) => {
-            Change::CreateApiTokenBy { name: Arc::clone(&name), role, token, creator }
-        }
-        Principal::Anonymous | Principal::Open | Principal::Guest => {
-            Change::CreateApiToken { name: Arc::clone(&name), role, token }
-        }
+    let creator = match &cx.principal {
+        Principal::User(user) => Some(Arc::clone(user)),
+        Principal::Anonymous | Principal::Open | Principal::Guest => None,
     };
+    let change = Change::CreateApiToken { name: Arc::clone(&name), role, token, creator };
     Step::ask(ask::access::Change { change }, move |_, outcome| match outcome {
         Outcome::Changed => {
             json(&NewApiToken { name, token: text, expires_at: expires_ms.map(rfc3339) })

@@ -1,25 +1,51 @@
 //! Applies committed commands. The result may depend only on the replicated state and the command.
 
 use crate::{
-    Applied, Author, Command, Config, ConfigKey, Entry, Gray, GrayName, HistoryRow, Operation,
-    Outcome, Output, RolloutCommand, RolloutState, StampedContent,
+    Action, Applied, Author, ChangeKind, Command, Config, ConfigKey, Entry, Gray, GrayRule,
+    HistoryRow, Operation, Outcome, Output, Review, Reviewed, RolloutState, StampedContent, Write,
     config::subject,
+    format::{
+        Format,
+        rows::{self, ContentRow},
+    },
     history::RowSummary,
-    many,
-    rows::{self, ContentRow},
+    patch::without_effect,
 };
 use base::{Deferred, LogIndex, Revision, Row};
 use journal::Kind;
 use std::sync::Arc;
 
-/// Log index, time and author of a command. All entries that the command publishes share these values.
+/// The values that all entries and history rows of one command share.
 pub(crate) struct Publication {
     pub(crate) revision: Revision,
     pub(crate) at_ms: u64,
     pub(crate) author: Author,
+    pub(crate) note: Arc<str>,
+    pub(crate) review: Option<Reviewed>,
 }
 
 impl Publication {
+    pub(crate) fn new(revision: Revision, at_ms: u64, author: Author) -> Self {
+        Self { revision, at_ms, author, note: Arc::default(), review: None }
+    }
+
+    pub(crate) fn history_row(
+        &self,
+        operation: Operation,
+        entry: Entry,
+        gray: Option<GrayRule>,
+    ) -> HistoryRow {
+        let entry = Entry { author: self.author.clone(), modified_ms: self.at_ms, ..entry };
+        HistoryRow {
+            revision: self.revision,
+            operation,
+            entry,
+            gray,
+            note: Arc::clone(&self.note),
+            review: self.review.clone(),
+        }
+    }
+
     /// Creates the entry for `content`. If the config already exists, `replaced` is its current
     /// entry, and the new entry keeps that entry's id (`created`) and creation time.
     pub(crate) fn entry(
@@ -50,91 +76,68 @@ impl Config {
     /// write.
     pub fn apply(&mut self, index: LogIndex, command: Command) -> Applied {
         self.finish_restore();
-        let mut applied = self.apply_command(index, command);
+        let revision = index.into();
+        let mut applied = match command {
+            Command::Write { write, at_ms, format } => {
+                self.apply_write(revision, *write, at_ms, format)
+            }
+            Command::Decide { id, verdict, decision, format } => self
+                .apply_decision(revision, id, verdict, decision, format)
+                .unwrap_or_else(without_effect),
+            Command::Rollout(command) => self.apply_rollout(revision, command),
+            Command::History(command) => self.apply_history(revision, command),
+        };
         if self.publish_retention() {
             applied.rows.push(rows::retention(&self.retention));
         }
         applied
     }
 
-    pub(crate) fn apply_command(&mut self, index: LogIndex, command: Command) -> Applied {
-        let by = |author, at_ms| Publication { revision: index.into(), at_ms, author };
-        match command {
-            Command::Publish { changes, author, at_ms, message } => {
-                self.apply_changes(changes, &by(author, at_ms), &message)
+    fn apply_write(
+        &mut self,
+        revision: Revision,
+        write: Write,
+        at_ms: u64,
+        format: Format,
+    ) -> Applied {
+        let Write { action, author, note, review } = write;
+        let mut by = Publication { revision, at_ms, author, note, review: None };
+        match review {
+            Review::Direct => {}
+            Review::Request(person) => {
+                return self.apply_submit(action, person, by).unwrap_or_else(without_effect);
             }
-            Command::Remove { key, author, at_ms } => {
-                self.apply_remove(index.into(), &key, author, at_ms)
-            }
-            Command::PublishGray { key, rule, content, md5, cas_md5, details, author, at_ms } => {
-                let content = StampedContent { content, md5, details };
-                let replaced = self.gray(&key, &rule.name()).map(|gray| &gray.entry);
-                let entry = by(author, at_ms).entry(replaced, key, content);
-                self.apply_publish_gray(Gray { rule, entry }, cas_md5.as_deref())
-            }
-            Command::RemoveGray { key, name, author, at_ms } => {
-                self.apply_remove_gray(index.into(), &key, &name, author, at_ms)
-            }
-            Command::Describe { key, details, author, at_ms } => {
-                self.apply_describe(key, details, &by(author, at_ms))
-            }
-            Command::PatchGray { patch, author, at_ms } => {
-                self.apply_patch_gray(*patch, &by(author, at_ms))
-            }
-            Command::PromoteGray { key, name, cas_md5, author, at_ms } => {
-                self.apply_promote_gray((key, name), cas_md5, &by(author, at_ms))
-            }
-            Command::Rollout(command) => self.apply_rollout(index.into(), command),
-            Command::RecordPast { versions } => self.apply_past(index.into(), versions),
-            Command::History(command) => self.apply_history(index.into(), command),
-            Command::Review(command) => self.apply_review(index, command),
-            Command::Annotated { write, note } => {
-                self.with_note(note, |config| config.apply_command(index, *write))
-            }
+            Review::Bypass { reason } => by.review = Some(Reviewed::Bypassed { reason }),
         }
+        self.apply_action(action, &format.recorded(by))
     }
 
-    /// Estimated size of the stored data that `apply` would copy into rows for this command, in bytes.
-    #[must_use]
-    pub fn copied_bytes(&self, command: &Command) -> u64 {
-        let copied = |entry: &Entry| {
-            let is_inline = self.history.content_row(entry).is_none();
-            let content_bytes = if is_inline { entry.content.len() } else { 0 };
-            (content_bytes + many::bytes_of(&entry.details)) as u64
-        };
-        let formal = |key| self.entry(key).map_or(0, |entry| copied(entry));
-        let details = |key| self.entry(key).map_or(0, |it| many::bytes_of(&it.details) as u64);
-        let gray = |key, name: &GrayName| {
-            self.gray(key, name).map_or(0, |it| copied(&it.entry) + it.rule.text().len() as u64)
-        };
-        let bytes = match command {
-            Command::Publish { changes, .. } => changes
-                .iter()
-                .map(|it| if it.to.is_some() { details(&it.key) } else { formal(&it.key) })
-                .sum(),
-            Command::Remove { key, .. } | Command::Describe { key, .. } => formal(key),
-            Command::RemoveGray { key, name, .. } | Command::PromoteGray { key, name, .. } => {
-                gray(key, name)
+    pub(crate) fn apply_action(&mut self, action: Action, by: &Publication) -> Applied {
+        match action {
+            Action::Publish(changes) => self.apply_changes(changes, by),
+            Action::Remove { key } => self.apply_remove(&key, by),
+            Action::Describe { key, details } => self.apply_describe(key, details, by),
+            Action::PublishGray { key, rule, to, cas_md5 } => {
+                let replaced = self.gray(&key, &rule.name()).map(|gray| &gray.entry);
+                let entry = by.entry(replaced, key, to);
+                self.apply_publish_gray(Gray { rule, entry }, cas_md5.as_deref(), by)
             }
-            Command::PatchGray { patch, .. } => details(&patch.key) + gray(&patch.key, &patch.name),
-            Command::Rollout(RolloutCommand::Start { key, .. }) => details(key),
-            Command::Rollout(
-                RolloutCommand::Continue { key, .. }
-                | RolloutCommand::Unhealthy { key, .. }
-                | RolloutCommand::Stop { key, .. },
-            ) => gray(key, &GrayName::Rollout),
-            Command::PublishGray { .. } | Command::RecordPast { .. } | Command::History(_) => 0,
-            Command::Review(command) => return self.copied_by_review(command),
-            Command::Annotated { write, .. } => return self.copied_bytes(write),
-        };
-        // One row is for the current version, and one for the history.
-        2 * bytes
+            Action::PatchGray(patch) => self.apply_patch_gray(*patch, by),
+            Action::RemoveGray { key, name } => self.apply_remove_gray(&key, &name, by),
+            Action::PromoteGray { key, name, cas_md5 } => {
+                self.apply_promote_gray((key, name), cas_md5, by)
+            }
+            Action::StartRollout(start) => self.apply_start(start, by),
+            Action::StopRollout { key } => self.apply_stop(&key, by),
+            Action::RecordPast(versions) => self.apply_past(versions, by),
+            Action::Purge { key } => self.apply_purge(&key),
+        }
     }
 
     pub(crate) fn set(
         &mut self,
         mut entry: Entry,
-        message: Arc<str>,
+        by: &Publication,
         rows: &mut Vec<Deferred<Row>>,
     ) {
         let neighbor = self.entries.range(..=&entry.key).next_back().map(|(_, entry)| entry);
@@ -157,9 +160,8 @@ impl Config {
             self.announce(&entry.key);
         }
         rows.push(rows::entry(&entry, content));
-        self.formal_version_changed(replaced.as_deref(), &entry, rows);
-        let row =
-            HistoryRow { revision, operation, entry: Entry::clone(&entry), gray: None, message };
+        self.formal_version_changed(replaced.as_deref(), &entry, by, rows);
+        let row = by.history_row(operation, Entry::clone(&entry), None);
         self.record_history(row, content, rows);
     }
 
@@ -172,16 +174,11 @@ impl Config {
         checked.map_err(|bytes_max| Outcome::QuotaExceeded { bytes_max })
     }
 
-    pub(crate) fn apply_remove(
-        &mut self,
-        revision: Revision,
-        key: &ConfigKey,
-        author: Author,
-        at_ms: u64,
-    ) -> Applied {
+    pub(crate) fn apply_remove(&mut self, key: &ConfigKey, by: &Publication) -> Applied {
+        let revision = by.revision;
         let Some(entry) = self.entry(key).cloned() else {
             let rows = self.delete_missing(key);
-            return Applied { outcome: Outcome::Removed { existed: false }, rows };
+            return Applied::new(Outcome::Removed { existed: false }, rows);
         };
         self.record_deletion(key);
         let mut rows = vec![rows::no_entry(key)];
@@ -189,12 +186,10 @@ impl Config {
         self.retire(key);
         let removed = Kind::Removed { revision: revision.0 };
         self.outputs.push_back(Output::Event(removed, subject(key)));
-        let by = Publication { revision, at_ms, author: author.clone() };
-        self.retire_rollout(key, RolloutState::Replaced, &by, &mut rows);
-        let entry = Entry { author, modified_ms: at_ms, ..Entry::clone(&entry) };
-        let operation = Operation::Delete;
-        self.record_history(HistoryRow::new(revision, operation, entry, None), content, &mut rows);
-        Applied { outcome: Outcome::Removed { existed: true }, rows }
+        self.retire_rollout(key, RolloutState::Replaced, by, &mut rows);
+        let row = by.history_row(Operation::Delete, Entry::clone(&entry), None);
+        self.record_history(row, content, &mut rows);
+        Applied::new(Outcome::Removed { existed: true }, rows).with(ChangeKind::Removed.of(key))
     }
 
     /// Finds the row for the content of a change: that of a current version with the same content, or a new one. Returns
@@ -226,13 +221,10 @@ impl Config {
     /// Adds a change that has been made to the history, and makes room for it.
     pub(crate) fn record_history(
         &mut self,
-        mut row: HistoryRow,
+        row: HistoryRow,
         content: Option<ContentRow>,
         rows: &mut Vec<Deferred<Row>>,
     ) {
-        if let Some(note) = &self.note {
-            row.message = Arc::clone(note);
-        }
         let is_current = row.operation != Operation::Delete;
         self.history.insert(&row.entry.key, RowSummary::new(&row, content, is_current));
         rows.push(rows::history(&row, content));

@@ -1,8 +1,8 @@
 //! Validation of requests, independent of the state.
 
 use crate::{
-    Author, Command, ConfigKey, Content, Details, GrayName, GrayRule, Refusal, ReviewRefusal,
-    RolloutCommand, RolloutGuard, RolloutPlan, labels, rollout,
+    Author, ConfigKey, Content, Details, GrayName, GrayRule, Refusal, ReviewRefusal, RolloutGuard,
+    RolloutPlan, labels, rollout,
 };
 use std::{sync::Arc, time::Duration};
 
@@ -34,8 +34,8 @@ pub const GRAY_TAG_CHARS_MAX: usize = 16;
 /// Maximum length of the address list of a beta version, in characters.
 pub const BETA_ADDRESSES_CHARS_MAX: usize = 32_768;
 
-/// Maximum length of the message in which an author explains a change, in characters. Nacos has the same limit.
-const MESSAGE_CHARS_MAX: usize = 512;
+/// Maximum length of the note in which an author explains a change, in characters. Nacos has the same limit.
+const NOTE_CHARS_MAX: usize = 512;
 /// Maximum length of a CAS condition, in characters. An md5 has 32, but a slightly wrong one is reported as a conflict, as in Nacos.
 const CAS_MD5_CHARS_MAX: usize = 128;
 const TAGS_MAX: usize = 5;
@@ -55,13 +55,15 @@ pub fn version(
 ) -> Result<(), Refusal> {
     self::key(key)?;
     no_dot_names(key)?;
-    self::content(content, CONTENT_BYTES_MAX)?;
-    self::details(details)?;
+    let mut version = content.clone().stamp(details);
+    self::content(&version.content, CONTENT_BYTES_MAX)?;
+    self::details(&mut version.details)?;
     rule.map_or(Ok(()), gray_rule)
 }
 
-pub(crate) fn content(content: &Content, bytes_max: usize) -> Result<(), Refusal> {
-    if content.is_blank() {
+/// Checks the text of a [stamped](Content::stamp) content.
+pub(crate) fn content(content: &str, bytes_max: usize) -> Result<(), Refusal> {
+    if content.is_empty() {
         return Err(Refusal::ContentBlank);
     }
     if content.len() > bytes_max {
@@ -94,34 +96,13 @@ pub(crate) fn author(author: &Author) -> Result<(), Refusal> {
     no_longer_than("src_ip", address, 128)
 }
 
-/// Checks the CAS conditions of a command, which enter the log as the client has sent them.
-pub(crate) fn conditions(command: &Command) -> Result<(), Refusal> {
-    let check = |md5: &Option<Arc<str>>| {
-        no_longer_than("casMd5", md5.as_deref().unwrap_or_default(), CAS_MD5_CHARS_MAX)
-    };
-    match command {
-        Command::Publish { changes, .. } => changes.iter().try_for_each(|it| check(&it.cas_md5)),
-        Command::PatchGray { patch, .. } => check(&patch.cas_md5),
-        Command::PublishGray { cas_md5, .. }
-        | Command::PromoteGray { cas_md5, .. }
-        | Command::Rollout(RolloutCommand::Start { cas_md5, .. }) => check(cas_md5),
-        Command::Remove { .. }
-        | Command::RemoveGray { .. }
-        | Command::Rollout(_)
-        | Command::RecordPast { .. }
-        | Command::Describe { .. }
-        | Command::Review(_)
-        | Command::Annotated { .. }
-        | Command::History(_) => Ok(()),
-    }
+/// Checks a CAS condition, which enters the log as the client has sent it.
+pub(crate) fn condition(md5: Option<&str>) -> Result<(), Refusal> {
+    no_longer_than("casMd5", md5.unwrap_or_default(), CAS_MD5_CHARS_MAX)
 }
 
 pub(crate) fn note(note: &str) -> Result<(), Refusal> {
-    no_longer_than("note", note, MESSAGE_CHARS_MAX)
-}
-
-pub(crate) fn message(message: &str) -> Result<(), Refusal> {
-    no_longer_than("changeMessage", message, MESSAGE_CHARS_MAX)
+    no_longer_than("note", note, NOTE_CHARS_MAX)
 }
 
 /// Checks the note of a change request, or the reason for a bypass.
@@ -129,11 +110,11 @@ pub(crate) fn explanation(what: &'static str, text: &str) -> Result<(), Refusal>
     if text.trim().is_empty() {
         return Err(ReviewRefusal::Blank(what).into());
     }
-    no_longer_than(what, text, MESSAGE_CHARS_MAX)
+    no_longer_than(what, text, NOTE_CHARS_MAX)
 }
 
 pub(crate) fn comment(comment: &str) -> Result<(), Refusal> {
-    no_longer_than("comment", comment, MESSAGE_CHARS_MAX)
+    no_longer_than("comment", comment, NOTE_CHARS_MAX)
 }
 
 pub(crate) fn gray_rule(rule: &GrayRule) -> Result<(), Refusal> {
@@ -187,7 +168,7 @@ pub(crate) fn encrypted_data_key(key: &str) -> Result<(), Refusal> {
 }
 
 /// Checks the lengths and normalizes the content type.
-pub(crate) fn details(details: Details) -> Result<Details, Refusal> {
+pub(crate) fn details(details: &mut Details) -> Result<(), Refusal> {
     let Details {
         content_type,
         encrypted_data_key,
@@ -197,7 +178,7 @@ pub(crate) fn details(details: Details) -> Result<Details, Refusal> {
         usage,
         effect,
         schema,
-    } = &details;
+    } = details;
     self::encrypted_data_key(encrypted_data_key)?;
     no_longer_than("appName", app_name, 128)?;
     no_longer_than("desc", description, 128)?;
@@ -208,12 +189,10 @@ pub(crate) fn details(details: Details) -> Result<Details, Refusal> {
         return Err(Refusal::TooManyTags { limit: TAGS_MAX });
     }
     tags.split(',').try_for_each(|tag| no_longer_than("config_tags", tag, TAG_CHARS_MAX))?;
-    let content_type = if CONTENT_TYPES.contains(&content_type.as_ref()) {
-        Arc::clone(content_type)
-    } else {
-        Arc::from("text")
-    };
-    Ok(Details { content_type, ..details })
+    if !CONTENT_TYPES.contains(&&**content_type) {
+        *content_type = Arc::from("text");
+    }
+    Ok(())
 }
 
 fn no_longer_than(what: &'static str, text: &str, limit: usize) -> Result<(), Refusal> {
@@ -249,7 +228,7 @@ mod tests {
         let with = |set: fn(&mut Details, Arc<str>), text: String| {
             let mut all = Details::default();
             set(&mut all, text.into());
-            details(all).err()
+            details(&mut all).err()
         };
         type Set = fn(&mut Details, Arc<str>);
         let table: [(&str, usize, Set); 7] = [
@@ -276,15 +255,17 @@ mod tests {
         for (given, stored) in
             [("yaml", "yaml"), ("", "text"), ("exe", "text"), ("YAML", "text"), ("unset", "unset")]
         {
-            let given = Details { content_type: given.into(), ..Details::default() };
-            assert_eq!(details(given).expect("short").content_type.as_ref(), stored);
+            let mut given = Details { content_type: given.into(), ..Details::default() };
+            details(&mut given).expect("short");
+            assert_eq!(given.content_type.as_ref(), stored);
         }
     }
 
     #[test]
     fn blank_or_too_large_content_is_refused() {
         let bytes_max = 100;
-        let check = |text: &str| content(&text.into(), bytes_max);
+        let check =
+            |text: &str| content(&Content::from(text).stamp(Details::default()).content, bytes_max);
         assert_eq!(check(""), Err(Refusal::ContentBlank));
         assert_eq!(check(" \n\t"), Err(Refusal::ContentBlank));
         assert_eq!(check(&"x".repeat(bytes_max)), Ok(()));

@@ -1,16 +1,15 @@
 //! State of the plane, with `step` and `poll`.
 
 use crate::{
-    Audience, Author, Command, ConfigKey, Content, Details, DetailsPatch, Effect, Entry, Grays,
-    HistoryRow, Input, LoadedRows, Output, Refusal, Reply, Request, Rollout, StampedChange,
-    StampedContent, ViewUpdate,
+    Audience, ConfigKey, Details, Effect, Entry, Grays, HistoryRow, Input, LoadedRows, Output,
+    Refusal, Reply, Request, Rollout, ViewUpdate,
     check::{self, CONTENT_BYTES_MAX},
     history::{HISTORY_REPLY_BYTES_MAX, HISTORY_REPLY_ROWS_MAX, History, HistoryRead},
     listeners::{LISTENERS_MAX, Listener, Listeners},
     many,
     model::Pattern,
     restore::CurrentVersion,
-    retention::{HISTORY_DELETED_ROWS_MAX, HistoryCommand, Retention},
+    retention::{HISTORY_DELETED_ROWS_MAX, Retention},
     review::RequestStore,
     rollout::Driver,
     unknown::{Deletions, has_content},
@@ -78,8 +77,6 @@ pub struct Config {
     /// For each config, its running rollout or the result of its most recent rollout.
     pub(crate) rollouts: BTreeMap<ConfigKey, Arc<Rollout>>,
     pub(crate) driver: Driver,
-    /// The note of the command that is being applied. `None` between commands.
-    pub(crate) note: Option<Arc<str>>,
     pub(crate) change_requests: RequestStore,
     pub(crate) restoring: bool,
     /// False between `Input::CatchingUp` and `Input::CaughtUp`.
@@ -136,7 +133,6 @@ impl Config {
             published_grays: BTreeMap::new(),
             rollouts: BTreeMap::new(),
             driver: Driver::default(),
-            note: None,
             change_requests: RequestStore::default(),
             restoring: false,
             is_caught_up: true,
@@ -234,7 +230,7 @@ impl Config {
     }
 
     /// The proposal, the reply or the disk read that a request leads to.
-    pub(crate) fn answer(
+    fn answer(
         &mut self,
         now: Now,
         to: ConnectionId,
@@ -243,23 +239,12 @@ impl Config {
     ) -> Result<Output, Refusal> {
         let propose = |command| Output::Propose { to, id, command };
         let reply = |reply| Output::Reply { to, id, reply };
-        let answer = match request {
-            Request::Publish { .. }
-            | Request::PublishWithMessage { .. }
-            | Request::Remove { .. }
-            | Request::PublishGray { .. }
-            | Request::RemoveGray { .. }
-            | Request::PublishMany { .. }
-            | Request::RecordPast { .. }
-            | Request::PatchMany { .. }
-            | Request::Describe { .. }
-            | Request::PatchGray { .. }
-            | Request::PromoteGray { .. } => self.change_of_versions(now, request).map(propose),
-            Request::Rollout(request) => self.rollout_request(now, to, id, request),
-            Request::Review(request) => self.review_request(now, to, id, request),
-            Request::Annotated { write, note } => {
-                self.command_of(now, to, id, *write)?.annotated(note).map(propose)
+        match request {
+            Request::Write(write) => self.command_for(write, now.unix_ms).map(propose),
+            Request::ReadRollout { key } => {
+                Ok(reply(Reply::Rollout(self.rollouts.get(&key).cloned())))
             }
+            Request::Review(request) => self.review_request(now, to, id, request),
             Request::CheckMany { patches } => {
                 self.check_many(patches).map(Reply::Checked).map(reply)
             }
@@ -282,68 +267,12 @@ impl Config {
                 let count = Some(self.history.count(&key));
                 self.load(HistoryReader { to, id, count }, &key, None, offset, limit)
             }
-            Request::Purge { key } => purge(key).map(propose),
             Request::SetRetention { patch } => patch.into_command().map(propose),
             Request::Watch { pattern } => self.watch(to, pattern).map(reply),
             Request::Unwatch { pattern } => Ok(reply(self.unwatch(to, &pattern))),
             Request::ListenersAt { address } => Ok(reply(self.listeners.at(&address))),
             Request::Listeners { key } => Ok(reply(self.listeners.list(&key))),
-        };
-        answer.and_then(check_proposal)
-    }
-
-    /// The command for a request that publishes or removes versions of configs.
-    fn change_of_versions(&self, now: Now, request: Request) -> Result<Command, Refusal> {
-        let at_ms = now.unix_ms;
-        match request {
-            Request::Publish { key, content, cas_md5, details, author } => {
-                self.publish(key, (content, details), cas_md5, author, at_ms, Arc::default())
-            }
-            Request::PublishWithMessage { key, content, cas_md5, details, author, message } => {
-                self.publish(key, (content, *details), cas_md5, author, at_ms, message)
-            }
-            Request::Remove { key, author } => Self::remove(now, key, author),
-            Request::PublishGray { key, rule, content, cas_md5, details, author } => {
-                self.publish_gray(key, rule, (content, *details), cas_md5, author, at_ms)
-            }
-            Request::RemoveGray { key, name, author } => check_gray(&key, &name, &author)
-                .map(|()| Command::RemoveGray { key, name, author, at_ms }),
-            Request::PublishMany { changes, author } => {
-                let changes = many::stamp(changes, self.settings.content_bytes_max);
-                changes.and_then(|changes| publish_all(changes, author, at_ms))
-            }
-            Request::RecordPast { versions } => self.record_past(now, versions),
-            Request::PatchMany { patches, author } => {
-                let changes = self.stamp_patches(patches);
-                changes.and_then(|changes| publish_all(changes, author, at_ms))
-            }
-            Request::Describe { key, details, author } => {
-                Self::describe(key, *details, author, at_ms)
-            }
-            Request::PatchGray { patch, author } => self.patch_gray(*patch, author, at_ms),
-            Request::PromoteGray { key, name, cas_md5, author } => check_gray(&key, &name, &author)
-                .and_then(|()| self.check_promoted_key(&key, &name))
-                .map(|()| Command::PromoteGray { key, name, cas_md5, author, at_ms }),
-            _ => unreachable!("`answer` handles the other requests"),
         }
-    }
-
-    fn publish(
-        &self,
-        key: ConfigKey,
-        (content, details): (Content, DetailsPatch),
-        cas_md5: Option<Arc<str>>,
-        author: Author,
-        at_ms: u64,
-        message: Arc<str>,
-    ) -> Result<Command, Refusal> {
-        self.check(&key, &content)?;
-        check::message(&message)?;
-        let patch = Box::new(details.checked()?);
-        let to = stamp(content, patch.over(Details::default()), &author)?;
-        let change = StampedChange::new(key, cas_md5, Some(to));
-        let changes = vec![StampedChange { may_create: true, patch: Some(patch), ..change }];
-        Ok(Command::Publish { changes, author, at_ms, message })
     }
 
     fn watch(&mut self, connection: ConnectionId, pattern: Pattern) -> Result<Reply, Refusal> {
@@ -354,19 +283,6 @@ impl Config {
     fn unwatch(&mut self, connection: ConnectionId, pattern: &Pattern) -> Reply {
         self.watchers.unwatch(connection, pattern);
         Reply::Watching
-    }
-
-    /// Validates the key and the content. Every kind of publish needs these checks.
-    pub(crate) fn check(&self, key: &ConfigKey, content: &Content) -> Result<(), Refusal> {
-        check::key(key)?;
-        check::no_dot_names(key)?;
-        check::content(content, self.settings.content_bytes_max)
-    }
-
-    fn remove(now: Now, key: ConfigKey, author: Author) -> Result<Command, Refusal> {
-        check::key(&key)?;
-        check::author(&author)?;
-        Ok(Command::Remove { key, author, at_ms: now.unix_ms })
     }
 
     /// Registers a listener. The reply lists the keys whose current md5 differs from the md5 that the client sent.
@@ -453,47 +369,6 @@ impl Config {
     pub(crate) fn published_entry(&self, key: &ConfigKey) -> Option<&Arc<Entry>> {
         self.entries.get(key).or_else(|| self.before_reset.get(key))
     }
-}
-
-/// Validates the details and the author of a publish. Returns the content with its md5 and details, in the form that the
-/// Raft log stores.
-pub(crate) fn stamp(
-    content: Content,
-    details: Details,
-    author: &Author,
-) -> Result<StampedContent, Refusal> {
-    check::author(author)?;
-    let details = Box::new(check::details(details)?);
-    let (content, md5) = content.into_parts();
-    Ok(StampedContent { content, md5, details })
-}
-
-fn publish_all(
-    changes: Vec<StampedChange>,
-    author: Author,
-    at_ms: u64,
-) -> Result<Command, Refusal> {
-    check::author(&author)?;
-    Ok(Command::Publish { changes, author, at_ms, message: Arc::default() })
-}
-
-fn purge(key: ConfigKey) -> Result<Command, Refusal> {
-    check::key(&key)?;
-    Ok(Command::History(HistoryCommand::Purge(key)))
-}
-
-fn check_proposal(output: Output) -> Result<Output, Refusal> {
-    if let Output::Propose { command, .. } = &output {
-        check::conditions(command)?;
-    }
-    Ok(output)
-}
-
-/// Validates a request that names an existing gray version.
-fn check_gray(key: &ConfigKey, name: &crate::GrayName, author: &Author) -> Result<(), Refusal> {
-    check::key(key)?;
-    check::author(author)?;
-    check::gray_name(name)
 }
 
 pub(crate) fn subject(key: &ConfigKey) -> journal::Subject {

@@ -1,6 +1,6 @@
 //! Config content as carried in a request, with its precomputed md5.
 
-use crate::config::md5_hex;
+use crate::{Details, StampedContent, config::md5_hex};
 use std::{fmt, ops::Deref, sync::Arc};
 
 /// Text of a config in a request, with its md5. The session computes the md5 on its own thread, because hashing 10 MiB
@@ -24,14 +24,10 @@ impl Content {
         &self.text
     }
 
-    /// Whether the text is empty or contains only white space.
-    pub(crate) fn is_blank(&self) -> bool {
-        self.is_blank
-    }
-
-    /// The text and its md5.
-    pub(crate) fn into_parts(self) -> (Arc<str>, Arc<str>) {
-        (self.text, self.md5)
+    /// A blank text becomes empty, so that the plane can reject it without reading it.
+    pub(crate) fn stamp(self, details: Details) -> StampedContent {
+        let content = if self.is_blank { Arc::default() } else { self.text };
+        StampedContent { content, md5: self.md5, details: Box::new(details) }
     }
 }
 

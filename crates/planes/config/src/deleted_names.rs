@@ -5,7 +5,7 @@
 //!
 //! The sizes and the hash are part of the format, because the pages are replicated rows.
 
-use crate::{ConfigKey, rows};
+use crate::{ConfigKey, format::rows};
 use md5::{Digest, Md5};
 use std::{collections::BTreeMap, sync::Arc};
 

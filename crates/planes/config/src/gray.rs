@@ -5,14 +5,13 @@
 //! `Grays::selector`. So a client is never notified of a version that a read would not return to it.
 
 use crate::{
-    Applied, Audience, Author, Command, Config, ConfigKey, Content, Details, Entry, Gray, GrayName,
-    GrayPatch, GrayRule, Grays, HistoryRow, Operation, Outcome, Output, Refusal, StampedContent,
-    ViewUpdate, check,
-    config::{stamp, subject, weight_of},
+    Action, Applied, Audience, ChangeKind, Config, ConfigKey, Entry, Gray, GrayName, GrayPatch,
+    Grays, Operation, Outcome, Output, StampedContent, ViewUpdate,
+    apply::Publication,
+    config::{subject, weight_of},
+    format::rows,
     patch::without_effect,
-    rows,
 };
-use base::Revision;
 use journal::Kind;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -28,32 +27,21 @@ fn has_key(entry: &Entry) -> bool {
 }
 
 impl Config {
-    pub(crate) fn publish_gray(
-        &self,
-        key: ConfigKey,
-        rule: GrayRule,
-        (content, details): (Content, Details),
-        cas_md5: Option<Arc<str>>,
-        author: Author,
-        at_ms: u64,
-    ) -> Result<Command, Refusal> {
-        self.check(&key, &content)?;
-        check::gray_rule(&rule)?;
+    /// `Action::PublishGray` replaces any data key. If it has none although the config may be
+    /// encrypted, it becomes a patch, which `apply` refuses if a key is needed.
+    pub(crate) fn protect_data_key(&self, action: &mut Action) {
+        let Action::PublishGray { key, rule, to, cas_md5 } = action else { return };
         let name = rule.name();
-        if details.encrypted_data_key.is_empty() && self.may_be_encrypted(&key, &name) {
-            // `Command::PublishGray` replaces any data key. A patch is refused in `apply` if it lacks one.
-            let patch = GrayPatch {
-                key,
+        if to.details.encrypted_data_key.is_empty() && self.may_be_encrypted(key, &name) {
+            *action = Action::PatchGray(Box::new(GrayPatch {
+                key: key.clone(),
                 name,
-                rule: Some(rule),
-                content,
+                rule: Some(rule.clone()),
+                content: StampedContent { details: Box::default(), ..to.clone() },
                 encrypted_data_key: None,
-                cas_md5,
-            };
-            return self.patch_gray(patch, author, at_ms);
+                cas_md5: cas_md5.clone(),
+            }));
         }
-        let StampedContent { content, md5, details } = stamp(content, details, &author)?;
-        Ok(Command::PublishGray { key, rule, content, md5, cas_md5, details, author, at_ms })
     }
 
     /// Whether a gray version may take the place of an encrypted content. The data id counts as well, because this node
@@ -65,7 +53,7 @@ impl Config {
     }
 
     /// Keeps a version in plain text from replacing an encrypted config. This is not decided in `apply`, because
-    /// `Command::PromoteGray` must have the same effect in every release.
+    /// `Action::PromoteGray` must have the same effect in every release.
     pub(crate) fn check_promoted_key(
         &self,
         key: &ConfigKey,
@@ -80,7 +68,12 @@ impl Config {
         self.grays.get(key)?.versions.get(name)
     }
 
-    pub(crate) fn apply_publish_gray(&mut self, gray: Gray, cas_md5: Option<&str>) -> Applied {
+    pub(crate) fn apply_publish_gray(
+        &mut self,
+        gray: Gray,
+        cas_md5: Option<&str>,
+        by: &Publication,
+    ) -> Applied {
         let (key, name) = (gray.entry.key.clone(), gray.rule.name());
         let replaced = self.gray(&key, &name);
         let before = replaced.map_or(0, |gray| gray_weight(gray));
@@ -115,21 +108,21 @@ impl Config {
         let (entry, rule) = (gray.entry.clone(), gray.rule.clone());
         self.put_gray(gray);
         self.publish_grays(&key);
-        let row = HistoryRow::new(revision, operation, entry, Some(rule));
+        let row = by.history_row(operation, entry, Some(rule));
         self.record_history(row, content, &mut rows);
-        Applied { outcome: Outcome::Published(revision), rows }
+        Applied::new(Outcome::Published(revision), rows)
+            .with(ChangeKind::GrayPublished(name).of(&key))
     }
 
     pub(crate) fn apply_remove_gray(
         &mut self,
-        revision: Revision,
         key: &ConfigKey,
         name: &GrayName,
-        author: Author,
-        at_ms: u64,
+        by: &Publication,
     ) -> Applied {
+        let revision = by.revision;
         let Some(gray) = self.gray(key, name).cloned() else {
-            return Applied { outcome: Outcome::Removed { existed: false }, rows: Vec::new() };
+            return Applied::new(Outcome::Removed { existed: false }, Vec::new());
         };
         let mut rows = vec![rows::no_gray(key, name)];
         let content = self.store_content(&gray.entry, revision, &mut rows);
@@ -143,10 +136,10 @@ impl Config {
         }
         self.publish_grays(key);
         let Gray { rule, entry } = Gray::clone(&gray);
-        let entry = Entry { author, modified_ms: at_ms, ..entry };
-        let (operation, gray) = (Operation::Delete, Some(rule));
-        self.record_history(HistoryRow::new(revision, operation, entry, gray), content, &mut rows);
-        Applied { outcome: Outcome::Removed { existed: true }, rows }
+        let row = by.history_row(Operation::Delete, entry, Some(rule));
+        self.record_history(row, content, &mut rows);
+        Applied::new(Outcome::Removed { existed: true }, rows)
+            .with(ChangeKind::GrayRemoved(name.clone()).of(key))
     }
 
     /// Stores a gray version. Readers see it after `publish_grays`.

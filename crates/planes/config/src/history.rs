@@ -9,7 +9,7 @@ pub use deleted::Deletion;
 pub use read::HistoryRead;
 pub(crate) use versions::RowSummary;
 
-use crate::{ConfigKey, Entry, rows::ContentRow};
+use crate::{ConfigKey, Entry, format::rows::ContentRow};
 use base::Revision;
 use pool::Pool;
 use std::{

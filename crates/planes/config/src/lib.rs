@@ -18,6 +18,8 @@
 //!   replicated state: the md5, the wall clock time and the author.
 //! * `apply` checks CAS and quota, and decides which history rows to drop. It is a pure function of state and command,
 //!   without clock, randomness or node settings. So all nodes that apply the same log have the same rows.
+//! * A client's change is one [`Write`] all the way, and `apply` returns what it has changed.
+//!   Only [`mod@format`] knows how the log stores it.
 //! * Poll the outputs of `apply` *before* reporting its outcome, so that the client can read its own write.
 //!
 //! If a proposal is lost because of a leader change or a timeout, this crate has changed nothing. The node reports the
@@ -28,12 +30,12 @@
 //! | table | key | value |
 //! |---|---|---|
 //! | 0 | namespace, group, data id (`base::push_part` each) | version byte, postcard of `Entry` |
-//! | 1 | key of table 0, then the revision in 8 bytes, big-endian | version byte, postcard of `HistoryRow` |
+//! | 1 | key of table 0, then the revision in 8 bytes, big-endian | version byte, a `HistoryRow` (`format/history.rs`) |
 //! | 2 | key of table 0, then the name of the gray version (`beta`, `tag_…`, `rollout`) | version byte, postcard of `Gray` |
 //! | 3 | key of table 0 | version byte, postcard of `Rollout` |
-//! | 4 | as in table 1 | version byte, postcard of a content to which rows of the tables 0 to 2 refer (`rows.rs`) |
+//! | 4 | as in table 1 | version byte, postcard of a content to which rows of the tables 0 to 2 refer (`format/rows.rs`) |
 //! | 5 | empty | version byte, postcard of `Retention` |
-//! | 6 | id in 8 bytes, big-endian | version byte, postcard of a `ChangeRequest` (`review/rows.rs`) |
+//! | 6 | id in 8 bytes, big-endian | version byte, postcard of a `ChangeRequest` (`format/request_rows.rs`) |
 //! | 7 | key of table 6, then 0 or 1 | version byte, postcard of the old or the new versions of that request |
 //! | 8 | page number in one byte | version byte, postcard of that page of `DeletedNames` |
 //!
@@ -57,7 +59,7 @@
 //!
 //! # Atomic changes of several configs
 //!
-//! `Request::PublishMany` changes several configs atomically: either all changes take effect, or none. It becomes one
+//! `Action::Publish` changes several configs atomically: either all changes take effect, or none. It becomes one
 //! command, which checks all CAS conditions before it changes anything.
 //!
 //! # Review
@@ -67,7 +69,7 @@
 //!
 //! # Versions from another server
 //!
-//! `Request::RecordPast` imports the history of a config that is migrated from another server (`past.rs`).
+//! `Action::RecordPast` imports the history of a config that is migrated from another server (`past.rs`).
 //!
 //! # Watching names
 //!
@@ -110,11 +112,14 @@
 // In this crate, a public item with a clear name needs no comment.
 #![allow(missing_docs)]
 
+mod applied;
 mod apply;
 mod check;
 mod config;
 mod content;
+mod cost;
 mod deleted_names;
+pub mod format;
 mod gray;
 mod history;
 mod labels;
@@ -122,8 +127,6 @@ pub mod limits;
 mod listeners;
 mod many;
 mod model;
-mod nesting;
-mod note;
 mod notify;
 mod past;
 mod patch;
@@ -132,12 +135,13 @@ mod restore;
 mod retention;
 mod review;
 mod rollout;
-mod rows;
 mod surface;
 #[cfg(test)]
 mod tests;
 mod unknown;
+mod write;
 
+pub use applied::{Applied, ChangeKind, ChangedConfig};
 pub use check::{
     BETA_ADDRESSES_CHARS_MAX, CONTENT_BYTES_MAX, CONTENT_TYPES, GRAY_TAG_CHARS_MAX, type_by_ending,
     version as check_version,
@@ -145,6 +149,7 @@ pub use check::{
 pub use config::{CONTENTS_BYTES_MAX, Config, LOADS_MAX, Settings, md5_hex};
 pub use content::Content;
 pub use deleted_names::DeletedNames;
+pub use format::rows::{DecodedRows, GRAYS as GRAYS_TABLE, HISTORY as HISTORY_TABLE};
 pub use gray::GRAY_VERSIONS_MAX;
 pub use history::{Deletion, HISTORY_REPLY_BYTES_MAX, HISTORY_REPLY_ROWS_MAX, HistoryRead};
 pub use labels::{LabelRule, LabelRuleError, Labels};
@@ -166,14 +171,14 @@ pub use retention::{
 };
 pub use review::{
     Authority, CHANGE_REQUESTS_MAX, ChangeRequest, Decision, PENDING_REQUESTS_MAX, Person,
-    Privilege, RequestState, RequestedChange, ReviewCommand, ReviewRefusal, ReviewRequest,
-    Submission, Verdict, Versions,
+    Privilege, RequestState, RequestedChange, ReviewRefusal, ReviewRequest, Reviewed, Verdict,
+    Versions,
 };
 pub use rollout::{
     Baseline, GUARDED_INSTANCES_MAX, GuardedInstances, GuardedService, ROLLOUTS_MAX, Rollout,
-    RolloutCommand, RolloutDecision, RolloutGuard, RolloutPlan, RolloutRefusal, RolloutRequest,
+    RolloutCommand, RolloutDecision, RolloutGuard, RolloutPlan, RolloutRefusal, RolloutStart,
     RolloutState,
 };
-pub use rows::{DecodedRows, GRAYS as GRAYS_TABLE, HISTORY as HISTORY_TABLE};
-pub use surface::{Applied, Effect, Input, LoadedRows, Output, ViewUpdate};
+pub use surface::{Effect, Input, LoadedRows, Output, ViewUpdate};
 pub use unknown::{KeptConfigs, has_content};
+pub use write::{Action, Review, Write};

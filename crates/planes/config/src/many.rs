@@ -5,10 +5,9 @@
 //! history and quota, each change has the same effect as a separate publish.
 
 use crate::{
-    Applied, Config, ConfigKey, Content, Details, DetailsPatch, Entry, Outcome, Output, Patch,
-    Refusal, ReviewCommand,
+    Action, Applied, ChangeKind, Config, ConfigKey, Content, Details, DetailsPatch, Entry, Outcome,
+    Output, Patch, Refusal,
     apply::Publication,
-    check,
     config::{subject, weight_of},
     patch::without_effect,
 };
@@ -38,8 +37,8 @@ pub struct Change {
     pub to: Option<(Content, Details)>,
 }
 
-/// A `Change` or a `Patch` as stored in the Raft log, with the md5 of its content.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A `Change` or a `Patch` within a write, with the md5 of its content.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StampedChange {
     pub key: ConfigKey,
     pub cas_md5: Option<Arc<str>>,
@@ -58,6 +57,16 @@ impl StampedChange {
         to: Option<StampedContent>,
     ) -> Self {
         Self { key, cas_md5, may_create: false, to, patch: None }
+    }
+
+    pub(crate) fn kind(&self) -> ChangeKind {
+        if self.to.is_some() { ChangeKind::Published } else { ChangeKind::Removed }
+    }
+}
+
+impl From<Change> for StampedChange {
+    fn from(Change { key, cas_md5, to }: Change) -> Self {
+        Self::new(key, cas_md5, to.map(|(content, details)| content.stamp(details)))
     }
 }
 
@@ -80,29 +89,22 @@ impl crate::Command {
     /// Replaces contents by equal ones that `published` finds for their key and md5. `apply` then finds them unchanged
     /// without reading them.
     pub fn share_contents(&mut self, published: impl Fn(&ConfigKey, &str) -> Option<Arc<str>>) {
-        let share = |key: &ConfigKey, md5: &str, content: &mut Arc<str>| {
-            if let Some(equal) = published(key, md5).filter(|found| found == content) {
-                *content = equal;
+        let share = |key: &ConfigKey, to: &mut StampedContent| {
+            if let Some(equal) = published(key, &to.md5).filter(|found| *found == to.content) {
+                to.content = equal;
             }
         };
-        let share_all = |changes: &mut [StampedChange]| {
-            for StampedChange { key, to, .. } in changes {
-                to.iter_mut().for_each(|to| share(key, &to.md5, &mut to.content));
+        let Self::Write { write, .. } = self else { return };
+        match &mut write.action {
+            Action::Publish(changes) => {
+                for change in changes {
+                    if let Some(to) = &mut change.to {
+                        share(&change.key, to);
+                    }
+                }
             }
-        };
-        let command = match self {
-            Self::Review(ReviewCommand::Bypass(write)) | Self::Annotated { write, .. } => {
-                &mut **write
-            }
-            other => other,
-        };
-        match command {
-            Self::Publish { changes, .. } => share_all(changes),
-            Self::Review(ReviewCommand::Submit(submission)) => share_all(&mut submission.changes),
-            Self::PublishGray { key, md5, content, .. } => share(key, md5, content),
-            Self::PatchGray { patch, .. } => {
-                share(&patch.key, &patch.content.md5, &mut patch.content.content);
-            }
+            Action::PublishGray { key, to, .. } => share(key, to),
+            Action::PatchGray(patch) => share(&patch.key, &mut patch.content),
             _ => {}
         }
     }
@@ -125,49 +127,51 @@ impl Outcome {
     }
 }
 
-/// Validates the changes, and converts them to the form that the Raft log stores.
-pub(crate) fn stamp(
-    changes: Vec<Change>,
-    content_bytes_max: usize,
-) -> Result<Vec<StampedChange>, Refusal> {
-    if changes.is_empty() {
-        return Err(Refusal::NoChanges);
-    }
-    if changes.len() > CHANGES_MAX {
-        return Err(Refusal::TooManyChanges { limit: CHANGES_MAX });
-    }
-    let (mut keys, mut content_bytes, mut other_bytes) = (BTreeSet::new(), 0, 0);
-    let mut stamped = Vec::with_capacity(changes.len());
-    for Change { key, cas_md5, to } in changes {
-        check::key(&key)?;
-        if !keys.insert(key.clone()) {
-            return Err(Refusal::ChangedTwice { key });
+/// Checks the limits that the changes of one write share.
+#[derive(Default)]
+pub(crate) struct BatchLimits<'a> {
+    keys: BTreeSet<&'a ConfigKey>,
+    content_bytes: usize,
+    other_bytes: usize,
+}
+
+impl<'a> BatchLimits<'a> {
+    pub(crate) fn new(changes: usize) -> Result<Self, Refusal> {
+        match changes {
+            0 => Err(Refusal::NoChanges),
+            1..=CHANGES_MAX => Ok(Self::default()),
+            _ => Err(Refusal::TooManyChanges { limit: CHANGES_MAX }),
         }
-        let cas = cas_md5.as_deref().map_or(0, str::len);
-        other_bytes +=
-            [&key.namespace, &key.group, &key.data_id].map(|text| text.len()).iter().sum::<usize>()
-                + cas;
-        let to = match to {
-            None => None,
-            Some((content, details)) => {
-                check::content(&content, content_bytes_max)?;
-                content_bytes += content.len();
-                let details = Box::new(check::details(details)?);
-                other_bytes += bytes_of(&details);
-                let (content, md5) = content.into_parts();
-                Some(StampedContent { content, md5, details })
+    }
+
+    pub(crate) fn add(
+        &mut self,
+        key: &'a ConfigKey,
+        cas_md5: Option<&str>,
+        to: Option<&StampedContent>,
+    ) -> Result<(), Refusal> {
+        if !self.keys.insert(key) {
+            return Err(Refusal::ChangedTwice { key: key.clone() });
+        }
+        self.other_bytes += key.namespace.len() + key.group.len() + key.data_id.len();
+        self.other_bytes += cas_md5.map_or(0, str::len);
+        if let Some(to) = to {
+            self.content_bytes += to.content.len();
+            self.other_bytes += bytes_of(&to.details);
+        }
+        Ok(())
+    }
+
+    pub(crate) fn check(self, content_bytes_max: usize) -> Result<(), Refusal> {
+        for (bytes, bytes_max) in
+            [(self.content_bytes, content_bytes_max), (self.other_bytes, CHANGES_DETAILS_BYTES_MAX)]
+        {
+            if bytes > bytes_max {
+                return Err(Refusal::ChangesTooLarge { bytes, bytes_max });
             }
-        };
-        stamped.push(StampedChange::new(key, cas_md5, to));
+        }
+        Ok(())
     }
-    let too_large = |bytes, bytes_max| Refusal::ChangesTooLarge { bytes, bytes_max };
-    if content_bytes > content_bytes_max {
-        return Err(too_large(content_bytes, content_bytes_max));
-    }
-    if other_bytes > CHANGES_DETAILS_BYTES_MAX {
-        return Err(too_large(other_bytes, CHANGES_DETAILS_BYTES_MAX));
-    }
-    Ok(stamped)
 }
 
 pub(crate) fn bytes_of(details: &Details) -> usize {
@@ -192,7 +196,6 @@ impl Config {
         &mut self,
         mut changes: Vec<StampedChange>,
         by: &Publication,
-        message: &Arc<str>,
     ) -> Applied {
         if let Err(outcome) = self.complete_and_check(&mut changes) {
             let refused: Vec<&StampedChange> = match &outcome {
@@ -207,9 +210,11 @@ impl Config {
         let revision = by.revision;
         let first_output = self.outputs.len();
         let mut rows = Vec::new();
+        let mut changed = Vec::new();
         for (place, StampedChange { key, to, .. }) in changes.into_iter().enumerate() {
             let Some(content) = to else {
-                let removed = self.apply_remove(revision, &key, by.author.clone(), by.at_ms);
+                let removed = self.apply_remove(&key, by);
+                changed.extend(removed.changes);
                 rows.extend(removed.rows);
                 continue;
             };
@@ -222,18 +227,21 @@ impl Config {
                 entry.created = Revision(revision.0 + ((place as u64) << PLACE_SHIFT));
             }
             if !replaced.is_some_and(|replaced| entry.repeats(replaced)) {
-                self.set(entry, Arc::clone(message), &mut rows);
+                changed.push(ChangeKind::Published.of(&entry.key));
+                self.set(entry, by, &mut rows);
             }
         }
         self.publish_views_first(first_output);
         let outcome =
-            if rows.is_empty() { Outcome::Unchanged } else { Outcome::Published(revision) };
-        Applied { outcome, rows }
+            if changed.is_empty() { Outcome::Unchanged } else { Outcome::Published(revision) };
+        Applied { outcome, rows, changes: changed }
     }
 
-    /// Outcome with which `PatchMany` would refuse these patches now. `None` if it would accept them.
+    /// Outcome with which a write of these patches would be refused now, if any.
     pub(crate) fn check_many(&self, patches: Vec<Patch>) -> Result<Option<Outcome>, Refusal> {
-        Ok(self.complete_and_check(&mut self.stamp_patches(patches)?).err())
+        let mut changes: Vec<_> = patches.into_iter().map(StampedChange::from).collect();
+        self.check_changes(&mut changes)?;
+        Ok(self.complete_and_check(&mut changes).err())
     }
 
     /// Adds the refusal of a change to the journal.

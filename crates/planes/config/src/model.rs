@@ -1,6 +1,6 @@
 //! Data types of the config center.
 
-use crate::{LabelRule, Labels, rollout::bucket_of};
+use crate::{LabelRule, Labels, Reviewed, rollout::bucket_of};
 use base::{Revision, matches_pattern};
 use serde::{Deserialize, Serialize};
 use std::{
@@ -156,7 +156,7 @@ fn share(text: &mut Arc<str>, other: &Arc<str>) {
 }
 
 /// One change in the history of a config.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HistoryRow {
     /// Log index of the change.
     pub revision: Revision,
@@ -165,14 +165,14 @@ pub struct HistoryRow {
     pub entry: Entry,
     /// Rule of the changed gray version. `None` for the formal version.
     pub gray: Option<GrayRule>,
-    /// Reason that the author gave for the change; can be empty. Serde skips this field, because
-    /// the module `rows` encodes it separately, after the other fields.
-    #[serde(skip)]
-    pub message: Arc<str>,
+    /// Reason that the author gave for the change; can be empty.
+    pub note: Arc<str>,
+    /// `None` for a direct write.
+    pub review: Option<Reviewed>,
 }
 
 impl HistoryRow {
-    /// Creates a row without a message.
+    /// Creates a row without a note or a review.
     #[must_use]
     pub fn new(
         revision: Revision,
@@ -180,7 +180,7 @@ impl HistoryRow {
         entry: Entry,
         gray: Option<GrayRule>,
     ) -> Self {
-        Self { revision, operation, entry, gray, message: Arc::default() }
+        Self { revision, operation, entry, gray, note: Arc::default(), review: None }
     }
 }
 

@@ -6,10 +6,9 @@
 //! be repeated.
 
 use crate::{
-    Applied, Author, Change, Command, Config, ConfigKey, Content, Details, HistoryRow, Operation,
-    Outcome, Refusal, StampedContent, apply::Publication, check, history::RowSummary, many, rows,
+    Applied, Author, ChangeKind, Config, ConfigKey, Content, Details, Operation, Outcome,
+    StampedContent, apply::Publication, format::rows, history::RowSummary,
 };
-use base::{Now, Revision};
 use serde::{Deserialize, Serialize};
 
 /// Past change of a config on another server.
@@ -39,49 +38,37 @@ pub struct StampedPastVersion {
     pub at_ms: u64,
 }
 
-impl Config {
-    /// Validates the versions, and builds the command that records them.
-    pub(crate) fn record_past(
-        &self,
-        now: Now,
-        versions: Vec<PastVersion>,
-    ) -> Result<Command, Refusal> {
-        let (mut changes, mut facts) = (Vec::new(), Vec::new());
-        for PastVersion { key, operation, content, details, author, at_ms } in versions {
-            check::author(&author)?;
-            if at_ms > now.unix_ms {
-                return Err(Refusal::FutureVersion { key });
-            }
-            changes.push(Change { key, cas_md5: None, to: Some((content, details)) });
-            facts.push((operation, author, at_ms));
-        }
-        let stamped = many::stamp(changes, self.settings.content_bytes_max)?;
-        let versions = stamped.into_iter().zip(facts);
-        let versions = versions.filter_map(|(change, (operation, author, at_ms))| {
-            let (key, content) = (change.key, change.to?);
-            Some(StampedPastVersion { key, operation, content, author, at_ms })
-        });
-        Ok(Command::RecordPast { versions: versions.collect() })
+impl From<PastVersion> for StampedPastVersion {
+    fn from(version: PastVersion) -> Self {
+        let PastVersion { key, operation, content, details, author, at_ms } = version;
+        Self { key, operation, content: content.stamp(details), author, at_ms }
     }
+}
 
+impl Config {
     pub(crate) fn apply_past(
         &mut self,
-        revision: Revision,
         versions: Vec<StampedPastVersion>,
+        import: &Publication,
     ) -> Applied {
+        let revision = import.revision;
         let mut rows = Vec::new();
+        let mut changes = Vec::new();
         for StampedPastVersion { key, operation, content, author, at_ms } in versions {
             let newest_ms = self.history.newest_ms(&key);
             if self.entry(&key).is_some() || newest_ms.is_some_and(|newest| newest >= at_ms) {
                 continue;
             }
-            let entry = Publication { revision, at_ms, author }.entry(None, key, content);
+            changes.push(ChangeKind::HistoryImported.of(&key));
+            let review = import.review.clone();
+            let by = Publication { review, ..Publication::new(revision, at_ms, author) };
+            let entry = by.entry(None, key, content);
             let content = self.store_content(&entry, revision, &mut rows);
-            let row = HistoryRow::new(revision, operation, entry, None);
+            let row = by.history_row(operation, entry, None);
             // The leader trims the history afterwards, because this command does not have the present time.
             self.history.insert(&row.entry.key, RowSummary::new(&row, content, false));
             rows.push(rows::history(&row, content));
         }
-        Applied { outcome: Outcome::Published(revision), rows }
+        Applied { outcome: Outcome::Published(revision), rows, changes }
     }
 }

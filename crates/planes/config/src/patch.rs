@@ -4,12 +4,9 @@
 //! enters the log in between.
 
 use crate::{
-    Applied, Author, Change, Command, Config, ConfigKey, Content, Details, Entry, Gray, GrayName,
-    GrayRule, Outcome, Output, Refusal, StampedChange, StampedContent,
-    apply::Publication,
-    check,
-    config::{stamp, subject},
-    many, rows,
+    Applied, ChangeKind, Config, ConfigKey, Content, Details, Entry, Gray, GrayName, GrayRule,
+    Outcome, Output, Refusal, StampedChange, StampedContent, apply::Publication, check,
+    config::subject, format::rows,
 };
 use base::Revision;
 use journal::Kind;
@@ -112,44 +109,25 @@ impl DetailsPatch {
     }
 
     /// Checks the lengths and normalizes the content type.
-    pub(crate) fn checked(self) -> Result<Self, Refusal> {
-        let Details { content_type, .. } = check::details(self.over(Details::default()))?;
-        Ok(Self { content_type: self.content_type.and(Some(content_type)), ..self })
+    pub(crate) fn normalize(&mut self) -> Result<(), Refusal> {
+        let mut details = self.over(Details::default());
+        check::details(&mut details)?;
+        if let Some(content_type) = &mut self.content_type {
+            *content_type = details.content_type;
+        }
+        Ok(())
+    }
+}
+
+impl From<Patch> for StampedChange {
+    fn from(Patch { key, cas_md5, to }: Patch) -> Self {
+        let Some((content, details)) = to else { return Self::new(key, cas_md5, None) };
+        let to = content.stamp(details.over(Details::default()));
+        Self { patch: Some(Box::new(details)), ..Self::new(key, cas_md5, Some(to)) }
     }
 }
 
 impl Config {
-    /// Validates patches, and converts them to the form that the Raft log stores.
-    pub(crate) fn stamp_patches(&self, patches: Vec<Patch>) -> Result<Vec<StampedChange>, Refusal> {
-        let (mut changes, mut all_details) = (Vec::new(), Vec::new());
-        for Patch { key, cas_md5, to } in patches {
-            if to.is_some() {
-                check::no_dot_names(&key)?;
-            }
-            let (content, details) = to.unzip();
-            let details = details.unwrap_or_default().checked()?;
-            let to = content.map(|content| (content, details.over(Details::default())));
-            changes.push(Change { key, cas_md5, to });
-            all_details.push(details);
-        }
-        let changes = many::stamp(changes, self.settings.content_bytes_max)?.into_iter();
-        Ok(changes
-            .zip(all_details)
-            .map(|(change, details)| StampedChange { patch: Some(Box::new(details)), ..change })
-            .collect())
-    }
-
-    pub(crate) fn describe(
-        key: ConfigKey,
-        details: DetailsPatch,
-        author: Author,
-        at_ms: u64,
-    ) -> Result<Command, Refusal> {
-        check::key(&key)?;
-        check::author(&author)?;
-        Ok(Command::Describe { key, details: Box::new(details.checked()?), author, at_ms })
-    }
-
     pub(crate) fn apply_describe(
         &mut self,
         key: ConfigKey,
@@ -158,27 +136,8 @@ impl Config {
     ) -> Applied {
         let Some(current) = self.entry(&key) else { return without_effect(Outcome::Missing) };
         let change = StampedChange::new(key, None, Some(StampedContent::of(current)));
-        self.apply_one(StampedChange { patch: Some(details), ..change }, by)
-    }
-
-    fn apply_one(&mut self, change: StampedChange, by: &Publication) -> Applied {
-        self.apply_changes(vec![change], by, &Arc::default())
-    }
-
-    pub(crate) fn patch_gray(
-        &self,
-        patch: GrayPatch<Content>,
-        author: Author,
-        at_ms: u64,
-    ) -> Result<Command, Refusal> {
-        let GrayPatch { key, name, rule, content, encrypted_data_key, cas_md5 } = patch;
-        self.check(&key, &content)?;
-        check::gray_name(&name)?;
-        rule.as_ref().map_or(Ok(()), check::gray_rule)?;
-        let details = DetailsPatch::of_key(encrypted_data_key.clone()).over(Details::default());
-        let content = stamp(content, details, &author)?;
-        let patch = Box::new(GrayPatch { key, name, rule, content, encrypted_data_key, cas_md5 });
-        Ok(Command::PatchGray { patch, author, at_ms })
+        let change = StampedChange { patch: Some(details), ..change };
+        self.apply_changes(vec![change], by).reported_as(ChangeKind::Described)
     }
 
     pub(crate) fn apply_patch_gray(
@@ -202,7 +161,7 @@ impl Config {
             }
         }
         let entry = by.entry(replaced, key, content);
-        self.apply_publish_gray(Gray { rule, entry }, cas_md5.as_deref())
+        self.apply_publish_gray(Gray { rule, entry }, cas_md5.as_deref(), by)
     }
 
     /// Makes a gray version the formal one, and removes it. The history allows one row per config and revision, so it shows
@@ -217,7 +176,7 @@ impl Config {
         let to = Some(StampedContent::of(&gray.entry));
         let patch = Some(Box::new(DetailsPatch::copy_of(gray.entry.details.clone())));
         let change = StampedChange { patch, ..StampedChange::new(key.clone(), cas_md5, to) };
-        let mut applied = self.apply_one(change, by);
+        let mut applied = self.apply_changes(vec![change], by);
         match applied.outcome {
             Outcome::Published(Revision(revision)) => {
                 let removed = Kind::GrayRemoved { version: name.to_string().into(), revision };
@@ -227,13 +186,12 @@ impl Config {
                 applied.rows.push(rows::no_gray(&key, &name));
             }
             Outcome::Unchanged => {
-                let author = by.author.clone();
-                let removed = self.apply_remove_gray(by.revision, &key, &name, author, by.at_ms);
-                applied = Applied { outcome: Outcome::Published(by.revision), rows: removed.rows };
+                applied = self.apply_remove_gray(&key, &name, by);
+                applied.outcome = Outcome::Published(by.revision);
             }
             _ => {}
         }
-        applied
+        applied.reported_as(ChangeKind::GrayPromoted(name))
     }
 }
 
@@ -252,5 +210,5 @@ pub struct GrayPatch<C> {
 }
 
 pub(crate) fn without_effect(outcome: Outcome) -> Applied {
-    Applied { outcome, rows: Vec::new() }
+    Applied::new(outcome, Vec::new())
 }

@@ -1,108 +1,25 @@
 //! Requests, replicated commands and replies of the config plane.
 
 use crate::{
-    Audience, Author, Change, ChangeRequest, ConfigKey, Conflict, Content, Details, DetailsPatch,
-    GrayName, GrayPatch, GrayRule, HistoryCommand, HistoryRow, LabelRuleError, PastVersion, Patch,
-    Pattern, RetentionPatch, ReviewCommand, ReviewRefusal, ReviewRequest, Rollout, RolloutCommand,
-    RolloutRefusal, RolloutRequest, StampedChange, StampedContent, StampedPastVersion, Verdict,
-    limits,
+    Action, Audience, Author, ChangeRequest, ConfigKey, Conflict, Decision, HistoryCommand,
+    HistoryRow, LabelRuleError, Patch, Pattern, RetentionPatch, ReviewRefusal, ReviewRequest,
+    Rollout, RolloutCommand, RolloutRefusal, Verdict, Write, format::Format, limits,
 };
 use base::{Limit, Revision};
-use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    Publish {
-        key: ConfigKey,
-        /// Not blank, at most `CONTENT_BYTES_MAX` long.
-        content: Content,
-        /// CAS condition: the md5 that the config must currently have. Ignored if the config does not exist, as in Nacos.
-        cas_md5: Option<Arc<str>>,
-        details: DetailsPatch,
-        author: Author,
-    },
-    /// Publish a config as `Publish` does, and also record the author's reason for the change in the history.
-    PublishWithMessage {
-        key: ConfigKey,
-        content: Content,
-        cas_md5: Option<Arc<str>>,
-        details: Box<DetailsPatch>,
-        author: Author,
-        /// At most 512 characters.
-        message: Arc<str>,
-    },
-    /// Remove a config. Succeeds even if it does not exist.
-    Remove {
-        key: ConfigKey,
-        author: Author,
-    },
-    /// Publish a gray version. The formal version, which all other clients see, stays unchanged.
-    /// Without a data key, this acts as `PatchGray` if the config may be encrypted.
-    PublishGray {
-        key: ConfigKey,
-        rule: GrayRule,
-        /// As in `Publish`.
-        content: Content,
-        /// As in `Publish`, but compared with the md5 of this gray version.
-        cas_md5: Option<Arc<str>>,
-        /// Boxed to keep the enum small, because gray versions are rare.
-        details: Box<Details>,
-        author: Author,
-    },
-    /// Remove a gray version. Succeeds even if it does not exist.
-    RemoveGray {
-        key: ConfigKey,
-        name: GrayName,
-        author: Author,
-    },
-    /// Change several configs atomically.
-    PublishMany {
-        /// One to `CHANGES_MAX` changes of different configs.
-        changes: Vec<Change>,
-        author: Author,
-    },
-    Rollout(RolloutRequest),
-    Review(ReviewRequest),
-    /// Make a write, and record a note of at most 512 characters for it in the history.
-    Annotated {
-        write: Box<Request>,
-        note: Arc<str>,
-    },
-    /// Import past versions into the history of configs that do not exist here yet. These versions are never served as the
-    /// content of a config.
-    RecordPast {
-        /// One to `CHANGES_MAX` versions of different configs.
-        versions: Vec<PastVersion>,
-    },
-    /// Like `PublishMany`, but omitted details stay as they are.
-    PatchMany {
-        patches: Vec<Patch>,
-        author: Author,
-    },
-    /// Find out whether `PatchMany` would accept these patches now, without applying them.
+    Write(Box<Write>),
+    /// Find out whether a write of these patches would be accepted now, without applying it.
     CheckMany {
         patches: Vec<Patch>,
     },
-    /// Change some details of an existing config, and keep its content.
-    Describe {
+    /// Read the running rollout of a config, or else the result of its most recent one.
+    ReadRollout {
         key: ConfigKey,
-        details: Box<DetailsPatch>,
-        author: Author,
     },
-    /// Change the content of a gray version, or create the version.
-    PatchGray {
-        patch: Box<GrayPatch<Content>>,
-        author: Author,
-    },
-    /// Publish a gray version to all clients and remove it, atomically.
-    PromoteGray {
-        key: ConfigKey,
-        name: GrayName,
-        /// CAS condition for the formal version, as in [`Change`].
-        cas_md5: Option<Arc<str>>,
-        author: Author,
-    },
+    Review(ReviewRequest),
     /// Notify this listener of changes of some keys. The reply contains the keys whose md5 already differs from the one
     /// that the client knows. Each later change of the md5 causes one notification.
     Listen {
@@ -148,10 +65,6 @@ pub enum Request {
         /// As in `History`.
         limit: usize,
     },
-    /// Drop the history of a config, except the rows of the versions that clients can read now.
-    Purge {
-        key: ConfigKey,
-    },
     /// Change the limits of the history.
     SetRetention {
         patch: RetentionPatch,
@@ -177,82 +90,33 @@ pub enum Request {
     },
 }
 
+impl Request {
+    /// A direct write without a note.
+    #[must_use]
+    pub fn write(action: Action, author: Author) -> Self {
+        Self::Write(Box::new(Write::new(action, author)))
+    }
+}
+
 /// Replicated command. Contains everything that `apply` needs besides the replicated state, so that every node gets the
 /// same result.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
-    /// Publishes or removes one or more configs, atomically. Replicated form of every request that gives a config a new formal
-    /// content.
-    Publish {
-        changes: Vec<StampedChange>,
-        author: Author,
+    Write {
+        write: Box<Write>,
         /// Wall clock of the proposing node, in milliseconds since 1970.
         at_ms: u64,
-        /// The author's reason, for the history. May be empty.
-        message: Arc<str>,
+        format: Format,
     },
-    /// Replicated form of `Request::Remove`.
-    Remove {
-        key: ConfigKey,
-        author: Author,
-        /// Wall clock, as in `Publish`.
-        at_ms: u64,
-    },
-    /// Replicated form of `Request::PublishGray`.
-    PublishGray {
-        key: ConfigKey,
-        rule: GrayRule,
-        content: Arc<str>,
-        /// Computed by the proposing node.
-        md5: Arc<str>,
-        cas_md5: Option<Arc<str>>,
-        details: Box<Details>,
-        author: Author,
-        /// Wall clock, as in `Publish`.
-        at_ms: u64,
-    },
-    /// Replicated form of `Request::RemoveGray`.
-    RemoveGray {
-        key: ConfigKey,
-        name: GrayName,
-        author: Author,
-        /// Wall clock, as in `Publish`.
-        at_ms: u64,
+    /// Closes a change request. An approval also applies it.
+    Decide {
+        id: u64,
+        verdict: Verdict,
+        decision: Decision,
+        format: Format,
     },
     Rollout(RolloutCommand),
-    /// Replicated form of `Request::RecordPast`.
-    RecordPast {
-        versions: Vec<StampedPastVersion>,
-    },
-    /// Replicated form of `Request::Describe`.
-    Describe {
-        key: ConfigKey,
-        details: Box<DetailsPatch>,
-        author: Author,
-        at_ms: u64,
-    },
-    /// Replicated form of `Request::PatchGray`.
-    PatchGray {
-        patch: Box<GrayPatch<StampedContent>>,
-        author: Author,
-        at_ms: u64,
-    },
-    /// Replicated form of `Request::PromoteGray`.
-    PromoteGray {
-        key: ConfigKey,
-        name: GrayName,
-        cas_md5: Option<Arc<str>>,
-        author: Author,
-        at_ms: u64,
-    },
     History(HistoryCommand),
-    Review(ReviewCommand),
-    /// Replicated form of `Request::Annotated`, for writes without a field for the note.
-    Annotated {
-        #[serde(deserialize_with = "crate::nesting::inner")]
-        write: Box<Command>,
-        note: Arc<str>,
-    },
 }
 
 impl Command {
@@ -260,22 +124,11 @@ impl Command {
     #[must_use]
     pub fn frees_space(&self) -> bool {
         match self {
-            Self::Publish { changes, .. } => changes.iter().all(|change| change.to.is_none()),
+            Self::Write { write, .. } => write.frees_space(),
+            Self::Decide { verdict, .. } => *verdict != Verdict::Approve,
             // A bad content must not stay with clients for lack of disk space.
-            Self::Rollout(command) => {
-                matches!(command, RolloutCommand::Stop { .. } | RolloutCommand::Unhealthy { .. })
-            }
-            Self::Remove { .. } | Self::RemoveGray { .. } | Self::History(_) => true,
-            Self::Review(ReviewCommand::Bypass(write)) | Self::Annotated { write, .. } => {
-                write.frees_space()
-            }
-            Self::Review(ReviewCommand::Decide { verdict, .. }) => *verdict != Verdict::Approve,
-            Self::PublishGray { .. }
-            | Self::RecordPast { .. }
-            | Self::Describe { .. }
-            | Self::PatchGray { .. }
-            | Self::Review(ReviewCommand::Submit(_))
-            | Self::PromoteGray { .. } => false,
+            Self::Rollout(command) => matches!(command, RolloutCommand::Unhealthy { .. }),
+            Self::History(_) => true,
         }
     }
 }

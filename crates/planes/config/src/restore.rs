@@ -2,9 +2,9 @@
 
 use crate::{
     Config, Entry, Gray, GrayRule, HistoryRow, Output, Retention, ViewUpdate,
+    format::rows::{self, ContentRow, DecodedRow, DecodedRows},
     history::{History, RowSummary},
     review::RequestStore,
-    rows::{self, ContentRow, DecodedRow, DecodedRows},
 };
 use plane::Usage;
 use std::sync::Arc;

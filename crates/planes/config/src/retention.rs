@@ -4,10 +4,10 @@
 //! everything that depends on clocks or disks, which `apply` must not read.
 
 use crate::{
-    Applied, Command, Config, ConfigKey, Outcome, Output, Refusal, ViewUpdate,
+    Applied, ChangeKind, Command, Config, ConfigKey, Outcome, Output, Refusal, ViewUpdate,
+    format::rows,
     history::{Dropped, RowId},
     patch::without_effect,
-    rows,
 };
 use base::{Deferred, Duration, Instant, Revision, Row};
 use serde::{Deserialize, Serialize};
@@ -112,10 +112,8 @@ impl RetentionPatch {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HistoryCommand {
-    /// Replicated form of `Request::Purge`.
-    Purge(ConfigKey),
     /// Replicated form of `Request::SetRetention`.
     SetRetention(RetentionPatch),
     /// Sets the automatic size limit.
@@ -187,16 +185,19 @@ impl Config {
         (differs && (wanted < present || disks.is_complete)).then_some(wanted)
     }
 
+    pub(crate) fn apply_purge(&mut self, key: &ConfigKey) -> Applied {
+        let mut rows = Vec::new();
+        let past: Vec<Revision> = self.history.past(key).collect();
+        self.drop_history(key, &past, &mut rows);
+        let versions = past.len() + self.change_requests.purge(key, &mut rows);
+        let applied = Applied::new(Outcome::Purged { versions }, rows);
+        if versions == 0 { applied } else { applied.with(ChangeKind::HistoryPurged.of(key)) }
+    }
+
     pub(crate) fn apply_history(&mut self, revision: Revision, command: HistoryCommand) -> Applied {
         let mut rows = Vec::new();
         let before = self.retention;
         match command {
-            HistoryCommand::Purge(key) => {
-                let past: Vec<Revision> = self.history.past(&key).collect();
-                self.drop_history(&key, &past, &mut rows);
-                let versions = past.len() + self.change_requests.purge(&key, &mut rows);
-                return Applied { outcome: Outcome::Purged { versions }, rows };
-            }
             HistoryCommand::SetRetention(patch) => {
                 self.retention.age_ms = patch.age_ms.unwrap_or(before.age_ms);
                 self.retention.versions = patch.versions.unwrap_or(before.versions);
@@ -223,7 +224,7 @@ impl Config {
                 }
             }
         }
-        Applied { outcome: Outcome::Published(revision), rows }
+        Applied::new(Outcome::Published(revision), rows)
     }
 
     /// Drops some of the rows that exceed the age limit.

@@ -48,8 +48,8 @@ pub use baseline::Baseline;
 pub(crate) use driver::Driver;
 pub use driver::RolloutDecision;
 
-use crate::{Author, Command, Config, ConfigKey, Content, GrayRule, Output, Refusal, Reply, check};
-use base::{ConnectionId, Deferred, Duration, Now, RequestId, Revision};
+use crate::{Author, Config, ConfigKey, GrayRule};
+use base::{Deferred, Duration, Revision};
 use md5::{Digest, Md5};
 use serde::{Deserialize, Serialize};
 use std::{
@@ -97,25 +97,17 @@ pub struct GuardedService {
     pub name: Arc<str>,
 }
 
+/// The content and the plan of a new rollout.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RolloutRequest {
-    /// Start a rollout, which serves new content to a growing share of the clients, and finally to
-    /// all.
-    Start {
-        key: ConfigKey,
-        /// As in `Request::Publish`.
-        content: Content,
-        /// As in `DetailsPatch`.
-        encrypted_data_key: Option<Arc<str>>,
-        /// Required md5 of the formal version.
-        cas_md5: Option<Arc<str>>,
-        plan: Box<RolloutPlan>,
-        author: Author,
-    },
-    /// Roll back the running rollout of a config.
-    Stop { key: ConfigKey, author: Author },
-    /// Read the running rollout of a config. If no rollout is running, read the result of the most recent rollout.
-    Read { key: ConfigKey },
+pub struct RolloutStart {
+    pub key: ConfigKey,
+    pub content: Arc<str>,
+    pub md5: Arc<str>,
+    /// As in `DetailsPatch`.
+    pub encrypted_data_key: Option<Arc<str>>,
+    /// Required md5 of the formal version.
+    pub cas_md5: Option<Arc<str>>,
+    pub plan: Box<RolloutPlan>,
 }
 
 /// A running rollout of a config, or the result of its most recent rollout.
@@ -162,21 +154,8 @@ pub enum RolloutState {
 
 /// Replicated change of a rollout. Each `at_ms` is the wall clock time of the proposing node, in
 /// milliseconds since 1970.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RolloutCommand {
-    /// Replicated form of `RolloutRequest::Start`.
-    Start {
-        key: ConfigKey,
-        content: Arc<str>,
-        /// Computed by the proposing node.
-        md5: Arc<str>,
-        encrypted_data_key: Option<Arc<str>>,
-        /// Required md5 of the formal version.
-        cas_md5: Option<Arc<str>>,
-        plan: Box<RolloutPlan>,
-        author: Author,
-        at_ms: u64,
-    },
     /// Begins the next step. After the last step, makes the content the formal version. Proposed by the leader.
     Continue {
         key: ConfigKey,
@@ -198,8 +177,6 @@ pub enum RolloutCommand {
         instances: Vec<Arc<str>>,
         at_ms: u64,
     },
-    /// Replicated form of `RolloutRequest::Stop`.
-    Stop { key: ConfigKey, author: Author, at_ms: u64 },
 }
 
 /// Reason why a rollout cannot start.
@@ -272,45 +249,6 @@ impl Config {
         let audiences = self.listeners.to(key).map(|(_, listened)| &listened.audience);
         let affected = audiences.filter(|audience| !others.iter().any(|takes| takes(audience)));
         affected.filter_map(|audience| audience.bucket(key)).collect()
-    }
-
-    pub(crate) fn rollout_request(
-        &self,
-        now: Now,
-        to: ConnectionId,
-        id: RequestId,
-        request: RolloutRequest,
-    ) -> Result<Output, Refusal> {
-        let at_ms = now.unix_ms;
-        let command = match request {
-            RolloutRequest::Start { key, content, encrypted_data_key, cas_md5, plan, author } => {
-                self.check(&key, &content)?;
-                encrypted_data_key.as_deref().map_or(Ok(()), check::encrypted_data_key)?;
-                check::rollout_plan(&plan)?;
-                check::author(&author)?;
-                let (content, md5) = content.into_parts();
-                RolloutCommand::Start {
-                    key,
-                    content,
-                    md5,
-                    encrypted_data_key,
-                    cas_md5,
-                    plan,
-                    author,
-                    at_ms,
-                }
-            }
-            RolloutRequest::Stop { key, author } => {
-                check::key(&key)?;
-                check::author(&author)?;
-                RolloutCommand::Stop { key, author, at_ms }
-            }
-            RolloutRequest::Read { key } => {
-                let reply = Reply::Rollout(self.rollouts.get(&key).cloned());
-                return Ok(Output::Reply { to, id, reply });
-            }
-        };
-        Ok(Output::Propose { to, id, command: Command::Rollout(command) })
     }
 }
 

@@ -2,9 +2,9 @@
 
 use crate::{
     Command, ConfigKey, DecodedRows, DeletedNames, Entry, Grays, GuardedInstances, GuardedService,
-    HistoryRead, Outcome, Reply, Request, Retention, RolloutDecision, VoterDisks,
+    HistoryRead, Reply, Request, Retention, RolloutDecision, VoterDisks,
 };
-use base::{ConnectionId, Deferred, RequestId, Revision, Row};
+use base::{ConnectionId, Deferred, RequestId, Revision};
 use std::sync::Arc;
 
 /// History rows from [`HistoryRead::run`], newest first, or the reason why they are unreadable.
@@ -70,8 +70,6 @@ pub enum Input {
 
 /// Output of the plane, see [`plane::Output`].
 pub type Output = plane::Output<Command, Reply, ViewUpdate, Effect>;
-
-pub type Applied = plane::Applied<Outcome, Deferred<Row>>;
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum ViewUpdate {

@@ -11,3 +11,4 @@ mod retention;
 mod review;
 mod rollouts;
 mod scripts;
+mod writes;

@@ -7,7 +7,9 @@
 //! The history proves most deletions. The others are stored as [`DeletedNames`]: those whose history row was dropped, and those
 //! of configs that did not exist.
 
-use crate::{Config, ConfigKey, DeletedNames, Output, ViewUpdate, deleted_names::Page, rows};
+use crate::{
+    Config, ConfigKey, DeletedNames, Output, ViewUpdate, deleted_names::Page, format::rows,
+};
 use base::{Deferred, Row};
 use std::sync::Arc;
 

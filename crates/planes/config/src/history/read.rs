@@ -1,6 +1,6 @@
 //! Reads history rows and their contents from the state tables.
 
-use crate::{ConfigKey, LoadedRows, rows};
+use crate::{ConfigKey, LoadedRows, format::rows};
 use base::Revision;
 use std::{
     collections::{BTreeMap, btree_map::Entry},

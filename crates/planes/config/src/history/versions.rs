@@ -5,7 +5,8 @@
 //! oldest of a series, so a series has no gaps.
 
 use crate::{
-    GrayName, HISTORY_VERSIONS_KEPT, HistoryRow, Operation, many::bytes_of, rows::ContentRow,
+    GrayName, HISTORY_VERSIONS_KEPT, HistoryRow, Operation, Reviewed, format::rows::ContentRow,
+    many::bytes_of,
 };
 use base::Revision;
 use std::collections::BTreeMap;
@@ -31,7 +32,9 @@ impl RowSummary {
     pub fn new(row: &HistoryRow, content: Option<ContentRow>, is_current: bool) -> Self {
         let entry = &row.entry;
         let rule_bytes = row.gray.as_ref().map_or(0, |rule| rule.text().len());
-        let other_bytes = ROW_BYTES + bytes_of(&entry.details) + rule_bytes + row.message.len();
+        let review_bytes = row.review.as_ref().map_or(0, Reviewed::bytes);
+        let other_bytes =
+            ROW_BYTES + bytes_of(&entry.details) + rule_bytes + row.note.len() + review_bytes;
         Self {
             revision: row.revision,
             at_ms: entry.modified_ms,

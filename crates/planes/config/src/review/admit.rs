@@ -1,7 +1,7 @@
 //! The one place that decides who may change a protected namespace.
 
-use super::{ChangeRequest, Person, ReviewCommand, ReviewRefusal, Submission, Verdict};
-use crate::{Command, Config, ConfigKey, HistoryCommand, RolloutCommand};
+use super::{ChangeRequest, Person, ReviewRefusal, Verdict};
+use crate::{Action, Command, Config, ConfigKey, Review};
 use std::sync::Arc;
 
 /// Something that a user may do with a config.
@@ -36,44 +36,23 @@ impl Config {
         user: Option<&str>,
         authority: &dyn Authority,
     ) -> Admission {
-        use ReviewRefusal::{BypassRequired, ReviewRequired};
         let gate = Gate { user, authority };
-        // There is no wildcard, so a new command does not compile without a rule.
         match command {
-            Command::Publish { changes, .. } => {
-                changes.iter().try_for_each(|it| gate.direct_write(&it.key, ReviewRequired))
-            }
-            Command::Remove { key, .. }
-            | Command::Describe { key, .. }
-            | Command::Rollout(RolloutCommand::Start { key, .. }) => {
-                gate.direct_write(key, ReviewRequired)
-            }
-            Command::PublishGray { key, .. }
-            | Command::RemoveGray { key, .. }
-            | Command::PromoteGray { key, .. } => gate.direct_write(key, BypassRequired),
-            Command::PatchGray { patch, .. } => gate.direct_write(&patch.key, BypassRequired),
-            Command::Annotated { write, .. } => self.admit(write, user, authority),
-            Command::RecordPast { versions } => {
-                versions.iter().try_for_each(|it| gate.direct_write(&it.key, BypassRequired))
-            }
-            Command::History(HistoryCommand::Purge(key)) => gate.purge(key),
-            Command::Rollout(RolloutCommand::Stop { key, .. }) => gate.stop_rollout(key),
-            // These continue a rollout that was admitted at its start, or change no config.
-            Command::Rollout(
-                RolloutCommand::Continue { .. } | RolloutCommand::Unhealthy { .. },
-            )
-            | Command::History(
-                HistoryCommand::SetRetention(_)
-                | HistoryCommand::Fit { .. }
-                | HistoryCommand::Trim { .. },
-            ) => Ok(()),
-            Command::Review(ReviewCommand::Submit(submission)) => gate.submit(submission),
-            Command::Review(ReviewCommand::Decide { id, verdict, .. }) => {
+            Command::Write { write, .. } => match &write.review {
+                Review::Direct => write.keys().try_for_each(|key| gate.direct(&write.action, &key)),
+                Review::Request(person) => {
+                    write.keys().try_for_each(|key| gate.submit(person, &key))
+                }
+                Review::Bypass { .. } => require(
+                    authority.is_administrator(gate.user()?),
+                    ReviewRefusal::NotAdministrator,
+                ),
+            },
+            Command::Decide { id, verdict, .. } => {
                 self.change_requests.pending(*id)?.admit(*verdict, gate.user()?, authority)
             }
-            Command::Review(ReviewCommand::Bypass(_)) => {
-                require(authority.is_administrator(gate.user()?), ReviewRefusal::NotAdministrator)
-            }
+            // These continue a rollout that was admitted at its start, or change no config.
+            Command::Rollout(_) | Command::History(_) => Ok(()),
         }
     }
 }
@@ -87,6 +66,23 @@ struct Gate<'a> {
 impl Gate<'_> {
     fn user(&self) -> Result<&str, ReviewRefusal> {
         self.user.ok_or(ReviewRefusal::LoginOff)
+    }
+
+    /// There is no wildcard, so a new action does not compile without a rule.
+    fn direct(&self, action: &Action, key: &ConfigKey) -> Admission {
+        match action {
+            Action::Publish(_)
+            | Action::Remove { .. }
+            | Action::Describe { .. }
+            | Action::StartRollout(_) => self.direct_write(key, ReviewRefusal::ReviewRequired),
+            Action::PublishGray { .. }
+            | Action::PatchGray(_)
+            | Action::RemoveGray { .. }
+            | Action::PromoteGray { .. }
+            | Action::RecordPast(_) => self.direct_write(key, ReviewRefusal::BypassRequired),
+            Action::Purge { .. } => self.purge(key),
+            Action::StopRollout { .. } => self.stop_rollout(key),
+        }
     }
 
     fn direct_write(&self, key: &ConfigKey, refusal: fn(ConfigKey) -> ReviewRefusal) -> Admission {
@@ -114,15 +110,14 @@ impl Gate<'_> {
         )
     }
 
-    fn submit(&self, submission: &Submission) -> Admission {
+    fn submit(&self, person: &Person, key: &ConfigKey) -> Admission {
         let user = self.user()?;
-        let namespace = &submission.changes[0].key.namespace;
+        let namespace = &key.namespace;
         require(
             self.authority.is_protected(namespace),
             ReviewRefusal::NotProtected(Arc::clone(namespace)),
         )?;
-        let keys = submission.changes.iter().map(|change| &change.key);
-        check_author(user, &submission.person, keys, self.authority)
+        check_author(user, person, std::iter::once(key), self.authority)
     }
 }
 

@@ -1,14 +1,14 @@
 //! Applies the commands of the review, after `Config::admit` has let them pass.
 
 use super::{
-    ChangeRequest, Decision, RequestState, RequestedChange, ReviewCommand, ReviewRefusal,
-    Submission, Verdict, store::bytes_of,
+    ChangeRequest, Decision, Person, RequestState, RequestedChange, ReviewRefusal, Reviewable,
+    Reviewed, Verdict,
 };
 use crate::{
-    Applied, Config, Outcome, RolloutCommand, RolloutRefusal, StampedChange, StampedContent,
-    apply::Publication, config::weight_of, patch::without_effect,
+    Action, Applied, Config, Outcome, RolloutRefusal, RolloutStart, StampedChange, StampedContent,
+    apply::Publication, format::Format, patch::without_effect,
 };
-use base::{LogIndex, Revision};
+use base::Revision;
 use std::sync::Arc;
 
 impl From<ReviewRefusal> for Outcome {
@@ -18,38 +18,14 @@ impl From<ReviewRefusal> for Outcome {
 }
 
 impl Config {
-    pub(crate) fn apply_review(&mut self, index: LogIndex, command: ReviewCommand) -> Applied {
-        let applied = match command {
-            ReviewCommand::Submit(submission) => self.apply_submit(index.into(), *submission),
-            ReviewCommand::Decide { id, verdict, decision } => {
-                self.apply_decision(index.into(), id, verdict, decision)
-            }
-            ReviewCommand::Bypass(write) => Ok(self.apply_command(index, *write)),
-        };
-        applied.unwrap_or_else(without_effect)
-    }
-
-    /// See [`Config::copied_bytes`].
-    pub(crate) fn copied_by_review(&self, command: &ReviewCommand) -> u64 {
-        match command {
-            ReviewCommand::Submit(submission) => {
-                let replaced = submission.changes.iter().filter_map(|it| self.entry(&it.key));
-                replaced.map(|entry| weight_of(entry)).sum()
-            }
-            ReviewCommand::Decide { id, verdict: Verdict::Approve, .. } => {
-                self.change_requests.pending(*id).map_or(0, |request| bytes_of(request))
-            }
-            ReviewCommand::Decide { .. } => 0,
-            ReviewCommand::Bypass(write) => self.copied_bytes(write),
-        }
-    }
-
-    fn apply_submit(
+    pub(crate) fn apply_submit(
         &mut self,
-        revision: Revision,
-        submission: Submission,
+        action: Action,
+        person: Person,
+        by: Publication,
     ) -> Result<Applied, Outcome> {
-        let Submission { mut changes, rollout, note, author, person, at_ms } = submission;
+        let Reviewable { mut changes, rollout } = action.try_into()?;
+        let Publication { revision, at_ms, author, note, review: _ } = by;
         if rollout.is_some() && self.entry(&changes[0].key).is_none() {
             return Err(Outcome::RolloutRefused(RolloutRefusal::NoConfig));
         }
@@ -80,34 +56,39 @@ impl Config {
             after: changes.into_iter().map(|change| change.to).collect(),
         });
         let rows = self.change_requests.add(&request)?;
-        Ok(Applied { outcome: Outcome::ChangeRequest(request), rows })
+        Ok(Applied::new(Outcome::ChangeRequest(request), rows))
     }
 
-    fn apply_decision(
+    pub(crate) fn apply_decision(
         &mut self,
         revision: Revision,
         id: u64,
         verdict: Verdict,
         decision: Decision,
+        format: Format,
     ) -> Result<Applied, Outcome> {
         let mut request = ChangeRequest::clone(self.change_requests.pending(id)?);
-        let mut rows = Vec::new();
+        let mut applied = without_effect(Outcome::Unchanged);
         if verdict == Verdict::Approve {
             self.check_bases(&request)?;
-            let note =
-                format!("{} (change request {id}, approved by {})", request.note, decision.user);
-            let applied = self.with_note(note.into(), |config| {
-                config.apply_approved(revision, &request, &decision)
-            });
+            let approver = Arc::clone(&decision.user);
+            let by = Publication {
+                revision,
+                at_ms: decision.at_ms,
+                author: request.author.clone(),
+                note: Arc::clone(&request.note),
+                review: Some(Reviewed::Approved { request: id, approver }),
+            };
+            applied = self.apply_action(request.action(), &format.recorded(by));
             if !matches!(applied.outcome, Outcome::Published(_) | Outcome::Unchanged) {
                 return Ok(applied);
             }
-            rows = applied.rows;
         }
         request.state = RequestState::Decided { verdict, decision, revision };
         let request = Arc::new(request);
-        rows.push(self.change_requests.update(&request));
-        Ok(Applied { outcome: Outcome::ChangeRequest(request), rows })
+        applied.rows.push(self.change_requests.update(&request));
+        applied.outcome = Outcome::ChangeRequest(request);
+        Ok(applied)
     }
 
     fn check_bases(&self, request: &ChangeRequest) -> Result<(), ReviewRefusal> {
@@ -123,36 +104,24 @@ impl Config {
         }
         Ok(())
     }
+}
 
-    /// Publishes the versions of a request, or starts its rollout.
-    fn apply_approved(
-        &mut self,
-        revision: Revision,
-        request: &ChangeRequest,
-        decision: &Decision,
-    ) -> Applied {
-        let author = request.author.clone();
-        let at_ms = decision.at_ms;
-        if let Some(plan) = &request.rollout {
-            let version = request.after[0].clone().expect("a rollout has a content");
-            let start = RolloutCommand::Start {
-                key: request.changes[0].key.clone(),
+impl ChangeRequest {
+    /// What an approval does.
+    fn action(&self) -> Action {
+        if let Some(plan) = &self.rollout {
+            let version = self.after[0].clone().expect("a rollout has a content");
+            return Action::StartRollout(RolloutStart {
+                key: self.changes[0].key.clone(),
                 content: version.content,
                 md5: version.md5,
                 encrypted_data_key: Some(version.details.encrypted_data_key),
                 cas_md5: None,
                 plan: Box::new(plan.clone()),
-                author,
-                at_ms,
-            };
-            return self.apply_rollout(revision, start);
+            });
         }
-        let versions = request.keys().zip(request.after.iter());
+        let versions = self.keys().zip(self.after.iter());
         let changes = versions.map(|(key, to)| StampedChange::new(key.clone(), None, to.clone()));
-        self.apply_changes(
-            changes.collect(),
-            &Publication { revision, at_ms, author },
-            &Arc::default(),
-        )
+        Action::Publish(changes.collect())
     }
 }

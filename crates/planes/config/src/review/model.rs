@@ -82,6 +82,23 @@ pub struct Decision {
     pub at_ms: u64,
 }
 
+/// How a change has passed the review. Only `apply` creates this, so no author can claim it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Reviewed {
+    Approved { request: u64, approver: Arc<str> },
+    Bypassed { reason: Arc<str> },
+}
+
+impl Reviewed {
+    /// Size as it counts against the limit of the history.
+    pub(crate) fn bytes(&self) -> usize {
+        match self {
+            Self::Approved { approver, .. } => approver.len(),
+            Self::Bypassed { reason } => reason.len(),
+        }
+    }
+}
+
 impl ChangeRequest {
     #[must_use]
     pub fn namespace(&self) -> &Arc<str> {

@@ -1,10 +1,11 @@
 //! Holds the change requests within their limits. These are no settings, because all nodes must keep the same requests.
 
-use super::{
-    ChangeRequest, RequestState, ReviewRefusal, Versions,
-    rows::{self, RequestRow, Side},
+use super::{ChangeRequest, RequestState, ReviewRefusal, Versions};
+use crate::{
+    CHANGES_DETAILS_BYTES_MAX, CONTENT_BYTES_MAX, ConfigKey,
+    config::weight,
+    format::request_rows::{self as rows, RequestRow, Side},
 };
-use crate::{CHANGES_DETAILS_BYTES_MAX, CONTENT_BYTES_MAX, ConfigKey, config::weight};
 use base::{Deferred, Row};
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -63,6 +64,11 @@ impl RequestStore {
     pub(super) fn pending(&self, id: u64) -> Result<&Arc<ChangeRequest>, ReviewRefusal> {
         let request = self.by_id.get(&id).ok_or(ReviewRefusal::Unknown(id))?;
         if request.is_pending() { Ok(request) } else { Err(ReviewRefusal::Closed(id)) }
+    }
+
+    /// Size of a pending request, or 0 if there is none with this id.
+    pub(crate) fn pending_bytes(&self, id: u64) -> u64 {
+        self.pending(id).map_or(0, |request| bytes_of(request))
     }
 
     pub(super) fn add(
@@ -157,7 +163,7 @@ impl RequestStore {
 }
 
 /// Size of a request, as it counts against the limits.
-pub(super) fn bytes_of(request: &ChangeRequest) -> u64 {
+fn bytes_of(request: &ChangeRequest) -> u64 {
     CHANGE_BYTES * request.changes.len() as u64
         + versions_bytes(&request.before)
         + versions_bytes(&request.after)

@@ -2,11 +2,12 @@
 
 use super::{
     Baseline, ENDED_MAX, ROLLOUTS_MAX, ROLLOUTS_PER_NAMESPACE_MAX, Rollout, RolloutCommand,
-    RolloutPlan, RolloutRefusal, RolloutState,
+    RolloutRefusal, RolloutStart, RolloutState,
 };
 use crate::{
-    Applied, Config, ConfigKey, Details, DetailsPatch, Entry, Gray, GrayName, GrayRule, Outcome,
-    Output, StampedContent, apply::Publication, config::subject, patch::without_effect, rows,
+    Applied, ChangeKind, Config, ConfigKey, Details, DetailsPatch, Entry, Gray, GrayName, GrayRule,
+    Outcome, Output, StampedContent, apply::Publication, config::subject, format::rows,
+    patch::without_effect,
 };
 use base::{Deferred, Revision, Row};
 use journal::Kind;
@@ -18,48 +19,29 @@ use std::{
 impl Config {
     pub(crate) fn apply_rollout(&mut self, revision: Revision, command: RolloutCommand) -> Applied {
         match command {
-            RolloutCommand::Start {
-                key,
-                content,
-                encrypted_data_key,
-                md5,
-                cas_md5,
-                plan,
-                author,
-                at_ms,
-            } => {
-                let by = Publication { revision, at_ms, author };
-                self.apply_start(
-                    &key,
-                    (content, md5, encrypted_data_key),
-                    cas_md5.as_deref(),
-                    *plan,
-                    by,
-                )
-            }
             RolloutCommand::Continue { key, started, step, below, baseline, at_ms } => {
                 let rollout = self.running_rollout(&key).filter(|rollout| {
                     rollout.started == started && rollout.next_step() == step as usize
                 });
                 let Some(rollout) = rollout.cloned() else { return no_effect() };
-                let by = Publication { revision, at_ms, author: rollout.started_by.clone() };
+                let by = Publication::new(revision, at_ms, rollout.started_by.clone());
                 self.apply_step(rollout, below, baseline, by)
             }
             RolloutCommand::Unhealthy { key, started, instances, at_ms } => {
                 let rollout = self.running_rollout(&key);
                 let rollout = rollout.filter(|rollout| rollout.started == started);
                 let Some(rollout) = rollout.cloned() else { return no_effect() };
-                let by = Publication { revision, at_ms, author: rollout.started_by.clone() };
+                let by = Publication::new(revision, at_ms, rollout.started_by.clone());
                 self.apply_unhealthy(rollout, instances, &by)
             }
-            RolloutCommand::Stop { key, author, at_ms } => {
-                if self.running_rollout(&key).is_none() {
-                    return no_effect();
-                }
-                let by = Publication { revision, at_ms, author };
-                self.roll_back(&key, RolloutState::Stopped, &by)
-            }
         }
+    }
+
+    pub(crate) fn apply_stop(&mut self, key: &ConfigKey, by: &Publication) -> Applied {
+        if self.running_rollout(key).is_none() {
+            return no_effect();
+        }
+        self.roll_back(key, RolloutState::Stopped, by).reported_as(ChangeKind::RolloutStopped)
     }
 
     /// The running rollout of a config, or else the result of its most recent one.
@@ -73,20 +55,14 @@ impl Config {
     }
 
     /// Stores the content as a gray version that no client sees yet.
-    fn apply_start(
-        &mut self,
-        key: &ConfigKey,
-        (content, md5, encrypted_data_key): (Arc<str>, Arc<str>, Option<Arc<str>>),
-        cas_md5: Option<&str>,
-        plan: RolloutPlan,
-        by: Publication,
-    ) -> Applied {
-        let refused = |why| Applied { outcome: Outcome::RolloutRefused(why), rows: Vec::new() };
-        let Some(formal) = self.entry(key) else { return refused(RolloutRefusal::NoConfig) };
+    pub(crate) fn apply_start(&mut self, start: RolloutStart, by: &Publication) -> Applied {
+        let RolloutStart { key, content, md5, encrypted_data_key, cas_md5, plan } = start;
+        let refused = |why| Applied::new(Outcome::RolloutRefused(why), Vec::new());
+        let Some(formal) = self.entry(&key) else { return refused(RolloutRefusal::NoConfig) };
         if cas_md5.is_some_and(|wanted| *formal.md5 != *wanted) {
             return without_effect(Outcome::conflict(Arc::clone(&formal.md5)));
         }
-        if self.running_rollout(key).is_some() {
+        if self.running_rollout(&key).is_some() {
             return refused(RolloutRefusal::AlreadyRuns);
         }
         let running = || self.rollouts.values().filter(|rollout| rollout.is_running());
@@ -105,26 +81,25 @@ impl Config {
         let content = StampedContent { content, md5: Arc::clone(&md5), details };
         let entry = by.entry(None, key.clone(), content);
         let rule = GrayRule::Rollout { percent: 0, below: 0 };
-        let mut applied = self.apply_publish_gray(Gray { rule, entry }, None);
+        let mut applied = self.apply_publish_gray(Gray { rule, entry }, None, by);
         if matches!(applied.outcome, Outcome::Published(_)) {
-            let Publication { revision, at_ms, author } = by;
             let rollout = Rollout {
-                key: key.clone(),
-                plan,
+                key,
+                plan: *plan,
                 md5,
-                started: revision,
-                started_ms: at_ms,
-                started_by: author.clone(),
+                started: by.revision,
+                started_ms: by.at_ms,
+                started_by: by.author.clone(),
                 state: RolloutState::Pending,
-                changed: revision,
-                changed_ms: at_ms,
-                changed_by: author,
+                changed: by.revision,
+                changed_ms: by.at_ms,
+                changed_by: by.author.clone(),
                 baseline: Baseline::default(),
                 unhealthy: BTreeSet::new(),
             };
             self.store_rollout(rollout, &mut applied.rows);
         }
-        applied
+        applied.reported_as(ChangeKind::RolloutStarted)
     }
 
     /// Begins the next step. If the last step is over, makes the content the formal version instead.
@@ -146,9 +121,10 @@ impl Config {
             let encrypted_data_key = Arc::clone(&gray.entry.details.encrypted_data_key);
             let details = details_of_new_content(former.unwrap_or(&gray.entry), encrypted_data_key);
             let Entry { content, md5, .. } = gray.entry;
+            let completed = ChangeKind::RolloutCompleted.of(&key);
             let formal = by.entry(former, key, StampedContent { content, md5, details });
-            self.set(formal, Arc::default(), &mut rows);
-            return Applied { outcome: Outcome::Published(by.revision), rows };
+            self.set(formal, &by, &mut rows);
+            return Applied::new(Outcome::Published(by.revision), rows).with(completed);
         };
         let GrayRule::Rollout { below: former, .. } = gray.rule else {
             unreachable!("the name of a version follows from its rule")
@@ -162,7 +138,7 @@ impl Config {
         }
         rollout.set_state(RolloutState::Step(step as u32), &by);
         self.store_rollout(rollout, &mut rows);
-        Applied { outcome: Outcome::Published(by.revision), rows }
+        Applied::new(Outcome::Published(by.revision), rows)
     }
 
     /// Counts unhealthy instances, and rolls back if there are too many.
@@ -180,23 +156,23 @@ impl Config {
         let mut rows = Vec::new();
         if !has_failed {
             self.store_rollout(rollout, &mut rows);
-            return Applied { outcome: Outcome::Published(by.revision), rows };
+            return Applied::new(Outcome::Published(by.revision), rows);
         }
         self.rollouts.insert(key.clone(), Arc::new(rollout));
         self.roll_back(&key, RolloutState::GuardFailed, by)
+            .reported_as(ChangeKind::RolloutFailed { unhealthy: count })
     }
 
     /// Removes the gray version of a running rollout, so that its clients see the formal version again.
     fn roll_back(&mut self, key: &ConfigKey, end: RolloutState, by: &Publication) -> Applied {
-        let (revision, at_ms, author) = (by.revision, by.at_ms, by.author.clone());
         let unhealthy = match end {
             RolloutState::GuardFailed => self.rollouts[key].unhealthy.len(),
             _ => 0,
         };
         let unhealthy = u32::try_from(unhealthy).unwrap_or(u32::MAX);
-        let rolled_back = Kind::RolledBack { revision: revision.0, unhealthy };
+        let rolled_back = Kind::RolledBack { revision: by.revision.0, unhealthy };
         self.outputs.push_back(Output::Event(rolled_back, subject(key)));
-        let mut applied = self.apply_remove_gray(revision, key, &GrayName::Rollout, author, at_ms);
+        let mut applied = self.apply_remove_gray(key, &GrayName::Rollout, by);
         self.end_rollout(key, end, by, &mut applied.rows);
         applied
     }
@@ -208,6 +184,7 @@ impl Config {
         &mut self,
         former: Option<&Entry>,
         entry: &Entry,
+        by: &Publication,
         rows: &mut Vec<Deferred<Row>>,
     ) {
         let Some(rollout) = self.running_rollout(&entry.key) else { return };
@@ -218,8 +195,7 @@ impl Config {
         } else {
             RolloutState::Replaced
         };
-        let (revision, at_ms, author) = (entry.revision, entry.modified_ms, entry.author.clone());
-        self.retire_rollout(&entry.key, end, &Publication { revision, at_ms, author }, rows);
+        self.retire_rollout(&entry.key, end, by, rows);
     }
 
     /// Ends the running rollout of a config, if there is one. Writes no history row for the removed gray version. The history
@@ -302,5 +278,5 @@ fn details_of_new_content(formal: &Entry, encrypted_data_key: Arc<str>) -> Box<D
 
 /// Result of a command that changes nothing, because its rollout has ended or has already begun this step.
 fn no_effect() -> Applied {
-    Applied { outcome: Outcome::Removed { existed: false }, rows: Vec::new() }
+    Applied::new(Outcome::Removed { existed: false }, Vec::new())
 }

@@ -1,7 +1,7 @@
 //! Changes that overtake the notifications of earlier ones.
 
 use super::scripts::key;
-use crate::{Config, Effect, Input, Output, Request, Settings};
+use crate::{Action, Config, Effect, Input, Output, Request, Settings};
 use base::{ConnectionId, HybridTime, LogIndex, NodeId, Now, RequestId};
 use proptest::{collection::vec, prelude::*};
 use std::collections::BTreeSet;
@@ -18,7 +18,7 @@ fn ask(config: &mut Config, request: Request) -> Option<Output> {
 fn change(config: &mut Config, index: u64) {
     let content = ["a", "b"][index as usize % 2].into();
     let (cas_md5, details, author) = Default::default();
-    let request = Request::Publish { key: key("k"), content, cas_md5, details, author };
+    let request = Request::write(Action::publish(key("k"), content, cas_md5, details), author);
     let Some(Output::Propose { command, .. }) = ask(config, request) else { panic!("refused") };
     config.apply(LogIndex(index), command);
 }

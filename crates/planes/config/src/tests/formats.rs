@@ -1,10 +1,12 @@
 //! Compares the encoding of the rows of the state tables with golden files.
 
 use crate::{
-    Entry, Gray, HistoryRow, Retention, Rollout,
+    Entry, Gray, HistoryRow, Retention, Reviewed, Rollout,
     deleted_names::Page,
-    review::rows::RequestRow,
-    rows::{self, ContentRow, Stored},
+    format::{
+        request_rows::RequestRow,
+        rows::{self, ContentRow, Stored},
+    },
 };
 use base::Row;
 use testkit::{Format, decode_row, encode_row, samples};
@@ -16,6 +18,12 @@ fn read<T>(
 ) -> Result<T, String> {
     let Row { key, value, .. } = decode_row(bytes);
     read(&key, &value.expect("a row with a value"))
+}
+
+fn history_rows() -> Vec<HistoryRow> {
+    let row =
+        |(revision, operation, entry, gray)| HistoryRow::new(revision, operation, entry, gray);
+    samples().into_iter().map(row).collect()
 }
 
 #[test]
@@ -34,8 +42,14 @@ fn rows_keep_their_encoding() {
         encode: |row| encode_row(rows::history(row, None).into_value()),
         decode: |bytes| read(bytes, rows::read_history).map(|(inline, _)| inline),
     };
-    let mut changes: Vec<HistoryRow> = samples();
-    changes.push(HistoryRow { message: "why".into(), ..changes[0].clone() });
+    let mut changes = history_rows();
+    changes.push(HistoryRow { note: "why".into(), ..changes[0].clone() });
+    for review in [
+        Reviewed::Approved { request: 7, approver: "bob".into() },
+        Reviewed::Bypassed { reason: "outage".into() },
+    ] {
+        changes.push(HistoryRow { note: "why".into(), review: Some(review), ..changes[0].clone() });
+    }
     history.check(directory, &changes);
     let grays: Format<Gray> = Format {
         name: "grays",
@@ -72,7 +86,7 @@ fn rows_of_contents_and_retention_keep_their_encoding() {
     };
     history.check(
         directory,
-        &[(HistoryRow { message: "why".into(), ..samples().remove(0) }, content)],
+        &[(HistoryRow { note: "why".into(), ..history_rows().remove(0) }, content)],
     );
     let grays: Format<Stored<Gray>> = Format {
         name: "grays-with-content-row",

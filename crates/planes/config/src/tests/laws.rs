@@ -1,10 +1,12 @@
 //! Property tests: `apply` is deterministic, matches a simple model, and its rows restore the same state.
 
-use super::scripts::{connection, key, publish, publish_gray};
+use super::scripts::{connection, first_change, key, publish, publish_gray};
 use crate::{
-    Audience, Author, Command, Config, Effect, Entry, Gray, GrayName, GrayRule, HistoryCommand,
-    HistoryRead, HistoryRow, Input, Operation, Outcome, Output, Settings, SizeLimit, ViewUpdate,
-    md5_hex, rows,
+    Action, Audience, Author, Command, Config, Effect, Entry, Gray, GrayName, GrayRule,
+    HistoryCommand, HistoryRead, HistoryRow, Input, Operation, Outcome, Output, Settings,
+    SizeLimit, ViewUpdate, Write,
+    format::{Format, rows},
+    md5_hex,
 };
 use base::{ConnectionId, Duration, LogIndex, Now, RequestId, Revision, Row};
 use proptest::prelude::*;
@@ -85,22 +87,20 @@ fn command(change: &Change, at_ms: u64) -> Command {
             let changes = changes.iter().map(one).collect();
             let author = Author { user: "bob".into(), ..Author::default() };
             let now = Now::START.after(Duration::from_millis(at_ms));
-            let request = crate::Request::PublishMany { changes, author };
+            let request = crate::Request::write(Action::replace_all(changes), author);
             proposed(&mut Config::new(Settings::default()), now, request)
         }
-        Change::RemoveGray { key: id, name } => Command::RemoveGray {
-            key: key(&id.to_string()),
-            name: name.clone(),
-            author: Author { user: "bob".into(), ..Author::default() },
-            at_ms,
-        },
-        Change::Purge { key: id } => Command::History(HistoryCommand::Purge(key(&id.to_string()))),
-        Change::Remove { key: id } => Command::Remove {
-            key: key(&id.to_string()),
-            author: Author { user: "bob".into(), ..Author::default() },
-            at_ms,
-        },
+        Change::RemoveGray { key: id, name } => {
+            by_bob(Action::RemoveGray { key: key(&id.to_string()), name: name.clone() }, at_ms)
+        }
+        Change::Purge { key: id } => by_bob(Action::Purge { key: key(&id.to_string()) }, at_ms),
+        Change::Remove { key: id } => by_bob(Action::Remove { key: key(&id.to_string()) }, at_ms),
     }
+}
+
+pub(super) fn by_bob(action: Action, at_ms: u64) -> Command {
+    let write = Box::new(Write::new(action, Author { user: "bob".into(), ..Author::default() }));
+    Command::Write { write, at_ms, format: Format::NEWEST }
 }
 
 pub(super) fn proposed(config: &mut Config, now: Now, request: crate::Request) -> Command {
@@ -136,9 +136,15 @@ struct Model {
 
 impl Model {
     fn apply(&mut self, index: u64, command: &Command) -> Outcome {
+        let Command::Write { write, at_ms, .. } = command.clone() else { panic!("not a write") };
+        self.write(index, write.action, write.author, at_ms)
+    }
+
+    fn write(&mut self, index: u64, action: Action, author: Author, at_ms: u64) -> Outcome {
         let revision = Revision(index);
-        match command.clone() {
-            Command::PublishGray { key, rule, content, md5, cas_md5, details, author, at_ms } => {
+        match action {
+            Action::PublishGray { key, rule, to, cas_md5 } => {
+                let crate::StampedContent { content, md5, details } = to;
                 let same = |gray: &&Gray| gray.entry.key == key && gray.rule.name() == rule.name();
                 let old = self.grays.iter().find(same).cloned();
                 if let (Some(old), Some(cas)) = (&old, cas_md5)
@@ -170,7 +176,7 @@ impl Model {
                 self.remember(HistoryRow::new(revision, operation, entry, Some(rule)));
                 Outcome::Published(revision)
             }
-            Command::Publish { changes, author, at_ms, message: _ } => {
+            Action::Publish(changes) => {
                 let old = |key: &crate::ConfigKey| {
                     self.entries.iter().find(|entry| entry.key == *key).cloned()
                 };
@@ -199,7 +205,7 @@ impl Model {
                     let crate::StampedChange { key, to, .. } = change;
                     let (author, Some(to)) = (author.clone(), to) else {
                         let author = author.clone();
-                        self.apply(index, &Command::Remove { key, author, at_ms });
+                        self.write(index, Action::Remove { key }, author, at_ms);
                         continue;
                     };
                     let crate::StampedContent { content, md5, details } = to;
@@ -225,10 +231,7 @@ impl Model {
                     Outcome::Published(revision)
                 }
             }
-            Command::Describe { .. } | Command::PatchGray { .. } | Command::PromoteGray { .. } => {
-                unreachable!("`patches.rs` tests {command:?}")
-            }
-            Command::RemoveGray { key, name, author, at_ms } => {
+            Action::RemoveGray { key, name } => {
                 let same = |gray: &Gray| gray.entry.key == key && gray.rule.name() == name;
                 let Some(at) = self.grays.iter().position(same) else {
                     return Outcome::Removed { existed: false };
@@ -239,7 +242,7 @@ impl Model {
                 self.remember(HistoryRow::new(revision, operation, entry, gray));
                 Outcome::Removed { existed: true }
             }
-            Command::Remove { key, author, at_ms } => {
+            Action::Remove { key } => {
                 let Some(at) = self.entries.iter().position(|entry| entry.key == key) else {
                     return Outcome::Removed { existed: false };
                 };
@@ -249,19 +252,13 @@ impl Model {
                 self.remember(HistoryRow::new(revision, operation, entry, None));
                 Outcome::Removed { existed: true }
             }
-            Command::History(HistoryCommand::Purge(key)) => {
+            Action::Purge { key } => {
                 let past: Vec<_> =
                     self.past().filter(|row| row.entry.key == key).cloned().collect();
                 self.history.retain(|row| !past.contains(row));
                 Outcome::Purged { versions: past.len() }
             }
-            Command::History(_) => unreachable!("`retention.rs` tests them"),
-            Command::Rollout(_) => unreachable!("`rollouts.rs` tests them"),
-            Command::Review(_) => unreachable!("`review.rs` tests them"),
-            Command::Annotated { .. } => unreachable!("the command line's tests cover notes"),
-            Command::RecordPast { .. } => {
-                unreachable!("a script tests it")
-            }
+            other => unreachable!("other modules test {other:?}"),
         }
     }
 
@@ -468,7 +465,7 @@ fn namespace_uses_up_only_its_own_quotas() {
     let mut put = |namespace: &str, content: String| {
         index = index.next();
         let mut request = publish("a", &content, None);
-        let crate::Request::Publish { key, .. } = &mut request else { panic!("not a publish") };
+        let key = &mut first_change(&mut request).key;
         key.namespace = namespace.into();
         let key = key.clone();
         let command = proposed(&mut config, Now::START, request);

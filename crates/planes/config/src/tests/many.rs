@@ -2,8 +2,8 @@
 
 use super::scripts::key;
 use crate::{
-    Author, CHANGES_MAX, Change, Command, Config, Conflict, Details, Effect, Input, Outcome,
-    Output, Refusal, Reply, Request, Settings, ViewUpdate, md5_hex,
+    Action, Author, CHANGES_MAX, Change, Command, Config, Conflict, Details, Effect, Input,
+    Outcome, Output, Refusal, Reply, Request, Settings, ViewUpdate, md5_hex,
 };
 use base::{ConnectionId, LogIndex, Now, RequestId, Revision};
 use proptest::prelude::*;
@@ -26,7 +26,7 @@ fn ask(config: &mut Config, request: Request) -> Output {
 
 fn refused(changes: Vec<Change>) -> Refusal {
     let mut config = Config::new(Settings { content_bytes_max: 100, ..Settings::default() });
-    match ask(&mut config, Request::PublishMany { changes, author: Author::default() }) {
+    match ask(&mut config, Request::write(Action::replace_all(changes), Author::default())) {
         Output::Reply { reply: Reply::Refused(refusal), .. } => refusal,
         other => panic!("not refused: {other:?}"),
     }
@@ -34,7 +34,7 @@ fn refused(changes: Vec<Change>) -> Refusal {
 
 fn proposed(changes: Vec<Change>) -> Command {
     let mut config = Config::new(Settings::default());
-    match ask(&mut config, Request::PublishMany { changes, author: Author::default() }) {
+    match ask(&mut config, Request::write(Action::replace_all(changes), Author::default())) {
         Output::Propose { command, .. } => command,
         other => panic!("not proposed: {other:?}"),
     }
@@ -46,9 +46,9 @@ fn single(change: &Change) -> Command {
     let author = Author::default();
     let request = match to {
         Some((content, details)) => {
-            Request::Publish { key, content, cas_md5, details: details.into(), author }
+            Request::write(Action::publish(key, content, cas_md5, details.into()), author)
         }
-        None => Request::Remove { key, author },
+        None => Request::write(Action::Remove { key }, author),
     };
     match ask(&mut config, request) {
         Output::Propose { command, .. } => command,
@@ -185,7 +185,7 @@ proptest! {
             one_by_one.apply(LogIndex(index), single(&change));
         }
         let (state_before, bytes_before) = (state(&many), many.contents_bytes());
-        // The test evaluates the CAS conditions itself, because a separate `Request::Remove` has no such condition.
+        // The test evaluates the CAS conditions itself, because a separate `Action::Remove` has no such condition.
         let meets = |change: &Change| match (many.entry(&change.key), &change.cas_md5) {
             (Some(entry), Some(md5)) => entry.md5 == *md5,
             (None, Some(md5)) => md5.is_empty(),

@@ -2,7 +2,8 @@
 
 use super::scripts::{key, publish};
 use crate::{
-    Audience, Author, Config, Effect, Input, Output, Pattern, Reply, Request, Settings, md5_hex,
+    Action, Audience, Author, Config, Effect, Input, Output, Pattern, Reply, Request, Settings,
+    md5_hex,
 };
 use base::{ConnectionId, HybridTime, LogIndex, NodeId, Now, RequestId};
 use std::{collections::BTreeMap, ops::Range};
@@ -117,7 +118,11 @@ fn watchers_end_with_the_latest_state() {
         watch(config, client, &["*".to_owned(), format!("other-{client}")][client as usize % 2]);
     }
     let mut steps = vec![commit(config, 1, publish("k", "a", None))];
-    steps.push(commit(config, 2, Request::Remove { key: key("k"), author: Author::default() }));
+    steps.push(commit(
+        config,
+        2,
+        Request::write(Action::Remove { key: key("k") }, Author::default()),
+    ));
     // This client has learned only of the creation.
     step(config, Input::Closed(connection(32)));
     watch(config, 301, "k*");

@@ -2,8 +2,8 @@
 
 use super::scripts::{key, publish_gray};
 use crate::{
-    Author, Command, Config, Details, DetailsPatch, GrayName, GrayPatch, GrayRule, Input, Outcome,
-    Output, Patch, Request, Settings, md5_hex,
+    Action, Author, Command, Config, Details, DetailsPatch, GrayName, GrayPatch, GrayRule, Input,
+    Outcome, Output, Patch, Request, Settings, md5_hex,
 };
 use base::{ConnectionId, HybridTime, LogIndex, NodeId, Now, RequestId};
 use journal::Kind;
@@ -50,23 +50,26 @@ impl Node {
 
 fn patch(content: &str, details: DetailsPatch) -> Request {
     let patch = Patch { key: key("app"), cas_md5: None, to: Some((content.into(), details)) };
-    Request::PatchMany { patches: vec![patch], author: Author::default() }
+    Request::write(Action::patch_all(vec![patch]), Author::default())
 }
 
 fn describe(details: DetailsPatch) -> Request {
-    Request::Describe { key: key("app"), details: Box::new(details), author: Author::default() }
+    Request::write(
+        Action::Describe { key: key("app"), details: Box::new(details) },
+        Author::default(),
+    )
 }
 
 fn beta(content: &str, ips: Option<&str>) -> Request {
     let (name, rule) = (GrayName::Beta, ips.map(|ips| GrayRule::Beta(ips.into())));
     let (key, content) = (key("app"), content.into());
     let patch = GrayPatch { key, name, rule, content, encrypted_data_key: None, cas_md5: None };
-    Request::PatchGray { patch: Box::new(patch), author: Author::default() }
+    Request::write(Action::patch_gray(patch), Author::default())
 }
 
 fn promote() -> Request {
     let (name, author) = (GrayName::Beta, Author::default());
-    Request::PromoteGray { key: key("app"), name, cas_md5: None, author }
+    Request::write(Action::PromoteGray { key: key("app"), name, cas_md5: None }, author)
 }
 
 fn tags(text: &str) -> DetailsPatch {
@@ -96,7 +99,7 @@ fn gray_version_without_key_is_refused_even_through_a_lagging_node() {
     for data_id in ["app", "cipher-app"] {
         let to = Some(("secret".into(), DetailsPatch::of_key(Some("k".into()))));
         let patches = vec![Patch { key: key(data_id), cas_md5: None, to }];
-        node.run(Request::PatchMany { patches, author: Author::default() });
+        node.run(Request::write(Action::patch_all(patches), Author::default()));
         assert_eq!(node.run(plain(data_id)), Outcome::KeyMissing(key(data_id)));
     }
     assert_eq!(node.apply(late), Outcome::KeyMissing(key("cipher-app")));
@@ -126,12 +129,11 @@ fn encryption_key_stays_only_with_its_content() {
 #[test]
 fn equal_publishes_leave_history_and_revision() {
     let mut node = Node::new();
-    let publish = |content: &str| Request::Publish {
-        key: key("app"),
-        content: content.into(),
-        cas_md5: None,
-        details: Details::default().into(),
-        author: Author::default(),
+    let publish = |content: &str| {
+        Request::write(
+            Action::publish(key("app"), content.into(), None, Details::default().into()),
+            Author::default(),
+        )
     };
     for request in [publish("one"), publish("two"), beta("three", Some("10.0.0.1"))] {
         node.run(request);

@@ -1,7 +1,9 @@
 //! Invalid requests and rows.
 
-use super::scripts::{connection, key, publish, publish_gray};
-use crate::{Author, Config, GrayName, GrayRule, Input, Output, Reply, Request, Settings, md5_hex};
+use super::scripts::{connection, key, publish, publish_gray, with_note};
+use crate::{
+    Action, Author, Config, GrayName, GrayRule, Input, Output, Reply, Request, Settings, md5_hex,
+};
 use base::{Now, RequestId, Row};
 
 #[test]
@@ -12,7 +14,7 @@ fn malformed_request_is_refused_without_proposal() {
         (publish("a", " \n", None), "content is blank"),
         (publish(&long, "v", None), "invalid dataId: more than 256 characters"),
         (
-            Request::Remove { key: key(&long), author: Author::default() },
+            Request::write(Action::Remove { key: key(&long) }, Author::default()),
             "invalid dataId: more than 256 characters",
         ),
         (
@@ -24,24 +26,16 @@ fn malformed_request_is_refused_without_proposal() {
             "invalid tag: only letters, digits and _-.: are taken",
         ),
         (
-            Request::PublishWithMessage {
-                key: key("a"),
-                content: "v".into(),
-                cas_md5: None,
-                details: Box::default(),
-                author: Author::default(),
-                message: "ü".repeat(513).into(),
-            },
-            "invalid changeMessage: more than 512 characters",
+            with_note(publish("a", "v", None), &"ü".repeat(513)),
+            "invalid note: more than 512 characters",
         ),
         (publish_gray("a", GrayRule::Beta(" ".into()), "v", None), "invalid betaIps: blank"),
         (publish_gray("a", GrayRule::Beta("1.2.3.4".into()), "", None), "content is blank"),
         (
-            Request::RemoveGray {
-                key: key("a"),
-                name: GrayName::Tag("".into()),
-                author: Author::default(),
-            },
+            Request::write(
+                Action::RemoveGray { key: key("a"), name: GrayName::Tag("".into()) },
+                Author::default(),
+            ),
             "invalid tag: only letters, digits and _-.: are taken",
         ),
     ] {
@@ -58,25 +52,22 @@ fn malformed_request_is_refused_without_proposal() {
 #[test]
 fn long_cas_condition_does_not_enter_the_log() {
     let long = Some("x".repeat(129).into());
-    let mut requests = [
-        publish("a", "v", None),
-        publish_gray("a", GrayRule::Tag("t".into()), "v", None),
-        Request::PromoteGray {
-            key: key("a"),
-            name: GrayName::Beta,
-            cas_md5: long.clone(),
-            author: Author::default(),
-        },
-        Request::PublishMany {
-            changes: vec![crate::Change { key: key("a"), cas_md5: long.clone(), to: None }],
-            author: Author::default(),
-        },
+    let requests = [
+        publish("a", "v", long.as_deref()),
+        publish_gray("a", GrayRule::Tag("t".into()), "v", long.as_deref()),
+        Request::write(
+            Action::PromoteGray { key: key("a"), name: GrayName::Beta, cas_md5: long.clone() },
+            Author::default(),
+        ),
+        Request::write(
+            Action::replace_all(vec![crate::Change {
+                key: key("a"),
+                cas_md5: long.clone(),
+                to: None,
+            }]),
+            Author::default(),
+        ),
     ];
-    for request in &mut requests {
-        if let Request::Publish { cas_md5, .. } | Request::PublishGray { cas_md5, .. } = request {
-            cas_md5.clone_from(&long);
-        }
-    }
     let mut config = Config::new(Settings::default());
     for request in requests {
         config

@@ -1,13 +1,13 @@
 //! What the history stores, and what it drops.
 
 use super::{
-    laws::{proposed, stored_history},
-    scripts::{key, publish, publish_gray, start_rollout},
+    laws::{by_bob, proposed, stored_history},
+    scripts::{first_change, key, publish, publish_gray, start_rollout},
 };
 use crate::{
-    Author, Command, Config, DetailsPatch, GrayName, GrayRule, HistoryRow, Input, Operation,
-    Outcome, Output, Refusal, Reply, Request, RetentionPatch, RolloutCommand, Settings, SizeLimit,
-    VoterDisks, rows,
+    Action, Author, Command, Config, DetailsPatch, GrayName, GrayRule, HistoryRow, Input,
+    Operation, Outcome, Output, Refusal, Reply, Request, RetentionPatch, RolloutCommand, Settings,
+    SizeLimit, VoterDisks, format::rows,
 };
 use base::{ConnectionId, HybridTime, LogIndex, NodeId, Now, RequestId, Revision};
 use testkit::Tables;
@@ -81,12 +81,12 @@ fn large(letter: &str) -> String {
 }
 
 fn remove(data_id: &str) -> Request {
-    Request::Remove { key: key(data_id), author: Author::default() }
+    Request::write(Action::Remove { key: key(data_id) }, Author::default())
 }
 
 fn describe(text: &str) -> Request {
     let details = DetailsPatch { description: Some(text.into()), ..DetailsPatch::default() };
-    Request::Describe { key: key("app"), details: details.into(), author: Author::default() }
+    Request::write(Action::Describe { key: key("app"), details: details.into() }, Author::default())
 }
 
 fn beta(letter: &str) -> Request {
@@ -94,12 +94,10 @@ fn beta(letter: &str) -> Request {
 }
 
 fn promote() -> Request {
-    Request::PromoteGray {
-        key: key("app"),
-        name: GrayName::Beta,
-        cas_md5: None,
-        author: Author::default(),
-    }
+    Request::write(
+        Action::PromoteGray { key: key("app"), name: GrayName::Beta, cas_md5: None },
+        Author::default(),
+    )
 }
 
 #[test]
@@ -131,11 +129,9 @@ fn each_content_is_written_once() {
 fn contents_with_one_md5_are_not_confused() {
     let mut node = Node::new();
     for letter in ["a", "b"] {
-        let mut command =
-            proposed(&mut node.config, Now::START, publish("app", &large(letter), None));
-        let Command::Publish { changes, .. } = &mut command else { panic!("not a publish") };
-        changes[0].to.as_mut().expect("a content").md5 = "collision".into();
-        node.apply(command);
+        let mut request = publish("app", &large(letter), None);
+        first_change(&mut request).to.as_mut().expect("a content").md5 = "collision".into();
+        node.run(request);
     }
     assert_eq!(node.history(), "ab");
     assert_eq!(node.config.history_bytes() / 100_000, 1);
@@ -176,7 +172,7 @@ fn missing_content_halts_node() {
 #[test]
 fn purge_keeps_only_what_clients_can_read() {
     let mut node = Node::new();
-    let purge = || Request::Purge { key: key("app") };
+    let purge = || Request::write(Action::Purge { key: key("app") }, Author::default());
     node.run(publish("other", "o", None));
     node.run(remove("other"));
     for request in
@@ -265,14 +261,14 @@ fn deleted_configs_have_limited_rows() {
 
 #[test]
 fn rollout_can_be_rolled_back_on_a_full_disk() {
-    let stop = RolloutCommand::Stop { key: key("app"), author: Author::default(), at_ms: 0 };
+    let stop = by_bob(Action::StopRollout { key: key("app") }, 0);
     let report = RolloutCommand::Unhealthy {
         key: key("app"),
         started: Revision(1),
         instances: Vec::new(),
         at_ms: 0,
     };
-    assert!(Command::Rollout(stop).frees_space());
+    assert!(stop.frees_space());
     assert!(Command::Rollout(report).frees_space());
 }
 
@@ -310,11 +306,13 @@ fn history_is_not_reported_empty_while_a_snapshot_loads() {
 fn deletion_outlasts_its_history() {
     let endings: [fn(&mut Node); 3] = [
         |_| {},
-        |node| drop(node.run(Request::Purge { key: key("app") })),
+        |node| drop(node.run(Request::write(Action::Purge { key: key("app") }, Author::default()))),
         |node| node.maintain(31 * DAY_MS, None),
     ];
-    let remove_beta =
-        Request::RemoveGray { key: key("app"), name: GrayName::Beta, author: Author::default() };
+    let remove_beta = Request::write(
+        Action::RemoveGray { key: key("app"), name: GrayName::Beta },
+        Author::default(),
+    );
     let lives = [
         vec![publish("app", "a", None), remove("app")],
         vec![beta("b"), remove_beta],
@@ -342,7 +340,7 @@ fn deleted_names_are_not_stored_before_finalization() {
     for request in [
         publish("app", "a", None),
         remove("app"),
-        Request::Purge { key: key("app") },
+        Request::write(Action::Purge { key: key("app") }, Author::default()),
         remove("other"),
     ] {
         node.run(request);

@@ -2,23 +2,17 @@
 
 use super::{retention::Node, scripts::key};
 use crate::{
-    Author, CHANGE_REQUESTS_MAX, CONTENT_BYTES_MAX, ConfigKey, Content, DetailsPatch, Outcome,
-    PENDING_REQUESTS_MAX, Person, Request, ReviewRefusal, ReviewRequest, Verdict,
+    Action, Author, CHANGE_REQUESTS_MAX, CONTENT_BYTES_MAX, ConfigKey, Content, DetailsPatch,
+    Outcome, PENDING_REQUESTS_MAX, Person, Request, Review, ReviewRefusal, ReviewRequest, Verdict,
+    Write,
 };
 
 impl Node {
     fn submit(&mut self, key: ConfigKey, content: Content) -> Result<u64, ReviewRefusal> {
-        let details = DetailsPatch::default();
-        let write = Box::new(Request::Publish {
-            key,
-            content,
-            cas_md5: None,
-            details,
-            author: Author::default(),
-        });
-        let person = Person { name: "ann".into(), id: "ann".into() };
-        match self.run(Request::Review(ReviewRequest::Submit { write, note: "why".into(), person }))
-        {
+        let action = Action::publish(key, content, None, DetailsPatch::default());
+        let review = Review::Request(Person { name: "ann".into(), id: "ann".into() });
+        let write = Write { note: "why".into(), review, ..Write::new(action, Author::default()) };
+        match self.run(Request::Write(Box::new(write))) {
             Outcome::ChangeRequest(request) => Ok(request.id),
             Outcome::ReviewRefused(why) => Err(why),
             other => panic!("{other:?}"),
@@ -60,7 +54,7 @@ fn purge_removes_a_secret_from_requests_in_every_state() {
     node.submit(key("app"), "secret 3".into()).expect("there is room");
     node.submit(key("other"), "unrelated".into()).expect("there is room");
     assert!(node.stores("secret 2"));
-    node.run(Request::Purge { key: key("app") });
+    node.run(Request::write(Action::Purge { key: key("app") }, Author::default()));
     assert!(!node.stores("secret"));
     assert!(node.stores("unrelated"));
     node.assert_restart_keeps_requests();

@@ -1,9 +1,9 @@
 //! Property tests of rollouts: the choice of clients is stable, and the rows restore the same state.
 
-use super::scripts::{connection, key, publish, publish_gray, start_rollout};
+use super::scripts::{connection, first_change, key, publish, publish_gray, start_rollout};
 use crate::{
-    Audience, Author, Command, Config, Effect, GrayName, GrayRule, GuardedInstances, Input, Output,
-    Request, RolloutRequest, Settings, md5_hex,
+    Action, Audience, Author, Command, Config, Effect, GrayName, GrayRule, GuardedInstances, Input,
+    Output, Request, Settings, md5_hex,
 };
 use base::{Duration, LogIndex, Now, RequestId};
 use proptest::prelude::*;
@@ -75,11 +75,11 @@ impl Simulation {
                 let rule = GrayRule::Beta("10.0.0.1".into());
                 publish_gray("a", rule, &content.to_string(), None)
             }
-            Step::Remove => Request::Remove { key: key("a"), author },
+            Step::Remove => Request::write(Action::Remove { key: key("a") }, author),
             Step::Start(content, steps) => {
                 start_rollout("a", &content.to_string(), &steps, Some(("web", 1)))
             }
-            Step::Stop => Request::Rollout(RolloutRequest::Stop { key: key("a"), author }),
+            Step::Stop => Request::write(Action::StopRollout { key: key("a") }, author),
             Step::Observe(healthy) => return self.observe(&healthy),
             Step::ChangeLeader => {
                 self.config.step(self.now, Input::Leads(false));
@@ -178,9 +178,8 @@ fn rollout_keeps_details_that_have_changed_since_its_start() {
     simulation.run(Step::Publish(1));
     simulation.run(Step::Start(2, vec![100]));
     let mut request = publish("a", "1", None);
-    if let Request::Publish { details, .. } = &mut request {
-        details.description = Some("changed".into());
-    }
+    let details = first_change(&mut request).patch.as_mut().expect("a patch");
+    details.description = Some("changed".into());
     simulation.request(request);
     simulation.observe(&[]);
     simulation.observe(&[]);

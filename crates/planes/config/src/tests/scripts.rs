@@ -3,7 +3,7 @@
 //! * `publish CONN KEY CONTENT [cas=CONTENT]`, `remove CONN KEY`
 //! * `gray CONN KEY RULE CONTENT [cas=CONTENT]`, `ungray CONN KEY NAME`: `RULE` is `beta:ADDRESSES`, `tag:TAG` or
 //!   `labels:NAME/PRIORITY/EXPRESSION`. `NAME` is `beta`, `tag:TAG` or the name of a label rule
-//! * `explain CONN KEY CONTENT MESSAGE`: publishes with a message
+//! * `explain CONN KEY CONTENT NOTE`: publishes with a note
 //! * `past CONN KEY CONTENT AT_MS`: records a past version from another server
 //! * `commit`: applies all proposed commands
 //! * `listen CONN.LISTENER [@ADDRESS] [#TAG] [%LABEL=VALUE] KEY=CONTENT…` (`-` for no content), `unlisten CONN.LISTENER [KEY…]`,
@@ -22,9 +22,10 @@
 //! The transcript shows an md5 as `md5(CONTENT)`.
 
 use crate::{
-    Audience, Author, Command, Config, ConfigKey, Details, Effect, Entry, GrayName, GrayRule,
-    GuardedInstances, GuardedService, Input, Operation, Outcome, Output, PastVersion, Pattern,
-    Reply, Request, RolloutGuard, RolloutPlan, RolloutRequest, Settings, ViewUpdate, md5_hex,
+    Action, Audience, Author, Command, Config, ConfigKey, Details, DetailsPatch, Effect, Entry,
+    GrayName, GrayRule, GuardedInstances, GuardedService, Input, Operation, Outcome, Output,
+    PastVersion, Pattern, Reply, Request, RolloutGuard, RolloutPlan, Settings, StampedChange,
+    ViewUpdate, md5_hex,
 };
 use base::{ConnectionId, Duration, HybridTime, LogIndex, NodeId, Now, RequestId, Revision, Row};
 use std::{
@@ -38,13 +39,30 @@ pub(super) fn key(data_id: &str) -> ConfigKey {
 }
 
 pub(super) fn publish(data_id: &str, content: &str, cas: Option<&str>) -> Request {
-    Request::Publish {
-        key: key(data_id),
-        content: content.into(),
-        cas_md5: cas.map(Into::into),
-        details: Details::default().into(),
-        author: Author { user: "ann".into(), address: "10.0.0.1".into() },
-    }
+    Request::write(
+        Action::publish(
+            key(data_id),
+            content.into(),
+            cas.map(Into::into),
+            Details::default().into(),
+        ),
+        Author { user: "ann".into(), address: "10.0.0.1".into() },
+    )
+}
+
+pub(super) fn write_of(request: &mut Request) -> &mut crate::Write {
+    let Request::Write(write) = request else { panic!("not a write: {request:?}") };
+    write
+}
+
+pub(super) fn with_note(mut request: Request, note: &str) -> Request {
+    write_of(&mut request).note = note.into();
+    request
+}
+
+pub(super) fn first_change(request: &mut Request) -> &mut StampedChange {
+    let Action::Publish(changes) = &mut write_of(request).action else { panic!("not a publish") };
+    &mut changes[0]
 }
 
 pub(super) fn publish_gray(
@@ -53,14 +71,16 @@ pub(super) fn publish_gray(
     content: &str,
     cas: Option<&str>,
 ) -> Request {
-    Request::PublishGray {
-        key: key(data_id),
-        rule,
-        content: content.into(),
-        cas_md5: cas.map(Into::into),
-        details: Box::default(),
-        author: Author { user: "ann".into(), address: "10.0.0.1".into() },
-    }
+    Request::write(
+        Action::publish_gray(
+            key(data_id),
+            rule,
+            content.into(),
+            cas.map(Into::into),
+            Details::default(),
+        ),
+        Author { user: "ann".into(), address: "10.0.0.1".into() },
+    )
 }
 
 /// Request for a rollout with steps of 10 s. `guard` is the name of a service, and the number of instances that may
@@ -76,14 +96,16 @@ pub(super) fn start_rollout(
             GuardedService { namespace: "public".into(), group: "G".into(), name: name.into() };
         RolloutGuard { service, max_unhealthy }
     });
-    Request::Rollout(RolloutRequest::Start {
-        key: key(data_id),
-        content: content.into(),
-        encrypted_data_key: None,
-        cas_md5: None,
-        plan: Box::new(RolloutPlan { steps: steps.into(), interval_ms: 10_000, guard }),
-        author: Author { user: "ann".into(), address: "10.0.0.1".into() },
-    })
+    Request::write(
+        Action::start_rollout(
+            key(data_id),
+            content.into(),
+            None,
+            None,
+            Box::new(RolloutPlan { steps: steps.into(), interval_ms: 10_000, guard }),
+        ),
+        Author { user: "ann".into(), address: "10.0.0.1".into() },
+    )
 }
 
 fn gray_rule(text: &str) -> GrayRule {
@@ -146,16 +168,16 @@ impl Subject for Conversation {
                 let cas = self.md5(cas.strip_prefix("cas=").expect("cas="));
                 self.ask(from, publish(data_id, content, Some(&cas)));
             }
-            ["explain", from, data_id, content, message] => {
-                let (key, content, message) = (key(data_id), content.into(), message.into());
-                let (cas_md5, details, author) = (None, Box::default(), Author::default());
-                self.ask(
-                    from,
-                    Request::PublishWithMessage { key, content, cas_md5, details, author, message },
-                );
+            ["explain", from, data_id, content, note] => {
+                let action =
+                    Action::publish(key(data_id), content.into(), None, DetailsPatch::default());
+                self.ask(from, with_note(Request::write(action, Author::default()), note));
             }
             ["remove", from, data_id] => {
-                self.ask(from, Request::Remove { key: key(data_id), author: Author::default() });
+                self.ask(
+                    from,
+                    Request::write(Action::Remove { key: key(data_id) }, Author::default()),
+                );
             }
             ["gray", from, data_id, rule, content] => {
                 self.ask(from, publish_gray(data_id, gray_rule(rule), content, None));
@@ -166,7 +188,7 @@ impl Subject for Conversation {
             }
             ["ungray", from, data_id, name] => {
                 let (key, name) = (key(data_id), gray_name(name));
-                self.ask(from, Request::RemoveGray { key, name, author: Author::default() });
+                self.ask(from, Request::write(Action::RemoveGray { key, name }, Author::default()));
             }
             ["past", from, data_id, content, at_ms] => {
                 let versions = vec![PastVersion {
@@ -177,7 +199,7 @@ impl Subject for Conversation {
                     author: Author { user: "old".into(), address: "10.0.0.9".into() },
                     at_ms: at_ms.parse().expect("a number"),
                 }];
-                self.ask(from, Request::RecordPast { versions });
+                self.ask(from, Request::write(Action::record_past(versions), Author::default()));
             }
             ["catching-up"] => self.config.step(self.now, Input::CatchingUp),
             ["caught-up"] => self.config.step(self.now, Input::CaughtUp),
@@ -248,11 +270,11 @@ impl Subject for Conversation {
             }
             ["stop", from, data_id] => {
                 let author = Author { user: "bob".into(), ..Author::default() };
-                let stop = RolloutRequest::Stop { key: key(data_id), author };
-                self.ask(from, Request::Rollout(stop));
+                let stop = Request::write(Action::StopRollout { key: key(data_id) }, author);
+                self.ask(from, stop);
             }
             ["show", from, data_id] => {
-                self.ask(from, Request::Rollout(RolloutRequest::Read { key: key(data_id) }));
+                self.ask(from, Request::ReadRollout { key: key(data_id) });
             }
             ["leader", leads] => self.config.step(self.now, Input::Leads(leads == "yes")),
             ["instances", ref addresses @ ..] => self.observe(addresses),
@@ -391,7 +413,8 @@ impl Conversation {
         self.config.step(self.now, Input::Reset);
         for ((table, key), value) in &self.tables.0 {
             let kept = *table != 0
-                || crate::rows::read_entry(key, value).is_ok_and(|(entry, _)| wanted(&entry));
+                || crate::format::rows::read_entry(key, value)
+                    .is_ok_and(|(entry, _)| wanted(&entry));
             let row = Row { table: *table, key: key.clone(), value: Some(value.clone()) };
             self.config.step(self.now, Input::Restore(Vec::from_iter(kept.then_some(row)).into()));
         }
@@ -412,10 +435,11 @@ impl Conversation {
         match output {
             Output::Propose { to, command, .. } => {
                 let content = match &command {
-                    Command::Publish { changes, .. } => {
-                        changes[0].to.as_ref().map(|to| &to.content)
-                    }
-                    Command::PublishGray { content, .. } => Some(content),
+                    Command::Write { write, .. } => match &write.action {
+                        Action::Publish(changes) => changes[0].to.as_ref().map(|to| &to.content),
+                        Action::PublishGray { to, .. } => Some(&to.content),
+                        _ => None,
+                    },
                     _ => None,
                 };
                 if let Some(content) = content {
@@ -500,7 +524,7 @@ impl Conversation {
                         row.gray.as_ref().map_or(String::new(), |r| format!(" {}", r.name()));
                     let line = format!(
                         "{operation} {} {}{gray} {}",
-                        row.revision, entry.content, row.message
+                        row.revision, entry.content, row.note
                     );
                     line.trim_end().to_owned()
                 };
@@ -542,7 +566,7 @@ testkit::scripts! {
     Conversation::new() => {
         surplus_listeners_are_refused
         label_rule_with_highest_priority_wins
-        message_of_publish_is_kept_in_history
+        note_of_publish_is_kept_in_history
         view_is_published_before_reply
         concurrent_cas_accepts_one_and_inserts_missing_key
         listeners_are_notified_once_per_changed_content

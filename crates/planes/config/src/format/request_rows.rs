@@ -1,7 +1,7 @@
 //! Encoding of change requests as rows of the state tables.
 
-use super::{ChangeRequest, Versions};
-use crate::rows::{REQUEST_VERSIONS, REQUESTS, decoded, deferred, encoded, unreadable};
+use super::rows::{REQUEST_VERSIONS, REQUESTS, decoded, deferred, encoded, unreadable};
+use crate::{ChangeRequest, Versions};
 use base::{Deferred, Row};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -44,23 +44,23 @@ impl RequestRow {
     }
 }
 
-pub(super) fn request(request: &Arc<ChangeRequest>) -> Deferred<Row> {
+pub(crate) fn request(request: &Arc<ChangeRequest>) -> Deferred<Row> {
     deferred(&RequestRow::Request(Arc::clone(request)), RequestRow::encode)
 }
 
-pub(super) fn versions(id: u64, side: Side, versions: &Versions) -> Deferred<Row> {
+pub(crate) fn versions(id: u64, side: Side, versions: &Versions) -> Deferred<Row> {
     deferred(&RequestRow::Versions { id, side, versions: Arc::clone(versions) }, RequestRow::encode)
 }
 
-pub(super) fn no_request(id: u64) -> Deferred<Row> {
+pub(crate) fn no_request(id: u64) -> Deferred<Row> {
     place_of_request(id).into()
 }
 
-pub(super) fn no_versions(id: u64) -> [Deferred<Row>; 2] {
+pub(crate) fn no_versions(id: u64) -> [Deferred<Row>; 2] {
     [Side::Before, Side::After].map(|side| place_of_versions(id, side).into())
 }
 
-pub(super) fn incomplete(id: u64) -> String {
+pub(crate) fn incomplete(id: u64) -> String {
     unreadable(REQUESTS, &id.to_be_bytes(), "a part of the change request is missing")
 }
 

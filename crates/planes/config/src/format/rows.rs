@@ -4,9 +4,10 @@
 //! deletion or a new description does not write it again. A short content is *inline* instead: it is part of each row. So are
 //! contents of any size in the rows of older data directories and backups.
 
+use super::{history, request_rows::RequestRow};
 use crate::{
     ConfigKey, Entry, Gray, GrayName, HistoryRow, Retention, Rollout, deleted_names::Page,
-    restore::CurrentVersion, review::rows::RequestRow,
+    restore::CurrentVersion,
 };
 use base::{Deferred, Revision, Row, push_part};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
@@ -31,10 +32,8 @@ pub(crate) const INLINE_BYTES_MAX: usize = 128;
 
 /// Format version, the first byte of every value.
 const VERSION: u8 = 2;
-/// Format version of history rows that have a message. The message is encoded after the other fields.
-const VERSION_WITH_MESSAGE: u8 = 3;
 /// Format version of rows whose content is left empty. A [`ContentRow`] follows the other fields.
-const VERSION_WITH_CONTENT_ROW: u8 = 4;
+pub(super) const VERSION_WITH_CONTENT_ROW: u8 = 4;
 
 /// Reference to a row of the table `CONTENTS`, within one config.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -171,14 +170,7 @@ pub(crate) fn no_entry(key: &ConfigKey) -> Deferred<Row> {
 pub(crate) fn history(row: &HistoryRow, content: Option<ContentRow>) -> Deferred<Row> {
     deferred(row, move |row| {
         let key = revision_key(&row.entry.key, row.revision);
-        let value = if let Some(content) = content {
-            let row = HistoryRow { entry: without_content(&row.entry), ..row.clone() };
-            encoded_with(&(&row, &row.message), content)
-        } else if row.message.is_empty() {
-            encoded(row)
-        } else {
-            encoded_as(VERSION_WITH_MESSAGE, &(row, &row.message))
-        };
+        let value = history::encode(row.clone(), content);
         Row { table: HISTORY, key, value: Some(value) }
     })
 }
@@ -251,15 +243,7 @@ pub(crate) fn read_entry(key: &[u8], value: &[u8]) -> Result<Stored<Entry>, Stri
 }
 
 pub(crate) fn read_history(key: &[u8], value: &[u8]) -> Result<Stored<HistoryRow>, String> {
-    let row = match value.split_first() {
-        Some((&VERSION_WITH_MESSAGE, fields)) => {
-            decoded_fields(fields).map(|(row, message)| (HistoryRow { message, ..row }, None))
-        }
-        Some((&VERSION_WITH_CONTENT_ROW, _)) => decoded_stored(value)
-            .map(|((row, message), content)| (HistoryRow { message, ..row }, content)),
-        Some(_) | None => decoded_stored(value),
-    };
-    let (row, content) = row.map_err(|why| unreadable(HISTORY, key, &why))?;
+    let (row, content) = history::decode(value).map_err(|why| unreadable(HISTORY, key, &why))?;
     if revision_key(&row.entry.key, row.revision) != key {
         let holds = format!("it holds config {} {}", row.entry.key, row.revision);
         return Err(unreadable(HISTORY, key, &holds));
@@ -304,7 +288,7 @@ fn encoded_with(value: &impl Serialize, content: ContentRow) -> Vec<u8> {
     encoded_as(VERSION_WITH_CONTENT_ROW, &(value, content))
 }
 
-fn encoded_as(version: u8, value: &impl Serialize) -> Vec<u8> {
+pub(super) fn encoded_as(version: u8, value: &impl Serialize) -> Vec<u8> {
     // A growing buffer would copy the content again, and end with twice its size.
     let size = postcard::serialize_with_flavor(value, postcard::ser_flavors::Size::default());
     let bytes = Vec::with_capacity(1 + size.expect("a row is plain data"));
@@ -328,7 +312,7 @@ pub(crate) fn decoded<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, Stri
     decoded_fields(bytes)
 }
 
-fn decoded_fields<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, String> {
+pub(super) fn decoded_fields<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, String> {
     match postcard::take_from_bytes(bytes) {
         Ok((value, [])) => Ok(value),
         Ok((_, rest)) => Err(format!("{} bytes follow the value", rest.len())),

@@ -1,0 +1,79 @@
+//! The bytes of commands and rows. No other module knows a version of a format.
+//!
+//! [`Command`], [`Write`](crate::Write) and [`HistoryRow`](crate::HistoryRow) cannot be serialized,
+//! so they can change freely. This module converts them to and from frozen *layouts*. Since
+//! protocol 5, a layout ends with a list of tagged fields, which a new field joins.
+
+mod decode;
+mod encode;
+mod history;
+mod layout;
+pub(crate) mod request_rows;
+pub(crate) mod rows;
+
+pub use layout::LoggedCommand;
+
+use crate::{Command, Reviewed, apply::Publication};
+use std::collections::BTreeSet;
+
+/// Protocol version that introduced tagged fields.
+const FIELDS_PROTOCOL: u16 = 5;
+
+/// The format of a command in the log. A command has the effects that it had in the release of its
+/// format, so that members of two releases agree.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Format {
+    has_fields: bool,
+}
+
+impl Format {
+    pub(crate) const NEWEST: Self = Self { has_fields: true };
+    const V4: Self = Self { has_fields: false };
+
+    /// What the history keeps of a publication. Before protocol 5, an approval was text in the
+    /// note, and a bypass left no trace.
+    pub(crate) fn recorded(self, mut by: Publication) -> Publication {
+        if self.has_fields {
+            return by;
+        }
+        if let Some(Reviewed::Approved { request, approver }) = by.review.take() {
+            by.note =
+                format!("{} (change request {request}, approved by {approver})", by.note).into();
+        }
+        by
+    }
+}
+
+impl Command {
+    /// The command as every member will read it from the log of a cluster that uses `protocol`.
+    ///
+    /// # Panics
+    /// If the plane has not validated the command.
+    #[must_use]
+    pub fn for_protocol(mut self, protocol: u16) -> Self {
+        if let Self::Write { format, .. } | Self::Decide { format, .. } = &mut self {
+            format.has_fields = protocol >= FIELDS_PROTOCOL;
+        }
+        LoggedCommand::from(self).try_into().expect("a build reads what it writes")
+    }
+
+    /// Protocol version that a member needs to read the command.
+    #[must_use]
+    pub fn protocol(&self) -> u16 {
+        LoggedCommand::from(self.clone()).protocol()
+    }
+
+    /// Whether its audit record and its webhook event repeat what was requested, instead of
+    /// naming what has changed.
+    #[must_use]
+    pub fn is_reported_as_requested(&self) -> bool {
+        matches!(self, Self::Write { format, .. } | Self::Decide { format, .. } if !format.has_fields)
+    }
+}
+
+/// The namespaces for the webhook event of a command that is
+/// [reported as requested](Command::is_reported_as_requested), from the text of its audit record.
+#[must_use]
+pub fn requested_namespaces(resource: &str) -> BTreeSet<Box<str>> {
+    resource.split(", ").filter_map(|name| name.split('/').next()).map(Box::from).collect()
+}

@@ -1,0 +1,198 @@
+//! Commands as the log stores them. Only append to these enums, and change no variant.
+
+use super::FIELDS_PROTOCOL;
+use crate::{
+    Author, Baseline, ConfigKey, Decision, Details, DetailsPatch, GrayName, GrayPatch, GrayRule,
+    Person, RetentionPatch, RolloutPlan, StampedContent, StampedPastVersion, Verdict,
+};
+use base::Revision;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+
+/// The serializable form of a [`Command`](crate::Command).
+///
+/// Protocol 4 wraps a write in at most a note and a bypass. The type ends there, so no input can
+/// overflow the decoder's stack.
+pub type LoggedCommand = Layout<Layout<Layout<TooDeep>>>;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum TooDeep {}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Layout<Inner> {
+    Publish {
+        changes: Vec<StampedChange>,
+        author: Author,
+        at_ms: u64,
+        note: Arc<str>,
+    },
+    Remove {
+        key: ConfigKey,
+        author: Author,
+        at_ms: u64,
+    },
+    PublishGray {
+        key: ConfigKey,
+        rule: GrayRule,
+        content: Arc<str>,
+        md5: Arc<str>,
+        cas_md5: Option<Arc<str>>,
+        details: Box<Details>,
+        author: Author,
+        at_ms: u64,
+    },
+    RemoveGray {
+        key: ConfigKey,
+        name: GrayName,
+        author: Author,
+        at_ms: u64,
+    },
+    Rollout(RolloutLayout),
+    RecordPast {
+        versions: Vec<StampedPastVersion>,
+    },
+    Describe {
+        key: ConfigKey,
+        details: Box<DetailsPatch>,
+        author: Author,
+        at_ms: u64,
+    },
+    PatchGray {
+        patch: Box<GrayPatch<StampedContent>>,
+        author: Author,
+        at_ms: u64,
+    },
+    PromoteGray {
+        key: ConfigKey,
+        name: GrayName,
+        cas_md5: Option<Arc<str>>,
+        author: Author,
+        at_ms: u64,
+    },
+    History(HistoryLayout),
+    Review(ReviewLayout<Inner>),
+    /// Only in protocol 4.
+    Annotated {
+        write: Box<Inner>,
+        note: Arc<str>,
+    },
+    /// Every write and decision since protocol 5.
+    WithFields {
+        command: Box<Inner>,
+        fields: Vec<Field>,
+    },
+}
+
+/// A field of a write. It is left out while it has its default.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Field {
+    Note(Arc<str>),
+    Request(Person),
+    Bypass(Arc<str>),
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct StampedChange {
+    pub key: ConfigKey,
+    pub cas_md5: Option<Arc<str>>,
+    pub may_create: bool,
+    pub to: Option<StampedContent>,
+    pub patch: Option<Box<DetailsPatch>>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum RolloutLayout {
+    Start {
+        key: ConfigKey,
+        content: Arc<str>,
+        md5: Arc<str>,
+        encrypted_data_key: Option<Arc<str>>,
+        cas_md5: Option<Arc<str>>,
+        plan: Box<RolloutPlan>,
+        author: Author,
+        at_ms: u64,
+    },
+    Continue {
+        key: ConfigKey,
+        started: Revision,
+        step: u32,
+        below: u64,
+        baseline: Baseline,
+        at_ms: u64,
+    },
+    Unhealthy {
+        key: ConfigKey,
+        started: Revision,
+        instances: Vec<Arc<str>>,
+        at_ms: u64,
+    },
+    Stop {
+        key: ConfigKey,
+        author: Author,
+        at_ms: u64,
+    },
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum HistoryLayout {
+    Purge(ConfigKey),
+    SetRetention(RetentionPatch),
+    Fit { bytes: u64 },
+    Trim { at_ms: u64 },
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum ReviewLayout<Inner> {
+    /// Only in protocol 4.
+    Submit(Box<Submission>),
+    Decide {
+        id: u64,
+        verdict: Verdict,
+        decision: Decision,
+    },
+    /// Only in protocol 4.
+    Bypass(Box<Inner>),
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Submission {
+    pub changes: Vec<StampedChange>,
+    pub rollout: Option<RolloutPlan>,
+    pub note: Arc<str>,
+    pub author: Author,
+    pub person: Person,
+    pub at_ms: u64,
+}
+
+impl LoggedCommand {
+    /// Protocol version that introduced this layout.
+    #[must_use]
+    pub fn protocol(&self) -> u16 {
+        match self {
+            Self::WithFields { fields, .. } => {
+                fields.iter().map(Field::protocol).fold(FIELDS_PROTOCOL, u16::max)
+            }
+            Self::Review(_) | Self::Annotated { .. } => 4,
+            Self::History(_) => 3,
+            Self::Describe { .. }
+            | Self::PatchGray { .. }
+            | Self::PromoteGray { .. }
+            | Self::PublishGray { rule: GrayRule::Labels(_), .. }
+            | Self::RemoveGray { name: GrayName::Labels(_), .. } => 2,
+            Self::Publish { .. }
+            | Self::Remove { .. }
+            | Self::PublishGray { .. }
+            | Self::RemoveGray { .. }
+            | Self::Rollout(_)
+            | Self::RecordPast { .. } => 1,
+        }
+    }
+}
+
+impl Field {
+    fn protocol(&self) -> u16 {
+        match self {
+            Self::Note(_) | Self::Request(_) | Self::Bypass(_) => 5,
+        }
+    }
+}

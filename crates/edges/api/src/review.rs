@@ -1,6 +1,6 @@
 //! The parameters `request` and `bypass`, which all routes that write configs share.
 //!
-//! The session wraps the write of such a call, so its operation knows nothing about the review. The config plane enforces
+//! The session completes the write of such a call, so its operation knows nothing about the review. The config plane enforces
 //! the rules, whether or not a route offers these parameters.
 
 use crate::{
@@ -10,7 +10,7 @@ use crate::{
 };
 use api_types::ChangeRequestSummary;
 use base::{Consistency, Demand};
-use config::{Authority, Outcome, ReviewRefusal, ReviewRequest};
+use config::{Authority, Outcome, Review, ReviewRefusal};
 use edge::{Reply, Request, ReviewAuthority, Views};
 use std::sync::Arc;
 
@@ -52,24 +52,24 @@ impl ReviewOptions {
 }
 
 impl ReviewChoice {
-    /// Wraps the request of a step if it writes configs. `user` is empty without a login.
-    pub(crate) fn wrap(&self, views: &dyn Views, user: &str, step: Step) -> Next {
-        let (write, then) = match step {
-            Step::Ask(Request::Config(write), then) if write.is_write() => (Box::new(write), then),
-            other => return Ok(other),
+    /// Sets the review of a step if it writes configs. `user` is empty without a login.
+    pub(crate) fn add_to(&self, views: &dyn Views, user: &str, mut step: Step) -> Next {
+        let Step::Ask(Request::Config(config::Request::Write(write)), _) = &mut step else {
+            return Ok(step);
         };
-        let request = match self {
+        match self {
             Self::Request { .. } if user.is_empty() => {
                 return Err(problem(&ReviewRefusal::LoginOff));
             }
             Self::Request { note } => {
                 let person = ReviewAuthority(&views.access()).person(user);
                 let person = person.ok_or_else(|| problem(&ReviewRefusal::UnknownCreator))?;
-                ReviewRequest::Submit { write, note: Arc::clone(note), person }
+                write.note = Arc::clone(note);
+                write.review = Review::Request(person);
             }
-            Self::Bypass { reason } => ReviewRequest::Bypass { write, reason: Arc::clone(reason) },
-        };
-        Ok(Step::Ask(Request::Config(config::Request::Review(request)), then))
+            Self::Bypass { reason } => write.review = Review::Bypass { reason: Arc::clone(reason) },
+        }
+        Ok(step)
     }
 }
 

@@ -381,7 +381,7 @@ impl Session {
             self.logins.push(audit::Event::login(&user, address, path_of(&call.location)));
         }
         let next = match &call.review {
-            Some(choice) => next.and_then(|step| choice.wrap(views, principal.name(), step)),
+            Some(choice) => next.and_then(|step| choice.add_to(views, principal.name(), step)),
             None => next,
         };
         match next {

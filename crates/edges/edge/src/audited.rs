@@ -7,9 +7,11 @@
 //! A request that redirects traffic for longer than its client lives, or changes code that others run, must have an event.
 
 mod accounts;
-mod data;
+mod configs;
 mod outcome;
-mod review;
+mod registry;
+
+pub use configs::config_event;
 
 use crate::{CacheRequest, ExportRequest, HostRequest, Request, Right};
 use access::{Action, Resource};
@@ -26,8 +28,8 @@ impl Request {
         right: &Right,
     ) -> Option<Box<Event>> {
         let event = match self {
-            Self::Naming(request) => data::of_registry(request)?,
-            Self::Config(request) => data::of_configs(request)?,
+            Self::Naming(request) => registry::of_registry(request)?,
+            Self::Config(request) => configs::of_configs(request)?,
             Self::Access(request) => accounts::of_access(request, actor)?,
             Self::Cluster(request) => of_cluster(request)?,
             Self::Shards(request) => of_shards(request)?,

@@ -257,7 +257,8 @@ pub(super) fn rows() -> Vec<HistoryRow> {
         operation,
         entry: entry(revision, content),
         gray: None,
-        message: "".into(),
+        note: "".into(),
+        review: None,
     };
     vec![row(12, Operation::Update, "b"), row(7, Operation::Insert, "a")]
 }

@@ -26,18 +26,18 @@ fn success(request: &Request) -> &'static str {
         Request::Naming(naming::Request::Preserved { .. }) => "unpreserved",
         Request::Naming(naming::Request::EditInstances { .. }) => "edited",
         Request::Naming(_) => "done",
-        Request::Config(config::Request::Purge { .. }) => "purged",
+        Request::Config(config::Request::Write(write)) => match write.action {
+            config::Action::Purge { .. } => "purged",
+            config::Action::Remove { .. }
+            | config::Action::RemoveGray { .. }
+            | config::Action::StopRollout { .. } => "config removed",
+            _ => "published",
+        },
         Request::Config(config::Request::History { .. }) => "rows",
-        Request::Config(config::Request::Remove { .. } | config::Request::RemoveGray { .. }) => {
-            "config removed"
-        }
         Request::Config(config::Request::Deleted { .. }) => "no deletions",
         Request::Config(config::Request::Listeners { .. }) => "listeners",
         Request::Config(config::Request::CheckMany { .. }) => "accepted",
-        Request::Config(config::Request::Rollout(config::RolloutRequest::Read { .. })) => "rollout",
-        Request::Config(config::Request::Rollout(config::RolloutRequest::Stop { .. })) => {
-            "config removed"
-        }
+        Request::Config(config::Request::ReadRollout { .. }) => "rollout",
         Request::Config(_) => "published",
         Request::Access(access::Request::Attempt(_) | access::Request::DirectoryAttempt(_)) => {
             "proceed"

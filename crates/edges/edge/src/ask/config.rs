@@ -4,9 +4,9 @@ use super::{Failure, unavailable, wrong_reply};
 use crate::Request::Config as wrap;
 use base::Revision;
 use config::{
-    Audience, Author, Change, ChangeRequest, ConfigKey, Conflict, Content, Details, DetailsPatch,
-    GrayName, GrayPatch, HistoryRow, KeyListener, Outcome, PastVersion, Patch, Reply, Request,
-    ReviewRequest, Rollout, RolloutPlan, RolloutRefusal, RolloutRequest,
+    Action, Audience, Author, Change, ChangeRequest, ConfigKey, Conflict, Content, Details,
+    DetailsPatch, GrayName, GrayPatch, HistoryRow, KeyListener, Outcome, PastVersion, Patch, Reply,
+    Request, ReviewRequest, Rollout, RolloutPlan, RolloutRefusal,
 };
 use std::sync::Arc;
 
@@ -27,50 +27,57 @@ pub enum NotPublished {
 
 requests! {
     Publish { key: ConfigKey, content: Content, cas_md5: Option<Arc<str>>, details: DetailsPatch, author: Author }
+        [Request::write(Action::publish(key, content, cas_md5, details), author)]
         -> Published { Reply::Outcome(outcome) => published(outcome) }
-    PublishMany { changes: Vec<Change>, author: Author } -> Published { Reply::Outcome(outcome) => published(outcome) }
-    PatchMany { patches: Vec<Patch>, author: Author } -> Published { Reply::Outcome(outcome) => published(outcome) }
+    PublishMany { changes: Vec<Change>, author: Author } [Request::write(Action::replace_all(changes), author)]
+        -> Published { Reply::Outcome(outcome) => published(outcome) }
+    PatchMany { patches: Vec<Patch>, author: Author } [Request::write(Action::patch_all(patches), author)]
+        -> Published { Reply::Outcome(outcome) => published(outcome) }
     CheckMany { patches: Vec<Patch> } -> Option<NotPublished>
         { Reply::Checked(outcome) => outcome.and_then(|outcome| published(outcome).err()) }
-    PatchGray { patch: Box<GrayPatch<Content>>, author: Author } -> Published
-        { Reply::Outcome(outcome) => published(outcome) }
-    PromoteGray { key: ConfigKey, name: GrayName, cas_md5: Option<Arc<str>>, author: Author } -> Published
-        { Reply::Outcome(outcome) => published(outcome) }
-    RecordPast { versions: Vec<PastVersion> } -> Published { Reply::Outcome(outcome) => published(outcome) }
+    Describe { key: ConfigKey, details: Box<DetailsPatch>, author: Author }
+        [Request::write(Action::Describe { key, details }, author)]
+        -> Published { Reply::Outcome(outcome) => published(outcome) }
+    PublishGray {
+        key: ConfigKey, rule: config::GrayRule, content: Content, cas_md5: Option<Arc<str>>, details: Details,
+        author: Author,
+    } [Request::write(Action::publish_gray(key, rule, content, cas_md5, details), author)]
+        -> Published { Reply::Outcome(outcome) => published(outcome) }
+    PatchGray { patch: GrayPatch<Content>, author: Author } [Request::write(Action::patch_gray(patch), author)]
+        -> Published { Reply::Outcome(outcome) => published(outcome) }
+    PromoteGray { key: ConfigKey, name: GrayName, cas_md5: Option<Arc<str>>, author: Author }
+        [Request::write(Action::PromoteGray { key, name, cas_md5 }, author)]
+        -> Published { Reply::Outcome(outcome) => published(outcome) }
+    RecordPast { versions: Vec<PastVersion> } [Request::write(Action::record_past(versions), Author::default())]
+        -> Published { Reply::Outcome(outcome) => published(outcome) }
     /// The answer tells whether the config existed.
-    Remove { key: ConfigKey, author: Author } -> bool { Reply::Outcome(Outcome::Removed { existed }) => existed }
+    Remove { key: ConfigKey, author: Author } [Request::write(Action::Remove { key }, author)]
+        -> bool { Reply::Outcome(Outcome::Removed { existed }) => existed }
     /// The answer tells whether the version existed.
-    RemoveGray { key: ConfigKey, name: GrayName, author: Author } -> bool
-        { Reply::Outcome(Outcome::Removed { existed }) => existed }
+    RemoveGray { key: ConfigKey, name: GrayName, author: Author }
+        [Request::write(Action::RemoveGray { key, name }, author)]
+        -> bool { Reply::Outcome(Outcome::Removed { existed }) => existed }
     StartRollout {
         key: ConfigKey, content: Content, encrypted_data_key: Option<Arc<str>>, cas_md5: Option<Arc<str>>,
         plan: Box<RolloutPlan>, author: Author,
-    } [Request::Rollout(RolloutRequest::Start { key, content, encrypted_data_key, cas_md5, plan, author })]
+    } [Request::write(Action::start_rollout(key, content, encrypted_data_key, cas_md5, plan), author)]
         -> Published { Reply::Outcome(outcome) => published(outcome) }
     /// The answer tells whether a rollout was running.
-    StopRollout { key: ConfigKey, author: Author } [Request::Rollout(RolloutRequest::Stop { key, author })] -> bool
-        { Reply::Outcome(Outcome::Removed { existed }) => existed }
-    ReadRollout { key: ConfigKey } [Request::Rollout(RolloutRequest::Read { key })] -> Option<Arc<Rollout>>
-        { Reply::Rollout(rollout) => rollout }
+    StopRollout { key: ConfigKey, author: Author } [Request::write(Action::StopRollout { key }, author)]
+        -> bool { Reply::Outcome(Outcome::Removed { existed }) => existed }
+    ReadRollout { key: ConfigKey } -> Option<Arc<Rollout>> { Reply::Rollout(rollout) => rollout }
     Listen { listener: u64, items: Vec<(ConfigKey, Arc<str>)>, audience: Audience } -> Vec<ConfigKey>
         { Reply::Listening(changed) => changed }
     Listeners { key: ConfigKey } -> Vec<KeyListener> { Reply::Listeners(listeners) => listeners }
     Deleted { after: ConfigKey } -> Vec<config::Deletion> { Reply::Deleted(deletions) => deletions }
     History { key: ConfigKey, before: Option<Revision>, limit: usize } -> Vec<HistoryRow> { Reply::History(rows) => rows }
-    PublishWithMessage {
-        key: ConfigKey, content: Content, cas_md5: Option<Arc<str>>, details: Box<DetailsPatch>, author: Author, message: Arc<str>,
-    } -> Published { Reply::Outcome(outcome) => published(outcome) }
-    PublishGray {
-        key: ConfigKey, rule: config::GrayRule, content: Content, cas_md5: Option<Arc<str>>, details: Box<Details>, author: Author,
-    } -> Published { Reply::Outcome(outcome) => published(outcome) }
-    Describe { key: ConfigKey, details: Box<DetailsPatch>, author: Author } -> Published
-        { Reply::Outcome(outcome) => published(outcome) }
     Unlisten { listener: u64, keys: Vec<ConfigKey> } -> () { Reply::Listening(_) => () }
     /// Finds the number of all rows, and the rows of the page.
     HistoryPage { key: ConfigKey, offset: usize, limit: usize } -> (usize, Vec<HistoryRow>)
         { Reply::HistoryPage { count, rows } => (count, rows) }
     /// The answer is the number of dropped versions.
-    Purge { key: ConfigKey } -> usize { Reply::Outcome(Outcome::Purged { versions }) => versions }
+    Purge { key: ConfigKey } [Request::write(Action::Purge { key }, Author::default())]
+        -> usize { Reply::Outcome(Outcome::Purged { versions }) => versions }
     SetRetention { patch: config::RetentionPatch } -> Published { Reply::Outcome(outcome) => published(outcome) }
     Decide { id: u64, verdict: config::Verdict, comment: Arc<str>, author: Author }
         [Request::Review(ReviewRequest::Decide { id, verdict, comment, author })] -> Result<Arc<ChangeRequest>, NotPublished>
@@ -91,21 +98,23 @@ fn decided(outcome: Outcome) -> Result<Arc<ChangeRequest>, NotPublished> {
 
 /// A write with the author's note for the history. It has the answer of that write.
 #[derive(Clone, Debug)]
-pub struct Annotated<W> {
+pub struct WithNote<W> {
     /// A request of this module that changes configs.
     pub write: W,
     /// `None` sends the write as it is.
     pub note: Option<Arc<str>>,
 }
 
-impl<W: super::Ask> super::Ask for Annotated<W> {
+impl<W: super::Ask> super::Ask for WithNote<W> {
     type Answer = W::Answer;
 
     fn into_request(self) -> crate::Request {
-        let request = self.write.into_request();
-        let Some(note) = self.note else { return request };
-        let crate::Request::Config(write) = request else { panic!("only configs have notes") };
-        wrap(Request::Annotated { write: Box::new(write), note })
+        let mut request = self.write.into_request();
+        let crate::Request::Config(Request::Write(write)) = &mut request else {
+            panic!("only writes of configs have notes")
+        };
+        write.note = self.note.unwrap_or_default();
+        request
     }
 
     fn answer(reply: crate::Reply) -> Result<W::Answer, Failure> {

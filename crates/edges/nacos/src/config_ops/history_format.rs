@@ -196,7 +196,7 @@ impl<'a> V3ChangeDetail<'a> {
             gray_name: gray_name(row),
             ext_info: ext_info(row.gray.as_ref(), details),
             schema: &details.schema,
-            change_message: &row.message,
+            change_message: &row.note,
         }
     }
 }

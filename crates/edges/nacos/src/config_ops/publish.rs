@@ -17,7 +17,7 @@ use crate::{
     },
 };
 use config::{CONTENT_TYPES, ConfigKey, Details, DetailsPatch, GrayRule, LabelRule};
-use edge::ask::config::{NotPublished, Publish, PublishGray, PublishWithMessage, Published};
+use edge::ask::config::{NotPublished, Publish, PublishGray, Published, WithNote};
 use http::StatusCode;
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -32,7 +32,7 @@ struct PublishConfig {
     /// Author name that the client sent.
     source_user: String,
     /// Reason for the change, for the history; can be empty.
-    message: Arc<str>,
+    note: Option<Arc<str>>,
 }
 
 request_of_config! {
@@ -90,8 +90,8 @@ pub(crate) fn from_http_v2(form: &Form) -> Result<Operation, ApiError> {
 }
 
 pub(crate) fn from_http_v3(form: &Form) -> Result<Operation, ApiError> {
-    let message = form.non_blank("changeMessage").unwrap_or_default().into();
-    Ok(PublishConfig { message, ..PublishConfig::read_v3(form)? }.into_operation())
+    let note = form.non_blank("changeMessage").map(Arc::from);
+    Ok(PublishConfig { note, ..PublishConfig::read_v3(form)? }.into_operation())
 }
 
 /// Publishes a gray version for clients with certain labels.
@@ -118,21 +118,15 @@ impl PublishConfig {
     }
 
     fn run(self, context: &Context<'_>) -> Next {
-        let Self { key, content, cas_md5, details, gray, source_user, message } = self;
+        let Self { key, content, cas_md5, details, gray, source_user, note } = self;
         let (content, author) = (content.into(), author(context, &source_user));
         match gray {
-            None if message.is_empty() => {
-                Step::ask(Publish { key, content, cas_md5, details, author }, confirm)
-            }
             None => {
-                let details = Box::new(details);
-                Step::ask(
-                    PublishWithMessage { key, content, cas_md5, details, author, message },
-                    confirm,
-                )
+                let write = Publish { key, content, cas_md5, details, author };
+                Step::ask(WithNote { write, note }, confirm)
             }
             Some(rule) => {
-                let details = Box::new(details.over(Details::default()));
+                let details = details.over(Details::default());
                 Step::ask(PublishGray { key, rule, content, cas_md5, details, author }, confirm)
             }
         }
@@ -199,7 +193,7 @@ impl PublishConfig {
             details: details.without_empty_key(),
             gray,
             source_user,
-            message: Arc::default(),
+            note: None,
         })
     }
 }

@@ -44,7 +44,8 @@ impl Driver {
             edge::Request::Host(edge::HostRequest::Inspect(zip)) => {
                 edge::Reply::Host(edge::HostReply::Inspected(Archive::inspect(zip)))
             }
-            edge::Request::Config(config::Request::PublishMany { changes, .. }) => {
+            edge::Request::Config(config::Request::Write(write)) => {
+                let config::Action::Publish(changes) = write.action else { panic!("no publish") };
                 self.publish(changes)
             }
             edge::Request::Naming(
@@ -61,18 +62,16 @@ impl Driver {
         }
     }
 
-    fn publish(&mut self, changes: Vec<config::Change>) -> edge::Reply {
+    fn publish(&mut self, changes: Vec<config::StampedChange>) -> edge::Reply {
         let configs = &mut self.test.views.configs;
         let md5 = |key| configs.get(key).map_or("".into(), |entry| entry.md5.clone());
         if changes.iter().any(|it| it.cas_md5.as_ref().is_some_and(|cas| *cas != md5(&it.key))) {
             return parse_reply("conflicts");
         }
-        for config::Change { key, to, .. } in changes {
+        for config::StampedChange { key, to, .. } in changes {
             configs.remove(&key);
-            if let Some((content, _)) = to {
-                let md5 = <md5::Md5 as md5::Digest>::digest(&**content.text());
-                let md5 = u128::from_be_bytes(md5.into());
-                let entry = entry(&format!("{key} {md5:032x} json {}", content.text()));
+            if let Some(config::StampedContent { content, md5, .. }) = to {
+                let entry = entry(&format!("{key} {md5} json {content}"));
                 configs.insert(key, entry.into());
             }
         }

@@ -94,7 +94,10 @@ fn beta_publish_leaves_formal_content_unchanged() {
         http DELETE /nacos/v1/cs/configs?beta=true&dataId=a&group=G
         answer q2 removed
     "#);
-    assert!(transcript.starts_with("ask q1 Config(PublishGray"), "{transcript}");
+    assert!(
+        transcript.starts_with("ask q1 Config(Write(Write { action: PublishGray"),
+        "{transcript}"
+    );
     for expected in [
         "http 1 200 application/json;charset=UTF-8 | true",
         "http 2 404 ",

@@ -104,7 +104,7 @@ fn config_write_returns_its_log_index() {
         ",
         ),
         r#"
-        ask q1 Config(Publish { key: ConfigKey { namespace: "public", group: "G", data_id: "a" }, content: "x", cas_md5: None, details: DetailsPatch { content_type: Some("text"), app_name: None, description: Some(""), tags: None, encrypted_data_key: None, usage: Some(""), effect: Some(""), schema: Some("") }, author: Author { user: "", address: "10.0.0.9" } })
+        ask q1 Config(Write(Write { action: Publish([StampedChange { key: ConfigKey { namespace: "public", group: "G", data_id: "a" }, cas_md5: None, may_create: true, to: Some(StampedContent { content: "x", md5: "9dd4e461268c8034f5c8564e155c67a6", details: Details { content_type: "text", encrypted_data_key: "", app_name: "", description: "", tags: "", usage: "", effect: "", schema: "" } }), patch: Some(DetailsPatch { content_type: Some("text"), app_name: None, description: Some(""), tags: None, encrypted_data_key: None, usage: Some(""), effect: Some(""), schema: Some("") }) }]), author: Author { user: "", address: "10.0.0.9" }, note: "", review: Direct }))
         - - 7 n1 http 1 200 application/json;charset=UTF-8 | true
         ask q2 Naming(Register { client: Address { ip: "10.0.0.1", port: 80 }, service: ServiceKey { namespace: "public", group: "DEFAULT_GROUP", name: "s" }, instance: Instance { ip: "10.0.0.1", port: 80, cluster_name: "DEFAULT", weight: 1.0, healthy: true, enabled: true, ephemeral: true, metadata: {}, instance_id: None } })
         - - - - http 2 200 text/plain;charset=UTF-8 | ok

@@ -205,10 +205,13 @@ fn replies_to(request: &edge::Request) -> &'static [&'static str] {
         Request::Config(Config::Watch { .. } | Config::Unwatch { .. }) => {
             &["watching", "too-many-patterns"]
         }
-        Request::Config(Config::Publish { .. } | Config::PublishGray { .. }) => {
-            &["published", "conflict", "too-large"]
-        }
-        Request::Config(Config::Remove { .. } | Config::RemoveGray { .. }) => &["removed"],
+        Request::Config(Config::Write(write)) => match write.action {
+            config::Action::Publish(_) | config::Action::PublishGray { .. } => {
+                &["published", "conflict", "too-large"]
+            }
+            config::Action::Remove { .. } | config::Action::RemoveGray { .. } => &["removed"],
+            _ => &[],
+        },
         Request::Access(access::Request::Attempt(_) | access::Request::DirectoryAttempt(_)) => {
             &["proceed", "wait"]
         }

@@ -50,57 +50,58 @@ impl TransferDriver {
             edge::Request::Host(edge::HostRequest::Pack(files)) => {
                 edge::Reply::Host(edge::HostReply::Packed(pack(&files)))
             }
-            edge::Request::Config(config::Request::Publish {
-                key,
-                content,
-                cas_md5,
-                details,
-                author,
-            }) => {
-                let data_id = &*key.data_id;
-                if data_id == "no-leader" {
-                    return parse_reply("no-leader");
+            edge::Request::Config(config::Request::Write(write)) => {
+                let config::Action::Publish(changes) = write.action else { panic!("no publish") };
+                match &changes[..] {
+                    [single] if single.may_create => self.publish(single, &write.author),
+                    batch => self.publish_batch(batch, &write.author),
                 }
-                if self.refused.contains(&data_id) {
-                    return parse_reply("too-large");
-                }
-                if cas_md5.is_some() && self.exist.contains(&data_id) {
-                    return parse_reply("conflict");
-                }
-                let details = details.over(config::Details::default());
-                let config::Details { content_type, app_name, description, tags, .. } = &details;
-                let details_text =
-                    [content_type, app_name, description, tags, &details.encrypted_data_key];
-                let details_text: Vec<&str> = details_text.iter().map(|text| &***text).collect();
-                let details_text = details_text.join(",");
-                self.published
-                    .push(format!("{key} = {} [{details_text}] by {}", &*content, author.user));
-                parse_reply("published")
-            }
-            edge::Request::Config(config::Request::PatchMany { patches: changes, author }) => {
-                self.batch_requests += 1;
-                let named =
-                    |names: &[&str], change: &config::Patch| names.contains(&&*change.key.data_id);
-                if changes.iter().any(|change| named(&self.refused, change)) {
-                    return parse_reply("too-large");
-                }
-                let exists =
-                    |change: &config::Patch| change.cas_md5.is_some() && named(&self.exist, change);
-                if let Some(at) = changes.iter().position(exists) {
-                    let conflict = config::Conflict { at, current_md5: "x".into() };
-                    let outcome = config::Outcome::Conflicts(vec![conflict]);
-                    return edge::Reply::Config(config::Reply::Outcome(outcome));
-                }
-                for config::Patch { key, cas_md5, to } in changes {
-                    let (content, details) = to.expect("nothing is removed");
-                    let author = author.clone();
-                    let one = config::Request::Publish { key, content, cas_md5, details, author };
-                    self.answer(edge::Request::Config(one));
-                }
-                parse_reply("published")
             }
             other => panic!("{other:?}"),
         }
+    }
+
+    fn publish(&mut self, change: &config::StampedChange, author: &config::Author) -> edge::Reply {
+        let config::StampedChange { key, cas_md5, to, .. } = change;
+        let data_id = &*key.data_id;
+        if data_id == "no-leader" {
+            return parse_reply("no-leader");
+        }
+        if self.refused.contains(&data_id) {
+            return parse_reply("too-large");
+        }
+        if cas_md5.is_some() && self.exist.contains(&data_id) {
+            return parse_reply("conflict");
+        }
+        let config::StampedContent { content, details, .. } = to.as_ref().expect("no removal");
+        let config::Details { content_type, app_name, description, tags, .. } = &**details;
+        let details = [content_type, app_name, description, tags, &details.encrypted_data_key];
+        let details = details.map(|text| &**text).join(",");
+        self.published.push(format!("{key} = {content} [{details}] by {}", author.user));
+        parse_reply("published")
+    }
+
+    fn publish_batch(
+        &mut self,
+        changes: &[config::StampedChange],
+        author: &config::Author,
+    ) -> edge::Reply {
+        self.batch_requests += 1;
+        if changes.iter().any(|change| self.refused.contains(&&*change.key.data_id)) {
+            return parse_reply("too-large");
+        }
+        let exists = |change: &config::StampedChange| {
+            change.cas_md5.is_some() && self.exist.contains(&&*change.key.data_id)
+        };
+        if let Some(at) = changes.iter().position(exists) {
+            let conflict = config::Conflict { at, current_md5: "x".into() };
+            let outcome = config::Outcome::Conflicts(vec![conflict]);
+            return edge::Reply::Config(config::Reply::Outcome(outcome));
+        }
+        for change in changes {
+            self.publish(change, author);
+        }
+        parse_reply("published")
     }
 
     fn get(&mut self, target: &str) -> http::Response<Bytes> {

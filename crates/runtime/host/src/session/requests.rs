@@ -87,16 +87,24 @@ impl RequestRouter {
     /// A node without `auth = on` lets anybody write configs, so it names no user for such a write. The config plane then
     /// rejects the write if its namespace is protected.
     fn vouches_for_user(&self, request: &Request) -> bool {
-        use config::Request::{Purge, RecordPast, SetRetention};
+        let Request::Config(request) = request else { return true };
+        if self.views.requires_login() {
+            return true;
+        }
+        // These are for administrators, whose role must still be checked again.
         match request {
-            // These are for administrators, whose role must still be checked again.
-            Request::Config(Purge { .. } | SetRetention { .. }) => true,
-            Request::Config(RecordPast { versions }) if !self.views.requires_login() => {
-                let access = self.views.access();
-                !versions.iter().any(|it| access.is_protected(&it.key.namespace))
+            config::Request::SetRetention { .. } => true,
+            config::Request::Write(write) if write.review == config::Review::Direct => {
+                match write.action {
+                    config::Action::Purge { .. } => true,
+                    config::Action::RecordPast(_) => {
+                        let access = self.views.access();
+                        !write.keys().any(|key| access.is_protected(&key.namespace))
+                    }
+                    _ => false,
+                }
             }
-            Request::Config(_) => self.views.requires_login(),
-            _ => true,
+            _ => false,
         }
     }
 

@@ -21,7 +21,7 @@ use base::Consistency;
 use config::{ConfigKey, Content, GrayName, GrayPatch, GrayRule};
 use edge::ask::{
     self,
-    config::{Annotated, NotPublished},
+    config::{NotPublished, WithNote},
 };
 use http::header::{IF_MATCH, IF_NONE_MATCH};
 use std::sync::Arc;
@@ -88,7 +88,7 @@ pub(crate) fn publish(request: &mut HttpRequest) -> Result<Plan, Problem> {
         let author = cx.author();
         let promote =
             ask::config::PromoteGray { key: key.clone(), name: name.clone(), cas_md5, author };
-        Step::ask(Annotated { write: promote, note }, move |_, published| match published {
+        Step::ask(WithNote { write: promote, note }, move |_, published| match published {
             Err(NotPublished::Missing) => Err(no_version(&key, &name)),
             published => put::respond(&[key], published),
         })
@@ -133,8 +133,8 @@ fn versions(cx: &Context<'_>, key: &ConfigKey) -> Next {
 
 fn patch_version(cx: &Context<'_>, patch: GrayPatch<Content>, note: Option<Arc<str>>) -> Next {
     let (key, name) = (patch.key.clone(), patch.name.clone());
-    let write = ask::config::PatchGray { patch: Box::new(patch), author: cx.author() };
-    Step::ask(Annotated { write, note }, move |_, published| match (published, &name) {
+    let write = ask::config::PatchGray { patch, author: cx.author() };
+    Step::ask(WithNote { write, note }, move |_, published| match (published, &name) {
         (Err(NotPublished::Conflicts(conflicts)), _) => {
             Err(cas_conflict(match &*conflicts[0].current_md5 {
                 "" => format!("{key} has no version {name}"),

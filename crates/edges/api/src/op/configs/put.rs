@@ -10,7 +10,7 @@ use crate::{
 use access::Action;
 use api_types::WriteResult;
 use config::{CONTENT_TYPES, ConfigKey, Conflict, DetailsPatch, Patch, RolloutRefusal};
-use edge::ask::config::{Annotated, NotPublished, PatchMany, Published};
+use edge::ask::config::{NotPublished, PatchMany, Published, WithNote};
 use http::{
     HeaderMap,
     header::{IF_MATCH, IF_NONE_MATCH},
@@ -101,7 +101,7 @@ pub(crate) fn publish(
     let keys: Vec<ConfigKey> = patches.iter().map(|patch| patch.key.clone()).collect();
     validation.require(cx, Draft::of_patches(cx.views, &patches), |cx| {
         let write = PatchMany { patches, author: cx.author() };
-        Step::ask(Annotated { write, note }, move |_, published| respond(&keys, published))
+        Step::ask(WithNote { write, note }, move |_, published| respond(&keys, published))
     })
 }
 

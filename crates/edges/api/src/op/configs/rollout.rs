@@ -18,7 +18,7 @@ use access::Action;
 use api_types::{Rollout, RolloutStart};
 use base::Consistency;
 use config::{ConfigKey, GuardedService, RolloutGuard, RolloutPlan};
-use edge::ask::{self, config::Annotated};
+use edge::ask::{self, config::WithNote};
 use http::header::{IF_MATCH, IF_NONE_MATCH};
 use naming::ServiceKey;
 use std::sync::Arc;
@@ -54,7 +54,7 @@ pub(crate) fn start(request: &mut HttpRequest) -> Result<Plan, Problem> {
         let start =
             ask::config::StartRollout { key, content, encrypted_data_key, cas_md5, plan, author };
         validation.require(cx, drafts, |_| {
-            Step::ask(Annotated { write: start, note }, move |_, published| {
+            Step::ask(WithNote { write: start, note }, move |_, published| {
                 super::put::respond(&keys, published)
             })
         })

@@ -3,7 +3,7 @@
 use crate::tests::*;
 
 /// Parses history rows, separated by `;`. The fields of a row are separated by `|`: `I`, `U` or `D`, the revision, an
-/// optional gray rule, the entry as in `config`, and an optional message.
+/// optional gray rule, the entry as in `config`, and an optional note.
 fn history(text: &str) -> Vec<config::HistoryRow> {
     let row = |text: &str| {
         let words: Vec<&str> = text.split('|').collect();
@@ -16,7 +16,8 @@ fn history(text: &str) -> Vec<config::HistoryRow> {
             },
             entry: entry(words[3]),
             gray: Some(words[2]).filter(|rule| !rule.is_empty()).map(gray_rule),
-            message: words.get(4).copied().unwrap_or_default().into(),
+            review: None,
+            note: words.get(4).copied().unwrap_or_default().into(),
         }
     };
     text.split(';').filter(|text| !text.is_empty()).map(row).collect()

@@ -126,14 +126,21 @@ impl NodeBug {
     fn requests(&mut self, from: ConnectionId, id: RequestId, mut request: Request) -> Vec<Input> {
         let mut repeated = None;
         match (self.bug, &mut request) {
-            (
-                PlantedBug::CasCheckedEarly,
-                Request::Config(config::Request::Publish { key, cas_md5, .. }),
-            ) if self.md5s.get(key) == cas_md5.as_ref() => *cas_md5 = None,
+            (PlantedBug::CasCheckedEarly, Request::Config(config::Request::Write(write))) => {
+                if let config::Action::Publish(changes) = &mut write.action
+                    && let [change] = &mut changes[..]
+                    && change.may_create
+                    && self.md5s.get(&change.key) == change.cas_md5.as_ref()
+                {
+                    change.cas_md5 = None;
+                }
+            }
             (
                 PlantedBug::WriteAckedWithoutQuorum,
-                Request::Config(config::Request::Publish { .. }),
-            ) if self.is_leader => {
+                Request::Config(config::Request::Write(write)),
+            ) if self.is_leader
+                && matches!(&write.action, config::Action::Publish(all) if all[0].may_create) =>
+            {
                 self.altered.insert((from, id));
                 let outcome = config::Outcome::Published(Revision(0));
                 self.reply(from, id, Reply::Config(config::Reply::Outcome(outcome)));

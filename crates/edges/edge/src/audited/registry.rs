@@ -1,81 +1,13 @@
-//! Audit events for configs and the registry.
+//! Audit events for the registry.
 
 use audit::{Category, Event, list};
 use base::Duration;
-use config::{ConfigKey, RetentionPatch, RolloutRequest, SizeLimit};
 use naming::{ClientId, Edit, FieldEdit, Instance, InstanceAddress, ServiceKey};
 use std::fmt::Display;
 
 /// An ephemeral instance that stays listed for longer than this without a heartbeat is recorded like a persistent one.
 /// The copies of a migration from Nacos stay below it.
 const UNRECORDED_TIMEOUT_MAX: Duration = Duration::from_secs(15 * 60);
-
-pub(super) fn of_configs(request: &config::Request) -> Option<Event> {
-    use config::Request as R;
-    let event = |action, key: &ConfigKey| Event::new(Category::Config, action, key);
-    Some(match request {
-        R::Publish { key, .. } | R::PublishWithMessage { key, .. } => event("config.publish", key),
-        R::Remove { key, .. } => event("config.remove", key),
-        R::PublishMany { changes, .. } => {
-            of_many(changes.iter().map(|change| (&change.key, change.to.is_none())))
-        }
-        R::PatchMany { patches, .. } => {
-            of_many(patches.iter().map(|patch| (&patch.key, patch.to.is_none())))
-        }
-        R::Describe { key, .. } => event("config.describe", key),
-        R::PublishGray { key, .. } => event("config.gray.publish", key),
-        R::PatchGray { patch, .. } => event("config.gray.publish", &patch.key).with(&patch.name),
-        R::RemoveGray { key, name, .. } => event("config.gray.remove", key).with(name),
-        R::PromoteGray { key, name, .. } => event("config.gray.promote", key).with(name),
-        R::Rollout(RolloutRequest::Start { key, .. }) => event("config.rollout.start", key),
-        R::Rollout(RolloutRequest::Stop { key, .. }) => event("config.rollout.stop", key),
-        R::Review(request) => super::review::of_review(request)?,
-        R::Annotated { write, .. } => of_configs(write)?,
-        R::RecordPast { versions } => {
-            let keys = list(versions.iter().map(|version| &version.key));
-            Event::new(Category::Config, "config.history.import", keys)
-        }
-        // These two remove evidence, so ordinary writes of configs must not evict their records.
-        R::Purge { key } => Event::new(Category::Cluster, "config.history.purge", key),
-        R::SetRetention { patch } => {
-            Event::new(Category::Cluster, "config.history.limit", "cluster").with(new_limits(patch))
-        }
-        R::Rollout(RolloutRequest::Read { .. })
-        | R::CheckMany { .. }
-        | R::Listen { .. }
-        | R::Received { .. }
-        | R::Unlisten { .. }
-        | R::History { .. }
-        | R::HistoryPage { .. }
-        | R::Deleted { .. }
-        | R::Watch { .. }
-        | R::Unwatch { .. }
-        | R::ListenersAt { .. }
-        | R::Listeners { .. } => return None,
-    })
-}
-
-/// An atomic change of several configs, each with whether it is removed.
-fn of_many<'a>(changes: impl Iterator<Item = (&'a ConfigKey, bool)> + Clone) -> Event {
-    if changes.clone().all(|(_, is_removed)| is_removed) {
-        return Event::new(Category::Config, "config.remove", list(changes.map(|(key, _)| key)));
-    }
-    let names = changes
-        .map(|(key, is_removed)| format!("{key}{}", if is_removed { " (removed)" } else { "" }));
-    Event::new(Category::Config, "config.publish", list(names))
-}
-
-fn new_limits(patch: &RetentionPatch) -> String {
-    let limits = [
-        patch.age_ms.map(|age_ms| format!("age={}s", age_ms / 1000)),
-        patch.versions.map(|versions| format!("versions={versions}")),
-        patch.size.map(|size| match size {
-            SizeLimit::Automatic => "size=auto".to_owned(),
-            SizeLimit::Bytes(bytes) => format!("size={bytes}"),
-        }),
-    ];
-    list(limits.into_iter().flatten())
-}
 
 pub(super) fn of_registry(request: &naming::Request) -> Option<Event> {
     use naming::Request as R;

@@ -116,6 +116,15 @@ pub struct ConfigChange {
     /// The author's reason for the change.
     #[serde(default, skip_serializing_if = "str::is_empty")]
     pub note: Arc<str>,
+    /// Id of the change request whose approval made this change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub change_request: Option<u64>,
+    /// User who approved that request. Unlike the note, the author cannot set this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub approved_by: Option<Arc<str>>,
+    /// The reason that an administrator gave for bypassing the review.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bypass_reason: Option<Arc<str>>,
     /// Gray version that was changed: `beta`, `tag_…`, `rollout` or the name of a label rule.
     /// Absent for the formal version.
     #[serde(default, skip_serializing_if = "Option::is_none")]

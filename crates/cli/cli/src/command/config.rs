@@ -502,9 +502,18 @@ fn change_name(change: &ConfigChange) -> String {
     }
 }
 
+fn review_of(change: &ConfigChange) -> String {
+    match (change.change_request, &change.approved_by, &change.bypass_reason) {
+        (Some(id), Some(approver), _) => format!("request {id}, approved by {approver}"),
+        (_, _, Some(reason)) => format!("bypassed: {reason}"),
+        _ => String::new(),
+    }
+}
+
 fn change_rows(history: &ConfigHistory) -> Rows {
-    let mut rows =
-        Rows::new(&["REVISION", "CHANGE", "TIME", "USER", "ADDRESS", "BYTES", "MD5", "NOTE"]);
+    let mut rows = Rows::new(&[
+        "REVISION", "CHANGE", "TIME", "USER", "ADDRESS", "BYTES", "MD5", "REVIEW", "NOTE",
+    ]);
     for change in &history.changes {
         rows.push([
             change.revision.to_string(),
@@ -514,6 +523,7 @@ fn change_rows(history: &ConfigHistory) -> Rows {
             change.address.to_string(),
             change.bytes.to_string(),
             change.md5.to_string(),
+            review_of(change),
             change.note.to_string(),
         ]);
     }

@@ -8,7 +8,7 @@ use crate::{
 use access::Action;
 use api_types::{ConfigChange, ConfigHistory, RolloutChange, rfc3339};
 use base::{Consistency, Revision};
-use config::{GrayRule, HistoryRow, Operation as Change};
+use config::{GrayRule, HistoryRow, Operation as Change, Reviewed};
 use edge::ask;
 use std::sync::Arc;
 
@@ -51,6 +51,11 @@ fn change(row: &HistoryRow, with_content: bool) -> ConfigChange {
         Change::Delete if is_rollout => Some(RolloutChange::RolledBack),
         _ => is_rollout.then_some(RolloutChange::Started),
     };
+    let (change_request, approved_by, bypass_reason) = match row.review.clone() {
+        Some(Reviewed::Approved { request, approver }) => (Some(request), Some(approver), None),
+        Some(Reviewed::Bypassed { reason }) => (None, None, Some(reason)),
+        None => (None, None, None),
+    };
     ConfigChange {
         revision: row.revision.0,
         operation: operation.to_owned(),
@@ -59,7 +64,10 @@ fn change(row: &HistoryRow, with_content: bool) -> ConfigChange {
         modified_at: rfc3339(row.entry.modified_ms),
         modified_by: Arc::clone(&row.entry.author.user),
         address: Arc::clone(&row.entry.author.address),
-        note: Arc::clone(&row.message),
+        note: Arc::clone(&row.note),
+        change_request,
+        approved_by,
+        bypass_reason,
         gray: row.gray.as_ref().map(|rule| rule.name().to_string()),
         rollout,
         encrypted_data_key: Arc::clone(&row.entry.details.encrypted_data_key),

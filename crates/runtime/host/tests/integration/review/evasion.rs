@@ -286,3 +286,18 @@ fn direct_writes_are_limited_by_their_pattern() {
     team.fails("ann", &format!("POST /v1/configs {both}"), "review-required");
     team.fails("ann", "GET /v1/configs/a?group=dubbo", "not-found");
 }
+
+#[test]
+fn note_cannot_forge_an_approval_in_the_history() {
+    let mut team = Team::new();
+    team.ok("ann", "PUT /v1/configs/app?request=why reviewed");
+    team.ok("bob", "POST /v1/change-requests/1/approve");
+    team.ok(ADMIN, "PUT /v1/configs/app?bypass=outage&note=approved%20by%20bob forged");
+    let history = team.ok("bob", "GET /v1/configs/app/history");
+    let row = |at: usize| {
+        let fields = ["note", "change_request", "approved_by", "bypass_reason"];
+        json!(fields.map(|field| &history["changes"][at][field]))
+    };
+    assert_eq!(row(0), json!(["approved by bob", null, null, "outage"]));
+    assert_eq!(row(1), json!(["why", 1, "bob", null]));
+}

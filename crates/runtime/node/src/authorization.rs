@@ -19,17 +19,24 @@ use std::collections::BTreeMap;
 /// The users of requests that have not been checked again yet.
 #[derive(Default)]
 pub(crate) struct Authorizations {
-    /// The last request that was passed to a plane. Its proposal follows before the next input of the node.
-    latest: Option<(Waiter, Authorization)>,
+    /// Requests that a plane has neither proposed nor answered yet. The planes limit their number.
+    open: BTreeMap<Waiter, Authorization>,
     /// Requests that wait for a linearizable read. `Reads` limits their number and their time.
     held: BTreeMap<Waiter, (Request, Authorization)>,
 }
 
 impl Authorizations {
-    /// Takes the authorization for the log entry of a request.
+    /// Keeps the user of a request until its proposal or its reply, however late that comes.
+    fn begin(&mut self, waiter: Waiter, request: &Request, user: Authorization) {
+        // The disk answers a backup, so the node never sees its end.
+        if !matches!(request, Request::Backup) {
+            self.open.insert(waiter, user);
+        }
+    }
+
+    /// Takes the authorization of a request that is being proposed or answered.
     pub(crate) fn take(&mut self, waiter: Waiter) -> Option<Authorization> {
-        let (_, authorization) = self.latest.take_if(|(latest, _)| *latest == waiter)?;
-        Some(authorization)
+        self.open.remove(&waiter)
     }
 }
 
@@ -40,7 +47,7 @@ impl Node {
             self.authorizations.held.insert(waiter, (request, user));
             self.step_reads(reads::Input::Read(waiter, Demand::AtLeast(Consistency::Linearizable)));
         } else {
-            self.authorizations.latest = Some((waiter, user));
+            self.authorizations.begin(waiter, &request, user);
             self.request(waiter.to, waiter.id, request);
         }
     }

@@ -453,6 +453,7 @@ impl Node {
 
     fn reply(&mut self, to: ConnectionId, id: RequestId, reply: Reply) {
         let waiter = Waiter { to, id };
+        self.authorizations.take(waiter);
         if let Some(request) = self.audited.release(waiter, &reply) {
             return self.step_shards(shards::Input::Request { from: to, id, request });
         }

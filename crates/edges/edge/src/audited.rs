@@ -14,7 +14,7 @@ mod registry;
 pub use configs::config_event;
 
 use crate::{CacheRequest, ExportRequest, HostRequest, Request, Right};
-use access::{Action, Resource};
+use access::{Action, Origin, Resource};
 use audit::{Category, Event};
 use std::fmt::Display;
 
@@ -48,6 +48,17 @@ impl Request {
             | Self::Status => return None,
         };
         Some(Box::new(event.by(actor, address)))
+    }
+}
+
+/// Adds provider and subject, if the actor is an external user. The actor must be authenticated.
+#[must_use]
+pub fn with_identity(event: Event, access: &access::View) -> Event {
+    match access.origins.get(&*event.actor) {
+        Some(Origin::External { provider, subject }) => {
+            event.with_identity(provider.label(), subject)
+        }
+        Some(Origin::ApiToken(_)) | None => event,
     }
 }
 

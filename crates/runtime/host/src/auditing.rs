@@ -8,7 +8,7 @@ use crate::{
     timers::Timer,
     wiring::Shared,
 };
-use access::{Denial, DeniedRequest, Origin};
+use access::{Denial, DeniedRequest};
 use audit::{Category, Event, Outcome, Record, Repeats};
 use base::{Instant, NodeId, Now};
 use edge::Views;
@@ -91,12 +91,7 @@ impl Auditor {
 
     /// Adds provider and subject, if the actor is an external user. The actor must be authenticated.
     pub(crate) fn identify(&self, event: Event) -> Event {
-        match self.views.access().origins.get(&*event.actor) {
-            Some(Origin::External { provider, subject }) => {
-                event.with_identity(provider.label(), subject)
-            }
-            Some(Origin::ApiToken(_)) | None => event,
-        }
+        edge::with_identity(event, &self.views.access())
     }
 
     pub(crate) fn record_login(&self, now: Now, event: Event) {

@@ -19,12 +19,12 @@ pub(crate) struct AuditedRequest {
 }
 
 impl AuditedRequest {
-    fn into_record(self, node: NodeId, outcome: Outcome) -> Arc<Record> {
-        Arc::new(Record { at_ms: self.at_ms, node, event: *self.event, outcome, count: 1 })
+    fn into_record(self, node: NodeId, outcome: Outcome) -> Record {
+        Record { at_ms: self.at_ms, node, event: *self.event, outcome, count: 1 }
     }
 
     /// The record of a committed entry that `origin` has proposed.
-    pub(crate) fn committed(mut self, origin: NodeId, reply: Option<&Reply>) -> Arc<Record> {
+    pub(crate) fn committed(mut self, origin: NodeId, reply: Option<&Reply>) -> Record {
         if let Some(reply) = reply {
             reply.complete_audit_event(&mut self.event);
         }
@@ -92,7 +92,7 @@ impl AuditedRequests {
         if outcome != Outcome::Ok {
             *request.event = request.event.summarized();
         }
-        Some(request.into_record(me, outcome))
+        Some(Arc::new(request.into_record(me, outcome)))
     }
 }
 

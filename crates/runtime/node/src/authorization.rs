@@ -105,26 +105,20 @@ fn written_by(command: &Command) -> Vec<Resource> {
 }
 
 fn written_configs(command: &config::Command) -> Vec<Resource> {
-    use config::{Command as C, ConfigKey, RolloutCommand as R};
-    let resource = |key: &ConfigKey| {
-        let ConfigKey { namespace, group, data_id } = key.clone();
-        Resource::Config { namespace, group, data_id }
-    };
+    use config::{Command as C, ConfigKey, Review};
+    let resource =
+        |ConfigKey { namespace, group, data_id }| Resource::Config { namespace, group, data_id };
     match command {
-        C::Publish { changes, .. } => changes.iter().map(|change| resource(&change.key)).collect(),
-        C::PatchGray { patch, .. } => vec![resource(&patch.key)],
+        C::Write { write, .. } if write.review == Review::Direct => {
+            if write.edits_history() {
+                vec![Resource::Server]
+            } else {
+                write.keys().map(resource).collect()
+            }
+        }
         // `Config::admit` checks the permissions for these.
-        C::Review(_) => Vec::new(),
-        C::Annotated { write, .. } => written_configs(write),
-        C::Remove { key, .. }
-        | C::Describe { key, .. }
-        | C::PublishGray { key, .. }
-        | C::RemoveGray { key, .. }
-        | C::PromoteGray { key, .. }
-        | C::Rollout(R::Start { key, .. } | R::Stop { key, .. }) => vec![resource(key)],
-        C::Rollout(R::Continue { .. } | R::Unhealthy { .. })
-        | C::RecordPast { .. }
-        | C::History(_) => vec![Resource::Server],
+        C::Write { .. } | C::Decide { .. } => Vec::new(),
+        C::Rollout(_) | C::History(_) => vec![Resource::Server],
     }
 }
 

@@ -247,15 +247,11 @@ impl Node {
 /// upgrade was finalized. These rare commands get a checkpoint.
 fn must_survive_restart(command: &Command) -> bool {
     match command {
-        Command::Access(command) => !matches!(
-            command.change,
-            access::Change::Initialize { .. } | access::Change::InitializeV5 { .. }
-        ),
+        Command::Access(command) => !matches!(command.change, access::Change::Initialize { .. }),
         Command::Cluster(membership::Command::FinalizeV5) => true,
-        Command::Config(command) => matches!(
-            command.without_bypass(),
-            config::Command::History(config::HistoryCommand::Purge(_))
-        ),
+        Command::Config(config::Command::Write { write, .. }) => {
+            matches!(write.action, config::Action::Purge { .. })
+        }
         _ => false,
     }
 }

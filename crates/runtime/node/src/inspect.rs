@@ -47,8 +47,12 @@ impl Node {
 /// The changes of configs that the data of a log entry publishes. Empty for any other data.
 #[must_use]
 pub fn published_changes(data: &[u8]) -> Vec<config::StampedChange> {
-    match Entry::decode(data).map(|entry| entry.command) {
-        Ok(Command::Config(config::Command::Publish { changes, .. })) => changes,
-        Ok(_) | Err(_) => Vec::new(),
+    if let Ok(entry) = Entry::decode(data)
+        && let Command::Config(config::Command::Write { write, .. }) = entry.command
+        && let config::Action::Publish(changes) = write.action
+        && write.review == config::Review::Direct
+    {
+        return changes;
     }
+    Vec::new()
 }

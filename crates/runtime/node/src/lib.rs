@@ -71,7 +71,6 @@
 #![allow(missing_docs)]
 
 mod agreement;
-mod announcements;
 mod applied;
 mod auditing;
 mod authorization;
@@ -89,6 +88,7 @@ mod disk_job;
 mod disk_latency;
 mod disk_space;
 mod explain;
+mod format;
 mod health;
 mod inspect;
 mod large_entries;
@@ -105,6 +105,7 @@ mod queries;
 mod querying;
 mod reads;
 mod recorder;
+mod report;
 mod requests;
 mod rollouts;
 mod start;

@@ -249,7 +249,7 @@ impl Proposals {
     /// Encodes the command under the new id of the attempt (invariant 4).
     fn attempt(&mut self, now: Instant, attempt: Attempt, command: Command, requester: Requester) {
         let origin = Origin { node: self.me, generation: self.generation, proposal: attempt.id };
-        let entry = Entry { origin, command, requester };
+        let entry = Entry { origin, protocol: command.protocol(), command, requester };
         if entry.is_large() {
             self.outputs.push_back(Output::Encode(Box::new(LargeWrite { attempt, entry })));
         } else {

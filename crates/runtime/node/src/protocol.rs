@@ -31,13 +31,23 @@ impl Command {
     pub(crate) fn finalizes(&self) -> bool {
         match self {
             Self::Cluster(command) => matches!(command, membership::Command::FinalizeV5),
-            Self::Access(command) => matches!(command.change, access::Change::InitializeV5 { .. }),
+            Self::Access(command) => {
+                matches!(command.change, access::Change::Initialize { finalizes: true, .. })
+            }
             _ => false,
         }
     }
 }
 
 impl Planes {
+    /// Gives a new command the newest format that the cluster may write.
+    pub(crate) fn in_current_format(&self, command: Command) -> Command {
+        let Command::Config(command) = command else { return command };
+        let is_finalized = self.membership.may_write(PROTOCOLS.max);
+        let protocol = if is_finalized { PROTOCOLS.max } else { PROTOCOLS.min };
+        Command::Config(command.for_protocol(protocol))
+    }
+
     /// Returns the reason for refusing a command that the previous release cannot read, while the cluster may return to it.
     pub(crate) fn refusal_of(&self, command: &Command) -> Option<Unavailable> {
         let cluster = &self.membership;

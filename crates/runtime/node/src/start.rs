@@ -171,11 +171,8 @@ impl Node {
             return;
         }
         let InitialSecrets { token_key, password_hash } = initial;
-        let change = if self.planes.membership.outdated_nodes().is_empty() {
-            access::Change::InitializeV5 { token_key, password_hash }
-        } else {
-            access::Change::Initialize { token_key, password_hash }
-        };
+        let finalizes = self.planes.membership.outdated_nodes().is_empty();
+        let change = access::Change::Initialize { token_key, password_hash, finalizes };
         let at_ms = self.now.unix_ms;
         let command = Command::Access(access::Command { change, at_ms });
         self.propose(NO_CLIENT, RequestId(0), command);

@@ -162,3 +162,35 @@ fn reviews_and_bypasses_are_announced_with_reasons() {
         assert!(!line.contains("secret"), "{line}");
     }
 }
+
+/// Sends three batches, of which the last changes nothing. Returns the events of these types.
+fn events_of_batches(types: &str) -> Vec<Arc<Event>> {
+    let filter = Filter { events: vec![types.to_owned()], ..Filter::default() };
+    let webhooks = [("chat".into(), filter)].into();
+    let mut world = cluster(7, WorldSettings { webhooks, ..with_login() });
+    let [_, follower, _] = leader_first(&world);
+    let admin = User::log_in(&mut world, follower, "nacos", "simulated");
+    let put = |name, content| format!(r#"{{"data_id":"{name}","content":"{content}"}}"#);
+    let remove = |name| format!(r#"{{"data_id":"{name}","remove":true}}"#);
+    for batch in [
+        [put("a", 1), put("b", 1)].join(","),
+        [remove("a"), put("b", 2), remove("absent")].join(","),
+        remove("unknown"),
+    ] {
+        admin.succeed(&mut world, &format!("POST /v1/configs [{batch}]"));
+    }
+    let records = admin.succeed(&mut world, "GET /v1/audit?event=config.&result=ok");
+    assert!(records.contains("/a (removed)"), "{records}");
+    assert!(!records.contains("/absent") && !records.contains("/unknown"), "{records}");
+    receive(&mut world, 3)
+}
+
+#[test]
+fn batch_announces_exactly_its_changes_by_type() {
+    let removal = "nacos config.remove public/DEFAULT_GROUP/a";
+    assert_eq!(lines(&events_of_batches("config.remove")), [removal]);
+    let all = events_of_batches("config.*");
+    assert_eq!(lines(&all[1..]), ["nacos config.publish public/DEFAULT_GROUP/b", removal]);
+    assert_eq!(all[1].index, all[2].index);
+    assert_ne!(all[1].id(), all[2].id());
+}

@@ -14,32 +14,7 @@ impl Plane for Access {
     }
 
     fn command_protocol(command: &Command) -> u16 {
-        use access::Change as C;
-        match &command.change {
-            C::Initialize { .. }
-            | C::CreateAdministrator { .. }
-            | C::CreateUser { .. }
-            | C::SetPassword { .. }
-            | C::RemoveUser { .. }
-            | C::Grant { .. }
-            | C::Revoke { .. }
-            | C::Permit { .. }
-            | C::Forbid { .. }
-            | C::CreateNamespace { .. }
-            | C::UpdateNamespace { .. }
-            | C::RemoveNamespace { .. } => 1,
-            C::ReplaceCacheUser { .. } | C::ChangePassword { .. } | C::PatchNamespace { .. } => 2,
-            C::SetConfigConsistency { .. }
-            | C::SyncExternalUser(_)
-            | C::CreateApiToken { .. }
-            | C::RevokeApiToken { .. }
-            | C::RotateTokenKey { .. }
-            | C::RecordBackup => 3,
-            C::EndSession { .. } | C::SetProtection { .. } | C::CreateApiTokenBy { .. } => 4,
-            C::InitializeV5 { .. } | C::AdvanceContinuousBackup { .. } | C::EndContinuousBackup => {
-                5
-            }
-        }
+        command.protocol()
     }
 
     fn apply_cost(&self, _: &Command) -> u64 {
@@ -47,7 +22,7 @@ impl Plane for Access {
     }
 
     fn apply_command(&mut self, index: LogIndex, command: Command) -> AppliedCommand<Reply> {
-        self.apply(index, &command).map(|outcome| Some(Reply::Outcome(outcome)))
+        self.apply(index, &command).map(|outcome| Some(Reply::Outcome(outcome))).into()
     }
 
     fn input_for(event: NodeEvent) -> Option<Input> {

@@ -20,9 +20,9 @@ impl Plane for Audit {
     }
 
     fn apply_command(&mut self, _: LogIndex, command: Command) -> AppliedCommand<Reply> {
-        let outcome = matches!(command, Command::Announce).then(Reply::default);
+        let reply = matches!(command, Command::Announce).then(Reply::default);
         let rows = self.apply(command).into_iter().map(Into::into).collect();
-        plane::Applied { outcome, rows }
+        AppliedCommand { reply, rows, changes: Vec::new() }
     }
 
     fn input_for(event: NodeEvent) -> Option<Input> {

@@ -19,21 +19,7 @@ impl Plane for Config {
     }
 
     fn command_protocol(command: &Command) -> u16 {
-        match command {
-            Command::Review(_) | Command::Annotated { .. } => 4,
-            Command::History(_) => 3,
-            Command::Describe { .. }
-            | Command::PatchGray { .. }
-            | Command::PromoteGray { .. }
-            | Command::PublishGray { rule: config::GrayRule::Labels(_), .. }
-            | Command::RemoveGray { name: config::GrayName::Labels(_), .. } => 2,
-            Command::Publish { .. }
-            | Command::Remove { .. }
-            | Command::PublishGray { .. }
-            | Command::RemoveGray { .. }
-            | Command::Rollout(_)
-            | Command::RecordPast { .. } => 1,
-        }
+        command.protocol()
     }
 
     fn apply_cost(&self, command: &Command) -> u64 {
@@ -41,7 +27,8 @@ impl Plane for Config {
     }
 
     fn apply_command(&mut self, index: LogIndex, command: Command) -> AppliedCommand<Reply> {
-        self.apply(index, command).map(|outcome| Some(Reply::Outcome(outcome)))
+        let config::Applied { outcome, rows, changes } = self.apply(index, command);
+        AppliedCommand { reply: Some(Reply::Outcome(outcome)), rows, changes }
     }
 
     fn input_for(event: NodeEvent) -> Option<Input> {

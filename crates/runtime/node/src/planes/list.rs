@@ -4,7 +4,6 @@ use super::{ListedPlane, Plane, PlaneOutput, PlaneStart, TABLES_PER_PLANE, table
 use crate::{ReadStatus, applied::AppliedState};
 use base::{LogIndex, Now, Row};
 use edge::Reply;
-use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 
 /// Defines everything that has one field, variant or match arm for each plane. The list is at the end of this file.
@@ -58,7 +57,7 @@ macro_rules! planes {
         }
 
         /// Command for a replicated plane.
-        #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+        #[derive(Clone, Debug, PartialEq)]
         pub(crate) enum Command {
             $($Type($name::Command),)*
         }
@@ -84,7 +83,7 @@ macro_rules! planes {
                 planes: &mut Planes,
                 applied: &mut AppliedState,
                 index: LogIndex,
-            ) -> Option<Reply> {
+            ) -> (Option<Reply>, Vec<config::ChangedConfig>) {
                 match self {
                     $(Self::$Type(command) => planes.apply_to::<$name::$Type>(applied, index, command),)*
                 }
@@ -133,8 +132,7 @@ macro_rules! planes {
 
 // Each line gives the number of a plane, its main type, and the type of its published views.
 //
-// Numbers and order must never change, so add a new plane at the end. The number is part of the table numbers on disk,
-// and the position is the variant index of `Command` in the log.
+// The number is part of the table numbers on disk, so it must never change.
 planes! {
     1: config::Config, config::ViewUpdate;
     2: access::Access, Arc<access::View>;

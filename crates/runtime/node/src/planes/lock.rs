@@ -27,7 +27,7 @@ impl Plane for Lock {
     }
 
     fn apply_command(&mut self, index: LogIndex, command: Command) -> AppliedCommand<Reply> {
-        self.apply(index, &command).map(|outcome| outcome.map(Reply::Outcome))
+        self.apply(index, &command).map(|outcome| outcome.map(Reply::Outcome)).into()
     }
 
     fn input_for(event: NodeEvent) -> Option<Input> {

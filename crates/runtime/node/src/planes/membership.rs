@@ -32,7 +32,7 @@ impl Plane for Cluster {
     }
 
     fn apply_command(&mut self, index: LogIndex, command: Command) -> AppliedCommand<Reply> {
-        self.apply(index, &command).map(|outcome| Some(Reply::Outcome(outcome)))
+        self.apply(index, &command).map(|outcome| Some(Reply::Outcome(outcome))).into()
     }
 
     fn input_for(event: NodeEvent) -> Option<Input> {

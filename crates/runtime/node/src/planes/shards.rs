@@ -45,7 +45,7 @@ impl Plane for Shards {
     }
 
     fn apply_command(&mut self, index: LogIndex, command: Command) -> AppliedCommand<Reply> {
-        self.apply(index, command).map(Some)
+        self.apply(index, command).map(Some).into()
     }
 
     fn input_for(event: NodeEvent) -> Option<Input> {

@@ -1,4 +1,4 @@
-//! Connects the webhooks to the node. `announcements.rs` creates their events.
+//! Connects the webhooks to the node. `report.rs` creates their events.
 
 use super::{AppliedCommand, NodeEvent, Plane, PlaneStart, Planes};
 use crate::{Node, Output};
@@ -22,7 +22,7 @@ impl Plane for Webhooks {
 
     fn apply_command(&mut self, _: LogIndex, command: Command) -> AppliedCommand<Reply> {
         let rows = self.apply(command).into_iter().map(Into::into).collect();
-        plane::Applied { outcome: None, rows }
+        AppliedCommand { reply: None, rows, changes: Vec::new() }
     }
 
     fn input_for(event: NodeEvent) -> Option<Input> {

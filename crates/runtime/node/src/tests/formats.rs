@@ -1,17 +1,23 @@
 //! Recorded encodings: log entries, and messages between nodes.
 
-use crate::{PeerMessage, PeerPayload, command::Entry};
+use crate::{PeerMessage, PeerPayload, format::LoggedEntry};
 use base::HybridTime;
+use std::borrow::Cow;
 use testkit::{Format, samples};
 
 const DIRECTORY: &str = env!("CARGO_MANIFEST_DIR");
 
 #[test]
 fn log_entries_keep_their_encoding() {
-    let format: Format<Entry> =
-        Format { name: "log-entries", version_at: 0, encode: Entry::encode, decode: Entry::decode };
-    let mut entries: Vec<Entry> = samples();
-    entries.push(Entry { requester: samples().remove(0), ..entries[0].clone() });
+    let format: Format<LoggedEntry<'static>> = Format {
+        name: "log-entries",
+        version_at: 0,
+        encode: |logged| logged.encode(logged.clone().into_entry().expect("a command").protocol),
+        decode: LoggedEntry::decode,
+    };
+    let entry = |(origin, command)| LoggedEntry { origin, command, requester: Cow::default() };
+    let mut entries: Vec<_> = samples().into_iter().map(entry).collect();
+    entries.push(LoggedEntry { requester: samples().remove(0), ..entries[0].clone() });
     format.check(DIRECTORY, &entries);
 }
 

@@ -82,13 +82,15 @@ impl OneNode {
     }
 
     fn publish(&mut self, key: &str, content: &str, cas_md5: Option<String>) {
-        self.ask(Request::Config(config::Request::Publish {
-            key: config_key(key),
-            content: content.into(),
-            cas_md5: cas_md5.map(Into::into),
-            details: config::DetailsPatch::default(),
-            author: config::Author::default(),
-        }));
+        self.ask(Request::Config(config::Request::write(
+            config::Action::publish(
+                config_key(key),
+                content.into(),
+                cas_md5.map(Into::into),
+                config::DetailsPatch::default(),
+            ),
+            config::Author::default(),
+        )));
     }
 
     /// Makes everything written so far durable, in order.

@@ -3,7 +3,7 @@
 use super::Cluster;
 use crate::{ViewUpdate, tests::config_key};
 use base::NodeId;
-use config::{Audience, Author, Request, RolloutPlan, RolloutRequest};
+use config::{Audience, Author, Request, RolloutPlan};
 use testkit::{Subject, duration};
 
 #[test]
@@ -20,15 +20,17 @@ fn rollout_step_counts_listeners_of_all_nodes() {
         let listen = Request::Listen { listener, items, audience: audience(listener) };
         cluster.ask(*node, edge::Request::Config(listen));
     }
-    let start = RolloutRequest::Start {
-        key: config_key("k"),
-        content: "new".into(),
-        encrypted_data_key: None,
-        cas_md5: None,
-        plan: Box::new(RolloutPlan { steps: vec![40, 100], interval_ms: 10_000, guard: None }),
-        author: Author::default(),
-    };
-    cluster.ask(nodes[0], edge::Request::Config(Request::Rollout(start)));
+    let start = Request::write(
+        config::Action::start_rollout(
+            config_key("k"),
+            "new".into(),
+            None,
+            None,
+            Box::new(RolloutPlan { steps: vec![40, 100], interval_ms: 10_000, guard: None }),
+        ),
+        Author::default(),
+    );
+    cluster.ask(nodes[0], edge::Request::Config(start));
     cluster.wait(duration("500ms"));
     let grays = |view| match view {
         ViewUpdate::Config(config::ViewUpdate::Grays(grays)) => Some(grays),

@@ -35,13 +35,15 @@ impl Subject for Cluster {
             }
             ["publish", name, key, content] => {
                 let id = self.named(name);
-                let request = config::Request::Publish {
-                    key: config_key(key),
-                    content: content.into(),
-                    cas_md5: None,
-                    details: config::DetailsPatch::default(),
-                    author: config::Author::default(),
-                };
+                let request = config::Request::write(
+                    config::Action::publish(
+                        config_key(key),
+                        content.into(),
+                        None,
+                        config::DetailsPatch::default(),
+                    ),
+                    config::Author::default(),
+                );
                 self.ask(id, Request::Config(request));
             }
             ["fill", name, count] => {

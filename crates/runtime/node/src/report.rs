@@ -1,0 +1,135 @@
+//! Renders the audit record and the webhook events of a committed entry from what it has changed.
+//! This is part of `apply`, so it uses only the entry and the replicated state.
+
+use crate::planes::Command;
+use audit::{Outcome, Record};
+use base::LogIndex;
+use config::{ChangeKind, ChangedConfig, Config, Review};
+use edge::{Reply, config_event, with_identity};
+use std::{collections::BTreeSet, sync::Arc};
+use webhook::{EVENT_TYPES, Event};
+
+/// What a report needs to know of a command, which `apply` consumes.
+pub(crate) enum Topic {
+    /// A write that changes configs at once. `bypass` is its reason for skipping the review.
+    Write {
+        bypass: Option<Arc<str>>,
+    },
+    /// The submission of a change request, or its decision.
+    ChangeRequest,
+    /// See [`config::Command::is_reported_as_requested`].
+    AsRequested,
+    /// A step of a rollout, which no client has requested.
+    Rollout,
+    /// The protection or the removal of this namespace.
+    Namespace(Arc<str>),
+    Other,
+}
+
+impl Topic {
+    pub(crate) fn of(command: &Command) -> Self {
+        use access::Change::{RemoveNamespace, SetProtection};
+        match command {
+            Command::Config(command) if command.is_reported_as_requested() => Self::AsRequested,
+            Command::Config(config::Command::Write { write, .. }) => match &write.review {
+                Review::Direct => Self::Write { bypass: None },
+                Review::Bypass { reason } => Self::Write { bypass: Some(Arc::clone(reason)) },
+                Review::Request(_) => Self::ChangeRequest,
+            },
+            Command::Config(config::Command::Decide { .. }) => Self::ChangeRequest,
+            Command::Config(config::Command::Rollout(_)) => Self::Rollout,
+            Command::Access(access::Command {
+                change: RemoveNamespace { id } | SetProtection { id, .. },
+                ..
+            }) => Self::Namespace(Arc::clone(id)),
+            _ => Self::Other,
+        }
+    }
+}
+
+/// The result of the entry that was just applied.
+pub(crate) struct Report<'a> {
+    pub(crate) index: LogIndex,
+    pub(crate) topic: Topic,
+    pub(crate) reply: Option<&'a Reply>,
+    pub(crate) changes: Vec<ChangedConfig>,
+}
+
+impl Report<'_> {
+    /// A successful write is recorded with its changes, and any other entry as it was attempted.
+    pub(crate) fn record(&self, attempt: Record, access: &access::View) -> Record {
+        let (Topic::Write { bypass }, Outcome::Ok) = (&self.topic, attempt.outcome) else {
+            return attempt;
+        };
+        if self.changes.is_empty() {
+            return Record { outcome: Outcome::Unchanged, ..attempt };
+        }
+        let event = describe(&self.changes, bypass.as_deref(), &attempt, access);
+        Record { event, ..attempt }
+    }
+
+    /// The webhook events of a requested change.
+    pub(crate) fn events(&self, record: &Record, access: &access::View) -> Vec<Event> {
+        if record.outcome != Outcome::Ok || !EVENT_TYPES.contains(&&*record.event.action) {
+            return Vec::new();
+        }
+        let namespaces = match &self.topic {
+            Topic::Write { bypass: None } => return self.events_by_type(record, access),
+            Topic::Write { bypass: Some(_) } => namespaces_of(&self.changes),
+            Topic::ChangeRequest => {
+                let Some(Reply::Config(config::Reply::Outcome(config::Outcome::ChangeRequest(it)))) =
+                    self.reply
+                else {
+                    unreachable!("its success returns the change request")
+                };
+                [Box::from(&**it.namespace())].into()
+            }
+            Topic::AsRequested => config::format::requested_namespaces(&record.event.resource),
+            Topic::Namespace(id) => [Box::from(&**id)].into(),
+            Topic::Rollout | Topic::Other => return Vec::new(),
+        };
+        vec![self.event(record.at_ms, record.event.clone(), namespaces)]
+    }
+
+    /// The event of a rollout that has ended by itself. It names the user who started the rollout.
+    pub(crate) fn rollout_end(&self, config: &Config) -> Option<Event> {
+        let (Topic::Rollout, [change]) = (&self.topic, &self.changes[..]) else { return None };
+        let rollout = config.latest_rollout(&change.key)?;
+        let actor = (*rollout.started_by.user).into();
+        let event = audit::Event { actor, ..config_event(&self.changes, None) };
+        Some(self.event(rollout.changed_ms, event, namespaces_of(&self.changes)))
+    }
+
+    /// The removals of a batch get their own event, because webhooks subscribe to types.
+    fn events_by_type(&self, record: &Record, access: &access::View) -> Vec<Event> {
+        let (removals, others): (Vec<_>, Vec<_>) =
+            self.changes.iter().cloned().partition(|change| change.kind == ChangeKind::Removed);
+        let groups = [others, removals].into_iter().filter(|changes| !changes.is_empty());
+        let mut events = Vec::new();
+        for (part, changes) in (0..).zip(groups) {
+            let event = describe(&changes, None, record, access);
+            events.push(Event { part, ..self.event(record.at_ms, event, namespaces_of(&changes)) });
+        }
+        events
+    }
+
+    fn event(&self, at_ms: u64, event: audit::Event, namespaces: BTreeSet<Box<str>>) -> Event {
+        let audit::Event { action: kind, actor, resource, detail, .. } = event;
+        Event { index: self.index, part: 0, at_ms, kind, actor, namespaces, resource, detail }
+    }
+}
+
+/// Describes changes that the actor of `record` has made.
+fn describe(
+    changes: &[ChangedConfig],
+    bypass: Option<&str>,
+    record: &Record,
+    access: &access::View,
+) -> audit::Event {
+    let event = config_event(changes, bypass).by(&record.event.actor, &record.event.address);
+    with_identity(event, access)
+}
+
+fn namespaces_of(changes: &[ChangedConfig]) -> BTreeSet<Box<str>> {
+    changes.iter().map(|change| Box::from(&*change.key.namespace)).collect()
+}

@@ -5,10 +5,10 @@ use super::{
     scripts::{key, publish, start_rollout, with_note, write_of},
 };
 use crate::{
-    Action, Author, Change, ChangeKind, ChangedConfig, Command, Config, Details, Person, Request,
-    Review, ReviewRequest, Reviewed, Settings, Verdict, format::LoggedCommand,
+    Action, Author, Change, ChangeKind, ChangedConfig, Command, Config, Details, Outcome, Person,
+    Request, Review, ReviewRequest, Reviewed, Settings, Verdict, format::LoggedCommand, md5_hex,
 };
-use base::{LogIndex, Now};
+use base::{Deferred, LogIndex, Now};
 use testkit::{Tables, samples};
 
 const CLAIM: &str = "why (change request 1, approved by bob)";
@@ -99,6 +99,16 @@ fn batch_reports_only_what_has_changed() {
 }
 
 #[test]
+fn purge_reports_a_change_only_if_it_drops_a_version() {
+    let purge = || Request::write(Action::Purge { key: key("a") }, Author::default());
+    let mut member = Member::new(5);
+    member.run(publish("a", "1", None));
+    member.run(publish("a", "2", None));
+    assert_eq!(member.run(purge()), [ChangeKind::HistoryPurged.of(&key("a"))]);
+    assert_eq!(member.run(purge()), []);
+}
+
+#[test]
 fn note_cannot_forge_an_approval() {
     for write in reviewable_writes() {
         let mut member = Member::new(5);
@@ -154,4 +164,35 @@ fn deeply_nested_command_is_rejected() {
     const EMPTY_IMPORT: [u8; 2] = [5, 0];
     let is_read = |depth| decode(&[BYPASS.repeat(depth), EMPTY_IMPORT.into()].concat()).is_some();
     assert_eq!([2, 3, 1_000_000].map(is_read), [true, false, false]);
+}
+
+#[test]
+fn commands_of_0_1_0_keep_their_bytes_and_effects() {
+    let records = include_str!("../../tests/formats/effects-0.1.0.txt").split("\n\n").skip(1);
+    let mut config = Config::new(Settings::default());
+    for (index, record) in (1..).zip(records) {
+        let (hex, recorded) = record.trim_end().split_once("\n= ").expect("bytes and effects");
+        let byte = |at| u8::from_str_radix(&hex[at..at + 2], 16).expect("hex digits");
+        let bytes: Vec<u8> = (0..hex.len()).step_by(2).map(byte).collect();
+        let command = decode(&bytes).expect("a command");
+        assert_eq!(encode(&command), bytes, "entry {index}");
+        assert!(command.is_reported_as_requested());
+        assert_eq!(effects(&mut config, LogIndex(index), command), recorded, "entry {index}");
+    }
+    assert!(config.history_bytes() > 0, "the file has records");
+}
+
+fn effects(config: &mut Config, index: LogIndex, command: Command) -> String {
+    let cost = config.copied_bytes(&command);
+    let frees = command.frees_space();
+    let applied = config.apply(index, command);
+    let outcome = match applied.outcome {
+        Outcome::ChangeRequest(request) => format!("request {}", request.id),
+        other => format!("{other:?}"),
+    };
+    let rows = applied.rows.into_iter().map(Deferred::into_value);
+    let rows: Vec<_> = rows.map(|row| (row.table, row.key, row.value)).collect();
+    let rows = md5_hex(&format!("{rows:?}"));
+    let history = config.history_bytes();
+    format!("{outcome}, rows {rows}, history {history}, cost {cost}, frees {frees}")
 }

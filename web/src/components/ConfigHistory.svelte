@@ -49,6 +49,15 @@
     return note ?? (earlier?.gray && earlier.note)
   }
 
+  /** A rollout is reviewed at its start. */
+  function reviewOf(row: ConfigChange) {
+    const isStart = ({ revision, rollout }: ConfigChange) => revision < row.revision && rollout === 'started'
+    const isInherited = row.rollout === 'published' && !row.bypass_reason
+    const reviewed = isInherited ? history.data?.changes.find(isStart) : row
+    if (reviewed?.approved_by) return t('history.approved', { id: reviewed.change_request!, user: reviewed.approved_by })
+    return reviewed?.bypass_reason && t('history.bypassed', { reason: reviewed.bypass_reason })
+  }
+
   function restoreVersion({ content, revision, encrypted_data_key }: ConfigChange) {
     restore!(content!, encrypted_data_key)
     notify(t('history.restored', { revision }))
@@ -62,9 +71,11 @@
       {#each changes as row (row.revision)}
         {const { revision, modified_at, modified_by, address, operation } = $derived(row)}
         {const note = $derived(noteOf(row))}
+        {const review = $derived(reviewOf(row))}
         <li>
           <button onclick={() => (change = row)} aria-pressed={change.revision === revision}>
             <b class="mono">{revision}</b><span>{modified_by || address}</span>
+            {#if review}<strong>{review}</strong>{/if}
             {#if note}<q>{note}</q>{/if}
             <small title={modified_at}>{ago(modified_at, clock.now)}{#if operation !== 'update'}{' · '}{t(operation === 'insert' ? 'history.created' : 'history.deleted')}{/if}</small>
           </button>
@@ -93,7 +104,7 @@
 <style>
   .history { display: grid; grid-template-columns: 220px minmax(0, 1fr); gap: var(--s5); }
   li button { display: grid; grid-template-columns: auto 1fr; column-gap: var(--s2); width: 100%; padding: 7px 10px; border-radius: var(--round); font: var(--t-row); }
-  small, q { grid-column: 1 / -1; overflow-wrap: anywhere; quotes: none; }
+  small, q, strong { grid-column: 1 / -1; overflow-wrap: anywhere; }
   li span { text-align: end; color: var(--ink-2); overflow-wrap: anywhere; }
   li button:hover { background: var(--hover); }
   [aria-pressed='true'] { background: var(--pick); }

@@ -10,7 +10,7 @@ export const { t } = translator({
   'review.submit': ['Submit request', '提交申请'],
   'review.bypass': ['Bypass the review', '跳过审批'],
   'review.bypass_title': ['Change {namespace} without a review', '不经审批变更 {namespace}'],
-  'review.bypass_why': ['The change takes effect immediately. Your reason is recorded in the audit log and announced.', '变更立即生效。你填写的原因会记入审计日志并发出通知。'],
+  'review.bypass_why': ['The change takes effect immediately. Your reason is recorded in the history and the audit log, and announced.', '变更立即生效。你填写的原因会记入历史和审计日志，并发出通知。'],
   'review.bypass_only': ['Gray versions cannot be reviewed, so only an administrator can change them in a protected namespace. To try a text on some clients, request a rollout.', '灰度版本无法审批，因此在受保护的命名空间中只有管理员可以修改。要让部分客户端先试用，请申请分批发布。'],
   'review.bypass_action': ['Apply now', '立即生效'],
   'review.reason': ['Reason', '原因'],

@@ -282,6 +282,8 @@ export const texts = {
   'history.silent': ['{nodes} did not answer: their events are missing.', '{nodes} 没有应答，缺少其事件。'],
   'history.dropped': ['{n} older {n|event was|events were} dropped.', '已丢弃 {n} 条较早的事件。'],
 
+  'history.approved': ['Request {id}, approved by {user}', '申请 {id}，由 {user} 批准'],
+  'history.bypassed': ['Review bypassed: {reason}', '已跳过审批：{reason}'],
   'history.created': ['created', '创建'],
   'history.deleted': ['deleted', '删除'],
   'history.against': ['Compare with', '对比'],

@@ -266,7 +266,7 @@ impl Node {
         if needs_backup && self.applied.rows_len() > rows_before {
             self.note_unsaved_change(index);
         }
-        let report = Report { index: self.applied.index(), topic, reply: reply.as_ref(), changes };
+        let report = Report { index, topic, reply: reply.as_ref(), changes };
         self.report_entry(entry.origin, entry.requester.audit, &report);
         reply
     }

@@ -2,6 +2,7 @@
 
 mod cluster;
 mod formats;
+mod offline;
 mod one_node;
 mod scripts;
 

@@ -109,6 +109,14 @@ impl Config {
             }
             Review::Bypass { reason } => by.review = Some(Reviewed::Bypassed { reason }),
         }
+        if let Action::PromoteGray { key, name, .. } = &action
+            && format.checks_promoted_key()
+            && self.check_promoted_key(key, name).is_err()
+        {
+            let outcome = Outcome::KeyMissing(key.clone());
+            self.report_refusal(key, &outcome);
+            return without_effect(outcome);
+        }
         self.apply_action(action, &format.recorded(by))
     }
 

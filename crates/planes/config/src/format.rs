@@ -30,6 +30,11 @@ impl Format {
     pub(crate) const NEWEST: Self = Self { has_fields: true };
     const V4: Self = Self { has_fields: false };
 
+    /// Whether `apply` refuses to promote a version in plain text over an encrypted config.
+    pub(crate) fn checks_promoted_key(self) -> bool {
+        self.has_fields
+    }
+
     /// What the history keeps of a publication. Before protocol 5, an approval was text in the
     /// note, and a bypass left no trace.
     pub(crate) fn recorded(self, mut by: Publication) -> Publication {

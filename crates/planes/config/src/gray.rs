@@ -52,8 +52,8 @@ impl Config {
             || self.gray(key, name).is_some_and(|gray| has_key(&gray.entry))
     }
 
-    /// Keeps a version in plain text from replacing an encrypted config. This is not decided in `apply`, because
-    /// `Action::PromoteGray` must have the same effect in every release.
+    /// Keeps a version in plain text from replacing an encrypted config. The proposing node checks
+    /// this, because `apply` does so only for commands in a format that allows it.
     pub(crate) fn check_promoted_key(
         &self,
         key: &ConfigKey,

@@ -1,9 +1,9 @@
 //! Partial updates, and writes that change nothing.
 
-use super::scripts::{key, publish_gray};
+use super::scripts::{key, publish_gray, write_of};
 use crate::{
     Action, Author, Command, Config, Details, DetailsPatch, GrayName, GrayPatch, GrayRule, Input,
-    Outcome, Output, Patch, Request, Settings, md5_hex,
+    Outcome, Output, Patch, Refusal, Request, Review, Settings, md5_hex,
 };
 use base::{ConnectionId, HybridTime, LogIndex, NodeId, Now, RequestId};
 use journal::Kind;
@@ -104,6 +104,23 @@ fn gray_version_without_key_is_refused_even_through_a_lagging_node() {
     }
     assert_eq!(node.apply(late), Outcome::KeyMissing(key("cipher-app")));
     assert!(matches!(node.run(plain("cipher-new")), Outcome::Published(_)));
+}
+
+#[test]
+fn plain_gray_version_is_not_promoted_over_an_encrypted_config() {
+    for review in [Review::Direct, Review::Bypass { reason: "outage".into() }] {
+        let mut node = Node::new();
+        node.run(beta("plain", Some("10.0.0.1")));
+        let mut request = promote();
+        write_of(&mut request).review = review;
+        let write = Box::new(write_of(&mut request).clone());
+        let late = node.propose(request);
+        node.run(patch("secret", DetailsPatch::of_key(Some("k".into()))));
+        assert_eq!(node.0.command_for(write, 0), Err(Refusal::GrayKeyMissing));
+        assert_eq!(node.apply(late.clone().for_protocol(5)), Outcome::KeyMissing(key("app")));
+        // Members with protocol 4 apply it, and all members must agree.
+        assert!(matches!(node.apply(late.for_protocol(4)), Outcome::Published(_)));
+    }
 }
 
 #[test]

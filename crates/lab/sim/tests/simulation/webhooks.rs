@@ -163,6 +163,23 @@ fn reviews_and_bypasses_are_announced_with_reasons() {
     }
 }
 
+#[test]
+fn access_change_without_effect_is_not_reported_as_done() {
+    let (mut world, admin) = start(8, Engine::Raft);
+    admin.succeed(&mut world, r#"PUT /v1/namespaces/prod {"name":"prod"}"#);
+    let protect = "PUT /v1/namespaces/prod/protection";
+    for request in [protect, protect, "DELETE /v1/namespaces/prod"] {
+        admin.send(&mut world, request).expect("a reply");
+    }
+    assert_eq!(lines(&receive(&mut world, 3)), ["nacos namespace.protect prod"]);
+    for (result, counts) in [("ok", [1, 0]), ("unchanged", [1, 0]), ("failed", [0, 1])] {
+        let search = format!("GET /v1/audit?event=namespace.&result={result}");
+        let records = admin.succeed(&mut world, &search);
+        let count = |action: &str| records.matches(action).count();
+        assert_eq!(["namespace.protect", "namespace.remove"].map(count), counts, "{records}");
+    }
+}
+
 /// Sends three batches, of which the last changes nothing. Returns the events of these types.
 fn events_of_batches(types: &str) -> Vec<Arc<Event>> {
     let filter = Filter { events: vec![types.to_owned()], ..Filter::default() };
